@@ -50,6 +50,15 @@ describe('the verdict of npm test', () => {
     expect([lines, exitCode]).toEqual([['1 passed, 0 failed'], 0]);
   });
 
+  it('repeats what has failed, just before the count', () => {
+    const testResults = [
+      { name: 'green.spec.ts', status: 'passed', message: '' },
+      { name: 'red.spec.ts', status: 'failed', message: '● a test\nExpected: 4' },
+    ];
+    const { lines } = verdict([{ code: 1, results: { ...results({ numFailedTests: 1 }), testResults } }]);
+    expect(lines).toEqual(['✗ red.spec.ts', '● a test', 'Expected: 4', '0 passed, 1 failed']);
+  });
+
   it('names what was skipped', () => {
     expect(verdict([run(0, { numPassedTests: 1, numPendingTests: 1 })]).lines).toContain('  a skipped test');
   });
