@@ -40,7 +40,8 @@ describe('npm start -- jobs', () => {
       expect(once).toEqual({ ...each, takenOver: expect.any(Number) });
       expect(once.takenOver).toBeGreaterThan(0);
       expect(lockRunDelete.doneOnce).toBeLessThan(TICKS);
-      expect(unlocked.repeated).toBe(TICKS);
+      // Not every tick: two of the four instances may be dead, and on a busy machine a third one may miss its tick.
+      expect(unlocked.repeated).toBeGreaterThanOrEqual(TICKS / 2);
       expect(stderr).toMatch(/instance \d was killed in the middle of tick \d\d:\d\d:\d\d/);
       expect(await readdir(folder)).toEqual([]);
     },

@@ -7,7 +7,7 @@ import { guard } from 'nestjs-locked/fencing';
 import { fencedTransaction, typeorm } from 'nestjs-locked/typeorm';
 import { DataSource } from 'typeorm';
 
-const [type, lockUrl, url, seconds] = process.argv.slice(2);
+const [type, lockUrl, url] = process.argv.slice(2);
 const locks = new Locker(typeorm({ url: lockUrl }), { lease: 150, wait: '60s', handOver: false });
 const dataSource = await new DataSource({ type, url }).initialize();
 const outcome = { grants: 0, plain: 0, fenced: 0, refused: 0, lost: 0, unknown: 0 };
@@ -24,6 +24,7 @@ async function turn(lease) {
   outcome.grants++;
   const plain = await read(dataSource, 'plain_register');
   const fenced = await fencedTransaction(dataSource, lease, (manager) => read(manager, 'fenced_register'));
+  process.send('read');
   await pause(60);
   await write(dataSource, 'plain_register', plain + 1);
   outcome.plain++;
@@ -34,15 +35,16 @@ async function turn(lease) {
     await write(manager, 'fenced_register', fenced + 1);
   });
   outcome.fenced++;
+  process.send('written');
 }
 
 // All begin together: stops before that would strike nobody who holds anything.
 await locks.ping().catch(() => undefined);
 process.send('ready');
 await once(process, 'message');
-process.disconnect();
-const end = performance.now() + Number(seconds) * 1000;
-while (performance.now() < end) {
+const end = new AbortController();
+process.once('message', () => end.abort());
+while (process.connected && !end.signal.aborted) {
   try {
     await locks.using('register', { onLost: 'return' }, turn);
   } catch (error) {
@@ -55,4 +57,5 @@ while (performance.now() < end) {
 }
 await locks.close();
 await dataSource.destroy();
+process.disconnect();
 process.stdout.write(JSON.stringify(outcome));

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { on, once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fenceTableDdl } from '../../lib/fencing/index.js';
 import { type Engine, SqlStage } from '../backends/sql.stage.js';
@@ -8,7 +8,7 @@ import { rounds } from '../support/rounds.js';
 
 const SECONDS = rounds('fencedSeconds');
 const PROCESSES = 4;
-/** Whom a stop strikes is a matter of luck: now and then nobody who was about to write. */
+/** On a busy machine a stop can come too late: the process has written already. */
 const MOST_RUNS = 8;
 
 interface Outcome {
@@ -33,6 +33,21 @@ async function stopAtRandom(children: readonly ChildProcess[], ms: number): Prom
   return stops;
 }
 
+async function untilSaid(child: ChildProcess, word: string): Promise<ChildProcess> {
+  for await (const [said] of on(child, 'message')) if (said === word) break;
+  return child;
+}
+
+/** Stops a process that has read the registers, until another one has written them. Random stops may all miss this moment. */
+async function stopBeforeWrite(children: readonly ChildProcess[]): Promise<void> {
+  const reader = await Promise.race(children.map((child) => untilSaid(child, 'read')));
+  signalTree(reader, 'SIGSTOP');
+  const others = children.filter((child) => child !== reader);
+  // Nobody can write if the stop came late, when the reader had locked the row of the fence.
+  await Promise.race([...others.map((child) => untilSaid(child, 'written')), pause(3_000, undefined, { ref: false })]);
+  signalTree(reader, 'SIGCONT');
+}
+
 /** F02, FAULTS §0: what a fence is for, and that this check can see a lost update. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: SIGSTOPs at random over processes with short leases', (engine) => {
   let stage: SqlStage;
@@ -50,7 +65,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: SIGSTOPs at random over proc
 
   async function runUnderStops(): Promise<Outcome[]> {
     const { url } = stage.server;
-    const args = ['test/faults/fenced-register.child.mjs', engine, url, url, String(SECONDS)];
+    const args = ['test/faults/fenced-register.child.mjs', engine, url, url];
     const children = Array.from({ length: PROCESSES }, () =>
       spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 2, 'ipc'] }),
     );
@@ -64,6 +79,8 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: SIGSTOPs at random over proc
     await Promise.all(children.map((child) => once(child, 'message')));
     for (const child of children) child.send('begin');
     expect(await stopAtRandom(children, SECONDS * 1_000)).toBeGreaterThan(SECONDS);
+    await stopBeforeWrite(children);
+    for (const child of children) child.send('end');
     return await Promise.all(outputs);
   }
 
