@@ -7,6 +7,7 @@ import { keysOnEachStore } from './keys.bench.js';
 import { permitsUnderAccidents } from './permits.bench.js';
 import { readersBenches } from './readers.bench.js';
 import { redisContended, redisOneProcess } from './redis/contended.bench.js';
+import { redisFar } from './redis/far.bench.js';
 import { redisHandOff } from './redis/hand-off.bench.js';
 import { redisDrift, redisMemory } from './redis/lasting.bench.js';
 import { redisDistinct, redisUncontended } from './redis/pairs.bench.js';
@@ -32,6 +33,7 @@ const BENCHES = {
   'sqlite-contended': sqliteContended,
   'redis-uncontended': redisUncontended,
   'redis-distinct': redisDistinct,
+  'redis-far': redisFar,
   'redis-one-process': redisOneProcess,
   'redis-contended': redisContended,
   'redis-unequal': redisUnequal,
@@ -76,7 +78,7 @@ const program = new Command('npm run bench --')
   .option('--drift-seconds <n>', 'how long it is watched where drift is looked for', wholeNumber, 30)
   .option('--grants <n>', 'how many grants it gets where leaks are looked for', wholeNumber, 200_000)
   .option('--all', 'show each contestant at every retry interval, not only at its best', false)
-  .option('--only <text>', 'besides the first only contestants with this in their names', '')
+  .option('--only <a,b>', 'besides the first only contestants with one of these texts in their names', '')
   .parse();
 
 const chosen = program.args.length > 0 ? program.args : Object.keys(BENCHES);

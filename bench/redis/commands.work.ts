@@ -17,12 +17,13 @@ export async function onlyInScripts({ module, url }: { module: string; url: stri
   const holder = await contestant.open(settings);
   const waiter = await contestant.open(settings);
   const release = await acquireFor(holder, 'probe');
-  const granted = acquireFor(waiter, 'probe');
+  const granted = waiter.acquire('probe');
   await pause(SETTLE_MS);
   await release();
+  // A floor that cannot wait has given up.
   await (
     await granted
-  )();
+  )?.();
   await pause(SETTLE_MS);
   stop();
   await Promise.all([holder.close(), waiter.close()]);

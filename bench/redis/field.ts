@@ -19,7 +19,11 @@ export const PEER_SETTINGS =
 
 /** Where nobody waits, so that no interval matters. */
 export function uncontendedField(run: Run): Bench['contestants'] {
-  return { ...fieldAt(10, run), [OURS]: (scale) => run({ module: OURS, retryMs: 10 }, scale) };
+  return {
+    ...fieldAt(10, run),
+    'two minimal scripts': (scale) => run({ module: 'minimal-scripts', retryMs: 10 }, scale),
+    [OURS]: (scale) => run({ module: OURS, retryMs: 10 }, scale),
+  };
 }
 
 /** Where they wait: pollers at each of three intervals, ours with hand-over and without, and the control. */

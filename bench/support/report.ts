@@ -7,7 +7,7 @@ export interface Extent {
   readonly scale: Scale;
   /** Show all variants of a contestant instead of its best. */
   readonly all: boolean;
-  /** Besides the first only contestants with this in their names. */
+  /** Besides the first only contestants with one of these texts in their names; commas separate them. */
   readonly only: string;
 }
 
@@ -23,7 +23,8 @@ interface Row {
 export async function report(bench: Bench, { rounds, scale, all, only }: Extent): Promise<void> {
   console.log(`\n${bench.name}\n  ${bench.settings}\n  ${String(rounds)} rounds, interleaved; medians`);
   const rows = rowsOf(bench).filter(
-    ({ contestant }, _, [first]) => contestant === first?.contestant || contestant.includes(only),
+    ({ contestant }, _, [first]) =>
+      contestant === first?.contestant || only.split(',').some((text) => contestant.includes(text)),
   );
   for (let round = 1; round <= rounds; round++) {
     for (const { label, measure, rounds: results } of rows) {
