@@ -39,11 +39,6 @@ export interface LockBackend {
   readonly ownsConnections?: boolean;
   /** `true`: it grants the mode `shared`, too. */
   readonly shares?: boolean;
-  /**
-   * `true`: who waits in `freed` with a request has a place in a queue. It keeps the place when the signal aborts, and may be
-   * granted the key, which its next `acquire` tells. Who does not want the key any more has to `abandon` it.
-   */
-  readonly keepsPlaces?: boolean;
   /** For work that is done once. A store without it serves locks alone. */
   readonly marks?: MarkStore;
   /**
@@ -60,6 +55,11 @@ export interface LockBackend {
    * @param wish what is waited for; without it the key alone. Where the store `keepsPlaces`, the request that will be made again
    */
   freed?(key: string, signal: AbortSignal, since?: number, wish?: Wish | AcquireRequest): Promise<void>;
+  /**
+   * Whether a request with this lease gets a place in a queue while it waits in `freed`. The place stays when the signal aborts. The
+   * store may grant the key to it, and the next `acquire` returns that grant. Core calls `abandon` when the place is no longer needed.
+   */
+  keepsPlaces?(leaseMs: number): boolean;
   /**
    * Takes back whatever `owner` may hold or wait for, after an acquire with an unknown outcome. Succeeds also when
    * there is nothing to take back.

@@ -41,6 +41,8 @@ export class Contention<Granted> implements Listener {
   #failingSince: number | undefined;
   /** Whether the store may still tell others that somebody waits here. */
   #isAnnounced: boolean;
+  /** Whether the owner may have a place in the store's queue. */
+  #hasPlace: boolean;
   /** The last request, if there was one. */
   #request: LineRequest | undefined;
 
@@ -54,7 +56,7 @@ export class Contention<Granted> implements Listener {
     placed?: string,
   ) {
     this.#owner = placed ?? randomUUID();
-    this.#isAnnounced = placed !== undefined;
+    this.#isAnnounced = this.#hasPlace = placed !== undefined;
   }
 
   /** By a store that queues: from now on it is silent until the grant. */
@@ -155,6 +157,7 @@ export class Contention<Granted> implements Listener {
     const { maxTurns } = this.context.store.backend;
     // Everybody had left, and before the store had answered somebody new came.
     if (this.#cancelled.aborted) this.#cancelled = new LazyAbort();
+    if (this.#hasPlace && !this.context.store.keepsPlaces(leaseMs)) this.#leavePlace(head.settings);
     const carried = Math.min(turns, maxTurns);
     const mayWait = !head.triesOnce;
     const most = permits === Infinity ? undefined : permits;
@@ -217,17 +220,24 @@ export class Contention<Granted> implements Listener {
   /** A hint that fails is no hint: then the store is asked again and again. */
   async #hint(signal: AbortSignal): Promise<void> {
     const { store } = this.context;
-    const keepsPlace = store.backend.keepsPlaces === true;
+    const keepsPlace = this.#request !== undefined && store.keepsPlaces(this.#request.leaseMs);
     // A place stays when this signal aborts, because the next attempt may be under way.
-    this.#isAnnounced = keepsPlace;
+    this.#isAnnounced = this.#hasPlace = keepsPlace;
     await store.freed(this.storeKey, signal, this.since, keepsPlace ? this.#request : this.#request?.wish);
     // If the signal aborts, `freed` tells the store itself that nobody waits any more.
     if (!signal.aborted) this.#isAnnounced = true;
   }
 
-  #abandon(owner = this.#owner): void {
-    if (!this.#request) return;
-    this.context.store.abandon(this.storeKey, owner, this.#request.leaseMs, this.#request).catch((error: unknown) => {
+  /** The caller that had the place has left, and the store does not queue the lease of the next one. */
+  #leavePlace(next: Settings): void {
+    this.#abandon(this.#owner, this.#request ?? next);
+    this.#owner = randomUUID();
+    this.#hasPlace = false;
+  }
+
+  #abandon(owner = this.#owner, asked: LineRequest | Settings | undefined = this.#request): void {
+    if (!asked) return;
+    this.context.store.abandon(this.storeKey, owner, asked.leaseMs, asked).catch((error: unknown) => {
       this.context.telemetry.trouble('', error);
     });
   }

@@ -144,7 +144,9 @@ export abstract class Line {
   /** Where the store has a queue, who gives back with callers left gets its next place by the release. */
   #again(): string | undefined {
     const next = this.room.head;
-    return this.context.store.backend.keepsPlaces === true && next?.triesOnce === false ? randomUUID() : undefined;
+    return next?.triesOnce === false && this.context.store.keepsPlaces(next.settings.leaseMs)
+      ? randomUUID()
+      : undefined;
   }
 
   #gaveBack(): void {

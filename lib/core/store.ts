@@ -61,6 +61,10 @@ export class Store {
     return this.follow(this.#start(key, () => this.backend.freed?.(key, signal, since, wish) ?? none()));
   }
 
+  keepsPlaces(leaseMs: number): boolean {
+    return this.backend.keepsPlaces?.(leaseMs) === true;
+  }
+
   release(key: string, hold: Hold, how: ReleaseRequest): Promise<boolean> {
     const answer = this.#start(key, () => hold.release(how));
     return this.#bounded('release', key, answer);

@@ -41,7 +41,7 @@ export const placeRules: Rules = Object.fromEntries(
   Object.entries(RULES).map(([rule, check]) => [
     rule,
     async (scene: Scene) => {
-      if (scene.one.keepsPlaces === true) await check(scene);
+      if (scene.one.keepsPlaces?.(LONG_MS) === true) await check(scene);
     },
   ]),
 );

@@ -8,6 +8,7 @@ import { connected } from '../support/connected.js';
 import { type Engine, SqlStage } from './sql.stage.js';
 
 const LEASE_MS = 20_000;
+const SHORT_MS = 1_000;
 /** More than the rows of MySQL have names for. */
 const CROWD = 8;
 
@@ -79,6 +80,51 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
     expect(performance.now() - released).toBeGreaterThan(GRANT_MS / 2);
     expect(performance.now() - released).toBeLessThan(4 * GRANT_MS);
     await next.release();
+  });
+
+  describe('a lease that is shorter than a grant from the queue ends in time', () => {
+    const short = { lease: SHORT_MS, wait: 20_000 };
+
+    async function expectShort(waiting: Promise<Lease>): Promise<void> {
+      const lease = await waiting;
+      const { expires_at: expiresAt } = await stage.row(lease.key);
+      // PostgreSQL rounds to the nearest ms.
+      expect(Number(expiresAt) - Date.now()).toBeLessThanOrEqual(SHORT_MS + 1);
+      await lease.release();
+    }
+
+    it('when its caller has waited', async () => {
+      const lease = await wait(stage.locker(), 'short');
+      const waiting = stage.locker().acquire('short', short);
+      await stage.untilAwaited('short');
+      await lease.release();
+      await expectShort(waiting);
+    });
+
+    it('when the caller before it has released a long lease', async () => {
+      const locker = stage.locker();
+      const lease = await wait(locker, 'behind');
+      const waiting = locker.acquire('behind', short);
+      const other = wait(stage.locker(), 'behind');
+      await untilWaiting('behind', 1);
+      await lease.release();
+      expect(await namesOf('behind')).toHaveLength(1);
+      await (await other).release();
+      await expectShort(waiting);
+    });
+
+    it('when the caller before it has given up its place', async () => {
+      const lease = await wait(stage.locker(), 'given up');
+      const [locker, patience] = [stage.locker(), new AbortController()];
+      const first = locker.acquire('given up', { lease: LEASE_MS, signal: patience.signal });
+      const waiting = locker.acquire('given up', short);
+      await untilWaiting('given up', 1);
+      patience.abort();
+      await expect(first).rejects.toBeInstanceOf(LockError);
+      await untilWaiting('given up', 0);
+      await lease.release();
+      await expectShort(waiting);
+    });
   });
 
   it.each([

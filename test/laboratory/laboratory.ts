@@ -35,6 +35,8 @@ export interface RunOptions {
   readonly library?: string | undefined;
   /** How many contend. */
   readonly processes?: number | undefined;
+  /** Default: the lease of the fault, or of the store. */
+  readonly leaseMs?: number | undefined;
   onProgress?(elapsedMs: number, grants: number): void;
 }
 
@@ -62,7 +64,7 @@ export async function runFault(options: RunOptions): Promise<Run> {
   const { store, fault, seed, library = OURS, processes = USUAL_PROCESSES } = options;
   const folder = await mkdtemp(join(IN_MEMORY, 'nestjs-locked-laboratory-'));
   const random = seeded(seed);
-  const leaseMs = fault.leaseMs?.(store.kind) ?? store.kind.leaseMs;
+  const leaseMs = options.leaseMs ?? fault.leaseMs?.(store.kind) ?? store.kind.leaseMs;
   const url = library === OURS ? store.url(leaseMs) : (store.adminUrl ?? store.url(leaseMs));
   const proxies = store.kind.hasWire ? await Promise.all(repeat(processes, () => TcpProxy.start(url))) : [];
   const keys = ['a', 'b'].map((name) => `${fault.id}-${seed}-${name}`);

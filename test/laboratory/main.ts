@@ -26,7 +26,7 @@ for (const kind of options.stores) {
             `${fault.id} ${fault.name}, ${library} on ${kind.name}, seed ${seed}`,
             options.ms,
           );
-          const { ms, processes } = options;
+          const { ms, processes, leaseMs } = options;
           const run = await runFault({
             store,
             fault,
@@ -35,12 +35,13 @@ for (const kind of options.stores) {
             library,
             ms,
             processes,
+            leaseMs,
             onProgress: progress.at,
           });
           progress.stop();
           runs.push(run);
           console.log(describe(run));
-          if (run.violations.length > 0) console.log(`    again: ${replayOf(run, options.ms)}`);
+          if (run.violations.length > 0) console.log(`    again: ${replayOf(run, ms, leaseMs)}`);
         }
       }
     }

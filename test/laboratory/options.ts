@@ -15,6 +15,7 @@ export interface Options {
   readonly ms: number;
   /** How many contend. */
   readonly processes: number;
+  readonly leaseMs: number | undefined;
   readonly report: boolean;
 }
 
@@ -27,6 +28,7 @@ interface Given {
   readonly seed: number;
   readonly seeds: number;
   readonly minutes: number;
+  readonly lease?: number;
   readonly processes: number;
 }
 
@@ -48,6 +50,11 @@ export function readOptions(argv: readonly string[]): Options {
     .option('--seeds <number>', 'how many runs of each, every one with the next seed', wholeNumber, 1)
     .option('--minutes <number>', 'how long each run goes on', minutes, 0.05)
     .option('--processes <number>', 'how many processes contend', processes, USUAL_PROCESSES)
+    .option(
+      '--lease <ms>',
+      'another lease than the short one of each store; SQL queues need more than 2500',
+      wholeNumber,
+    )
     .option('--report', 'write what came of it into docs/faults.md; alone: write that page anew')
     .addHelpText('after', EPILOGUE)
     .allowExcessArguments(false)
@@ -83,6 +90,7 @@ export function readOptions(argv: readonly string[]): Options {
     seeds,
     ms: given.minutes * 60_000,
     processes: given.processes,
+    leaseMs: given.lease,
     report: given.report ?? false,
   };
 }

@@ -6,7 +6,7 @@ import { backOff } from './back-off.js';
 import type { Diagnosis } from './diagnosis.js';
 import { Janitor } from './janitor.js';
 import { type Dialect, type Grant, isGrant, type LockTable } from './lock-table.js';
-import { MAX_TURNS } from './lock-row.js';
+import { GRANT_MS, MAX_TURNS } from './lock-row.js';
 import { SqlMarks } from './marks/sql.marks.js';
 import { Places } from './places.js';
 import { acquireShare } from './shared/acquire-share.js';
@@ -29,7 +29,6 @@ export class SqlBackend implements LockBackend {
   readonly ownsConnections = true;
   readonly maxTurns = MAX_TURNS;
   readonly shares = true;
-  readonly keepsPlaces: boolean;
   readonly marks = new SqlMarks((key) => this.#operatorOn(key));
   readonly #standBack = new StandBack();
   readonly #rows = new SharedRows();
@@ -45,7 +44,11 @@ export class SqlBackend implements LockBackend {
   constructor(dialect: Dialect) {
     this.#dialect = dialect;
     this.name = dialect.name;
-    this.keepsPlaces = dialect.hasQueue === true;
+  }
+
+  /** A shorter lease waits without a place. A grant from the queue would keep the key of a dead holder for longer than its lease. */
+  keepsPlaces(leaseMs: number): boolean {
+    return this.#dialect.hasQueue === true && leaseMs > GRANT_MS;
   }
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {

@@ -33,7 +33,7 @@ export class RecordingBackend implements LockBackend {
   readonly name: string;
   readonly waits: boolean;
   readonly shares: boolean;
-  readonly keepsPlaces: boolean;
+  readonly keepsPlaces: (leaseMs: number) => boolean;
   readonly maxTurns: number;
   readonly freed?: NonNullable<LockBackend['freed']>;
   /** By key. */
@@ -47,7 +47,7 @@ export class RecordingBackend implements LockBackend {
     this.name = real.name;
     this.waits = real.waits;
     this.shares = real.shares ?? false;
-    this.keepsPlaces = real.keepsPlaces ?? false;
+    this.keepsPlaces = (leaseMs) => real.keepsPlaces?.(leaseMs) ?? false;
     this.maxTurns = real.maxTurns;
     const { freed } = real;
     if (freed) this.freed = (...wait) => freed.apply(real, wait);

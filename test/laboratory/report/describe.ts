@@ -28,8 +28,9 @@ export function describe(run: Run): string {
 }
 
 /** The command that does the same again. */
-export function replayOf({ library, fault, store, seed, processes }: Run, ms: number): string {
+export function replayOf({ library, fault, store, seed, processes }: Run, ms: number, leaseMs?: number): string {
+  const lease = leaseMs === undefined ? '' : ` --lease ${leaseMs}`;
   const whose = library === OURS ? '' : ` --library ${library}`;
   const what = `--backend ${store} --fault ${fault} --seed ${seed} --minutes ${ms / 60_000} --processes ${processes}`;
-  return `npm run faults -- ${what}${whose}`;
+  return `npm run faults -- ${what}${lease}${whose}`;
 }

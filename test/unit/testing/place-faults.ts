@@ -6,13 +6,13 @@ import { PlaceStore } from './place-store.js';
 function placing(changes: (places: PlaceStore) => Partial<LockBackend>): Fault {
   return (sound) => {
     const places = new PlaceStore(sound);
-    return clients(() => ({ keepsPlaces: true, ...changes(places) }))(places);
+    return clients(() => ({ keepsPlaces: () => true, ...changes(places) }))(places);
   };
 }
 
 export const placeFaults: Faults = {
   'it says that it keeps places, and does not': {
-    fault: clients(() => ({ keepsPlaces: true })),
+    fault: clients(() => ({ keepsPlaces: () => true })),
     rules: ['who waits is granted the key before who has just had it'],
   },
   'places are not taken back': {

@@ -14,7 +14,7 @@ import { freed } from './fault.js';
 export class PlaceStore implements LockBackend {
   readonly name: string;
   readonly waits = false;
-  readonly keepsPlaces = true;
+  readonly keepsPlaces = (): boolean => true;
   readonly maxTurns: number;
   /** By key: the requests of those who wait, in their order. */
   readonly #places = new Map<string, AcquireRequest[]>();
