@@ -3,7 +3,7 @@ import { type Busy, type Hold, isBusy } from './backend.js';
 import type { LockerContext } from './context.js';
 import { OPERATION_TIMEOUT_MS } from './deadline.js';
 import { LockBackendError } from './errors.js';
-import { KeptHold } from './kept-hold.js';
+import { KeptHold, type Stamp } from './kept-hold.js';
 import { LazyAbort } from './lazy-abort.js';
 import { LineRequest } from './line-request.js';
 import type { Settings } from './options.js';
@@ -14,9 +14,22 @@ const POLL_MS = 100;
 /** Pause before a store that failed is asked again. */
 const RETRY_MS = 50;
 
-/** Whoever the store tells that it waits. */
-interface Listener {
+/** What a contention tells its line. It ends with one call of `contended` or `failed`. */
+export interface ContentionListener {
+  /** Somebody else has the key. */
   refused(): void;
+  /** @param kept the hold, or `undefined` if all callers have left */
+  contended(kept: KeptHold | undefined): void;
+  /** The store stayed unreachable. What it may have granted is taken back. */
+  failed(error: unknown): void;
+  /** Reports the failure of work that no caller waits for. */
+  report(work: Promise<unknown>): void;
+}
+
+interface Attempt extends Stamp {
+  readonly settings: Settings;
+  /** Whether the grant of the attempt before it came too late. */
+  readonly wasLate: boolean;
 }
 
 /** A head start or a delay of up to a quarter, so that processes which were refused together do not return together. */
@@ -33,7 +46,7 @@ function isInTime(hold: Hold, { leaseMs }: Settings, now: number): boolean {
  * One line's way to a hold. It contends for the whole line, so that an impatient caller does not send its process to
  * the tail of the store's queue, and goes on until it is granted or the line is empty.
  */
-export class Contention<Granted> implements Listener {
+export class Contention<Granted> {
   /** One owner for all tries until a grant is given back: a try whose answer was lost is repeated, not doubled. */
   #owner: string;
   #cancelled = new LazyAbort();
@@ -50,7 +63,7 @@ export class Contention<Granted> implements Listener {
     private readonly context: LockerContext,
     private readonly storeKey: string,
     private readonly room: WaitingRoom<Granted>,
-    private readonly line: Listener,
+    private readonly line: ContentionListener,
     private readonly since: number,
     /** Who may have a place in the queue already. */
     placed?: string,
@@ -71,69 +84,87 @@ export class Contention<Granted> implements Listener {
     this.#wake?.();
   }
 
-  /**
-   * @returns the hold, or nothing when the line is empty
-   * @throws LockBackendError when the store stayed unreachable; what it may have granted is taken back
-   */
-  async win(): Promise<KeptHold | undefined> {
-    let triedAt = this.since;
-    try {
-      for (let head = this.room.head; head; head = this.room.head) {
-        const answer = await this.#try(head, triedAt);
-        if (answer instanceof KeptHold) return answer;
-        this.room.turnAway(triedAt, answer);
-        if (isBusy(answer)) this.line.refused();
-        if (this.room.head && !this.#wasCutShort(answer)) await this.#pause(this.#pauseMs(answer), isBusy(answer));
-        triedAt = this.context.clock.mono();
-      }
-    } catch (error) {
-      this.#abandon();
-      throw error;
+  /** Makes the next attempt, or ends if nobody waits any more. */
+  attempt(now: number, wasLate = false): void {
+    const { head } = this.room;
+    if (!head) {
+      // The outcome of the last attempt may be unknown.
+      if (this.#failingSince !== undefined || this.#isAnnounced) this.#abandon();
+      this.line.contended(undefined);
+      return;
     }
-    // The last answer may be unknown, a transient error, when the last caller left.
-    if (this.#failingSince !== undefined || this.#isAnnounced) this.#abandon();
+    const { clock, store } = this.context;
+    this.room.asked(now);
+    const attempt: Attempt = { mono: now, wall: clock.wall(), settings: head.settings, wasLate };
+    store.acquire((this.#request = this.#requestFor(head)), {
+      resolve: (answer) => {
+        let kept: KeptHold | undefined;
+        try {
+          kept = this.#answered(answer, attempt);
+        } catch (error) {
+          // A store of the user may answer with anything.
+          this.#fail(error);
+        }
+        if (kept) this.line.contended(kept);
+      },
+      reject: (error) => {
+        this.#bear(error, now);
+      },
+    });
+  }
+
+  /** @returns the hold, if the answer is one that can be used. Otherwise the contention goes on */
+  #answered(answer: Hold | Busy, attempt: Attempt): KeptHold | undefined {
+    const { clock, store } = this.context;
+    const now = clock.mono();
+    this.room.heard(now);
+    if (isBusy(answer)) {
+      this.#failingSince = undefined;
+      this.#missed(answer, attempt.mono);
+    } else if (isInTime(answer, attempt.settings, now)) {
+      return new KeptHold(answer, this.storeKey, attempt.settings, attempt, now, store, clock);
+    } else {
+      this.#tryAgain(answer, attempt).catch((error: unknown) => {
+        this.#bear(error, attempt.mono);
+      });
+    }
     return undefined;
   }
 
-  /**
-   * One attempt: a hold, "busy", or the transient error after which another attempt makes sense. Not `async`: this is on the way of
-   * every lock, and each promise has its price.
-   */
-  #try(head: Turn<Granted>, triedAt: number, wasLate = false): Promise<KeptHold | Busy | LockBackendError> {
-    const { clock, store } = this.context;
-    this.room.asked(triedAt);
-    const sent = { mono: triedAt, wall: clock.wall() };
-    return store.acquire((this.#request = this.#requestFor(head))).then(
-      (answer) => {
-        const now = clock.mono();
-        this.room.heard(now);
-        if (!isBusy(answer) && !isInTime(answer, head.settings, now))
-          return this.#tryAgain(answer, triedAt, wasLate).catch((error: unknown) => this.#bear(error, triedAt));
-        this.#failingSince = undefined;
-        return isBusy(answer) ? answer : new KeptHold(answer, this.storeKey, head.settings, sent, now, store, clock);
-      },
-      (error: unknown) => this.#bear(error, triedAt),
-    );
+  #missed(answer: Busy | LockBackendError, triedAt: number): void {
+    this.room.turnAway(triedAt, answer);
+    if (isBusy(answer)) this.line.refused();
+    const next = (): void => {
+      this.attempt(this.context.clock.mono());
+    };
+    if (this.room.head && !this.#wasCutShort(answer))
+      void this.#pause(this.#pauseMs(answer), isBusy(answer)).then(next);
+    else next();
   }
 
-  /** Once, for who does not wait. The first request may have waited for a connection, which says nothing of the next. */
-  async #tryAgain(late: Hold, triedAt: number, wasLate: boolean): Promise<KeptHold | Busy | LockBackendError> {
+  /** A caller that does not wait gets a second attempt after a late grant: the first one may have waited for a connection. */
+  async #tryAgain(late: Hold, { mono: triedAt, wasLate }: Attempt): Promise<void> {
     const error = await this.#returned(late);
     const now = this.context.clock.mono();
     const mayRetry = !wasLate && now - triedAt < OPERATION_TIMEOUT_MS / 2;
-    // Who waits tries again anyway.
+    // A caller that waits tries again anyway.
     if (!mayRetry || !this.room.head?.triesOnce) throw error;
-    return await this.#try(this.room.head, now, true);
+    this.attempt(now, true);
   }
 
-  /** @throws the error, if another attempt makes no sense */
-  #bear(error: unknown, triedAt: number): LockBackendError {
+  /** Goes on after an error, if another attempt makes sense. */
+  #bear(error: unknown, triedAt: number): void {
     const { clock, store } = this.context;
-    // Where the store queues, it was asked long ago.
+    // A store that queues may have been asked long ago.
     this.#failingSince ??= store.backend.waits ? clock.mono() : triedAt;
     const mayRetry = error instanceof LockBackendError && error.transient;
-    if (!mayRetry || clock.mono() - this.#failingSince >= OPERATION_TIMEOUT_MS) throw error;
-    return error;
+    if (mayRetry && clock.mono() - this.#failingSince < OPERATION_TIMEOUT_MS) this.#missed(error, triedAt);
+    else this.#fail(error);
+  }
+
+  #fail(error: unknown): void {
+    this.#abandon();
+    this.line.failed(error);
   }
 
   async #returned(hold: Hold): Promise<LockBackendError> {
@@ -157,7 +188,7 @@ export class Contention<Granted> implements Listener {
     const { maxTurns } = this.context.store.backend;
     // Everybody had left, and before the store had answered somebody new came.
     if (this.#cancelled.aborted) this.#cancelled = new LazyAbort();
-    if (this.#hasPlace && !this.context.store.keepsPlaces(leaseMs)) this.#leavePlace(head.settings);
+    if (this.#hasPlace && !this.context.store.keepsPlaces(leaseMs)) this.#leavePlace();
     const carried = Math.min(turns, maxTurns);
     const mayWait = !head.triesOnce;
     const most = permits === Infinity ? undefined : permits;
@@ -201,7 +232,8 @@ export class Contention<Granted> implements Listener {
       const wake = (): void => {
         if (round.signal.aborted) return;
         timer.cancel();
-        round.abort();
+        // Without a reason Node makes an error with a stack, which delays every hand-off.
+        round.abort('The pause is over.');
         // Of this round: one that is long over must not disarm the next.
         if (this.#wake === wake) this.#wake = undefined;
         resolve();
@@ -222,23 +254,22 @@ export class Contention<Granted> implements Listener {
     const { store } = this.context;
     const keepsPlace = this.#request !== undefined && store.keepsPlaces(this.#request.leaseMs);
     // A place stays when this signal aborts, because the next attempt may be under way.
-    this.#isAnnounced = this.#hasPlace = keepsPlace;
+    this.#isAnnounced = keepsPlace;
+    this.#hasPlace = keepsPlace && this.#request?.mode === 'exclusive';
     await store.freed(this.storeKey, signal, this.since, keepsPlace ? this.#request : this.#request?.wish);
     // If the signal aborts, `freed` tells the store itself that nobody waits any more.
     if (!signal.aborted) this.#isAnnounced = true;
   }
 
   /** The caller that had the place has left, and the store does not queue the lease of the next one. */
-  #leavePlace(next: Settings): void {
-    this.#abandon(this.#owner, this.#request ?? next);
+  #leavePlace(): void {
+    this.line.report(this.context.store.leavePlace(this.storeKey, this.#owner));
     this.#owner = randomUUID();
     this.#hasPlace = false;
   }
 
-  #abandon(owner = this.#owner, asked: LineRequest | Settings | undefined = this.#request): void {
-    if (!asked) return;
-    this.context.store.abandon(this.storeKey, owner, asked.leaseMs, asked).catch((error: unknown) => {
-      this.context.telemetry.trouble('', error);
-    });
+  #abandon(owner = this.#owner): void {
+    const request = this.#request;
+    if (request) this.line.report(this.context.store.abandon(this.storeKey, owner, request.leaseMs, request));
   }
 }

@@ -26,6 +26,15 @@ export class Fifo<T extends FifoEntry<T>> {
     this.#size++;
   }
 
+  /** Puts the entry before all others. */
+  unshift(entry: T): void {
+    entry.behind = this.#head;
+    if (this.#head) this.#head.ahead = entry;
+    else this.#tail = entry;
+    this.#head = entry;
+    this.#size++;
+  }
+
   /** The entry must stand in this queue. */
   remove(entry: T): void {
     const { ahead, behind } = entry;

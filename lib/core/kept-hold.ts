@@ -13,7 +13,7 @@ const GRID_PART = 1 / 250;
 export type LeaseState = 'held' | 'suspect' | 'lost' | 'released';
 
 /** Both clocks at the moment a request was sent. */
-interface Stamp {
+export interface Stamp {
   readonly mono: number;
   readonly wall: number;
 }

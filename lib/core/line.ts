@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { ReleaseRequest } from './backend.js';
-import { Contention } from './contention.js';
+import { Contention, type ContentionListener } from './contention.js';
 import type { LockerContext } from './context.js';
 import type { LockError, LostReason } from './errors.js';
 import type { HeldLease } from './held-lease.js';
@@ -9,9 +9,6 @@ import type { ReleaseResult } from './lease.js';
 import type { Settings } from './options.js';
 import { WaitingRoom } from './waiting-room.js';
 
-/** While the store fails, it is asked for so long to take a place back. */
-const PLACE_MS = 10_000;
-
 /** One for all: a promise per hand-over would be the most expensive part of it. */
 export const RELEASED: Promise<ReleaseResult> = Promise.resolve({ released: true });
 
@@ -19,7 +16,7 @@ export const RELEASED: Promise<ReleaseResult> = Promise.resolve({ released: true
  * All callers of this process who want one key in the same way. The line owns the entry in the store, not its first caller: one
  * contender for all of them, and a hold that passes from turn to turn.
  */
-export abstract class Line {
+export abstract class Line implements ContentionListener {
   protected readonly room: WaitingRoom<HeldLease>;
   #contention: Contention<HeldLease> | undefined;
   /** Releases under way. */
@@ -71,6 +68,18 @@ export abstract class Line {
     this.#isRefused = true;
   }
 
+  contended(kept: KeptHold | undefined): void {
+    this.#contention = undefined;
+    if (kept) this.won(kept);
+    else this.advance();
+  }
+
+  failed(error: unknown): void {
+    this.#contention = undefined;
+    this.room.dismiss(error);
+    this.advance();
+  }
+
   /** Takes the key from all who hold it. */
   abstract revoke(reason: LostReason): void;
 
@@ -94,51 +103,41 @@ export abstract class Line {
     const placed = this.#placed;
     this.#placed = undefined;
     if (!this.room.head) {
-      if (placed) this.report(this.context.store.abandon(this.storeKey, placed, PLACE_MS, { mode: 'exclusive' }));
+      if (placed) this.report(this.context.store.leavePlace(this.storeKey, placed));
       if (this.isEmpty) this.onIdle();
       return;
     }
-    this.#contention = new Contention(this.context, this.storeKey, this.room, this, this.context.clock.mono(), placed);
+    const now = this.context.clock.mono();
+    this.#contention = new Contention(this.context, this.storeKey, this.room, this, now, placed);
     this.#isRefused = false;
-    this.#contention.win().then(
-      (kept) => {
-        this.#contention = undefined;
-        if (kept) this.won(kept);
-        else this.advance();
-      },
-      (error: unknown) => {
-        this.#contention = undefined;
-        this.room.dismiss(error);
-        this.advance();
-      },
-    );
+    this.#contention.attempt(now);
   }
 
-  /** Not `async`: this is on the way of every lock, and each promise has its price. */
+  /** Not `async`: every lock passes here, and each promise costs time. */
   protected giveBack(kept: KeptHold, keepMs: number): Promise<ReleaseResult> {
     if (kept.lostReason) return Promise.resolve({ released: false, reason: kept.lostReason });
     this.#givingBack++;
     kept.finish();
     const { store, clock } = this.context;
-    const releasedAt = clock.mono();
+    const { hold, used } = kept;
+    const keptUntil = keepMs > 0 ? clock.mono() + keepMs : -Infinity;
     if (keepMs <= 0 && kept.settings.mode === 'exclusive') this.#placed ??= this.#again();
-    const released = store.release(this.storeKey, kept.hold, { used: kept.used, keepMs, again: this.#placed });
-    this.advance();
-    return released.then(
-      (wasHeld) => {
-        this.#gaveBack();
-        return wasHeld ? { released: true } : { released: false, reason: 'taken' };
-      },
-      (error: unknown) => {
-        const how = (): ReleaseRequest => ({
-          used: kept.used,
-          keepMs: Math.max(0, keepMs - (clock.mono() - releasedAt)),
-        });
-        this.report(store.releaseLater(this.storeKey, kept.hold, how, kept.endsBy));
-        this.#gaveBack();
-        throw error;
-      },
-    );
+    const how = { used, keepMs, again: this.#placed };
+    return new Promise((resolve, reject) => {
+      store.releaseAndTell(this.storeKey, hold, how, {
+        resolve: (wasHeld) => {
+          this.#gaveBack();
+          resolve(wasHeld ? { released: true } : { released: false, reason: 'taken' });
+        },
+        reject: (error) => {
+          const later = (): ReleaseRequest => ({ used, keepMs: Math.max(0, keptUntil - clock.mono()) });
+          this.report(store.releaseLater(this.storeKey, hold, later, kept.endsBy));
+          this.#gaveBack();
+          reject(error);
+        },
+      });
+      this.advance();
+    });
   }
 
   /** Where the store has a queue, who gives back with callers left gets its next place by the release. */
@@ -155,7 +154,7 @@ export abstract class Line {
   }
 
   /** For what happens when no caller is there to be told. */
-  protected report(work: Promise<unknown>): void {
+  report(work: Promise<unknown>): void {
     work.catch((error: unknown) => {
       this.context.telemetry.trouble('', error);
     });

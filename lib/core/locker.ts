@@ -30,6 +30,7 @@ import {
   type LeadOptions,
   type OnceOptions,
   prepare,
+  prepareForReuse,
   prepareJob,
   prepareLead,
   prepareOnce,
@@ -99,7 +100,7 @@ export class Locker {
    * @throws LockOptionsError
    */
   prepare(options?: UsingOptions): Settings {
-    return prepare(options, this.#defaults);
+    return prepareForReuse(options, this.#defaults);
   }
 
   /**

@@ -156,7 +156,7 @@ const READERS: Readonly<Record<keyof UsingOptions, Reader>> = {
   },
 };
 
-/** Options that were read once and need no second look; made by {@link prepare}. */
+/** Options that were read once and need no second look; made by {@link prepareForReuse}. */
 const prepared = new WeakSet<object>();
 
 /**
@@ -168,13 +168,21 @@ export function prepare(options: unknown, defaults: Settings = DEFAULTS): Settin
   if (options === undefined) return defaults;
   if (typeof options !== 'object' || options === null) throw new LockOptionsError('options', 'must be an object.');
   if (prepared.has(options)) return options as Settings;
-  const read = Object.assign({}, ...readAll(options, READERS, '')) as Partial<Settings>;
+  const read = readAll(options, READERS, '');
+  if (read === undefined) return defaults;
   if (read.permits !== undefined && read.mode === 'exclusive')
     throw new LockOptionsError('permits', "lets several callers in at once, so `mode` must not be 'exclusive'.");
   const settings: Settings = { ...defaults, ...read, ...(read.permits === undefined ? {} : { mode: 'shared' }) };
   if (settings.minHoldMs > settings.maxHoldMs) {
     throw new LockOptionsError('minHold', 'must not be longer than `maxHold`.');
   }
+  return settings;
+}
+
+/** As {@link prepare}, for settings that come back as options. Remembering them costs too much to do it for every call. */
+export function prepareForReuse(options: unknown, defaults: Settings): Settings {
+  // A copy, because the caller may get it as it is.
+  const settings = prepare(options, { ...defaults });
   prepared.add(settings);
   return settings;
 }
@@ -212,16 +220,22 @@ function asLongAsItTakes(settings: Settings): Settings {
   return { ...settings, waitMs: MAX_LEASE_MS };
 }
 
-/** Reads own properties only: what hides in a prototype is no option. */
-function readAll(options: object, readers: Readonly<Record<string, Reader>>, path: string): Partial<Settings>[] {
-  return Object.keys(options).map((name) => {
+/** Reads own properties only: what hides in a prototype is no option. Returns `undefined` if no option is set. */
+function readAll(
+  options: object,
+  readers: Readonly<Record<string, Reader>>,
+  path: string,
+): Partial<Settings> | undefined {
+  let read: Partial<Settings> | undefined;
+  for (const name of Object.keys(options)) {
     if (!Object.hasOwn(readers, name)) {
       const known = Object.keys(readers).join(', ');
       throw new LockOptionsError(path + name.slice(0, 50), `is unknown here; known are ${known}.`);
     }
     const value: unknown = (options as Record<string, unknown>)[name];
-    return value === undefined ? {} : (readers[name]?.(value) ?? {});
-  });
+    if (value !== undefined) read = Object.assign(read ?? {}, readers[name]?.(value));
+  }
+  return read;
 }
 
 const HAND_OVER: Readonly<Record<keyof HandOver, Reader>> = {
@@ -235,7 +249,7 @@ const HAND_OVER: Readonly<Record<keyof HandOver, Reader>> = {
 function readHandOver(value: unknown): Partial<Settings> {
   if (value === false) return { turns: 1, handOverMs: 0 };
   if (typeof value === 'object' && value !== null) {
-    return Object.assign({}, ...readAll(value, HAND_OVER, 'handOver.')) as Partial<Settings>;
+    return readAll(value, HAND_OVER, 'handOver.') ?? {};
   }
   throw new LockOptionsError('handOver', 'must be `false` or an object with `turns` and `time`.');
 }

@@ -12,11 +12,14 @@ import type { AlarmClock } from './alarm-clock.js';
 import { OPERATION_TIMEOUT_MS } from './deadline.js';
 import type { LineRequest } from './line-request.js';
 import type { MarkStore, ReadMark } from './marks.js';
-import { isLockError, LockBackendError, type LockError, LockOptionsError, LockShutdownError } from './errors.js';
+import { isLockError, type LockError, LockOptionsError, LockShutdownError } from './errors.js';
+import { type Outcome, StoreCall, storeError } from './store-call.js';
 
 /** Between two attempts to give something back to a store that fails. */
 const SHORTEST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 5_000;
+/** A store that fails is asked for so long to take a place back. */
+const PLACE_MS = 10_000;
 
 /**
  * A backend whose every call ends: each has a bound, because drivers have been seen to wait for ever, and
@@ -40,19 +43,19 @@ export class Store {
    * A grant that comes after the bound is given back. A store that queues waits as long as the signal lets it, and has
    * to answer within the bound from then on.
    */
-  acquire(request: LineRequest): Promise<Hold | Busy> {
-    const answer = this.#start(request.key, () => this.backend.acquire(request));
-    const { waits, hasTimeouts } = this.backend;
-    if (hasTimeouts || !waits || !request.mayWait) return this.#boundedAcquire(request.key, answer);
-    return new Promise((resolve, reject) => {
-      request.cancelled.onAbort(() => {
-        // Not `resolve(…)`: an answer that had failed long before the abort would be a rejection that nobody handles.
-        this.#boundedAcquire(request.key, answer).then(resolve, reject);
+  acquire(request: LineRequest, outcome: Outcome<Hold | Busy>): void {
+    const { key } = request;
+    const answer = this.#start(key, () => this.backend.acquire(request));
+    const call = new StoreCall(this.backend.name, 'acquire', key, answer, outcome);
+    if (this.backend.hasTimeouts) return;
+    const bound = (): void => {
+      call.bound(this.clock, () => {
+        const back = answer.then((late) => isBusy(late) || this.release(key, late, { used: 0 }));
+        void this.follow(back.catch(() => undefined));
       });
-      answer.then(resolve, (cause: unknown) => {
-        reject(this.#errorOf('acquire', request.key, cause));
-      });
-    });
+    };
+    if (this.backend.waits && request.mayWait) request.cancelled.onAbort(bound);
+    else bound();
   }
 
   /** Settles when the key may be free. Who gives up takes back its word in the store: that, too, ends before the store is closed. */
@@ -66,8 +69,15 @@ export class Store {
   }
 
   release(key: string, hold: Hold, how: ReleaseRequest): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      this.releaseAndTell(key, hold, how, { resolve, reject });
+    });
+  }
+
+  /** As {@link release}, without a promise. */
+  releaseAndTell(key: string, hold: Hold, how: ReleaseRequest, outcome: Outcome<boolean>): void {
     const answer = this.#start(key, () => hold.release(how));
-    return this.#bounded('release', key, answer);
+    this.#tell('release', key, answer, outcome);
   }
 
   /** Repeats a release whose outcome is unknown, until the lease has ended by itself; once more when all closes. */
@@ -92,6 +102,11 @@ export class Store {
       return this.#bounded('abandon', key, answer);
     };
     return this.follow(attempt().catch(() => this.#repeat(attempt, until)));
+  }
+
+  /** Takes back the place of `owner` in the queue, and what was granted to it. */
+  leavePlace(key: string, owner: string): Promise<void> {
+    return this.abandon(key, owner, PLACE_MS, { mode: 'exclusive' });
   }
 
   /** @throws LockOptionsError when it keeps no marks */
@@ -120,7 +135,7 @@ export class Store {
 
   ping(): Promise<void> {
     const answer = this.#start(undefined, () => this.backend.ping());
-    return this.#within('ping', undefined, answer);
+    return this.#bounded('ping', undefined, answer);
   }
 
   async close(): Promise<void> {
@@ -128,7 +143,7 @@ export class Store {
     await this.#backgroundSettled();
     const answer = this.#start(undefined, async () => this.backend.close?.());
     this.#closed = true;
-    await this.#within('close', undefined, answer);
+    await this.#bounded('close', undefined, answer);
   }
 
   /**
@@ -143,7 +158,7 @@ export class Store {
         return hold.deadline;
       });
     } catch (cause) {
-      throw this.#errorOf('renew', key, cause);
+      throw storeError(this.backend.name, 'renew', key, cause);
     }
   }
 
@@ -152,13 +167,6 @@ export class Store {
     if (!hold.admits) return Promise.resolve(false);
     const answer = this.#start(key, () => hold.admits?.() ?? Promise.resolve(false));
     return this.#bounded('say whether others wait', key, answer);
-  }
-
-  #boundedAcquire(key: string, answer: Promise<Hold | Busy>): Promise<Hold | Busy> {
-    return this.#bounded('acquire', key, answer, () => {
-      const back = answer.then((late) => isBusy(late) || this.release(key, late, { used: 0 }));
-      void this.follow(back.catch(() => undefined));
-    });
   }
 
   async #insist<T>(attempt: () => Promise<T>, onFailure: (error: LockError) => void): Promise<T> {
@@ -247,43 +255,15 @@ export class Store {
     }
   }
 
-  /** What is done for a key. */
-  #bounded<T>(operation: string, key: string, answer: Promise<T>, onSilence?: () => void): Promise<T> {
-    if (!this.backend.hasTimeouts) return this.#within(operation, key, answer, onSilence);
-    return answer.catch((cause: unknown) => {
-      throw this.#errorOf(operation, key, cause);
+  #bounded<T>(operation: string, key: string | undefined, answer: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#tell(operation, key, answer, { resolve, reject });
     });
   }
 
-  /** No `async` and one promise: this is on the way of every lock. */
-  #within<T>(operation: string, key: string | undefined, answer: Promise<T>, onSilence?: () => void): Promise<T> {
-    return new Promise<T>((resolve, reject) => {
-      const fallSilent = (): void => {
-        reject(this.#silence(operation, key));
-        onSilence?.();
-      };
-      const timer = this.clock.at(this.clock.mono() + OPERATION_TIMEOUT_MS, fallSilent, { afterReading: true });
-      answer.then(
-        (value) => {
-          timer.cancel();
-          resolve(value);
-        },
-        (cause: unknown) => {
-          timer.cancel();
-          reject(this.#errorOf(operation, key, cause));
-        },
-      );
-    });
-  }
-
-  #silence(operation: string, key: string | undefined): LockBackendError {
-    const message = `The lock store did not answer ${operation} within ${String(OPERATION_TIMEOUT_MS)} ms. Check that it is reachable.`;
-    return new LockBackendError(message, { key, backend: this.backend.name, outcome: 'unknown' });
-  }
-
-  #errorOf(operation: string, key: string | undefined, cause: unknown): LockError {
-    if (isLockError(cause)) return cause;
-    const message = `The lock store failed to ${operation}. Check that it is reachable and healthy.`;
-    return new LockBackendError(message, { key, backend: this.backend.name, cause, outcome: 'unknown' });
+  #tell<T>(operation: string, key: string | undefined, answer: Promise<T>, outcome: Outcome<T>): void {
+    const call = new StoreCall(this.backend.name, operation, key, answer, outcome);
+    // The backend's own time-outs cover only calls for a key.
+    if (key === undefined || !this.backend.hasTimeouts) call.bound(this.clock);
   }
 }

@@ -33,7 +33,8 @@ export function partEncoder(
     (char) => `\\u{${char.codePointAt(0)?.toString(16) ?? ''}}`,
   );
   const special = new RegExp(`[${codePoints.join('')}]`, 'gu');
-  return (text) => text.replace(special, percentEncode);
+  // Most values need no escape, and `search` is much faster than `replace` with a function.
+  return (text) => (text.search(special) < 0 ? text : text.replace(special, percentEncode));
 }
 
 // Always two digits: control characters, the only bytes with one, got refused before.

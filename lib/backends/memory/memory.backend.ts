@@ -224,9 +224,10 @@ export class MemoryBackend implements LockBackend {
   }
 
   #wake(key: string): void {
+    const sleepers = this.#sleepers.get(key);
+    if (!sleepers) return;
     const isFree = !(this.#live(key, this.#clock.mono()) instanceof Sharers);
-    for (const { wake, isAlone } of this.#sleepers.get(key) ?? [])
-      if (isFree || (!isAlone && !this.#isWantedAlone(key))) wake();
+    for (const { wake, isAlone } of sleepers) if (isFree || (!isAlone && !this.#isWantedAlone(key))) wake();
   }
 
   #isWantedAlone(key: string): boolean {

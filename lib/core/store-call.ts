@@ -1,0 +1,56 @@
+import type { AlarmClock } from './alarm-clock.js';
+import type { ClockTimer } from './clock.js';
+import { OPERATION_TIMEOUT_MS } from './deadline.js';
+import { isLockError, LockBackendError, type LockError } from './errors.js';
+
+/** Callbacks in place of a promise: under AsyncLocalStorage, promises are the largest cost of a lock. They must not throw. */
+export interface Outcome<T> {
+  resolve(value: T): void;
+  reject(error: LockError): void;
+}
+
+/** One call to a store. It tells its outcome once, and never synchronously. */
+export class StoreCall<T> {
+  #outcome: Outcome<T> | undefined;
+  #timer: ClockTimer | undefined;
+
+  constructor(
+    private readonly backend: string,
+    private readonly operation: string,
+    private readonly key: string | undefined,
+    answer: Promise<T>,
+    outcome: Outcome<T>,
+  ) {
+    this.#outcome = outcome;
+    answer.then(
+      (value) => this.#end()?.resolve(value),
+      (cause: unknown) => this.#end()?.reject(storeError(backend, operation, key, cause)),
+    );
+  }
+
+  /** The call fails if the store does not answer within 2 s from now. */
+  bound(clock: AlarmClock, onSilence?: () => void): void {
+    if (!this.#outcome) return;
+    const fallSilent = (): void => {
+      const { backend, operation, key } = this;
+      const message = `The lock store did not answer ${operation} within ${String(OPERATION_TIMEOUT_MS)} ms. Check that it is reachable.`;
+      onSilence?.();
+      this.#end()?.reject(new LockBackendError(message, { key, backend, outcome: 'unknown' }));
+    };
+    this.#timer = clock.at(clock.mono() + OPERATION_TIMEOUT_MS, fallSilent, { afterReading: true });
+  }
+
+  #end(): Outcome<T> | undefined {
+    const outcome = this.#outcome;
+    this.#outcome = undefined;
+    this.#timer?.cancel();
+    return outcome;
+  }
+}
+
+/** Turns whatever a driver throws into a LockError. */
+export function storeError(backend: string, operation: string, key: string | undefined, cause: unknown): LockError {
+  if (isLockError(cause)) return cause;
+  const message = `The lock store failed to ${operation}. Check that it is reachable and healthy.`;
+  return new LockBackendError(message, { key, backend, cause, outcome: 'unknown' });
+}
