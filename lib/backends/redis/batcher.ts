@@ -1,6 +1,7 @@
+import { AlarmClock } from '../../core/alarm-clock.js';
+import { systemClock } from '../../core/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
 import { Fifo, type FifoEntry } from '../../core/fifo.js';
-import { watchdog } from '../../core/watchdog.js';
 import { isRefusal } from './redis.errors.js';
 import { type Reply, runScript, type ScriptClient } from './run-script.js';
 
@@ -61,11 +62,13 @@ export class Batcher {
   readonly #groups = new Map<string, Group>();
   /** Those that were given something in this tick. */
   #due: Group[] = [];
+  /** One timer serves all batches. */
+  readonly #clock = new AlarmClock(systemClock);
 
   constructor(
     private readonly client: () => ScriptClient,
-    /** What the script wants to know beside its operations. */
-    private readonly shared: () => readonly (string | number)[],
+    /** The lines that the script reads before its operations. */
+    private readonly header: () => string,
   ) {}
 
   /** @param isUrgent whether it may overtake others of its group that are not written yet */
@@ -78,9 +81,11 @@ export class Batcher {
     else if (waiting === 1) this.#flushSoon(group);
   }
 
+  /** An idle server gets its work in this tick. While it is busy, a whole turn of the event loop is collected. */
   #flushSoon(group: Group): void {
-    if (this.#due.length === 0) setImmediate(this.#flush);
-    this.#due.push(group);
+    if (this.#due.push(group) > 1) return;
+    if (group.underWay === 0) process.nextTick(this.#flush);
+    else setImmediate(this.#flush);
   }
 
   readonly #flush = (): void => {
@@ -95,15 +100,15 @@ export class Batcher {
 
   #write(group: Group, batch: readonly Operation[]): void {
     const keys: string[] = [];
-    const lines = [...this.shared()];
+    let text = this.header();
     for (const operation of batch) {
       for (const key of operation.keys) keys.push(key);
-      for (let i = 0; i < LINES; i++) lines.push(operation.call[i] ?? '');
+      for (let i = 0; i < LINES; i++) text += `${String(operation.call[i] ?? '')}\n`;
     }
     let isOver = false;
     const end = (): void => {
       isOver = true;
-      stopWatching();
+      alarm.cancel();
       group.underWay -= batch.length;
       this.#send(group);
       // In a cluster each key is a group of its own; elsewhere there is only one, and it stays.
@@ -121,8 +126,6 @@ export class Batcher {
     };
     const sent = performance.now();
     group.underWay += batch.length;
-    // A driver has been seen to wait for ever.
-    const stopWatching = watchdog(ANSWERED_WITHIN_MS, fallSilent);
     const settle = (replies: readonly unknown[]): void => {
       if (isOver) return;
       end();
@@ -132,6 +135,8 @@ export class Batcher {
         else operation.onError(new Error('not an answer to all that was sent'));
       });
     };
-    runScript(this.client(), keys, lines).then(settle, fail);
+    // A driver has been seen to wait for ever.
+    const alarm = this.#clock.at(sent + ANSWERED_WITHIN_MS, fallSilent, { afterReading: true });
+    runScript(this.client(), keys, text).then(settle, fail);
   }
 }

@@ -4,20 +4,17 @@ export interface Block {
   readonly count: number;
 }
 
-const FORM = /^(\d+)\.(\d+)\./;
-
-/** Whether a lock that holds this value is `owner`'s. */
-export function isBlockOf(owner: string, value: string): boolean {
-  const block = FORM.exec(value);
-  return block !== null && value.slice(block[0].length) === owner;
+/** What a lock of ours holds: `<first token>.<count>.<owner>`, and its parts. */
+export interface LockValue extends Block {
+  readonly text: string;
+  readonly owner: string;
 }
 
-/**
- * @param value what a lock of ours holds: `<first token>.<count>.<owner>`
- * @throws when it is none: then nobody has granted anything
- */
-export function blockOf(value: string): Block {
-  const [, first, count] = FORM.exec(value) ?? [];
-  if (first === undefined || count === undefined) throw new Error('not the value of a lock');
-  return { first: BigInt(first), count: Number(count) };
+const FORM = /^(\d+)\.(\d+)\./;
+
+/** @returns `undefined` if the text is not the value of a lock */
+export function readLockValue(text: string): LockValue | undefined {
+  const parts = FORM.exec(text);
+  if (parts?.[1] === undefined) return undefined;
+  return { text, first: BigInt(parts[1]), count: Number(parts[2]), owner: text.slice(parts[0].length) };
 }

@@ -18,7 +18,7 @@ export interface KeyNames {
  */
 export function keyNames(key: string, lock: string, { keyPrefix = '', isCluster = false } = {}): KeyNames {
   const hashed = keyPrefix + lock;
-  const tag = /^[^{]*\{([^}]+)\}/.exec(hashed)?.[1];
+  const tag = hashed.includes('{') ? /^[^{]*\{([^}]+)\}/.exec(hashed)?.[1] : undefined;
   if (isCluster && tag === undefined && hashed.includes('}')) {
     const message = 'A key with } and without a hash tag has no fixed place in a cluster. Use another key, or a {tag}.';
     throw new LockKeyError(message, { key, backend: 'redis' });

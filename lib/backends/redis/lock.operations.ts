@@ -1,6 +1,6 @@
 import type { AcquireRequest, ReleaseRequest } from '../../core/backend.js';
 import { Batcher, type Operation } from './batcher.js';
-import { type Block, isBlockOf } from './block.js';
+import { type Block, type LockValue, readLockValue } from './block.js';
 import type { KeyNames } from './key-names.js';
 import type { Reply, ScriptClient } from './run-script.js';
 import { isCrossSlot, isUnstable, redisError } from './redis.errors.js';
@@ -18,7 +18,7 @@ export interface Refused {
 
 interface Given {
   readonly granted: true;
-  readonly value: string;
+  readonly value: LockValue;
   /** How many permits there are at present, if somebody names fewer. */
   readonly permits: number | undefined;
 }
@@ -88,7 +88,7 @@ export class LockOperations {
     const batcherOf = (lane: Lane): Batcher =>
       new Batcher(
         () => client(lane),
-        () => [address(), gapMs],
+        () => `${address()}\n${String(gapMs)}\n`,
       );
     const grants = batcherOf('grants');
     this.#batchers = hasLanes
@@ -233,8 +233,10 @@ function isDone(reply: Reply): boolean {
 /** A grant names its owner: what was spoilt on its way grants nobody a key. */
 function answerOf(reply: Reply, owner: string, sent: number): Answer {
   if (reply.startsWith('1 ')) {
-    const [, value = '', permits] = reply.split(' ');
-    if (isBlockOf(owner, value) && (permits === undefined || /^\d+$/.test(permits)))
+    const space = reply.indexOf(' ', 2);
+    const value = readLockValue(space < 0 ? reply.slice(2) : reply.slice(2, space));
+    const permits = space < 0 ? undefined : reply.slice(space + 1);
+    if (value?.owner === owner && (permits === undefined || /^\d+$/.test(permits)))
       return { granted: true, value, permits: permits === undefined ? undefined : Number(permits), sent };
   }
   const [done, remainingMs = NaN, serverMicros = NaN, isHead] = reply.split(' ').map(Number);

@@ -16,13 +16,14 @@ export const LONGEST_ALIVE_MS = 5_000;
  * First write of a release is DEL or PEXPIRE, and `renew` writes nothing else: a full server accepts them.
  */
 export const SOURCE = `
+local redis, string, tonumber, KEYS = redis, string, tonumber, KEYS
 local text = ARGV[1]
 local channel, gap, at = string.match(text, '^([^\\n]*)\\n([^\\n]*)\\n()')
 -- Its name, four arguments, and where the next one begins.
 local OPERATION = '^([^\\n]*)\\n([^\\n]*)\\n([^\\n]*)\\n([^\\n]*)\\n([^\\n]*)\\n()'
 local time = redis.call('TIME')
 local now_us = time[1] * 1000000 + time[2]
-local DAY_MS = 86400000
+local DAY_MS, DAY_AND_A_MS = 86400000, '86400001'
 local replies, k = {}, 1
 ${QUICK_SOURCE}
 local LONGEST_ALIVE_MS = ${String(LONGEST_ALIVE_MS)}
@@ -46,8 +47,8 @@ end
 -- nobody has to ask the queue where there is none.
 local function set_floor(token)
   last = token
-  local ms = DAY_MS
-  if token > now_us then ms = whole(DAY_MS + math.ceil((token - now_us) / 1000)) end
+  local ms = DAY_AND_A_MS
+  if token - now_us > 1000 then ms = whole(DAY_MS + math.ceil((token - now_us) / 1000)) end
   redis.call('SET', floor, whole(is_queued and -token or token), 'PX', ms)
 end
 

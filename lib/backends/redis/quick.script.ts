@@ -1,9 +1,11 @@
 /**
- * How the script begins: it takes, renews and gives back keys for which nobody waits, as most are. It makes no function, because that
- * would cost more than all that it does. At the first operation that needs more it stops, before it has written anything for that one,
- * and the rest of the script goes on from there. Both must do the same for such keys.
+ * The first part of the script takes, renews and releases keys that nobody waits for. It defines no function, because that would cost
+ * more than its work. It stops at the first operation that needs more, before it writes anything for it. The rest of the script goes on
+ * from there. Both parts must do the same for such keys.
  */
 export const QUICK_SOURCE = `
+-- Lua needs more time to print a number than Redis to run a command. So the keys of a batch share these texts.
+local now_text, floor_token, floor_text
 while gap == '0' and at <= #text do
   -- acquire: owner, lease, turns; renew: held, lease; release: held, used, keep
   local name, who, number, third, _, after = string.match(text, OPERATION, at)
@@ -17,18 +19,26 @@ while gap == '0' and at <= #text do
     local last = tonumber(found[2] or 0)
     if found.err or not last or last < 0 then break end
     if name == 'acquire' then
-      local value = string.format('%.0f.%s.%s', math.max(now_us, last + 1), third, who)
-      if found[1] or not (redis.pcall('SET', lock, value, 'PX', number, 'NX') or {}).ok then break end
-      last = math.max(now_us, last + 1) + third - 1
+      if found[1] then break end
+      now_text = now_text or time[1] .. string.sub('00000' .. time[2], -6)
+      local first = last < now_us and now_us or last + 1
+      local value = (first == now_us and now_text or string.format('%.0f', first)) .. '.' .. third .. '.' .. who
+      if not (redis.pcall('SET', lock, value, 'PX', number, 'NX') or {}).ok then break end
+      last = first + third - 1
       reply = '1 ' .. value
     else
       if found[1] ~= who or redis.pcall('DEL', lock) ~= 1 then break end
-      local first, count = string.match(who, '^(%d+)%.(%d+)')
-      last = last > now_us and number + 0 < count + 0 and first + number - 1
+      if last > now_us then
+        local first, count = string.match(who, '^(%d+)%.(%d+)')
+        last = number + 0 < count + 0 and first + number - 1
+      else
+        last = false
+      end
     end
     if last then
-      local ms = DAY_MS + math.max(0, math.ceil((last - now_us) / 1000))
-      local set = redis.pcall('SET', floor, string.format('%.0f', last), 'PX', string.format('%.0f', ms))
+      if last ~= floor_token then floor_token, floor_text = last, string.format('%.0f', last) end
+      local ms = last - now_us <= 1000 and DAY_AND_A_MS or string.format('%.0f', DAY_MS + math.ceil((last - now_us) / 1000))
+      local set = redis.pcall('SET', floor, floor_text, 'PX', ms)
       if set.err then reply = '- ' .. set.err end
     end
     k = k + 4

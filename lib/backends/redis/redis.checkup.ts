@@ -93,7 +93,7 @@ async function tryRights(client: RedisClient, operations: LockOperations, probe:
   try {
     const held = await operations.acquire(probe, { ...request, owner: holder }, 0);
     await operations.acquire(probe, { ...request, owner: waiter }, request.leaseMs);
-    if (held.granted) await operations.renew(probe, held.value, request.leaseMs);
+    if (held.granted) await operations.renew(probe, held.value.text, request.leaseMs);
     await Promise.all([operations.leave(probe, holder), operations.leave(probe, waiter)]);
   } catch (error) {
     // Whose rights end at a namespace may not touch the probe, and need not.

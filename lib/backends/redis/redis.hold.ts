@@ -1,11 +1,11 @@
 import type { Hold, ReleaseRequest } from '../../core/backend.js';
 import { deadlineOf } from '../../core/deadline.js';
-import { blockOf } from './block.js';
+import type { LockValue } from './block.js';
 import type { LockOperations } from './lock.operations.js';
 import type { KeyNames } from './key-names.js';
 
 export interface Granted {
-  readonly value: string;
+  readonly value: LockValue;
   readonly deadline: number;
   readonly grantedMs?: number;
   readonly permits?: number | undefined;
@@ -26,14 +26,14 @@ export class RedisHold implements Hold {
     private readonly operations: LockOperations,
     { value, deadline, grantedMs, permits }: Granted,
   ) {
-    const { first, count } = blockOf(value);
+    const { first, count, text } = value;
     this.first = first;
     this.count = count;
     this.deadline = deadline;
     if (grantedMs !== undefined) this.grantedMs = grantedMs;
     this.permits = permits;
-    if (value.endsWith('~')) this.admits = () => operations.admits(names, value);
-    this.#value = value;
+    if (text.endsWith('~')) this.admits = () => operations.admits(names, text);
+    this.#value = text;
   }
 
   async renew(leaseMs: number): Promise<number | false> {

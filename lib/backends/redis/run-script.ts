@@ -16,15 +16,14 @@ const SHA = createHash('sha1').update(SOURCE).digest('hex');
  * Runs a batch; the server may have forgotten the script: after a restart, a failover, SCRIPT FLUSH.
  *
  * @returns a {@link Reply} for each operation, or anything where it was spoilt on its way
- * @param lines channel, gap, and for each operation its name and four arguments, none of which has a line break: one
- *   argument, because a driver spends more on many small ones than the server does on reading lines
+ * @param text a line each for the channel, the gap, and the name and four arguments of each operation. It is one argument, because
+ *   many small ones cost the driver more time than lines cost the server
  */
 export async function runScript(
   client: ScriptClient,
   keys: readonly string[],
-  lines: readonly (string | number)[],
+  text: string,
 ): Promise<readonly unknown[]> {
-  const text = `${lines.join('\n')}\n`;
   try {
     return checked(await client.evalsha(SHA, keys.length, ...keys, text));
   } catch (error) {

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
 import { watchdog } from '../../core/watchdog.js';
+import { type LockValue, readLockValue } from './block.js';
 import { COUNTED } from './queue.script.js';
 import type { RedisClient } from './redis.client.js';
 
@@ -10,8 +11,7 @@ export interface PushedGrant {
   readonly madeMicros: number;
   /** How long it lasts from then on, in ms. */
   readonly lengthMs: number;
-  /** What the lock holds: `<first token>.<count>.<owner>`. */
-  readonly value: string;
+  readonly value: LockValue;
 }
 
 export interface WakeListener {
@@ -28,7 +28,7 @@ export interface WakeListener {
 const VERIFY_MS = 10_000;
 const REPEAT_MS = 1_000;
 
-const GRANTED = /^granted (\d+) (\d+) (\d+\.\d+\.(.*))$/s;
+const GRANTED = /^granted (\d+) (\d+) (.*)$/s;
 const LOOK = /^look (\d+) (.*)$/s;
 
 /** The one channel on which this process hears that it was granted a key; one connection, however many locks. */
@@ -102,9 +102,10 @@ export class WakeChannel {
   }
 
   #hear(message: string): void {
-    const [, madeMicros, lengthMs, value, owner] = GRANTED.exec(message) ?? [];
-    if (owner !== undefined && value !== undefined) {
-      this.listener.onGranted(owner, { madeMicros: Number(madeMicros), lengthMs: Number(lengthMs), value });
+    const grant = GRANTED.exec(message);
+    const value = grant && readLockValue(grant[3] ?? '');
+    if (value) {
+      this.listener.onGranted(value.owner, { madeMicros: Number(grant[1]), lengthMs: Number(grant[2]), value });
       return;
     }
     const [, inMs, sleeper] = LOOK.exec(message) ?? [];

@@ -56,6 +56,21 @@ describe('many operations at once on one Redis', () => {
     await refusal;
   });
 
+  it('an idle server gets its work before the event loop turns, and a busy one after that', async () => {
+    const tick = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
+    const released = [release(), release()];
+    await tick();
+    expect(sizes()).toEqual([2]);
+    for (let i = 0; i < 3; i++) {
+      released.push(release());
+      await tick();
+    }
+    await turn();
+    expect(sizes()).toEqual([2, 3]);
+    while (server.isAsked) await server.answer();
+    await Promise.all(released);
+  });
+
   it('few batches are under way; the next ones go when an answer has come, and all are done', async () => {
     const released = Promise.all(Array.from({ length: 1_000 }, release));
     await turn();
@@ -82,10 +97,10 @@ describe('many operations at once on one Redis', () => {
   });
 
   it('where the server is silent, what waits behind it fails as well, and is never written', async () => {
-    jest.useFakeTimers({ doNotFake: ['setImmediate', 'performance'] });
+    jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick'] });
     const ends = Array.from({ length: 1_000 }, () => release().catch((error: unknown) => error));
     await turn();
-    jest.advanceTimersByTime(1_800);
+    jest.advanceTimersByTime(1_801);
     for (const error of await Promise.all(ends)) {
       expect(error).toMatchObject({ code: 'LOCK_BACKEND', transient: true, outcome: 'unknown' });
     }
@@ -110,7 +125,7 @@ describe('many operations at once on one Redis', () => {
   });
 
   it('what is asked for when a late answer has come is not forgotten', async () => {
-    jest.useFakeTimers({ doNotFake: ['setImmediate', 'performance'] });
+    jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick'] });
     const twice = release().then(release);
     await turn();
     jest.advanceTimersByTime(1_800);
@@ -121,7 +136,7 @@ describe('many operations at once on one Redis', () => {
   });
 
   it('an answer that came while this process stood still counts', async () => {
-    jest.useFakeTimers({ doNotFake: ['setImmediate', 'performance'] });
+    jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick'] });
     const released = release();
     await turn();
     // The timer is due, and only then is the answer read.

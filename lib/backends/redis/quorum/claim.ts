@@ -1,7 +1,7 @@
 import { type AcquireRequest, type Busy, isBusy } from '../../../core/backend.js';
 import { deadlineOf, driftMs } from '../../../core/deadline.js';
 import { LockBackendError } from '../../../core/errors.js';
-import { type Block, blockOf } from '../block.js';
+import type { Block } from '../block.js';
 import { Member } from './member.js';
 import { QuorumHold } from './quorum.hold.js';
 import { collided, LONGEST_ROUND_MS, type Quorum } from './quorum.js';
@@ -31,7 +31,7 @@ export async function claim(quorum: Quorum, request: AcquireRequest, standBack: 
       giveBack();
       return grants;
     }
-    const block = largest(grants.map(({ value }) => blockOf(value)));
+    const block = largest(grants.map(({ value }) => value));
     const raised = members.map((member) => member.raise(block));
     if (!(await quorum.agree('confirm the token', key, raised, until))) {
       giveBack();
