@@ -44,6 +44,8 @@ const BENCHES = {
   'redis-memory': redisMemory,
   'postgres-uncontended': sqlUncontended('postgres'),
   'mariadb-uncontended': sqlUncontended('mariadb'),
+  'postgres-new-keys': sqlUncontended('postgres', 'always a new key'),
+  'mariadb-new-keys': sqlUncontended('mariadb', 'always a new key'),
   'postgres-distinct': sqlDistinct('postgres'),
   'mariadb-distinct': sqlDistinct('mariadb'),
   'postgres-contended': sqlContended('postgres'),

@@ -30,10 +30,14 @@ export async function openMariadb({ url, connections }: DatabaseSettings): Promi
 function runOn(connection: Pick<Connection, 'execute'>): Database['run'] {
   return ({ text }, values = []) =>
     new Promise((resolve, reject) => {
-      connection.execute({ sql: text, values: values as QueryValues, rowsAsArray: true }, (error, result) => {
+      const settle = (error: Error | null, result: unknown): void => {
         if (error) reject(error);
         else resolve(result);
-      });
+      };
+      // mysql2 is faster without options.
+      if (text.startsWith('SELECT'))
+        connection.execute({ sql: text, values: values as QueryValues, rowsAsArray: true }, settle);
+      else connection.execute(text, values as string[], settle);
     });
 }
 

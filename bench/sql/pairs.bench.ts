@@ -3,7 +3,7 @@ import type { Bench } from '../support/bench.js';
 import { inChild } from '../support/child.js';
 import { type SqlRun, TITLES, uncontendedField } from './field.js';
 import { onSql } from './on-sql.js';
-import { manyPairs, onePair } from './pairs.work.js';
+import { manyPairs, newPairs, onePair } from './pairs.work.js';
 
 const KEYS = 64;
 const TIMES = { leaseMs: 10_000, waitMs: 15_000 };
@@ -11,15 +11,15 @@ const ROW = 'sql/row';
 const VERROU = 'sql/verrou';
 const OURS = 'sql/nestjs-locked';
 
-const one: SqlRun = (engine, entrant, { ms }) =>
-  onSql(engine, (url) => inChild('sql/pairs.work', onePair, { ...entrant, ...TIMES, url, ms }));
-
 const many: SqlRun = (engine, entrant, { ms }) =>
   onSql(engine, (url) => inChild('sql/pairs.work', manyPairs, { ...entrant, ...TIMES, url, ms, keys: KEYS }));
 
-export function sqlUncontended(engine: SqlEngine): Bench {
+export function sqlUncontended(engine: SqlEngine, keys: 'one key' | 'always a new key' = 'one key'): Bench {
+  const work = keys === 'one key' ? onePair : newPairs;
+  const one: SqlRun = (_, entrant, { ms }) =>
+    onSql(engine, (url) => inChild('sql/pairs.work', work, { ...entrant, ...TIMES, url, ms }));
   return {
-    name: `${TITLES[engine]}, one process, one key, nobody else wants it`,
+    name: `${TITLES[engine]}, one process, ${keys}, nobody else wants it`,
     settings: 'server defaults, prepared statements, one connection for the floor; statements counted in the driver',
     contestants: uncontendedField(engine, one, {
       'bare INSERT + DELETE': { module: ROW, poolSize: 1 },

@@ -13,6 +13,12 @@ export async function onePair({ ms, ...settings }: Pairs): Promise<Figures> {
   return await countingStatements(settings, 1, (pair) => timePairs(ms, () => pair(nameOf(0))));
 }
 
+/** One worker, and each key is used only once, as the key of an order is. */
+export async function newPairs({ ms, ...settings }: Pairs): Promise<Figures> {
+  let last = 0;
+  return await countingStatements(settings, 1, (pair) => timePairs(ms, () => pair(nameOf(++last))));
+}
+
 /** As many workers as keys, each on its own. */
 export async function manyPairs({ ms, keys, ...settings }: Pairs & { keys: number }): Promise<Figures> {
   return await countingStatements(settings, keys, (pair) => countPairs(ms, keys, pair));
@@ -31,7 +37,7 @@ async function countingStatements(
     await release();
     pairs++;
   };
-  // Connects, and prepares; no key is new while it is measured.
+  // Connects, prepares statements, and makes the rows of these keys.
   await Promise.all(Array.from({ length: keys }, (_, i) => pair(nameOf(i))));
   pairs = 0;
   const before = statements();

@@ -22,7 +22,11 @@ export function verdict(runs, { areChosen = false } = {}) {
   return { lines, exitCode: green ? 0 : code || 1 };
 }
 
-/** Failures are repeated at the end, because a long log is often cut. */
+/**
+ * Failures are repeated at the end, because a long log is often cut.
+ *
+ * @returns {string[]}
+ */
 function failuresIn(results) {
   const files = results.flatMap(({ testResults }) => testResults).filter(({ status }) => status === 'failed');
   return files.flatMap(({ name, message }) => [`✗ ${name}`, ...message.split('\n').slice(0, LINES_OF_A_FAILURE)]);

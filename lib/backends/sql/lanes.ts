@@ -7,7 +7,7 @@ export type Lane = 'holder' | 'seeker';
 
 /**
  * Who gets one of the few connections to the lock store. However many seekers there are, a release does not queue
- * behind their polls: holders go first, and one connection is kept free for them.
+ * behind their polls: holders go first, and seekers never have all connections.
  */
 export class Lanes {
   readonly #waiting: Readonly<Record<Lane, Fifo<Place>>> = { holder: new Fifo(), seeker: new Fifo() };
@@ -22,9 +22,12 @@ export class Lanes {
     private readonly patienceMs: number,
   ) {}
 
-  /** @throws LockBackendError when no connection became free in time; `work` has not begun then */
-  async run<T>(lane: Lane, work: () => Promise<T>): Promise<T> {
-    if (this.#waiting[lane].head !== undefined || !this.#isFree(lane)) await this.#turn(lane);
+  /**
+   * @param hasWaited whether this work has had its turn before: then it goes to the head of its lane
+   * @throws LockBackendError when no connection became free in time; `work` has not begun then
+   */
+  async run<T>(lane: Lane, work: () => Promise<T>, hasWaited = false): Promise<T> {
+    if (this.isCrowded(lane) || !this.#isFree(lane)) await this.#turn(lane, hasWaited);
     else this.#busy[lane]++;
     try {
       return await work();
@@ -34,12 +37,17 @@ export class Lanes {
     }
   }
 
-  #isFree(lane: Lane): boolean {
-    const { holder, seeker } = this.#busy;
-    return lane === 'holder' ? holder + seeker < this.connections : holder + seeker < this.connections - 1;
+  /** Whether others wait for a connection in this lane. */
+  isCrowded(lane: Lane): boolean {
+    return this.#waiting[lane].head !== undefined;
   }
 
-  #turn(lane: Lane): Promise<void> {
+  #isFree(lane: Lane): boolean {
+    const { holder, seeker } = this.#busy;
+    return holder + seeker < this.connections && (lane === 'holder' || seeker < this.connections - 1);
+  }
+
+  #turn(lane: Lane, hasWaited: boolean): Promise<void> {
     return new Promise((resolve, reject) => {
       const waiting = this.#waiting[lane];
       const place: Place = {
@@ -52,7 +60,8 @@ export class Lanes {
           resolve();
         },
       };
-      waiting.push(place);
+      if (hasWaited) waiting.unshift(place);
+      else waiting.push(place);
       const timer = systemClock.setTimer(() => {
         waiting.remove(place);
         const message = 'All connections to the lock store were busy. Give it a larger `poolSize`, or check its load.';

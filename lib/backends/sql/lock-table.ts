@@ -189,3 +189,7 @@ export interface Listener {
   readonly hears: boolean;
   close(): void;
 }
+
+export function grantOf(first: bigint, sent: Sent, turns: number, remainingMs: number): Grant {
+  return { sent, first, last: first + BigInt(turns - 1), remainingMs };
+}

@@ -23,7 +23,7 @@ export interface ServerOwnOptions {
   readonly schema?: string | undefined;
   /** Make the table when it is missing; needs the right to. Default `false`: a migration or the DDL makes it. */
   readonly createTable?: boolean | undefined;
-  /** Connections for locks alone, 2 to 100; default 5. One is kept free for renewals and releases. */
+  /** Connections for locks alone, 2 to 100; default 5. One is reserved for renewals and releases. */
   readonly poolSize?: number | undefined;
   /**
    * PostgreSQL: where to LISTEN, when the statements go through a pooler in transaction mode: a URL of the server itself.

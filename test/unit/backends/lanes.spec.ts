@@ -49,6 +49,21 @@ describe('lanes to the lock store', () => {
     expect(order).toEqual(['renew 1', 'renew 2', 'release 1', 'release 2', 'seek 1', 'seek 2']);
   });
 
+  it('use all connections while a holder has one of them', async () => {
+    const lanes = new Lanes(2, 1_000);
+    const all = [start(lanes, 'holder', 'release'), start(lanes, 'seeker', 'seek')];
+    expect(order).toEqual(['release', 'seek']);
+    for (const { gate } of all) gate.open();
+    await Promise.all(all.map(({ done }) => done));
+  });
+
+  it('let work go first that has waited before', async () => {
+    const lanes = new Lanes(2, 1_000);
+    const run = (name: string) => lanes.run('seeker', () => Promise.resolve(order.push(name)), name === 'again');
+    await Promise.all(['running', 'again', 'waiting', 'again'].map(run));
+    expect(order).toEqual(['running', 'again', 'again', 'waiting']);
+  });
+
   it('go on when work fails', async () => {
     const lanes = new Lanes(2, 1_000);
     for (let round = 0; round < 5; round++) {

@@ -13,7 +13,11 @@ export interface Mysql2Pool {
 }
 
 interface DriverConnection {
-  execute(query: object, callback: (error: Error | null, result: unknown) => void): unknown;
+  execute(
+    query: object | string,
+    values: readonly unknown[],
+    callback: (error: Error | null, result: unknown) => void,
+  ): unknown;
   on(event: 'error', hear: () => void): unknown;
   release(): void;
   /** Takes it out of the pool; its socket stays until the other side answers. */
@@ -62,7 +66,8 @@ export class MysqlPool {
         connection = given;
         const prepared = this.#preparedBy(given);
         const sent = systemClock.mono();
-        given.execute({ sql, values, rowsAsArray: true }, (error, answer) => {
+        // mysql2 is faster without options, and only rows need one.
+        given.execute(sql.startsWith('SELECT') ? { sql, rowsAsArray: true } : sql, values, (error, answer) => {
           if (isOver) return;
           timer.cancel();
           // A connection keeps its server, which a fail-over may have made a reader: only a new one leads to the writer.

@@ -22,6 +22,8 @@ const NOW = `(${NOW_US} DIV 1000)`;
 /** Who holds a key, and those who wait for it in the queue. */
 const HOLDER = `SUBSTRING_INDEX(owner, '${NEXT}', 1)`;
 const QUEUE = `IF(LOCATE('${NEXT}', owner) > 0, SUBSTRING(owner, LOCATE('${NEXT}', owner) + 1), '')`;
+/** The key is free, and nobody waits for it. */
+const IS_QUIET = 'expires_at = 0 AND wanted_until = 0';
 
 export const mysqlMarks: MarkDialect = {
   now: NOW,
@@ -76,15 +78,17 @@ WHERE name = ? AND (${isFree} OR ${HOLDER} = ?)`;
 WHERE l.name = ? AND owner = ? AND expires_at = ?`;
   return {
     /**
-     * (turns, leaseMs, owner with its end, name): the first token, or 0. For keys that are free and that nobody waits for: MariaDB spends
-     * more time on the text of `acquire` than on the row.
+     * (name, owner with its end, turns, leaseMs, and these three again): the first token, or 1. It takes a key that is new, or that is
+     * free while nobody waits. MariaDB would spend more time on the text of `acquire` than on the row. A refusal is not 0, because it
+     * must replace the id from VALUES, also on a server that reads 0 as "no id".
      */
-    take: `UPDATE ${table} SET
-  first_token = LAST_INSERT_ID(${next}),
-  last_token = ${next} + ? - 1,
-  expires_at = ${NOW} + ?,
-  owner = ?
-WHERE name = ? AND expires_at = 0 AND wanted_until = 0`,
+    take: `INSERT INTO ${table} (name, owner, first_token, last_token, expires_at)
+VALUES (?, ?, LAST_INSERT_ID(${NOW_US}), ${NOW_US} + ? - 1, ${NOW} + ?)
+ON DUPLICATE KEY UPDATE
+  owner = IF(${IS_QUIET}, ?, owner),
+  first_token = IF(${IS_QUIET}, LAST_INSERT_ID(${next}), first_token + 0 * LAST_INSERT_ID(1)),
+  last_token = IF(${IS_QUIET}, ${next} + ? - 1, last_token),
+  expires_at = IF(${IS_QUIET}, ${NOW} + ?, expires_at)`,
 
     /**
      * (owner, owner, turns, turns, leaseMs, leaseMs, owner, owner with its end, the same, name, owner): the first token, or 0: held by

@@ -2,18 +2,19 @@ import { systemClock } from '../../../core/clock.js';
 import type { Lane, Lanes } from '../lanes.js';
 import { OvertakenError } from '../diagnosis.js';
 import { IDLE_MS, NEXT } from '../lock-row.js';
-import type {
-  Grant,
-  Holders,
-  Listener,
-  LockTable,
-  NextHolders,
-  Return,
-  Returned,
-  Row,
-  Sent,
-  Standing,
-  Word,
+import {
+  type Grant,
+  grantOf,
+  type Holders,
+  type Listener,
+  type LockTable,
+  type NextHolders,
+  type Return,
+  type Returned,
+  type Row,
+  type Sent,
+  type Standing,
+  type Word,
 } from '../lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
 import { wordIn } from '../polling.js';
@@ -35,7 +36,7 @@ const AWAITED_MS = 1_000;
 /** MySQL cannot tell anybody anything: waiters look. */
 const DEAF: Listener = { hears: false, close: () => undefined };
 
-/** The lock table of a MySQL or MariaDB: every method is one statement in a transaction of its own, or two for a new key. */
+/** The lock table of a MySQL or MariaDB: every statement is a transaction of its own. */
 export class MysqlTable implements LockTable {
   /** Keys that somebody has waited for lately. */
   readonly #awaited = new ShortMemory<true>();
@@ -192,8 +193,9 @@ export class MysqlTable implements LockTable {
   }
 
   async #take(key: string, owner: string, turns: number, leaseMs: number): Promise<Grant | undefined> {
-    const { id: first, sent } = await this.#update('seeker', 'take', [turns, Math.ceil(leaseMs), owner, key]);
-    return first > 0n ? grantOf(first, sent, turns, leaseMs) : undefined;
+    const claim = [owner, turns, Math.ceil(leaseMs)];
+    const { id: first, sent } = await this.#update('seeker', 'take', [key, ...claim, ...claim]);
+    return first > 1n ? grantOf(first, sent, turns, leaseMs) : undefined;
   }
 
   async #grant(
@@ -232,10 +234,6 @@ export class MysqlTable implements LockTable {
   ): ReturnType<MysqlPool['execute']> {
     return this.lanes.run(lane, () => this.pool.execute(this.statements[statement], values, written));
   }
-}
-
-function grantOf(first: bigint, sent: Sent, turns: number, leaseMs: number): Grant {
-  return { sent, first, last: first + BigInt(turns) - 1n, remainingMs: leaseMs };
 }
 
 function ownerIn(row: readonly unknown[]): string {

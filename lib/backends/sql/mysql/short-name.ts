@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { NEXT } from '../lock-row.js';
 import { COLUMN_LENGTH } from './long-owner.js';
 
@@ -7,7 +7,7 @@ const LENGTH = 10;
 
 /** What stands in the lock table for who holds a key alone, or waits for it: so several of them fit into the column. */
 export function nameOf(owner: string): string {
-  return createHash('sha256').update(owner).digest('base64url').slice(0, LENGTH);
+  return hash('sha256', owner, 'base64url').slice(0, LENGTH);
 }
 
 /** One more name fits into the column if there are no more characters than this. */

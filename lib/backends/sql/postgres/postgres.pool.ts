@@ -37,7 +37,7 @@ export interface PgClient {
 export interface PgQuery {
   readonly name?: string | undefined;
   readonly text: string;
-  readonly values?: readonly unknown[];
+  readonly values?: readonly unknown[] | undefined;
   readonly rowMode?: 'array';
 }
 
@@ -68,14 +68,14 @@ export class PreparedStatements<K extends string> {
 
   /** @param written called when the statement is on its way to the server */
   async run(statement: K, values: readonly unknown[] = [], written?: () => void): Promise<SentResult> {
-    const query = { text: this.texts[statement], values };
-    if (!this.#prepares) return await send(this.pool, query, written);
+    const text = this.texts[statement];
+    if (!this.#prepares) return await send(this.pool, { text, values }, written);
     try {
-      return await send(this.pool, { ...query, name: this.#names[statement] }, written);
+      return await send(this.pool, { text, values, name: this.#names[statement] }, written);
     } catch (error) {
       if (!FORGOTTEN.has(String((Object(error) as { code?: unknown }).code))) throw error;
       this.#prepares = false;
-      return await send(this.pool, query);
+      return await send(this.pool, { text, values });
     }
   }
 }
@@ -86,7 +86,8 @@ export async function send(pool: PgPool, query: Omit<PgQuery, 'rowMode'>, writte
   const sent = systemClock.mono();
   let trouble: unknown;
   try {
-    const answer = client.query({ ...query, rowMode: 'array' });
+    // No spread: it is slow in Node 20.
+    const answer = client.query({ name: query.name, text: query.text, values: query.values, rowMode: 'array' });
     written?.();
     const { rows, rowCount } = await answer;
     return { rows, rowCount, sent };

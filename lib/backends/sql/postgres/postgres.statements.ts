@@ -21,6 +21,8 @@ const NOW = '(extract(epoch FROM clock_timestamp()) * 1000)::bigint';
 /** A release that is lost in a crash costs one lease and nothing else: it need not wait for the disk. */
 const LAZY = `set_config('synchronous_commit', 'off', true)`;
 const LAZILY = `(SELECT ${LAZY}) AS lazily`;
+/** The key is free, and nobody waits for it. */
+const IS_QUIET = 'l.owner IS NULL AND l.expires_at = 0 AND l.wanted_until = 0';
 
 /** So long the names of all who wait for a key may be: thousands of them would make each release slow. */
 const LONGEST_QUEUE = 2_000;
@@ -103,7 +105,42 @@ SELECT ${standing} FROM ${table} WHERE name = $1 AND NOT EXISTS (SELECT 1 FROM a
       `CASE WHEN l.expires_at = 0 THEN ${echo} ELSE l.wanted_until END`,
     ),
 
-    /** (…, whether it gives way): the same for readers and permits. Old words end soon: who still waits leaves a new one. */
+    /**
+     * (names, owners, turns, leaseMs), all arrays: position and first token of each key that was taken. It takes keys that are new, or
+     * free while nobody waits. It skips a locked row, so that one key cannot hold up the others.
+     */
+    takeMany: `INSERT INTO ${table} AS l (name, owner, first_token, last_token, expires_at, wanted_until)
+SELECT asked.name, asked.owner || '${NEXT}', us, us + turns - 1, us / 1000 + lease, 0
+FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) AS asked (name, owner, turns, lease), (SELECT ${NOW_US} AS us) AS clock
+WHERE coalesce(
+  (SELECT true FROM ${table} AS l WHERE l.name = asked.name AND ${IS_QUIET} FOR NO KEY UPDATE SKIP LOCKED),
+  (SELECT false FROM ${table} AS l WHERE l.name = asked.name),
+  true
+)
+ON CONFLICT (name) DO UPDATE SET
+  owner = excluded.owner,
+  first_token = ${next},
+  last_token = ${next} + excluded.last_token - excluded.first_token,
+  expires_at = excluded.expires_at
+WHERE ${IS_QUIET}
+RETURNING array_position($1, name), first_token`,
+
+    /** (names, owners, used), all arrays: the position of each key that was released. It skips keys that others wait for, and locked rows. */
+    freeMany: `UPDATE ${table} SET
+  owner = NULL,
+  last_token = least(last_token, first_token + ($3::bigint[])[array_position($1::text[], name)] - 1),
+  expires_at = 0
+FROM ${LAZILY}
+WHERE name = ANY (ARRAY(
+  SELECT (
+    SELECT l.name FROM ${table} AS l
+    WHERE l.name = held.name AND l.owner = held.owner || '${NEXT}' AND l.wanted_until = 0 AND l.expires_at > ${NOW}
+    FOR NO KEY UPDATE SKIP LOCKED
+  ) FROM unnest($1::text[], $2::text[]) AS held (name, owner)
+))
+RETURNING array_position($1::text[], name)`,
+
+    /** (the values of `acquire`, whether it gives way): `acquire` for readers and permits. Old words end soon: who still waits leaves a new one. */
     share: grant(
       '$2::text',
       '',

@@ -1,24 +1,26 @@
 import type { Lane, Lanes } from '../lanes.js';
-import type {
-  Grant,
-  Holders,
-  Listener,
-  LockTable,
-  NextHolders,
-  Return,
-  Returned,
-  Row,
-  Sent,
-  Standing,
-  Told,
-  Wake,
-  Word,
+import {
+  type Grant,
+  grantOf,
+  type Holders,
+  type Listener,
+  type LockTable,
+  type NextHolders,
+  type Return,
+  type Returned,
+  type Row,
+  type Sent,
+  type Standing,
+  type Told,
+  type Wake,
+  type Word,
 } from '../lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
 import { GRANT_MS, MAX_TURNS, NEXT } from '../lock-row.js';
 import { aheadOf, hasQueue } from '../queue.js';
 import { ServerClock } from '../server-clock.js';
 import { keyHash } from '../wakes.js';
+import { Batches } from './batches.js';
 import type { PgPool, PreparedStatements, SentResult } from './postgres.pool.js';
 import type { postgresStatements } from './postgres.statements.js';
 import type { WakeChannel } from './wake-channel.js';
@@ -28,9 +30,11 @@ const GRANTED = /^(\S+) (\d{1,19}) (\d{1,16})$/;
 
 type Statement = keyof ReturnType<typeof postgresStatements>;
 
-/** The lock table of a PostgreSQL: every method is one statement in a transaction of its own. */
+/** The lock table of a PostgreSQL: every statement is a transaction of its own. */
 export class PostgresTable implements LockTable {
   readonly #clock = new ServerClock();
+  readonly #takes: Batches;
+  readonly #frees: Batches;
 
   constructor(
     private readonly pool: PgPool,
@@ -38,10 +42,17 @@ export class PostgresTable implements LockTable {
     private readonly lanes: Lanes,
     private readonly wakeChannel: WakeChannel,
     readonly marks: MarkTable,
-  ) {}
+  ) {
+    this.#takes = new Batches(lanes, 'seeker', (columns) => statements.run('takeMany', columns));
+    this.#frees = new Batches(lanes, 'holder', (columns) => statements.run('freeMany', columns));
+  }
 
-  acquire(key: string, owner: string, turns: number, leaseMs: number): Promise<Grant | Standing | undefined> {
-    return this.#grant('acquire', [key, owner, turns, Math.ceil(leaseMs)]);
+  async acquire(key: string, owner: string, turns: number, leaseMs: number): Promise<Grant | Standing | undefined> {
+    const values = [key, owner, turns, Math.ceil(leaseMs)] as const;
+    const isBatched = this.#takes.isUseful;
+    const taken = isBatched && (await this.#takes.add(...values));
+    if (taken) return grantOf(bigint(taken.row[1]), taken.sent, turns, leaseMs);
+    return answerOf(await this.#seek('acquire', values, isBatched));
   }
 
   async renew(key: string, owner: string, leaseMs: number, written?: () => void): Promise<Sent | undefined> {
@@ -50,9 +61,12 @@ export class PostgresTable implements LockTable {
   }
 
   async release(key: string, owner: string, { used, keepMs, again }: Return): Promise<Returned | undefined> {
+    const isBatched = keepMs <= 0 && this.#frees.isUseful;
+    if (isBatched && (await this.#frees.add(key, owner, used))) return { wanted: false };
     const { channel } = this.wakeChannel;
     const last = again === undefined ? '' : again + NEXT;
-    const { rows } = await this.#hold('release', [key, owner, used, Math.ceil(keepMs), channel, keyHash(key), last]);
+    const values = [key, owner, used, Math.ceil(keepMs), channel, keyHash(key), last];
+    const { rows } = await this.lanes.run('holder', () => this.statements.run('release', values), isBatched);
     return rows[0] && { wanted: rows[0][0] === true, isPassedOn: rows[0][1] === true };
   }
 
@@ -83,7 +97,7 @@ export class PostgresTable implements LockTable {
     leaseMs: number,
     givesWay: boolean,
   ): Promise<Grant | Standing | undefined> {
-    return this.#grant('share', [key, owner, turns, Math.ceil(leaseMs), givesWay]);
+    return this.#seek('share', [key, owner, turns, Math.ceil(leaseMs), givesWay]).then(answerOf);
   }
 
   async survey(key: string, lane: Lane): Promise<Standing | undefined> {
@@ -131,31 +145,25 @@ export class PostgresTable implements LockTable {
   #toldOf(text: string): Told | undefined {
     const [, owner, token, expiresAt] = GRANTED.exec(text) ?? [];
     if (owner === undefined || token === undefined) return undefined;
-    const first = BigInt(token);
     const sent = this.#clock.earliest(Number(expiresAt) - GRANT_MS);
-    return { owner, grant: { sent, first, last: first + BigInt(MAX_TURNS - 1), remainingMs: GRANT_MS } };
+    return { owner, grant: grantOf(BigInt(token), sent, MAX_TURNS, GRANT_MS) };
   }
 
-  async #grant(statement: 'acquire' | 'share', values: readonly unknown[]): Promise<Grant | Standing | undefined> {
-    const { rows, sent } = await this.#seek(statement, values);
-    const [row] = rows;
-    if (row === undefined) return undefined;
-    const [remainingMs, wantedMs, last, , , first] = row;
-    if (wantedMs !== null) return standingOf(row, sent);
-    return { sent, first: bigint(first), last: bigint(last), remainingMs: Number(remainingMs) };
-  }
-
-  #seek(statement: Statement, values: readonly unknown[]): Promise<SentResult> {
-    return this.#run('seeker', statement, values);
-  }
-
-  #hold(statement: Statement, values: readonly unknown[]): Promise<SentResult> {
-    return this.#run('holder', statement, values);
+  #seek(statement: Statement, values: readonly unknown[], hasWaited = false): Promise<SentResult> {
+    return this.lanes.run('seeker', () => this.statements.run(statement, values), hasWaited);
   }
 
   #run(lane: Lane, statement: Statement, values: readonly unknown[], written?: () => void): Promise<SentResult> {
     return this.lanes.run(lane, () => this.statements.run(statement, values, written));
   }
+}
+
+/** Reads the result of `acquire` or `share`. */
+function answerOf({ rows: [row], sent }: SentResult): Grant | Standing | undefined {
+  if (row === undefined) return undefined;
+  const [remainingMs, wantedMs, last, , , first] = row;
+  if (wantedMs !== null) return standingOf(row, sent);
+  return { sent, first: bigint(first), last: bigint(last), remainingMs: Number(remainingMs) };
 }
 
 function rowOf([remainingMs, wantedMs, last, isShared, isWantedAlone]: readonly unknown[]): Row {

@@ -1,0 +1,81 @@
+import { systemClock } from '../../../core/clock.js';
+import { driverErrorOf } from '../diagnosis.js';
+import type { Lane, Lanes } from '../lanes.js';
+import type { SentResult } from './postgres.pool.js';
+
+/** A larger batch saves little more, and keeps its rows locked for longer. */
+const LARGEST_BATCH = 64;
+/** A batch gives up waiting when its first key would. So much later keys begin a new one. */
+const OPEN_MS = 100;
+/** After a batch was refused, keys go alone for so long. The next batch would probably fail, too. */
+const PAUSE_MS = 10_000;
+/** Classes of SQLSTATE that prove that the statement did nothing: bad data, a conflict, SQL that the server does not know. */
+const ROLLED_BACK = /^(0A|22|23|40|42|54|55|P0)\w{3}$/;
+
+/** The values of one key in a statement. */
+type Values = readonly [key: string, ...others: (string | number)[]];
+
+/** What the statement has returned for one key. */
+interface Done extends Pick<SentResult, 'sent'> {
+  readonly row: readonly unknown[];
+}
+
+interface Batch {
+  readonly openUntil: number;
+  readonly byKey: Map<string, Values>;
+  readonly done: Promise<ReadonlyMap<string, Done>>;
+}
+
+/** Keys that have to wait for a connection share one statement, and so one write to the disk. No key waits for a batch to fill. */
+export class Batches {
+  /** This batch waits for a connection, so more keys can join it. */
+  #open: Batch | undefined;
+  #pausedUntil = -Infinity;
+
+  /** @param run gets one array for each column. Each row that it returns begins with the position of its key, from 1 */
+  constructor(
+    private readonly lanes: Lanes,
+    private readonly lane: Lane,
+    private readonly run: (columns: readonly unknown[]) => Promise<SentResult>,
+  ) {}
+
+  /** Whether a statement for one key would have to wait behind others. Only then may {@link add} be called. */
+  get isUseful(): boolean {
+    return this.lanes.isCrowded(this.lane) && systemClock.mono() >= this.#pausedUntil;
+  }
+
+  /** @returns `undefined` if nothing was done for this key: it needs a statement of its own */
+  async add(...values: Values): Promise<Done | undefined> {
+    const [key] = values;
+    if (!this.#open || systemClock.mono() > this.#open.openUntil) this.#open = this.#begin();
+    const { byKey, done } = this.#open;
+    // A statement can change a row only once.
+    if (byKey.has(key)) return undefined;
+    byKey.set(key, values);
+    if (byKey.size === LARGEST_BATCH) this.#open = undefined;
+    return (await done).get(key);
+  }
+
+  #begin(): Batch {
+    const byKey = new Map<string, Values>();
+    const done = this.lanes.run(this.lane, () => {
+      if (this.#open?.byKey === byKey) this.#open = undefined;
+      // All processes insert new keys in the same order, so they do not deadlock.
+      return this.#send([...byKey.values()].sort(([a], [b]) => (a < b ? -1 : 1)));
+    });
+    return { byKey, done, openUntil: systemClock.mono() + OPEN_MS };
+  }
+
+  async #send(batch: readonly Values[]): Promise<ReadonlyMap<string, Done>> {
+    const columns = batch[0]?.map((_, column) => batch.map((values) => values[column])) ?? [];
+    try {
+      const { rows, sent } = await this.run(columns);
+      return new Map(rows.map((row) => [batch[Number(row[0]) - 1]?.[0] ?? '', { row, sent }]));
+    } catch (error) {
+      if (!ROLLED_BACK.test(String(driverErrorOf(error).code))) throw error;
+      this.#pausedUntil = systemClock.mono() + PAUSE_MS;
+      // One key may be the cause. Each key is sent alone now, and gets its own result or error.
+      return new Map();
+    }
+  }
+}

@@ -1,0 +1,59 @@
+import { jest } from '@jest/globals';
+import { Lanes } from '../../../lib/backends/sql/lanes.js';
+import { Batches } from '../../../lib/backends/sql/postgres/batches.js';
+import { Gate } from '../../nest/gate.js';
+
+describe('batches of PostgreSQL', () => {
+  let lanes: Lanes;
+
+  beforeEach(() => {
+    jest.useFakeTimers();
+    lanes = new Lanes(2, 60_000);
+  });
+  afterEach(() => jest.useRealTimers());
+
+  /** Occupies the lane until the gate opens. */
+  function crowd(): Gate {
+    const gate = new Gate();
+    for (let i = 0; i < 2; i++) void lanes.run('seeker', () => gate.pass());
+    return gate;
+  }
+
+  function failingWith(code: string) {
+    const batches = new Batches(lanes, 'seeker', () => Promise.reject(Object.assign(new Error('failed'), { code })));
+    crowd().open();
+    return { batches, added: batches.add('k') };
+  }
+
+  it.each(['ECONNRESET', 'XX000', '57P01'])(
+    'the caller gets %s, because the batch may have been committed',
+    async (code) => {
+      await expect(failingWith(code).added).rejects.toMatchObject({ code });
+    },
+  );
+
+  it.each(['40001', '42601', '22P05'])('after %s keys go alone for a while', async (code) => {
+    const { batches, added } = failingWith(code);
+    expect(await added).toBeUndefined();
+    crowd();
+    expect(batches.isUseful).toBe(false);
+    jest.advanceTimersByTime(10_000);
+    expect(batches.isUseful).toBe(true);
+  });
+
+  it('keys are sorted, and join no batch that is old or full', async () => {
+    const sent: string[][] = [];
+    const batches = new Batches(lanes, 'seeker', ([keys]) => {
+      sent.push(keys as string[]);
+      return Promise.resolve({ rows: [], rowCount: 0, sent: 0 });
+    });
+    const gate = crowd();
+    const added = [batches.add('b'), batches.add('a')];
+    jest.advanceTimersByTime(101);
+    for (let i = 0; i < 65; i++) added.push(batches.add(String(i)));
+    gate.open();
+    await Promise.all(added);
+    expect(sent[0]).toEqual(['a', 'b']);
+    expect(sent.map(({ length }) => length)).toEqual([2, 64, 1]);
+  });
+});
