@@ -47,12 +47,14 @@ const CROWDED = [
 
 /**
  * Only the whole run has these specs. The first one installs old drivers from npm. The second one looks after a program that other specs
- * run. The third one has several accidents in one sale; the quick run has each of them by itself.
+ * run. The third one has several accidents in one sale; the quick run has each of them by itself. The fourth one needs MySQL, which
+ * Debian does not have.
  */
 const LEFT_TO_ALL = [
   'test/package/old-drivers.spec.ts',
   'test/released/old-program.spec.ts',
   'test/e2e/flash-sale-under-faults.spec.ts',
+  'test/backends/mysql-8.spec.ts',
 ];
 
 const except = (paths) => `--testPathIgnorePatterns=/(${paths.join('|')})`;

@@ -25,7 +25,7 @@ export const MARIADB: ServerKind = {
 const SMALL_LOG = '--innodb-log-file-size=8M';
 
 /** Run at every start before anybody is let in. */
-const SET_UP = [
+export const SET_UP = [
   `CREATE DATABASE IF NOT EXISTS ${DATABASE};`,
   `CREATE USER IF NOT EXISTS ${ADMIN.username} IDENTIFIED BY '${ADMIN.password}';`,
   `GRANT ALL ON *.* TO ${ADMIN.username} WITH GRANT OPTION;`,

@@ -25,7 +25,7 @@ const PARAMETERS = {
     ...['host', 'port', 'options', 'application_name', 'channel_binding'],
     ...[...TLS_PARAMETERS.postgres, ...OF_PRISMA, 'pgbouncer'],
   ],
-  mysql: ['socket', ...TLS_PARAMETERS.mysql, ...OF_PRISMA, 'prefer_socket'],
+  mysql: ['socket', 'allowPublicKeyRetrieval', ...TLS_PARAMETERS.mysql, ...OF_PRISMA, 'prefer_socket'],
 };
 
 /** Stands where the URL has no host: WHATWG's reads no user then. */
@@ -91,13 +91,17 @@ function addressOf(url: URL, query: Readonly<Record<string, string>>): Address {
   return { host, ...(port === '' ? {} : { port: Number(port) }) };
 }
 
-/** What only PostgreSQL has. */
+/** Options that only one of the drivers has. */
 function othersOf({
   application_name: name,
   channel_binding: binding,
   options,
+  allowPublicKeyRetrieval: retrieval,
 }: Readonly<Record<string, string>>): DriverOptions {
+  if (![undefined, 'true', 'false'].includes(retrieval))
+    throw new LockOptionsError('allowPublicKeyRetrieval', 'must be true or false.');
   return {
+    ...(retrieval === 'true' ? { allowPublicKeyRetrieval: true } : {}),
     ...(name === undefined ? {} : { application_name: name }),
     ...(binding === undefined ? {} : { enableChannelBinding: binding !== 'disable' }),
     ...(options === undefined ? {} : { options }),

@@ -22,6 +22,8 @@ const NOW = `(${NOW_US} DIV 1000)`;
 /** Who holds a key, and those who wait for it in the queue. */
 const HOLDER = `SUBSTRING_INDEX(owner, '${NEXT}', 1)`;
 const QUEUE = `IF(LOCATE('${NEXT}', owner) > 0, SUBSTRING(owner, LOCATE('${NEXT}', owner) + 1), '')`;
+/** A parameter that is joined with `owner`. MySQL refuses to join texts of two character sets. */
+const NAME = 'CONVERT(? USING ascii) COLLATE ascii_bin';
 /** The key is free, and nobody waits for it. */
 const IS_QUIET = 'expires_at = 0 AND wanted_until = 0';
 
@@ -96,7 +98,7 @@ ON DUPLICATE KEY UPDATE
      */
     acquire: grant(
       // Who was before that name in the queue has not taken a key that was free, and may be dead.
-      `IF(${HOLDER} = ?, owner, CONCAT(?, SUBSTRING_INDEX(${QUEUE}, ?, -1)))`,
+      `IF(${HOLDER} = ?, owner, CONCAT(${NAME}, SUBSTRING_INDEX(${QUEUE}, ?, -1)))`,
       `expires_at <= ${NOW}`,
       `IF(expires_at = 0, ${echo}, wanted_until)`,
     ),
@@ -154,7 +156,7 @@ WHERE name = ? AND owner = ? AND wanted_until = 0 AND expires_at > ${NOW}`,
   first_token = ${following},
   expires_at = ${NOW} + ${String(GRANT_MS)},
   wanted_until = 0 * LAST_INSERT_ID(1),
-  owner = CONCAT(REPLACE(${QUEUE}, ?, ''), ?)
+  owner = CONCAT(REPLACE(${QUEUE}, ?, ''), ${NAME})
 WHERE name = ? AND ${HOLDER} = ? AND owner <> ? AND wanted_until <= ${NOW} + ${String(ECHO_MS)} AND expires_at > ${NOW}`,
 
     /** (used, keepMs, keepMs, name, owner): 1, or 2 if somebody waits */
@@ -169,7 +171,7 @@ WHERE name = ? AND ${HOLDER} = ? AND expires_at > ${NOW}`,
     look: `SELECT ${row}, owner, first_token FROM ${table} WHERE name = ?`,
 
     /** (owner with its end, name, the same): 1 if it has its place in the queue now */
-    join: `UPDATE ${table} SET owner = CONCAT(owner, ?), first_token = first_token + 0 * LAST_INSERT_ID(1)
+    join: `UPDATE ${table} SET owner = CONCAT(owner, ${NAME}), first_token = first_token + 0 * LAST_INSERT_ID(1)
 WHERE name = ? AND expires_at > ${NOW} AND owner LIKE '%${NEXT}' AND LOCATE(?, owner) = 0 AND CHAR_LENGTH(owner) <= ?`,
 
     /** (owner with both its ends, name, the same): 1 if it was there */

@@ -1,0 +1,53 @@
+import { createConnection } from 'mysql2/promise';
+import { lockTableDdl, markTableDdl } from '../../lib/backends/typeorm/index.js';
+import { mysql } from '../../lib/backends/sql/mysql/index.js';
+import { mysqlStatements } from '../../lib/backends/sql/mysql/mysql.statements.js';
+import { describeLockBackend } from '../../lib/testing/index.js';
+import { startMysql } from '../support/mysql-server.js';
+import { AT_ONCE } from '../support/rounds.js';
+import type { Server } from '../support/start-server.js';
+
+/** The other specs run on MariaDB, which accepts SQL that MySQL refuses. */
+describe('MySQL 8', () => {
+  let server: Server;
+  let tables = 0;
+
+  beforeAll(async () => {
+    server = await startMysql();
+  }, 600_000);
+  afterAll(() => server.stop());
+
+  // It comes first: the server needs its key only for the first login of a user.
+  it('without TLS, the key of the server is fetched only if the URL allows it', async () => {
+    const allowing = (value: string) =>
+      mysql({ url: server.url.replace(/true$/, value), table: 'login', createTable: true });
+    expect(() => allowing('yes')).toThrow('must be true or false');
+    await expect(allowing('false').ping()).rejects.toThrow('you can set `allowPublicKeyRetrieval=true`');
+    const allowed = allowing('true');
+    await allowed.ping();
+    await allowed.close?.();
+  });
+
+  it('accepts every statement', async () => {
+    const connection = await createConnection({ uri: server.url, charset: 'utf8mb4' });
+    const refused: string[] = [];
+    try {
+      for (const ddl of [lockTableDdl, markTableDdl]) await connection.query(ddl('mysql'));
+      for (const [name, sql] of Object.entries(mysqlStatements('nestjs_locked', 'nestjs_locked_marks'))) {
+        await connection.prepare(sql).catch((error: unknown) => refused.push(`${name}: ${String(error)}`));
+      }
+    } finally {
+      await connection.end();
+    }
+    expect(refused).toEqual([]);
+  });
+
+  describeLockBackend(
+    'mysql',
+    () => {
+      const options = { url: server.url, table: `locks_${tables++}`, createTable: true };
+      return { open: () => mysql(options), close: () => Promise.resolve() };
+    },
+    AT_ONCE,
+  );
+});

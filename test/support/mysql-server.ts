@@ -1,0 +1,54 @@
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { SET_UP } from './mariadb-kind.js';
+import { locate } from './programs.js';
+import type { ProgramKind } from './server-kind.js';
+import { ServerProgram } from './server-program.js';
+import { ADMIN, sqlUrl } from './sql-accounts.js';
+import type { Server } from './start-server.js';
+
+const run = promisify(execFile);
+const INSTALLED = resolve('node_modules/.cache/mysql');
+
+const common = (folder: string): string[] => [
+  '--no-defaults',
+  `--user=${userInfo().username}`,
+  `--datadir=${join(folder, 'data')}`,
+];
+
+const MYSQL: ProgramKind = {
+  program: 'mysqld',
+  packages: [],
+  ready: /ready for connections/,
+  async prepare({ program, folder, write }) {
+    if (existsSync(join(folder, 'data'))) return;
+    await write('set-up.sql', SET_UP.join('\n'));
+    await run(program, [...common(folder), '--initialize']);
+  },
+  arguments: (port, folder) => [
+    ...common(folder),
+    ...[`--init-file=${join(folder, 'set-up.sql')}`, `--socket=${join(folder, 'socket')}`],
+    ...[`--port=${port}`, '--bind-address=127.0.0.1', '--mysqlx=0'],
+  ],
+};
+
+/** Starts a throw-away MySQL 8. Debian has only MariaDB, so the program comes from conda-forge, or from `LOCKED_MYSQLD`. */
+export async function startMysql(): Promise<Server> {
+  const server = await ServerProgram.start(process.env['LOCKED_MYSQLD'] ?? (await installed()), MYSQL);
+  // Without TLS, the driver needs the server's key to send the password.
+  return { url: `${sqlUrl('mysql', ADMIN, server.port)}?allowPublicKeyRetrieval=true`, stop: () => server.stop() };
+}
+
+async function installed(): Promise<string> {
+  const program = join(INSTALLED, 'bin/mysqld');
+  if (existsSync(program)) return program;
+  const micromamba = locate('micromamba', process.env);
+  if (!micromamba)
+    throw new Error('This test needs MySQL 8: install micromamba, or set LOCKED_MYSQLD to the path of mysqld.');
+  process.stderr.write('Installing MySQL 8 with micromamba …\n');
+  await run(micromamba, ['create', '-y', '-q', '-p', INSTALLED, '-c', 'conda-forge', 'mysql-server=8']);
+  return program;
+}
