@@ -31,10 +31,14 @@ export async function untilClosed(team: Team): Promise<Violation[]> {
   return stuck ? [{ rule: 'residue', what: `processes had not ended ${stuck} ms after close()` }] : [];
 }
 
-/** (e) Two leases later nothing is left in the store. */
-export async function untilClean(store: Store, leaseMs: number): Promise<Violation[]> {
+/**
+ * (e) Two leases later nothing is left in the store. Keys of other faults do not count: when the clock is set back, their ended leases
+ * run again.
+ */
+export async function untilClean(store: Store, leaseMs: number, fault: string): Promise<Violation[]> {
+  const counts = (name: string): boolean => (/^(F\d+)-/.exec(name)?.[1] ?? fault) === fault;
   let residue: readonly string[] = [];
-  const isClean = async (): Promise<boolean> => (residue = await store.residue()).length === 0;
+  const isClean = async (): Promise<boolean> => (residue = (await store.residue()).filter(counts)).length === 0;
   const stuck = await until(isClean, 2 * leaseMs + 250);
   return stuck ? [{ rule: 'residue', what: `left in the store after two leases: ${residue.join(', ')}` }] : [];
 }

@@ -88,7 +88,7 @@ export async function runFault(options: RunOptions): Promise<Run> {
     team.behave({ habits: USUAL_HABITS, longThoughts: 0 });
     found.push(...(await untilCalm(team, keys)));
     found.push(...(await untilClosed(team)));
-    found.push(...(await untilClean(store, leaseMs)));
+    found.push(...(await untilClean(store, leaseMs, fault.id)));
   } finally {
     await team?.kill();
     await options.processors.tell(folder);

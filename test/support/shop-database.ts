@@ -10,8 +10,10 @@ export interface Books {
   readonly left: number;
 }
 
+/** The sample sells another item first, to warm up its processes. */
+const OF_THE_SALE = `sku NOT LIKE 'warm-up-%'`;
 const BOOKS = `SELECT count(*) AS sold, count(*) - count(DISTINCT buyer) AS duplicates,
-  (SELECT remaining FROM flash_sale_stock) AS remaining FROM flash_sale_orders`;
+  (SELECT remaining FROM flash_sale_stock WHERE ${OF_THE_SALE}) AS remaining FROM flash_sale_orders WHERE ${OF_THE_SALE}`;
 
 /** Where a sale writes its orders. */
 export class ShopDatabase {
