@@ -68,7 +68,7 @@ describe('tokens of a quorum, over changing majorities', () => {
     const answer = await operations.acquire(names, { ...request, owner: 'present' }, 0);
     const block = { first: 2n ** 52n, count: 1 };
     expect(await operations.raise(names, 'former', block)).toBe(false);
-    expect(answer).toMatchObject({ granted: true, value: await stage.lockOn(1) });
+    expect(answer).toMatchObject({ granted: true, value: { text: await stage.lockOn(1) } });
     expect(await operations.raise(names, 'present', block)).toBe(true);
     expect(await stage.lockOn(1)).toBe(`${String(block.first)}.1.present`);
     client.disconnect();

@@ -87,11 +87,12 @@ describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: silen
     const locker = await connected(stage.locker(proxy.url));
     const keyOf = (name: string) => `${name}-${direction}`;
     const options = { lease: LEASE_MS, wait: 1_000 };
+    // It connects first: on a busy machine that can hold up the renewals of the short leases.
+    const other = await (await connected(stage.locker())).acquire(keyOf('taken'), { ...options, lease: 10_000 });
     const [held, given] = await Promise.all([
       locker.acquire(keyOf('held'), options),
       locker.acquire(keyOf('given'), options),
     ]);
-    const other = await (await connected(stage.locker())).acquire(keyOf('taken'), { ...options, lease: 10_000 });
     const waiting = timed(() => locker.acquire(keyOf('taken'), options));
     await store.untilAwaited(keyOf('taken'));
     const { result, delayMs } = await withSchedulerDelay(async () => {

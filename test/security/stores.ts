@@ -1,3 +1,4 @@
+import { SERVER_DATA } from '../support/in-memory.js';
 import { leftovers } from '../support/leftovers.js';
 import { startRedis } from '../support/redis-server.js';
 import { LOCKER } from '../support/sql-accounts.js';
@@ -19,7 +20,7 @@ export interface OwnStore {
 
 export const STORES = {
   sqlite: async () => {
-    const file = await LockFile.make();
+    const file = await LockFile.make({ within: SERVER_DATA });
     return {
       url: `sqlite:${file.path}`,
       residue: async () => file.count('owner IS NOT NULL'),
