@@ -46,7 +46,7 @@ describe('MySQL 8', () => {
     'mysql',
     () => {
       const options = { url: server.url, table: `locks_${tables++}`, createTable: true };
-      return { open: () => mysql(options), close: () => Promise.resolve() };
+      return Promise.resolve({ open: () => mysql(options), close: () => Promise.resolve() });
     },
     AT_ONCE,
   );

@@ -5,18 +5,18 @@ const CUT = 'The connection to the database was cut.';
 
 /** By the name that mysql2 gives an error, or by the server's number where mysql2 has no name for it. */
 const KNOWN: Diagnoses = [
-  [
-    /needs the server's RSA public key/,
-    'fault',
-    'not-applied',
-    'MySQL cannot check the password without TLS. Use TLS. In a network that you trust, you can set `allowPublicKeyRetrieval=true` instead.',
-  ],
   ['ER_LOCK_DEADLOCK ER_LOCK_WAIT_TIMEOUT ER_CHECKREAD ER_XA_RBDEADLOCK', 'rival', 'not-applied', RIVAL],
   // 1927: MariaDB has killed the connection. 4031: MySQL has closed it, because it was idle for too long.
   ['PROTOCOL_CONNECTION_LOST ER_SERVER_SHUTDOWN ER_QUERY_INTERRUPTED 1927 4031', 'link', 'unknown', CUT],
   // mysql2 gives every error of a TLS handshake the same code, also that of a server which has just gone.
   [/disconnected before secure TLS|\b(ECONNRESET|EPIPE|ETIMEDOUT)\b/, 'link', 'unknown', CUT],
   ['HANDSHAKE_SSL_ERROR', 'fault', 'not-applied', UNTRUSTED],
+  [
+    /needs the server's RSA public key/,
+    'fault',
+    'not-applied',
+    'MySQL cannot check the password without TLS. Use TLS. In a network that you trust, you can set `allowPublicKeyRetrieval=true` instead.',
+  ],
   // The code is that of any command which a server does not know.
   [
     /^WSREP has not yet prepared node/,
