@@ -181,7 +181,7 @@ export function prepare(options: unknown, defaults: Settings = DEFAULTS): Settin
 
 /** As {@link prepare}, for settings that come back as options. Remembering them costs too much to do it for every call. */
 export function prepareForReuse(options: unknown, defaults: Settings): Settings {
-  // A copy, because the caller may get it as it is.
+  // The caller gets a copy, so it cannot change the defaults.
   const settings = prepare(options, { ...defaults });
   prepared.add(settings);
   return settings;

@@ -64,6 +64,19 @@ describe('postgres: keys that wait for a connection share a statement', () => {
     expect(await firsts()).toEqual([4, 106]);
   });
 
+  it('each key gets the lease that was asked for, whether it is new or known', async () => {
+    await take('known');
+    await free('known');
+    const leases = Object.entries({ new: 2 * LEASE_MS, known: 3 * LEASE_MS });
+    const before = Date.now();
+    await behind(take, () => leases.map(async ([key, ms]) => await table.acquire(key, 'ann', TURNS, ms)));
+    for (const [key, ms] of leases) {
+      const began = Number((await stage.row(key))['expires_at']) - ms;
+      expect(began).toBeGreaterThanOrEqual(before);
+      expect(began).toBeLessThanOrEqual(Date.now());
+    }
+  });
+
   it('a held key is granted only to its owner, and a key that two want only to one', async () => {
     const [own] = await Promise.all([take('own'), take('held', 'bob')]);
     const [again, held, ...both] = await behind(take, () => [take('own'), take('held'), take('k'), take('k', 'bob')]);

@@ -46,7 +46,7 @@ export class SqlBackend implements LockBackend {
     this.name = dialect.name;
   }
 
-  /** A shorter lease waits without a place. A grant from the queue would keep the key of a dead holder for longer than its lease. */
+  /** Short leases stay out of the queue. Its grant lasts 2.5 s, so a dead holder would keep the key for longer than its lease. */
   keepsPlaces(leaseMs: number): boolean {
     return this.#dialect.hasQueue === true && leaseMs > GRANT_MS;
   }

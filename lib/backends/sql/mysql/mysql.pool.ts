@@ -66,7 +66,7 @@ export class MysqlPool {
         connection = given;
         const prepared = this.#preparedBy(given);
         const sent = systemClock.mono();
-        // mysql2 is faster without options, and only rows need one.
+        // mysql2 is faster without options, and only a SELECT needs them.
         given.execute(sql.startsWith('SELECT') ? { sql, rowsAsArray: true } : sql, values, (error, answer) => {
           if (isOver) return;
           timer.cancel();

@@ -5,9 +5,9 @@ import type { SentResult } from './postgres.pool.js';
 
 /** A larger batch saves little more, and keeps its rows locked for longer. */
 const LARGEST_BATCH = 64;
-/** A batch gives up waiting when its first key would. So much later keys begin a new one. */
+/** Keys can join a batch for this long. They share its time-out, so a late key would have too little time. */
 const OPEN_MS = 100;
-/** After a batch was refused, keys go alone for so long. The next batch would probably fail, too. */
+/** After a batch was refused, each key is sent alone for this long. The next batch would probably fail, too. */
 const PAUSE_MS = 10_000;
 /** Classes of SQLSTATE that prove that the statement did nothing: bad data, a conflict, SQL that the server does not know. */
 const ROLLED_BACK = /^(0A|22|23|40|42|54|55|P0)\w{3}$/;
