@@ -9,7 +9,10 @@ import { pathOf, withWebPrograms } from '../show/web-program.js';
 import { Bank } from './bank.js';
 import { type CacheRun, FRESH_MS, TITLES } from './report.js';
 
-/** Sends so many requests for a cached value that has just expired. */
+/** If no load has come after this time, the report says so. */
+const LOAD_WAIT_MS = 30_000;
+
+/** Sends many requests for a cached value that has just expired. */
 export async function expiredValue(requests: number): Promise<CacheRun[]> {
   const office = await openOffice(RatesModule);
   await office.close();
@@ -62,5 +65,7 @@ async function askForRates(
     },
     () => ({ loads: bank.asked - before }),
   );
+  // refresh() returns the old value at once, and loads in the background. So the load can begin after the last answer.
+  await bank.untilAnsweredMoreThan(before, LOAD_WAIT_MS);
   return { way, requests, loads: bank.asked - before, errors: requests - served, ...timing };
 }

@@ -36,7 +36,7 @@ export const CACHE_REPORT: Report<CacheRun> = {
     const broken: string[] = [];
     const expiries = expiriesIn(run);
     if (run.loads > expiries) broken.push(`the value expired ${times(expiries)}, and was loaded ${times(run.loads)}`);
-    if (run.loads === 0) broken.push('the value had not expired');
+    if (run.loads === 0) broken.push('the value was not loaded');
     if (run.errors > 0) broken.push(`${count(run.errors)} requests failed`);
     return broken;
   },
