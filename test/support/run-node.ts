@@ -1,9 +1,10 @@
 import { spawn } from 'node:child_process';
+import { stripVTControlCharacters } from 'node:util';
 
 export interface Ended {
   /** Exit code; null when a signal ended it. */
   readonly code: number | null;
-  /** All that it printed, on stdout and stderr. */
+  /** All that it printed, on stdout and stderr. Colours are removed: some libraries add them where `CI` is set. */
   readonly output: string;
 }
 
@@ -26,7 +27,7 @@ export function runNode(
   }
   return new Promise((resolve, reject) => {
     child.once('error', reject).once('close', (code) => {
-      resolve({ code, output });
+      resolve({ code, output: stripVTControlCharacters(output) });
     });
   });
 }
