@@ -71,6 +71,7 @@ export interface DriverError {
   readonly code?: unknown;
   /** The number that MySQL and MariaDB have for it. */
   readonly errno?: unknown;
+  readonly sqlState?: unknown;
   readonly name?: unknown;
   readonly message?: unknown;
 }

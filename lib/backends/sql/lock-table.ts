@@ -137,6 +137,8 @@ export function isGrant(answer: Grant | Row | undefined): answer is Grant {
 }
 
 export interface Return {
+  /** The first token of the block, if the owner knows it. */
+  readonly first?: bigint | undefined;
   /** How many tokens of the block were used; the others are given back. */
   readonly used: number;
   /** Keep the key away from everybody for so many ms more. */

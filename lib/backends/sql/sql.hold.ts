@@ -36,7 +36,7 @@ export class SqlHold implements Hold {
   }
 
   /**
-   * For who was granted the key while he waited, for `grantedMs`.
+   * Starts a hold that the queue has granted for `grantedMs`.
    *
    * @returns whether enough of it is left. Where it is less than a whole lease, the request for one has been written
    */
@@ -71,7 +71,7 @@ export class SqlHold implements Hold {
     // Asked once: a release that fails is repeated later.
     this.#leave ??= this.latePlace();
     const wasHeld = await this.operate(async (table, mayBeDone) => {
-      const returned = await table.release(this.key, this.owner, { used, keepMs, again });
+      const returned = await table.release(this.key, this.owner, { first: this.first, used, keepMs, again });
       if (returned?.isPassedOn === true) this.standBack.passedOn(this.key, again);
       if (returned?.wanted === true) {
         const last = this.first + BigInt(used) - 1n;

@@ -6,13 +6,17 @@ import { markTableName } from '../marks/mark-table.name.js';
 import { markStatements, ddlOfMarks } from '../marks/mark.statements.js';
 import { MarkTable } from '../marks/mark.table.js';
 import { DRIVER_TIMEOUT_MS, orClose, prepareTable, type Run, type ServerSettings } from '../server.js';
+import { MariadbBatches } from './mariadb.batches.js';
 import { diagnoseMysql } from './mysql.diagnosis.js';
 import { type Mysql2Pool, MysqlPool } from './mysql.pool.js';
+import { MysqlRunner } from './mysql.runner.js';
 import { lockTableDdl, mysqlMarks, mysqlStatements } from './mysql.statements.js';
 import { MysqlTable } from './mysql.table.js';
 
 const OLDEST_MYSQL = 8;
 const OLDEST_MARIADB = 10.6;
+/** Batches are not tested on an older MariaDB. */
+const OLDEST_WITH_BATCHES = 10.11;
 
 const REFUSALS = { forbidden: ['ER_TABLEACCESS_DENIED_ERROR'], existing: [] };
 
@@ -43,9 +47,12 @@ export class MysqlDialect implements Dialect {
       bigNumberStrings: true,
     });
     const pool = new MysqlPool(opened);
-    await orClose(this.#check(pool), () => pool.close());
+    const checked = this.#check(pool).then((version) => allowsBatches(pool, version));
+    const hasBatches = await orClose(checked, () => pool.close());
     const lanes = new Lanes(poolSize, DRIVER_TIMEOUT_MS);
-    return new MysqlTable(pool, mysqlStatements(this.#table, this.#markTable), lanes, this.#marksOf(pool, lanes));
+    const batches = hasBatches ? new MariadbBatches(pool, lanes, this.#table) : undefined;
+    const runner = new MysqlRunner(pool, mysqlStatements(this.#table, this.#markTable), lanes);
+    return new MysqlTable(runner, this.#marksOf(pool, lanes), batches);
   }
 
   #marksOf(pool: MysqlPool, lanes: Lanes): MarkTable {
@@ -66,8 +73,12 @@ export class MysqlDialect implements Dialect {
     return prepareTable(run, { table, column, ddl: wanted, refusals: REFUSALS });
   }
 
-  /** What would only show later, in the middle of a night. */
-  async #check(pool: MysqlPool): Promise<void> {
+  /**
+   * Finds a wrong configuration at the start, before a lock depends on it.
+   *
+   * @returns the version of the server
+   */
+  async #check(pool: MysqlPool): Promise<string> {
     const run = (sql: string) => pool.execute(sql, []);
     await this.#prepare(run, this.#table, 'owner', lockTableDdl(this.#table));
     const { answer } = await run('SELECT VERSION(), @@autocommit, @@innodb_flush_log_at_trx_commit');
@@ -83,7 +94,15 @@ export class MysqlDialect implements Dialect {
         'innodb_flush_log_at_trx_commit is not 1: if the server crashes, it forgets its last grants, and a key may be granted again.',
       );
     }
+    return version;
   }
+}
+
+async function allowsBatches(pool: MysqlPool, version: string): Promise<boolean> {
+  if (!/mariadb/i.test(version) || isOlder(version, OLDEST_WITH_BATCHES)) return false;
+  const { answer } = await pool.execute('SELECT @@binlog_format', []);
+  // MariaDB warns of each INSERT … SELECT … ON DUPLICATE KEY that it has to replicate as a statement.
+  return (answer as [[string]])[0][0] !== 'STATEMENT';
 }
 
 /** "10.11.16-MariaDB" is older than 11, and not older than 10.6. */

@@ -6,6 +6,9 @@ import { diagnoseMysql } from './mysql.diagnosis.js';
 /** How long connections may take to say goodbye. */
 const GOODBYE_MS = 500;
 
+/** Our queries and our batches begin like this. */
+const RETURNS_ROWS = /^(SELECT|SET STATEMENT)/;
+
 /** The part of mysql2's pool that locks use. Its connections prepare a statement once. */
 export interface Mysql2Pool {
   getConnection(callback: (error: Error | null, connection: DriverConnection) => void): void;
@@ -66,8 +69,8 @@ export class MysqlPool {
         connection = given;
         const prepared = this.#preparedBy(given);
         const sent = systemClock.mono();
-        // mysql2 is faster without options, and only a SELECT needs them.
-        given.execute(sql.startsWith('SELECT') ? { sql, rowsAsArray: true } : sql, values, (error, answer) => {
+        // mysql2 is faster without options, and only a statement that returns rows needs them.
+        given.execute(RETURNS_ROWS.test(sql) ? { sql, rowsAsArray: true } : sql, values, (error, answer) => {
           if (isOver) return;
           timer.cancel();
           // A connection keeps its server, which a fail-over may have made a reader: only a new one leads to the writer.

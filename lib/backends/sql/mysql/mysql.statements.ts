@@ -192,3 +192,44 @@ AND expires_at <= ${NOW} AND last_token < (${NOW} - ${String(IDLE_MS)}) * 1000`,
     ping: `SELECT 1 FROM ${table} LIMIT 1`,
   };
 }
+
+/**
+ * Statements for many keys, for MariaDB. Each takes one JSON array of rows: the name in hex, the owner with its end, a number of tokens,
+ * and for `takeMany` the lease in ms. A locked row makes the statement fail at once, so one key cannot hold up the others.
+ */
+export function mariadbBatchStatements(table: string) {
+  const upsert = (values: string, changes: string): string => `SET STATEMENT innodb_lock_wait_timeout = 0 FOR
+INSERT INTO ${table} (name, owner, first_token, last_token, expires_at)
+SELECT UNHEX(hex_name), ${values} FROM JSON_TABLE(?, '$[*]' COLUMNS (
+  hex_name text CHARACTER SET ascii PATH '$[0]',
+  who varchar(64) CHARACTER SET ascii COLLATE ascii_bin PATH '$[1]',
+  tokens bigint PATH '$[2]',
+  lease bigint PATH '$[3]'
+)) AS asked
+ON DUPLICATE KEY UPDATE ${changes}
+RETURNING name, owner, first_token, last_token - first_token + 1, expires_at - ${NOW}`;
+  const next = 'GREATEST(last_token + 1, VALUES(first_token))';
+  const isOurs = 'owner = who AND wanted_until = 0';
+  const isLive = `expires_at > ${NOW}`;
+  return {
+    /** Does what `take` does, for each key. */
+    takeMany: upsert(
+      `who, ${NOW_US}, ${NOW_US} + tokens - 1, ${NOW} + lease`,
+      `owner = IF(${IS_QUIET}, who, owner),
+  first_token = IF(${IS_QUIET}, ${next}, first_token),
+  last_token = IF(${IS_QUIET}, ${next} + tokens - 1, last_token),
+  expires_at = IF(${IS_QUIET}, VALUES(expires_at), expires_at)`,
+    ),
+
+    /**
+     * Does what `free` does, for each key. It is an INSERT, because an UPDATE cannot return rows. The last assignment sees the old or the
+     * new `expires_at`, depending on `sql_mode`, and accepts both.
+     */
+    freeMany: upsert(
+      'NULL, 0, 0, 0',
+      `last_token = IF(${isOurs} AND ${isLive}, LEAST(last_token, first_token + tokens - 1), last_token),
+  expires_at = IF(${isOurs} AND ${isLive}, 0, expires_at),
+  owner = IF(${isOurs} AND (${isLive} OR expires_at = 0), NULL, owner)`,
+    ),
+  };
+}

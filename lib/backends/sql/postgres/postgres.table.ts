@@ -1,3 +1,4 @@
+import { Batches } from '../batches.js';
 import type { Lane, Lanes } from '../lanes.js';
 import {
   type Grant,
@@ -20,7 +21,7 @@ import { GRANT_MS, MAX_TURNS, NEXT } from '../lock-row.js';
 import { aheadOf, hasQueue } from '../queue.js';
 import { ServerClock } from '../server-clock.js';
 import { keyHash } from '../wakes.js';
-import { Batches } from './batches.js';
+import { postgresBatch, type SentRow } from './postgres.batch.js';
 import type { PgPool, PreparedStatements, SentResult } from './postgres.pool.js';
 import type { postgresStatements } from './postgres.statements.js';
 import type { WakeChannel } from './wake-channel.js';
@@ -33,8 +34,8 @@ type Statement = keyof ReturnType<typeof postgresStatements>;
 /** The lock table of a PostgreSQL: every statement is a transaction of its own. */
 export class PostgresTable implements LockTable {
   readonly #clock = new ServerClock();
-  readonly #takes: Batches;
-  readonly #frees: Batches;
+  readonly #takes: Batches<SentRow>;
+  readonly #frees: Batches<SentRow>;
 
   constructor(
     private readonly pool: PgPool,
@@ -43,8 +44,9 @@ export class PostgresTable implements LockTable {
     private readonly wakeChannel: WakeChannel,
     readonly marks: MarkTable,
   ) {
-    this.#takes = new Batches(lanes, 'seeker', (columns) => statements.run('takeMany', columns));
-    this.#frees = new Batches(lanes, 'holder', (columns) => statements.run('freeMany', columns));
+    const batchOf = (statement: Statement) => postgresBatch((columns) => statements.run(statement, columns));
+    this.#takes = new Batches(lanes, 'seeker', batchOf('takeMany'));
+    this.#frees = new Batches(lanes, 'holder', batchOf('freeMany'));
   }
 
   async acquire(key: string, owner: string, turns: number, leaseMs: number): Promise<Grant | Standing | undefined> {

@@ -1,9 +1,10 @@
 import { jest } from '@jest/globals';
 import { Lanes } from '../../../lib/backends/sql/lanes.js';
-import { Batches } from '../../../lib/backends/sql/postgres/batches.js';
+import { Batches } from '../../../lib/backends/sql/batches.js';
+import { postgresBatch } from '../../../lib/backends/sql/postgres/postgres.batch.js';
 import { Gate } from '../../nest/gate.js';
 
-describe('batches of PostgreSQL', () => {
+describe('batches of SQL statements', () => {
   let lanes: Lanes;
 
   beforeEach(() => {
@@ -20,7 +21,11 @@ describe('batches of PostgreSQL', () => {
   }
 
   function failingWith(code: string) {
-    const batches = new Batches(lanes, 'seeker', () => Promise.reject(Object.assign(new Error('failed'), { code })));
+    const batches = new Batches(
+      lanes,
+      'seeker',
+      postgresBatch(() => Promise.reject(Object.assign(new Error('failed'), { code }))),
+    );
     crowd().open();
     return { batches, added: batches.add('k') };
   }
@@ -43,10 +48,14 @@ describe('batches of PostgreSQL', () => {
 
   it('keys are sorted, and join no batch that is old or full', async () => {
     const sent: string[][] = [];
-    const batches = new Batches(lanes, 'seeker', ([keys]) => {
-      sent.push(keys as string[]);
-      return Promise.resolve({ rows: [], rowCount: 0, sent: 0 });
-    });
+    const batches = new Batches(
+      lanes,
+      'seeker',
+      postgresBatch(([keys]) => {
+        sent.push(keys as string[]);
+        return Promise.resolve({ rows: [], rowCount: 0, sent: 0 });
+      }),
+    );
     const gate = crowd();
     const added = [batches.add('b'), batches.add('a')];
     jest.advanceTimersByTime(101);

@@ -1,7 +1,5 @@
-import { systemClock } from '../../../core/clock.js';
-import { driverErrorOf } from '../diagnosis.js';
-import type { Lane, Lanes } from '../lanes.js';
-import type { SentResult } from './postgres.pool.js';
+import { systemClock } from '../../core/clock.js';
+import type { Lane, Lanes } from './lanes.js';
 
 /** A larger batch saves little more, and keeps its rows locked for longer. */
 const LARGEST_BATCH = 64;
@@ -9,34 +7,34 @@ const LARGEST_BATCH = 64;
 const OPEN_MS = 100;
 /** After a batch was refused, each key is sent alone for this long. The next batch would probably fail, too. */
 const PAUSE_MS = 10_000;
-/** Classes of SQLSTATE that prove that the statement did nothing: bad data, a conflict, SQL that the server does not know. */
-const ROLLED_BACK = /^(0A|22|23|40|42|54|55|P0)\w{3}$/;
 
 /** The values of one key in a statement. */
-type Values = readonly [key: string, ...others: (string | number)[]];
+export type Values = readonly [key: string, ...others: (string | number)[]];
 
-/** What the statement has returned for one key. */
-interface Done extends Pick<SentResult, 'sent'> {
-  readonly row: readonly unknown[];
+/** A statement for many keys. */
+export interface BatchStatement<Result> {
+  /** @returns the results by key */
+  run(batch: readonly Values[]): Promise<ReadonlyMap<string, Result>>;
+  /** Whether this error proves that the statement did nothing. */
+  isRolledBack(error: unknown): boolean;
 }
 
-interface Batch {
+interface Batch<Result> {
   readonly openUntil: number;
   readonly byKey: Map<string, Values>;
-  readonly done: Promise<ReadonlyMap<string, Done>>;
+  readonly done: Promise<ReadonlyMap<string, Result>>;
 }
 
 /** Keys that have to wait for a connection share one statement, and so one write to the disk. No key waits for a batch to fill. */
-export class Batches {
+export class Batches<Result> {
   /** This batch waits for a connection, so more keys can join it. */
-  #open: Batch | undefined;
+  #open: Batch<Result> | undefined;
   #pausedUntil = -Infinity;
 
-  /** @param run gets one array for each column. Each row that it returns begins with the position of its key, from 1 */
   constructor(
     private readonly lanes: Lanes,
     private readonly lane: Lane,
-    private readonly run: (columns: readonly unknown[]) => Promise<SentResult>,
+    private readonly statement: BatchStatement<Result>,
   ) {}
 
   /** Whether a statement for one key would have to wait behind others. Only then may {@link add} be called. */
@@ -45,7 +43,7 @@ export class Batches {
   }
 
   /** @returns `undefined` if nothing was done for this key: it needs a statement of its own */
-  async add(...values: Values): Promise<Done | undefined> {
+  async add(...values: Values): Promise<Result | undefined> {
     const [key] = values;
     if (!this.#open || systemClock.mono() > this.#open.openUntil) this.#open = this.#begin();
     const { byKey, done } = this.#open;
@@ -56,7 +54,7 @@ export class Batches {
     return (await done).get(key);
   }
 
-  #begin(): Batch {
+  #begin(): Batch<Result> {
     const byKey = new Map<string, Values>();
     const done = this.lanes.run(this.lane, () => {
       if (this.#open?.byKey === byKey) this.#open = undefined;
@@ -66,13 +64,11 @@ export class Batches {
     return { byKey, done, openUntil: systemClock.mono() + OPEN_MS };
   }
 
-  async #send(batch: readonly Values[]): Promise<ReadonlyMap<string, Done>> {
-    const columns = batch[0]?.map((_, column) => batch.map((values) => values[column])) ?? [];
+  async #send(batch: readonly Values[]): Promise<ReadonlyMap<string, Result>> {
     try {
-      const { rows, sent } = await this.run(columns);
-      return new Map(rows.map((row) => [batch[Number(row[0]) - 1]?.[0] ?? '', { row, sent }]));
+      return await this.statement.run(batch);
     } catch (error) {
-      if (!ROLLED_BACK.test(String(driverErrorOf(error).code))) throw error;
+      if (!this.statement.isRolledBack(error)) throw error;
       this.#pausedUntil = systemClock.mono() + PAUSE_MS;
       // One key may be the cause. Each key is sent alone now, and gets its own result or error.
       return new Map();

@@ -1,0 +1,81 @@
+import { Batches, type BatchStatement } from '../batches.js';
+import { driverErrorOf } from '../diagnosis.js';
+import type { Lanes } from '../lanes.js';
+import { type Grant, grantOf, type Sent } from '../lock-table.js';
+import type { MysqlPool } from './mysql.pool.js';
+import { mariadbBatchStatements } from './mysql.statements.js';
+
+/** Classes of SQLSTATE that prove that the statement did nothing: bad data, a conflict, SQL that the server does not know. */
+const ROLLED_BACK = /^(0A|22|23|40|42|45)\w{3}$/;
+/** These errors prove the same, but have only the general SQLSTATE. */
+const ROLLED_BACK_CODES = new Set(['ER_LOCK_WAIT_TIMEOUT', 'ER_CHECKREAD', 'ER_UNSUPPORTED_PS']);
+
+/** A row as the statement has left it. MariaDB returns every row, whether it has changed or not. */
+interface RowAfter {
+  readonly sent: Sent;
+  readonly owner: string | null;
+  readonly first: bigint;
+  readonly turns: number;
+  readonly remainingMs: number;
+}
+
+/** Takes and releases many keys with one statement. MySQL cannot do this: it has no RETURNING, and its writes always wait for locked rows. */
+export class MariadbBatches {
+  readonly #takes: Batches<RowAfter>;
+  readonly #frees: Batches<RowAfter>;
+
+  /** @param table quoted */
+  constructor(pool: MysqlPool, lanes: Lanes, table: string) {
+    const { takeMany, freeMany } = mariadbBatchStatements(table);
+    this.#takes = new Batches(lanes, 'seeker', batchOf(pool, takeMany));
+    this.#frees = new Batches(lanes, 'holder', batchOf(pool, freeMany));
+  }
+
+  get shouldTake(): boolean {
+    return this.#takes.isUseful;
+  }
+
+  get shouldFree(): boolean {
+    return this.#frees.isUseful;
+  }
+
+  /** @returns `undefined` if the key needs a statement of its own */
+  async take(key: string, owner: string, turns: number, leaseMs: number): Promise<Grant | undefined> {
+    const lease = Math.ceil(leaseMs);
+    const row = await this.#takes.add(key, owner, turns, lease);
+    // An earlier grant to the same owner may have less time left, or fewer tokens.
+    const isTaken = row?.owner === owner && row.remainingMs === lease && row.turns === turns;
+    return isTaken ? grantOf(row.first, row.sent, turns, leaseMs) : undefined;
+  }
+
+  /**
+   * @param first the first token of the grant
+   * @returns `false` if the key needs a statement of its own
+   */
+  async free(key: string, owner: string, first: bigint, used: number): Promise<boolean> {
+    const row = await this.#frees.add(key, owner, used);
+    // With another token, somebody else has had the key since, and has released it.
+    return row?.owner === null && row.first === first;
+  }
+}
+
+function batchOf(pool: MysqlPool, sql: string): BatchStatement<RowAfter> {
+  return {
+    async run(batch) {
+      // Keys are bytes in the table. In hex, no character set can change them.
+      const asked = batch.map(([key, ...others]) => [Buffer.from(key).toString('hex'), ...others]);
+      const { answer, sent } = await pool.execute(sql, [JSON.stringify(asked)]);
+      const rows = answer as readonly (readonly [Buffer, string | null, string, string, string])[];
+      return new Map(
+        rows.map(([key, owner, first, turns, remainingMs]) => [
+          key.toString(),
+          { sent, owner, first: BigInt(first), turns: Number(turns), remainingMs: Number(remainingMs) },
+        ]),
+      );
+    },
+    isRolledBack(error) {
+      const { code, sqlState } = driverErrorOf(error);
+      return ROLLED_BACK_CODES.has(String(code)) || ROLLED_BACK.test(String(sqlState));
+    },
+  };
+}

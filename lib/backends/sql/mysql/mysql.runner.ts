@@ -1,0 +1,81 @@
+import type { Lane, Lanes } from '../lanes.js';
+import { type Grant, grantOf, type Row, type Sent } from '../lock-table.js';
+import type { MysqlPool } from './mysql.pool.js';
+import type { mysqlStatements } from './mysql.statements.js';
+
+type Statements = ReturnType<typeof mysqlStatements>;
+
+interface Sending {
+  /** See {@link MysqlPool.execute}. */
+  readonly written?: (() => void) | undefined;
+  /** See {@link Lanes.run}. */
+  readonly hasWaited?: boolean;
+}
+
+/** Attempts at a grant. A new key needs a second one, and a key that changes hands between two statements a third. */
+export const ROUNDS = 3;
+
+/** Runs the statements of the lock table by name, and reads their answers. */
+export class MysqlRunner {
+  constructor(
+    private readonly pool: MysqlPool,
+    private readonly statements: Statements,
+    private readonly lanes: Lanes,
+  ) {}
+
+  async grant(
+    statement: 'acquire' | 'share',
+    where: readonly unknown[],
+    owner: string,
+    turns: number,
+    leaseMs: number,
+  ): Promise<Grant | undefined> {
+    const lease = Math.ceil(leaseMs);
+    const values = [owner, owner, turns, turns, lease, lease, ...where];
+    const { id: first, sent } = await this.update('seeker', statement, values);
+    return first > 0n ? grantOf(first, sent, turns, leaseMs) : undefined;
+  }
+
+  async rows(statement: keyof Statements, values: readonly unknown[]): Promise<readonly (readonly unknown[])[]> {
+    return (await this.run('seeker', statement, values)).answer as readonly (readonly unknown[])[];
+  }
+
+  /** `id`: what the statement has put into LAST_INSERT_ID(), 0 when it found no row. */
+  async update(
+    lane: Lane,
+    statement: keyof Statements,
+    values: readonly unknown[],
+    sending?: Sending,
+  ): Promise<{ readonly id: bigint; readonly sent: Sent }> {
+    const { answer, sent } = await this.run(lane, statement, values, sending);
+    return { id: BigInt((answer as { readonly insertId: number | string }).insertId), sent };
+  }
+
+  run(
+    lane: Lane,
+    statement: keyof Statements,
+    values: readonly unknown[],
+    sending?: Sending,
+  ): ReturnType<MysqlPool['execute']> {
+    return this.lanes.run(
+      lane,
+      () => this.pool.execute(this.statements[statement], values, sending?.written),
+      sending?.hasWaited,
+    );
+  }
+
+  close(): Promise<void> {
+    return this.pool.close();
+  }
+}
+
+/** Reads a row of `look` or `survey`. */
+export function rowOf([remainingMs, wantedMs, last, isShared, isWantedAlone]: readonly unknown[]): Row {
+  return {
+    remainingMs: Number(remainingMs),
+    wantedMs: Number(wantedMs),
+    last: BigInt(last as string),
+    isShared: Number(isShared) === 1,
+    isWantedAlone: Number(isWantedAlone) === 1,
+  };
+}
