@@ -4,9 +4,9 @@ import { percentile } from './statistics.js';
 /** Acquires and releases a key. */
 export type Pair = (key: string) => Promise<void>;
 
-/** Times one pair of acquire and release after another, once warm. */
+/** Times one pair of acquire and release after another. The warm-up is as long as the run, so that Node has compiled the code. */
 export async function timePairs(ms: number, pair: () => Promise<void>): Promise<Figures> {
-  for (const until = performance.now() + ms / 5; performance.now() < until;) await pair();
+  for (const until = performance.now() + ms; performance.now() < until;) await pair();
   const micros: number[] = [];
   const start = performance.now();
   for (let now = start; now < start + ms;) {
@@ -34,7 +34,7 @@ export async function countPairs(ms: number, keys: number, pair: Pair): Promise<
     await Promise.all(Array.from({ length: keys }, (_, i) => worker(nameOf(i))));
     return pairs / ((performance.now() - start) / 1000);
   };
-  await rate(ms / 5);
+  await rate(ms);
   const cpu = process.cpuUsage();
   const pairsPerSecond = await rate(ms);
   const { user, system } = process.cpuUsage(cpu);
