@@ -1,3 +1,4 @@
+import { DataSource } from 'typeorm';
 import { type Grant, isGrant, type LockTable } from '../../lib/backends/sql/lock-table.js';
 import type { SqlOptions } from '../support/sql-engines.js';
 import { withSql } from '../support/with-sql.js';
@@ -134,6 +135,15 @@ describe.each(SERVERS)('%s: keys that wait for a connection share a statement', 
     expect(await behind(free, () => [free('since'), free('gone')])).toEqual([undefined, undefined]);
   });
 
+  it.each(['expires_at = 0', 'expires_at = 0, owner = NULL'])(
+    'a release fails after somebody has set %s',
+    async (change) => {
+      await take('k');
+      await stage.sql(`UPDATE nestjs_locked SET ${change}`);
+      expect(await behind(free, () => [free('k')])).toEqual([undefined]);
+    },
+  );
+
   it('a repeated request does not claim more time than the row has', async () => {
     await take('own');
     await stage.sql(`UPDATE nestjs_locked SET expires_at = expires_at - ${LEASE_MS / 2}`);
@@ -203,6 +213,23 @@ it('mariadb gets no batches while it replicates statements', async () => {
       // The check of the rights at the start is one.
       { Value: '1' },
     ]);
+  } finally {
+    await stage.stop();
+  }
+}, 120_000);
+
+it("mariadb: the application's way to read rows does not reach the locks", async () => {
+  const stage = await SqlStage.start('mariadb');
+  try {
+    const typeCast = (_: unknown, read: () => unknown): unknown => {
+      const value = read();
+      return Buffer.isBuffer(value) ? value.toString('hex') : value;
+    };
+    for (const extra of [{ typeCast }, { typeCast: false }, { nestTables: true }]) {
+      const locker = stage.locker({ dataSource: new DataSource({ type: 'mariadb', url: stage.server.url, extra }) });
+      const leases = await Promise.all(CROWD.map((key) => locker.acquire(key)));
+      expect(await Promise.all(leases.map((lease) => lease.release()))).toEqual(CROWD.map(() => ({ released: true })));
+    }
   } finally {
     await stage.stop();
   }

@@ -5,8 +5,9 @@ import type { Lane, Lanes } from './lanes.js';
 const LARGEST_BATCH = 64;
 /** Keys can join a batch for this long. They share its time-out, so a late key would have too little time. */
 const OPEN_MS = 100;
-/** After a batch was refused, each key is sent alone for this long. The next batch would probably fail, too. */
-const PAUSE_MS = 10_000;
+/** After a batch has failed, keys are sent alone for a while. This pause doubles with each failure in a row. */
+const FIRST_PAUSE_MS = 50;
+const LONGEST_PAUSE_MS = 10_000;
 
 /** The values of one key in a statement. */
 export type Values = readonly [key: string, ...others: (string | number)[]];
@@ -30,6 +31,7 @@ export class Batches<Result> {
   /** This batch waits for a connection, so more keys can join it. */
   #open: Batch<Result> | undefined;
   #pausedUntil = -Infinity;
+  #nextPauseMs = FIRST_PAUSE_MS;
 
   constructor(
     private readonly lanes: Lanes,
@@ -66,10 +68,13 @@ export class Batches<Result> {
 
   async #send(batch: readonly Values[]): Promise<ReadonlyMap<string, Result>> {
     try {
-      return await this.statement.run(batch);
+      const results = await this.statement.run(batch);
+      this.#nextPauseMs = FIRST_PAUSE_MS;
+      return results;
     } catch (error) {
+      this.#pausedUntil = systemClock.mono() + this.#nextPauseMs;
+      this.#nextPauseMs = Math.min(2 * this.#nextPauseMs, LONGEST_PAUSE_MS);
       if (!this.statement.isRolledBack(error)) throw error;
-      this.#pausedUntil = systemClock.mono() + PAUSE_MS;
       // One key may be the cause. Each key is sent alone now, and gets its own result or error.
       return new Map();
     }

@@ -46,6 +46,23 @@ describe('batches of SQL statements', () => {
     expect(batches.isUseful).toBe(true);
   });
 
+  it('the pause doubles with each failure up to 10 s, and a success resets it', async () => {
+    const run = jest.fn(() => Promise.reject<Map<string, never>>(new Error('failed')));
+    const batches = new Batches(lanes, 'seeker', { run, isRolledBack: () => false });
+    const nextPause = async (): Promise<number> => {
+      crowd().open();
+      await Promise.allSettled([batches.add('k')]);
+      const gate = crowd();
+      let ms = 0;
+      for (; !batches.isUseful; ms += 50) jest.advanceTimersByTime(50);
+      gate.open();
+      return ms;
+    };
+    for (const ms of [50, 100, 200, 400, 800, 1600, 3200, 6400, 10_000]) expect(await nextPause()).toBe(ms);
+    run.mockResolvedValueOnce(new Map<string, never>());
+    expect([await nextPause(), await nextPause()]).toEqual([0, 50]);
+  });
+
   it('keys are sorted, and join no batch that is old or full', async () => {
     const sent: string[][] = [];
     const batches = new Batches(

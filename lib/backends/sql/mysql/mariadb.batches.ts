@@ -7,10 +7,10 @@ import { mariadbBatchStatements } from './mysql.statements.js';
 
 /** Classes of SQLSTATE that prove that the statement did nothing: bad data, a conflict, SQL that the server does not know. */
 const ROLLED_BACK = /^(0A|22|23|40|42|45)\w{3}$/;
-/** These errors prove the same, but have only the general SQLSTATE. */
+/** These errors also prove a rollback, but their SQLSTATE is HY000. */
 const ROLLED_BACK_CODES = new Set(['ER_LOCK_WAIT_TIMEOUT', 'ER_CHECKREAD', 'ER_UNSUPPORTED_PS']);
 
-/** A row as the statement has left it. MariaDB returns every row, whether it has changed or not. */
+/** A row after the statement. MariaDB returns every row, whether it has changed or not. */
 interface RowAfter {
   readonly sent: Sent;
   readonly owner: string | null;
@@ -54,8 +54,8 @@ export class MariadbBatches {
    */
   async free(key: string, owner: string, first: bigint, used: number): Promise<boolean> {
     const row = await this.#frees.add(key, owner, used);
-    // With another token, somebody else has had the key since, and has released it.
-    return row?.owner === null && row.first === first;
+    // This is the receipt of `freeMany`. A later owner leaves a larger number.
+    return row?.first === first - 1n && row.owner === null;
   }
 }
 

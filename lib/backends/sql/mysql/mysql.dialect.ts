@@ -45,6 +45,9 @@ export class MysqlDialect implements Dialect {
       // Tokens may be greater than a number of JavaScript can tell exactly.
       supportBigNumbers: true,
       bigNumberStrings: true,
+      // The application may read its own rows in another way.
+      typeCast: true,
+      nestTables: false,
     });
     const pool = new MysqlPool(opened);
     const checked = this.#check(pool).then((version) => allowsBatches(pool, version));

@@ -12,7 +12,7 @@ interface Sending {
   readonly hasWaited?: boolean;
 }
 
-/** Attempts at a grant. A new key needs a second one, and a key that changes hands between two statements a third. */
+/** Attempts at a grant. A new key needs two, or three if its owner changes meanwhile. */
 export const ROUNDS = 3;
 
 /** Runs the statements of the lock table by name, and reads their answers. */

@@ -20,7 +20,7 @@ export class MysqlSharingTable implements SharingTable {
     leaseMs: number,
     givesWay: boolean,
   ): Promise<Grant | Standing | undefined> {
-    // A second holder needs the table of marks, so it must exist before the first one is granted.
+    // A second holder needs the table of marks, so it is prepared before the first grant.
     await this.marks.ready();
     for (let round = 0; round < ROUNDS; round++) {
       const where = [owner, key, Number(givesWay), owner];

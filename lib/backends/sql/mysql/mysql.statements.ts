@@ -194,11 +194,13 @@ AND expires_at <= ${NOW} AND last_token < (${NOW} - ${String(IDLE_MS)}) * 1000`,
 }
 
 /**
- * Statements for many keys, for MariaDB. Each takes one JSON array of rows: the name in hex, the owner with its end, a number of tokens,
- * and for `takeMany` the lease in ms. A locked row makes the statement fail at once, so one key cannot hold up the others.
+ * Statements for many keys, for MariaDB. Each takes one JSON array of rows: the name in hex, the owner followed by NEXT, a number of tokens,
+ * and for `takeMany` the lease in ms. A locked row makes the statement fail at once, so one key cannot delay the others. With this
+ * `sql_mode`, all assignments read the row as it was before the statement.
  */
 export function mariadbBatchStatements(table: string) {
-  const upsert = (values: string, changes: string): string => `SET STATEMENT innodb_lock_wait_timeout = 0 FOR
+  const upsert = (values: string, changes: string): string => `SET STATEMENT innodb_lock_wait_timeout = 0,
+  sql_mode = 'STRICT_ALL_TABLES,SIMULTANEOUS_ASSIGNMENT' FOR
 INSERT INTO ${table} (name, owner, first_token, last_token, expires_at)
 SELECT UNHEX(hex_name), ${values} FROM JSON_TABLE(?, '$[*]' COLUMNS (
   hex_name text CHARACTER SET ascii PATH '$[0]',
@@ -209,8 +211,7 @@ SELECT UNHEX(hex_name), ${values} FROM JSON_TABLE(?, '$[*]' COLUMNS (
 ON DUPLICATE KEY UPDATE ${changes}
 RETURNING name, owner, first_token, last_token - first_token + 1, expires_at - ${NOW}`;
   const next = 'GREATEST(last_token + 1, VALUES(first_token))';
-  const isOurs = 'owner = who AND wanted_until = 0';
-  const isLive = `expires_at > ${NOW}`;
+  const isOurs = `owner = who AND wanted_until = 0 AND expires_at > ${NOW}`;
   return {
     /** Does what `take` does, for each key. */
     takeMany: upsert(
@@ -222,14 +223,15 @@ RETURNING name, owner, first_token, last_token - first_token + 1, expires_at - $
     ),
 
     /**
-     * Does what `free` does, for each key. It is an INSERT, because an UPDATE cannot return rows. The last assignment sees the old or the
-     * new `expires_at`, depending on `sql_mode`, and accepts both.
+     * Does what `free` does, for each key. It is an INSERT, because an UPDATE cannot return rows. It lowers `first_token` by one, as a
+     * receipt: a row that was free already looks the same otherwise. Nothing else reads `first_token` of a free row.
      */
     freeMany: upsert(
       'NULL, 0, 0, 0',
-      `last_token = IF(${isOurs} AND ${isLive}, LEAST(last_token, first_token + tokens - 1), last_token),
-  expires_at = IF(${isOurs} AND ${isLive}, 0, expires_at),
-  owner = IF(${isOurs} AND (${isLive} OR expires_at = 0), NULL, owner)`,
+      `last_token = IF(${isOurs}, LEAST(last_token, first_token + tokens - 1), last_token),
+  first_token = IF(${isOurs}, first_token - 1, first_token),
+  expires_at = IF(${isOurs}, 0, expires_at),
+  owner = IF(${isOurs}, NULL, owner)`,
     ),
   };
 }
