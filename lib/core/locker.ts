@@ -47,6 +47,7 @@ import { SharedLine } from './shared-line.js';
 import { Store } from './store.js';
 import { takeAll } from './take-all.js';
 import { Telemetry } from './telemetry.js';
+import { YoungMap } from './young-map.js';
 
 type Work<L, T> = (lease: L) => T | Promise<T>;
 type Skipping = UsingOptions & { readonly onBusy: 'skip' };
@@ -62,7 +63,7 @@ export class Locker {
   readonly name: string;
   readonly #context: LockerContext;
   readonly #defaults: Settings;
-  readonly #lines = new Map<string, Line>();
+  readonly #lines = new YoungMap<string, Line>();
   readonly #roles = new Set<Leadership>();
   readonly #jobs = new Map<string, Job>();
   readonly #refresher: Refresher;

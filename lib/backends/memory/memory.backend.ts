@@ -4,6 +4,7 @@ import { checkKnown } from '../../core/check-known.js';
 import { type Clock, systemClock } from '../../core/clock.js';
 import { deadlineOf } from '../../core/deadline.js';
 import { LockOptionsError } from '../../core/errors.js';
+import { YoungMap } from '../../core/young-map.js';
 import { MemoryMarks } from './memory.marks.js';
 import { Sharers } from './sharers.js';
 
@@ -65,7 +66,7 @@ export class MemoryBackend implements LockBackend {
   readonly maxTurns = 2 ** 16;
   readonly marks: MemoryMarks;
   readonly #clock: Clock;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new YoungMap<string, Entry>();
   readonly #sleepers = new Map<string, Set<Sleeper>>();
   /** No key that was forgotten has seen a larger token: so a free key needs no entry. */
   #floor = 0;

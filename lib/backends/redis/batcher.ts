@@ -2,6 +2,7 @@ import { AlarmClock } from '../../core/alarm-clock.js';
 import { systemClock } from '../../core/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
 import { Fifo, type FifoEntry } from '../../core/fifo.js';
+import { YoungMap } from '../../core/young-map.js';
 import { isRefusal } from './redis.errors.js';
 import { type Reply, runScript, type ScriptClient } from './run-script.js';
 
@@ -59,7 +60,7 @@ class Group {
 
 /** Lets the operations of one tick travel together, a script for each group; each gets its own result. */
 export class Batcher {
-  readonly #groups = new Map<string, Group>();
+  readonly #groups = new YoungMap<string, Group>();
   /** Those that were given something in this tick. */
   #due: Group[] = [];
   /** One timer serves all batches. */

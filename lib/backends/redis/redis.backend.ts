@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { AcquireRequest, Busy, Hold, LockBackend, Wish } from '../../core/backend.js';
 import { deadlineOf } from '../../core/deadline.js';
 import { isLockError, LockBackendError } from '../../core/errors.js';
+import { YoungMap } from '../../core/young-map.js';
 import { keyNames, type KeyNames } from './key-names.js';
 import { type Claim, LockOperations } from './lock.operations.js';
 import { checkUp, PROBE } from './redis.checkup.js';
@@ -43,7 +44,7 @@ export class RedisBackend implements LockBackend, WakeListener {
   // Private to the language, not only to the compiler: who logs a backend must not log the client that it was given.
   readonly #settings: RedisSettings;
   readonly #connections: RedisConnections;
-  readonly #waiters = new Map<string, Waiter>();
+  readonly #waiters = new YoungMap<string, Waiter>();
   /** Owners of requests that Redis may still get from the driver, however late, although nobody waits for them any more. */
   readonly #owed = new Map<string, KeyNames>();
   #opened: LockOperations | undefined;
@@ -94,7 +95,7 @@ export class RedisBackend implements LockBackend, WakeListener {
       backend: this.name,
       outcome: 'unknown',
     });
-    for (const waiter of [...this.#waiters.values()]) waiter.fail(closed);
+    for (const waiter of this.#waiters.values()) waiter.fail(closed);
     // What was asked for in this tick is still to be sent.
     await setImmediate();
     this.#owed.clear();

@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import type { AcquireRequest, Busy, Hold, LockBackend } from '../../core/backend.js';
+import { YoungMap } from '../../core/young-map.js';
 import { type Layout, LockParent } from './parent.js';
 import { Place } from './place.js';
 import type { SessionSettings } from './session.js';
@@ -17,7 +18,7 @@ export class ZookeeperBackend implements LockBackend {
   readonly marks: ZookeeperMarks;
   readonly #sessions: Sessions;
   /** By owner: who asks again is told the same. */
-  readonly #places = new Map<string, Place>();
+  readonly #places = new YoungMap<string, Place>();
 
   constructor(
     settings: SessionSettings,
