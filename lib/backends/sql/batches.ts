@@ -5,7 +5,7 @@ import type { Lane, Lanes } from './lanes.js';
 const LARGEST_BATCH = 64;
 /** Keys can join a batch for this long. They share its time-out, so a late key would have too little time. */
 const OPEN_MS = 100;
-/** After a batch has failed, keys are sent alone for a while. This pause doubles with each failure in a row. */
+/** After a batch has failed, keys are sent alone for a while. This pause doubles until a batch succeeds. */
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 10_000;
 

@@ -54,7 +54,7 @@ export class MariadbBatches {
    */
   async free(key: string, owner: string, first: bigint, used: number): Promise<boolean> {
     const row = await this.#frees.add(key, owner, used);
-    // This is the receipt of `freeMany`. A later owner leaves a larger number.
+    // `freeMany` lowers the first token by one. After a later grant, the token would be larger.
     return row?.first === first - 1n && row.owner === null;
   }
 }

@@ -223,8 +223,8 @@ RETURNING name, owner, first_token, last_token - first_token + 1, expires_at - $
     ),
 
     /**
-     * Does what `free` does, for each key. It is an INSERT, because an UPDATE cannot return rows. It lowers `first_token` by one, as a
-     * receipt: a row that was free already looks the same otherwise. Nothing else reads `first_token` of a free row.
+     * Does what `free` does, for each key. It is an INSERT, because an UPDATE cannot return rows. It lowers `first_token` by one, so the
+     * owner can see that this statement has freed the row. Nothing else uses `first_token` of a free row.
      */
     freeMany: upsert(
       'NULL, 0, 0, 0',
