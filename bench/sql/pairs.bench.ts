@@ -23,6 +23,7 @@ export function sqlUncontended(engine: SqlEngine, keys: 'one key' | 'always a ne
     settings: 'server defaults, prepared statements, one connection for the floor; statements counted in the driver',
     contestants: uncontendedField(engine, one, {
       'bare INSERT + DELETE': { module: ROW, poolSize: 1 },
+      ...(engine === 'postgres' && { 'bare, DELETE does not wait for the disk': { module: 'sql/lazy-row' } }),
       'Verrou (Knex)': { module: VERROU },
       'nestjs-locked': { module: OURS },
     }),

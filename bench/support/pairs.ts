@@ -4,9 +4,21 @@ import { percentile } from './statistics.js';
 /** Acquires and releases a key. */
 export type Pair = (key: string) => Promise<void>;
 
-/** Times one pair of acquire and release after another. The warm-up is as long as the run, so that Node has compiled the code. */
-export async function timePairs(ms: number, pair: () => Promise<void>): Promise<Figures> {
-  for (const until = performance.now() + ms; performance.now() < until;) await pair();
+/** Node optimizes a function after some thousand calls, however long they take. */
+const WARM_UP_PAIRS = 10_000;
+const LONGEST_WARM_UP_MS = 15_000;
+
+/** Runs for at least `ms`, and then until Node has optimized the code. */
+async function warmUp(ms: number, pair: () => Promise<unknown>): Promise<void> {
+  const start = performance.now();
+  let pairs = 0;
+  for (; performance.now() < start + ms; pairs++) await pair();
+  for (; pairs < WARM_UP_PAIRS && performance.now() < start + LONGEST_WARM_UP_MS; pairs++) await pair();
+}
+
+/** Times one pair of acquire and release after another, once warm. */
+export async function timePairs(ms: number, pair: () => Promise<unknown>): Promise<Figures> {
+  await warmUp(ms, pair);
   const micros: number[] = [];
   const start = performance.now();
   for (let now = start; now < start + ms;) {
