@@ -204,19 +204,26 @@ describe.each(SERVERS)('%s: keys that wait for a connection share a statement', 
   });
 });
 
-it('mariadb gets no batches while it replicates statements', async () => {
-  const stage = await SqlStage.start('mariadb', { config: { binlog_format: 'STATEMENT' } });
-  try {
-    const locker = stage.locker();
-    await Promise.all(CROWD.map((key) => locker.using(key, () => undefined)));
-    expect(await stage.sql(`SHOW GLOBAL STATUS LIKE 'Com_insert_select'`)).toMatchObject([
-      // The check of the rights at the start is one.
-      { Value: '1' },
-    ]);
-  } finally {
-    await stage.stop();
-  }
-}, 120_000);
+it.each([
+  ['replicates statements', { binlog_format: 'STATEMENT' }],
+  ['says that it is older than 10.11', { version: '10.6.20-MariaDB' }],
+])(
+  'mariadb gets no batches if it %s',
+  async (_, config) => {
+    const stage = await SqlStage.start('mariadb', { config });
+    try {
+      const locker = stage.locker();
+      await Promise.all(CROWD.map((key) => locker.using(key, () => undefined)));
+      expect(await stage.sql(`SHOW GLOBAL STATUS LIKE 'Com_insert_select'`)).toMatchObject([
+        // The check of the rights at the start is one.
+        { Value: '1' },
+      ]);
+    } finally {
+      await stage.stop();
+    }
+  },
+  120_000,
+);
 
 it("mariadb: the application's way to read rows does not reach the locks", async () => {
   const stage = await SqlStage.start('mariadb');

@@ -49,6 +49,14 @@ describe('lanes to the lock store', () => {
     expect(order).toEqual(['renew 1', 'renew 2', 'release 1', 'release 2', 'seek 1', 'seek 2']);
   });
 
+  it('let work that has waited before go first in its lane', async () => {
+    const lanes = new Lanes(2, 1_000);
+    const seek = (name: string, hasWaited = false) =>
+      lanes.run('seeker', () => Promise.resolve(order.push(name)), hasWaited);
+    await Promise.all([seek('running'), seek('new'), seek('again', true)]);
+    expect(order).toEqual(['running', 'again', 'new']);
+  });
+
   it('use all connections while a holder has one of them', async () => {
     const lanes = new Lanes(2, 1_000);
     const all = [start(lanes, 'holder', 'release'), start(lanes, 'seeker', 'seek')];
