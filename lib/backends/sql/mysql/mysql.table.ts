@@ -1,4 +1,4 @@
-import { systemClock } from '../../../core/clock.js';
+import { ContendedKeys } from '../contended-keys.js';
 import { NEXT } from '../lock-row.js';
 import {
   type Grant,
@@ -14,22 +14,17 @@ import {
 import type { MarkTable } from '../marks/mark.table.js';
 import { wordIn } from '../polling.js';
 import { aheadOf, hasQueue } from '../queue.js';
-import { ShortMemory } from '../short-memory.js';
 import type { MariadbBatches } from './mariadb.batches.js';
 import { type MysqlRunner, ROUNDS, rowOf } from './mysql.runner.js';
 import { MysqlSharingTable } from './mysql.sharing-table.js';
 import { hasRoom, nameOf, ROOM } from './short-name.js';
-
-/** A key that somebody has waited for will probably have waiters again within this time. */
-const AWAITED_MS = 1_000;
 
 /** MySQL has no notifications, so waiters poll. */
 const DEAF: Listener = { hears: false, close: () => undefined };
 
 /** The lock table of a MySQL or MariaDB: every statement is a transaction of its own. */
 export class MysqlTable extends MysqlSharingTable implements LockTable {
-  /** Keys that somebody has waited for lately. */
-  readonly #awaited = new ShortMemory<true>();
+  readonly #contended = new ContendedKeys();
 
   constructor(
     runner: MysqlRunner,
@@ -43,7 +38,7 @@ export class MysqlTable extends MysqlSharingTable implements LockTable {
     const name = nameOf(owner);
     const ended = name + NEXT;
     for (let round = 0; round < ROUNDS; round++) {
-      const isQuiet = round === 0 && !this.#awaited.has(key);
+      const isQuiet = round === 0 && !this.#contended.has(key);
       const grant = await (isQuiet
         ? this.#take(key, ended, turns, leaseMs)
         : this.runner.grant('acquire', [name, ended, ended, key, name], name, turns, leaseMs));
@@ -70,10 +65,10 @@ export class MysqlTable extends MysqlSharingTable implements LockTable {
       return (await this.runner.update('holder', 'passOn', [used, used, last, last, key, name, ended])).id === 1n;
     };
     if (keepMs <= 0) {
-      const isAwaited = this.#awaited.has(key);
-      if (isAwaited && (await passOn())) return { wanted: false, isPassedOn: true };
+      const isContended = this.#contended.has(key);
+      if (isContended && (await passOn())) return { wanted: false, isPassedOn: true };
       if (await this.#free(key, ended, used, first)) return { wanted: false };
-      if (!isAwaited && (await passOn())) return { wanted: false, isPassedOn: true };
+      if (!isContended && (await passOn())) return { wanted: false, isPassedOn: true };
     }
     const keep = Math.ceil(keepMs);
     const { id } = await this.runner.update('holder', 'release', [used, keep, keep, key, name]);
@@ -86,7 +81,7 @@ export class MysqlTable extends MysqlSharingTable implements LockTable {
   }
 
   async want(key: string, word: Word, owner?: string): Promise<Grant | Row | undefined> {
-    this.#awaited.keep(key, true, systemClock.mono() + AWAITED_MS);
+    this.#contended.add(key);
     const { answer, sent } = await this.runner.run('seeker', 'look', [key]);
     const [found] = answer as readonly (readonly unknown[])[];
     const row = found && rowOf(found);

@@ -93,6 +93,12 @@ SELECT ${standing} FROM ${table} WHERE name = $1 AND NOT EXISTS (SELECT 1 FROM a
   // Who is not in the queue gets a chance, too: then the key is free for everybody.
   const isPassedOn = `(${queue('owner')} <> '' AND $4::bigint <= 0 AND wanted_until <= us / 1000 + ${String(ECHO_MS)})`;
   const following = 'greatest(first_token + $3::bigint, us)';
+  const orTakeQuiet = `ON CONFLICT (name) DO UPDATE SET
+  owner = excluded.owner,
+  first_token = ${next},
+  last_token = ${next} + excluded.last_token - excluded.first_token,
+  expires_at = excluded.expires_at
+WHERE ${IS_QUIET}`;
   return {
     /**
      * (name, owner, turns, leaseMs): what `survey` tells of the row that is in the way; or, with NULL for the wanted ms, of the
@@ -106,8 +112,23 @@ SELECT ${standing} FROM ${table} WHERE name = $1 AND NOT EXISTS (SELECT 1 FROM a
     ),
 
     /**
-     * (names, owners, turns, leaseMs), all arrays: position and first token of each key that was taken. It takes keys that are new, or
-     * free while nobody waits. It skips a locked row, so that one key cannot hold up the others.
+     * (the values of `acquire`): the first token. It takes a key that is new, or free while nobody waits. PostgreSQL sets up every
+     * expression of a statement for each run, so this is faster than `acquire`. It only reads a key that is held.
+     */
+    take: `INSERT INTO ${table} AS l (name, owner, first_token, last_token, expires_at, wanted_until)
+SELECT $1, $2::text || '${NEXT}', us, us + $3::bigint - 1, us / 1000 + $4::bigint, 0 FROM (SELECT ${NOW_US} AS us) AS clock
+WHERE NOT EXISTS (SELECT 1 FROM ${table} WHERE name = $1 AND (expires_at <> 0 OR wanted_until <> 0))
+${orTakeQuiet}
+RETURNING first_token`,
+
+    /** (name, owner, used): releases a key that nobody waits for. */
+    free: `UPDATE ${table} SET owner = NULL, last_token = least(last_token, first_token + $3::bigint - 1), expires_at = 0
+FROM ${LAZILY}
+WHERE name = $1 AND owner = $2::text || '${NEXT}' AND wanted_until = 0 AND expires_at > ${NOW}`,
+
+    /**
+     * (names, owners, turns, leaseMs), all arrays: position and first token of each key that was taken. It does what `take` does, for
+     * each key. It skips a locked row, so that one key cannot hold up the others.
      */
     takeMany: `INSERT INTO ${table} AS l (name, owner, first_token, last_token, expires_at, wanted_until)
 SELECT asked.name, asked.owner || '${NEXT}', us, us + turns - 1, us / 1000 + lease, 0
@@ -117,12 +138,7 @@ WHERE coalesce(
   (SELECT false FROM ${table} AS l WHERE l.name = asked.name),
   true
 )
-ON CONFLICT (name) DO UPDATE SET
-  owner = excluded.owner,
-  first_token = ${next},
-  last_token = ${next} + excluded.last_token - excluded.first_token,
-  expires_at = excluded.expires_at
-WHERE ${IS_QUIET}
+${orTakeQuiet}
 RETURNING array_position($1, name), first_token`,
 
     /** (names, owners, used), all arrays: the position of each key that was released. It skips keys that others wait for, and locked rows. */

@@ -1,9 +1,11 @@
-import { Batches } from '../batches.js';
+import { Batches, type Values } from '../batches.js';
+import { ContendedKeys } from '../contended-keys.js';
 import type { Lane, Lanes } from '../lanes.js';
 import {
   type Grant,
   grantOf,
   type Holders,
+  isGrant,
   type Listener,
   type LockTable,
   type NextHolders,
@@ -34,6 +36,7 @@ type Statement = keyof ReturnType<typeof postgresStatements>;
 /** The lock table of a PostgreSQL: every statement is a transaction of its own. */
 export class PostgresTable implements LockTable {
   readonly #clock = new ServerClock();
+  readonly #contended = new ContendedKeys();
   readonly #takes: Batches<SentRow>;
   readonly #frees: Batches<SentRow>;
 
@@ -51,10 +54,12 @@ export class PostgresTable implements LockTable {
 
   async acquire(key: string, owner: string, turns: number, leaseMs: number): Promise<Grant | Standing | undefined> {
     const values = [key, owner, turns, Math.ceil(leaseMs)] as const;
-    const isBatched = this.#takes.isUseful;
-    const taken = isBatched && (await this.#takes.add(...values));
-    if (taken) return grantOf(bigint(taken.row[1]), taken.sent, turns, leaseMs);
-    return answerOf(await this.#seek('acquire', values, isBatched));
+    const taking = this.#take(values);
+    const taken = taking && (await taking);
+    if (taken) return grantOf(bigint(taken.row.at(-1)), taken.sent, turns, leaseMs);
+    const answer = answerOf(await this.#seek('acquire', values, taking !== undefined));
+    if (!isGrant(answer)) this.#contended.add(key);
+    return answer;
   }
 
   async renew(key: string, owner: string, leaseMs: number, written?: () => void): Promise<Sent | undefined> {
@@ -63,12 +68,16 @@ export class PostgresTable implements LockTable {
   }
 
   async release(key: string, owner: string, { used, keepMs, again }: Return): Promise<Returned | undefined> {
-    const isBatched = keepMs <= 0 && this.#frees.isUseful;
-    if (isBatched && (await this.#frees.add(key, owner, used))) return { wanted: false };
+    const freeing = keepMs > 0 ? undefined : this.#free([key, owner, used]);
+    if (freeing && (await freeing)) return { wanted: false };
     const { channel } = this.wakeChannel;
     const last = again === undefined ? '' : again + NEXT;
     const values = [key, owner, used, Math.ceil(keepMs), channel, keyHash(key), last];
-    const { rows } = await this.lanes.run('holder', () => this.statements.run('release', values), isBatched);
+    const { rows } = await this.lanes.run(
+      'holder',
+      () => this.statements.run('release', values),
+      freeing !== undefined,
+    );
     return rows[0] && { wanted: rows[0][0] === true, isPassedOn: rows[0][1] === true };
   }
 
@@ -78,6 +87,7 @@ export class PostgresTable implements LockTable {
   }
 
   async want(key: string, { ms, enoughMs }: Word, owner = ''): Promise<Grant | Row | undefined> {
+    this.#contended.add(key);
     const { rows, sent } = await this.#seek('want', [key, Math.ceil(ms), Math.ceil(enoughMs), owner]);
     const [found] = rows;
     const row = found?.[8] === true ? standingOf(found, sent) : undefined;
@@ -141,6 +151,20 @@ export class PostgresTable implements LockTable {
   async close(): Promise<void> {
     this.wakeChannel.close();
     await this.pool.end();
+  }
+
+  /** Tries a short statement, whose row ends with the first token. Returns no promise if that is not worth a round trip. */
+  #take(values: Values): Promise<SentRow | undefined> | undefined {
+    if (this.#takes.isUseful) return this.#takes.add(...values);
+    if (this.#contended.has(values[0])) return undefined;
+    return this.#seek('take', values).then(({ rows: [row], sent }) => row && { row, sent });
+  }
+
+  /** Tries a short statement, and tells whether it has released the key. Returns no promise if that is not worth a round trip. */
+  #free(values: Values): Promise<boolean> | undefined {
+    if (this.#frees.isUseful) return this.#frees.add(...values).then((row) => row !== undefined);
+    if (this.#contended.has(values[0])) return undefined;
+    return this.#run('holder', 'free', values).then(({ rowCount }) => rowCount === 1);
   }
 
   /** `undefined`: the key may be free, or somebody else has sent something. */

@@ -1,0 +1,21 @@
+import { systemClock } from '../../core/clock.js';
+import { ShortMemory } from './short-memory.js';
+
+/** A contended key will probably be contended again within this time. */
+const REMEMBERED_MS = 1_000;
+
+/**
+ * The keys that several processes have wanted lately. The short statements `take` and `free` would do nothing for such a key, so the
+ * table skips them. A wrong guess only costs time.
+ */
+export class ContendedKeys {
+  readonly #keys = new ShortMemory<true>();
+
+  add(key: string): void {
+    this.#keys.keep(key, true, systemClock.mono() + REMEMBERED_MS);
+  }
+
+  has(key: string): boolean {
+    return this.#keys.has(key);
+  }
+}
