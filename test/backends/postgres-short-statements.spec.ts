@@ -51,7 +51,7 @@ describe('postgres: short statements for a key that nobody else wants', () => {
     expect(await statementsOf(take, free, take, free)).toEqual(['take', 'free', 'take', 'free']);
   });
 
-  it('the next grant begins behind the tokens that were used', async () => {
+  it('the next grant starts after the used tokens', async () => {
     await stage.sql(`INSERT INTO nestjs_locked VALUES ('k', NULL, 1, ${AHEAD}, 0, 0)`);
     expect(await take()).toBe(String(AHEAD + 1n));
     await free(3);

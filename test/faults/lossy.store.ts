@@ -48,7 +48,7 @@ export const LOSSY_STORES = {
       ...{ residue: () => stage.leftovers(), nothing: [] },
     };
   },
-  postgres: () => ofServer('postgres', 2),
+  postgres: () => ofServer('postgres', 3),
   mariadb: () => ofServer('mariadb', 4),
   async zookeeper(): Promise<LossyStore> {
     const stage = await ZookeeperStage.start(SESSION_MS);

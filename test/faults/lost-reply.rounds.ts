@@ -56,8 +56,11 @@ export class LossyRound {
 
   private async release(): Promise<bigint> {
     const lease = await this.#acquire();
-    const lost = this.#loses('release', async () => (await this.#holder()) !== lease.token);
-    const next = this.other.acquire(this.key, { lease: 10_000, wait: 5_000 });
+    const isReleased = async (): Promise<boolean> => (await this.#holder()) !== lease.token;
+    const lost = this.#loses('release', isReleased);
+    const ask = (): Promise<Lease> => this.other.acquire(this.key, { lease: 10_000, wait: 5_000 });
+    // In SQL, the first statement of a release does nothing if somebody waits already.
+    const next = this.store.queues ? ask() : askUntil('it is released', isReleased).then(ask);
     const released = lease.release();
     await lost;
     const held = await next;

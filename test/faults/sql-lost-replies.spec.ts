@@ -24,8 +24,11 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: replies are lost', (engine) 
 
   afterAll(() => stage.stop());
 
-  /** To the next statement about the key: values travel as they are in both protocols. */
-  const loseReplyAbout = (key: string): Promise<Buffer> => proxy.dropNextReply((request) => request.includes(key));
+  /** Loses the reply to the nth statement about the key. Both protocols send a key as plain text. */
+  function loseReplyAbout(key: string, nth = 1): Promise<Buffer> {
+    let seen = 0;
+    return proxy.dropNextReply((request) => request.includes(key) && ++seen === nth);
+  }
 
   it.each([5_000, 0])(
     `to acquire, with a wait of %d ms, ${String(ROUNDS)} times: one grant, and its tokens are those that were lost`,
@@ -75,6 +78,22 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: replies are lost', (engine) 
     expect(await stage.held()).toBe(0);
   });
 
+  it.each([1, 2])(
+    'to statement %d of a release that finds a waiter: the waiter gets the key and keeps it',
+    async (nth) => {
+      const key = `pass-on-${String(nth)}`;
+      const lease = await locker.acquire(key, { lease: 60_000 });
+      const next = stage.locker().acquire(key, OPTIONS);
+      await stage.untilAwaited(key);
+      const lost = loseReplyAbout(key, nth);
+      expect(await lease.release()).toEqual({ released: true });
+      await lost;
+      const held = await next;
+      expect(await stage.tokenOf(key)).toBe(held.token);
+      expect(await held.release()).toEqual({ released: true });
+    },
+  );
+
   it('to renew: the lease is as good as before', async () => {
     const lease = await locker.acquire('renew', OPTIONS);
     for (let round = 0; round < 3; round++) await loseReplyAbout('renew');
@@ -84,11 +103,13 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: replies are lost', (engine) 
     expect(await lease.release()).toEqual({ released: true });
   });
 
-  it('to whatever a waiter asks: it has its turn all the same', async () => {
-    const lease = await stage.locker().acquire('want', { ...OPTIONS, lease: 10_000 });
-    const waiting = locker.acquire('want', OPTIONS);
-    for (let asked = 0; asked < 3; asked++) await loseReplyAbout('want');
-    await stage.untilAwaited('want');
+  it.each([1, 2, 3])('to statement %d of a waiter: it still gets the key', async (nth) => {
+    const key = `want-${String(nth)}`;
+    const lease = await stage.locker().acquire(key, { ...OPTIONS, lease: 10_000 });
+    const lost = loseReplyAbout(key, nth);
+    const waiting = locker.acquire(key, OPTIONS);
+    await lost;
+    await stage.untilAwaited(key);
     await lease.release();
     expect(await (await waiting).release()).toEqual({ released: true });
   });

@@ -24,7 +24,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: connections that are slow to
       const answer = await table.acquire(owner, owner, 1, 10_000);
       return isGrant(answer) ? answer.sent : undefined;
     };
-    for (const owner of OWNERS) await table.acquire(owner, owner, 1, 10_000);
+    if (what === 'renew') for (const owner of OWNERS) await table.acquire(owner, owner, 1, 10_000);
     proxy.add(latency({ latencyMs: LATENCY_MS }));
     const asked = performance.now();
     const sent = await Promise.all(OWNERS.map(ask));
