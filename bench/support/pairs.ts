@@ -4,7 +4,7 @@ import { percentile } from './statistics.js';
 /** Acquires and releases a key. */
 export type Pair = (key: string) => Promise<void>;
 
-/** Node optimizes a function after some thousand calls, however long they take. */
+/** Node optimizes a function after a few thousand calls, not after a fixed time. */
 const WARM_UP_PAIRS = 10_000;
 const LONGEST_WARM_UP_MS = 15_000;
 
@@ -16,7 +16,7 @@ async function warmUp(ms: number, pair: () => Promise<unknown>): Promise<void> {
   for (; pairs < WARM_UP_PAIRS && performance.now() < start + LONGEST_WARM_UP_MS; pairs++) await pair();
 }
 
-/** Times one pair of acquire and release after another, once warm. */
+/** Times one pair of acquire and release after another. A warm-up comes first. */
 export async function timePairs(ms: number, pair: () => Promise<unknown>): Promise<Figures> {
   await warmUp(ms, pair);
   const micros: number[] = [];

@@ -6,7 +6,7 @@ const REMEMBERED_MS = 1_000;
 
 /**
  * The keys that several processes have wanted lately. The short statements `take` and `free` would do nothing for such a key, so the
- * table skips them. A wrong guess only costs time.
+ * full statement is sent at once. A wrong guess only costs time.
  */
 export class ContendedKeys {
   readonly #keys = new ShortMemory<true>();

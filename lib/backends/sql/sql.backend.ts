@@ -22,7 +22,7 @@ const OPERATION_MS = 0.9 * OPERATION_TIMEOUT_MS;
 
 type Transient = Exclude<Diagnosis['trouble'], 'unprepared' | 'fault'>;
 
-/** One row per key, one statement per operation: the policy that every SQL engine shares. */
+/** The policy that all SQL engines share. Each key is one row, and each statement is a transaction of its own. */
 export class SqlBackend implements LockBackend {
   readonly name: string;
   readonly waits = false;

@@ -112,8 +112,8 @@ WHERE ${IS_QUIET}`;
     ),
 
     /**
-     * (the values of `acquire`): the first token. It takes a key that is new, or free while nobody waits. PostgreSQL sets up every
-     * expression of a statement for each run, so this is faster than `acquire`. It only reads a key that is held.
+     * (the values of `acquire`): the first token. It takes a key that is new, or was released while nobody waited. It does not lock the
+     * row of a held key. It is faster than `acquire`, because PostgreSQL has fewer expressions to set up for each run.
      */
     take: `INSERT INTO ${table} AS l (name, owner, first_token, last_token, expires_at, wanted_until)
 SELECT $1, $2::text || '${NEXT}', us, us + $3::bigint - 1, us / 1000 + $4::bigint, 0 FROM (SELECT ${NOW_US} AS us) AS clock

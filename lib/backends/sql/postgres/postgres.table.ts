@@ -153,14 +153,14 @@ export class PostgresTable implements LockTable {
     await this.pool.end();
   }
 
-  /** Tries a short statement, whose row ends with the first token. Returns no promise if that is not worth a round trip. */
+  /** Tries a batch or `take`. The last column is the first token. Returns `undefined` at once if it sends nothing. */
   #take(values: Values): Promise<SentRow | undefined> | undefined {
     if (this.#takes.isUseful) return this.#takes.add(...values);
     if (this.#contended.has(values[0])) return undefined;
     return this.#seek('take', values).then(({ rows: [row], sent }) => row && { row, sent });
   }
 
-  /** Tries a short statement, and tells whether it has released the key. Returns no promise if that is not worth a round trip. */
+  /** Tries a batch or `free`, and tells whether the key was released. Returns `undefined` at once if it sends nothing. */
   #free(values: Values): Promise<boolean> | undefined {
     if (this.#frees.isUseful) return this.#frees.add(...values).then((row) => row !== undefined);
     if (this.#contended.has(values[0])) return undefined;
