@@ -1,5 +1,5 @@
 import { type Connection, createConnection, createPool, type QueryValues } from 'mysql2';
-import type { Database, DatabaseSettings } from './database.js';
+import type { Database, DatabaseSettings } from './database.types.js';
 
 export async function openMariadb({ url, connections }: DatabaseSettings): Promise<Database> {
   if (connections === 1) {

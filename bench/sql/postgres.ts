@@ -1,5 +1,5 @@
 import pg from 'pg';
-import type { Database, DatabaseSettings, Statement } from './database.js';
+import type { Database, DatabaseSettings, Statement } from './database.types.js';
 
 type Queryable = Pick<pg.Client, 'query'>;
 
