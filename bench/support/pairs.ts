@@ -8,7 +8,7 @@ export type Pair = (key: string) => Promise<void>;
 const WARM_UP_PAIRS = 10_000;
 const LONGEST_WARM_UP_MS = 15_000;
 
-/** Runs for at least `ms`, and then until Node has optimized the code. */
+/** Runs for at least `ms`, and goes on if that gave too few pairs. */
 async function warmUp(ms: number, pair: () => Promise<unknown>): Promise<void> {
   const start = performance.now();
   let pairs = 0;

@@ -51,6 +51,15 @@ describe('postgres: short statements for a key that nobody else wants', () => {
     expect(await statementsOf(take, free, take, free)).toEqual(['take', 'free', 'take', 'free']);
   });
 
+  it('the row has the whole lease and all tokens of the grant', async () => {
+    const before = Date.now();
+    const first = await take();
+    const row = await stage.row('k');
+    expect([row['first_token'], row['last_token']]).toEqual([first, String(BigInt(first!) + 9n)]);
+    expect(Number(row['expires_at'])).toBeGreaterThanOrEqual(before + LEASE_MS);
+    expect(Number(row['expires_at'])).toBeLessThanOrEqual(Date.now() + LEASE_MS);
+  });
+
   it('the next grant starts after the used tokens', async () => {
     await stage.sql(`INSERT INTO nestjs_locked VALUES ('k', NULL, 1, ${AHEAD}, 0, 0)`);
     expect(await take()).toBe(String(AHEAD + 1n));

@@ -103,12 +103,13 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: replies are lost', (engine) 
     expect(await lease.release()).toEqual({ released: true });
   });
 
-  it.each([1, 2, 3])('to statement %d of a waiter: it still gets the key', async (nth) => {
+  it.each([1, 2, 3])('to statement %d of a waiter, three times: it still gets the key', async (nth) => {
     const key = `want-${String(nth)}`;
     const lease = await stage.locker().acquire(key, { ...OPTIONS, lease: 10_000 });
     const lost = loseReplyAbout(key, nth);
     const waiting = locker.acquire(key, OPTIONS);
     await lost;
+    for (let again = 0; again < 2; again++) await loseReplyAbout(key);
     await stage.untilAwaited(key);
     await lease.release();
     expect(await (await waiting).release()).toEqual({ released: true });
