@@ -56,8 +56,9 @@ export interface LockBackend {
    */
   freed?(key: string, signal: AbortSignal, since?: number, wish?: Wish | AcquireRequest): Promise<void>;
   /**
-   * Whether a request with this lease gets a place in a queue while it waits in `freed`. The place stays when the signal aborts. The
-   * store may grant the key to it, and the next `acquire` returns that grant. Core calls `abandon` when the place is no longer needed.
+   * Whether the backend queues requests with this lease although core does the waiting. The owner joins the queue in `freed`, or
+   * already in `acquire` if the request has `joinsQueue`. The entry stays when the signal aborts. A release may reserve the key for
+   * the first entry, and that owner's next `acquire` returns the grant. Core calls `abandon` when the entry is no longer needed.
    */
   keepsPlaces?(leaseMs: number): boolean;
   /**
@@ -91,6 +92,8 @@ export interface AcquireRequest extends Wish {
   readonly turns: number;
   /** `false`: one attempt, answered at once, also by a store that queues. */
   readonly mayWait: boolean;
+  /** Only for a backend that `keepsPlaces`: if the key is busy, the backend may add the owner to the queue in the same step. */
+  readonly joinsQueue?: boolean;
   /** Monotonic ms: when the waiting began, of which this may be one request among several. */
   readonly since?: number;
   /** A store that queues tells when it has answered: somebody else holds the key, and the request has its place. */
@@ -130,12 +133,11 @@ export interface Hold {
   /** When the lease ends, in monotonic ms, reckoned from *before* the request was sent (core/deadline). */
   readonly deadline: number;
   /**
-   * How long it was granted for, in ms, where that is not the `leaseMs` that was asked for: the length of a session, or
-   * a grant that came by message and lasts only until its receiver has confirmed it. A shorter one that can be renewed
-   * is renewed at once, and may be relied on meanwhile.
+   * The length of the grant in ms, if it differs from the requested `leaseMs`: the length of a session, or of a provisional grant.
+   * A shorter grant that has `renew` is provisional. Core renews it to the full lease, and starts the work only after the reply.
    */
   readonly grantedMs?: number;
-  /** Of a shorter one: its renewal, where that has begun already, so that whoever holds it may compute for longer than it lasts. */
+  /** The first renewal of a provisional grant, if the backend has already sent it. Core awaits it instead of calling `renew`. */
   readonly renewal?: Promise<number | false>;
   /** Where permits are limited to fewer than were asked for: the number that counts. */
   readonly permits?: number | undefined;

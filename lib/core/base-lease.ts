@@ -16,6 +16,8 @@ export abstract class BaseLease implements LiveLease {
   abstract readonly state: LeaseState;
   abstract readonly signal: AbortSignal;
   abstract readonly remainingMs: number;
+  abstract readonly lengthMs: number;
+  abstract readonly isStale: boolean;
   abstract readonly lostReason: LostReason | undefined;
   protected ended = false;
   protected isUnused = false;

@@ -3,6 +3,7 @@ import { type Busy, type Hold, isBusy } from './backend.js';
 import type { LockerContext } from './context.js';
 import { OPERATION_TIMEOUT_MS } from './deadline.js';
 import { LockBackendError } from './errors.js';
+import { type ConfirmedGrant, hasHalfLeft, isProvisional, lengthOf } from './grant.js';
 import { KeptHold, type Stamp } from './kept-hold.js';
 import { LazyAbort } from './lazy-abort.js';
 import { LineRequest } from './line-request.js';
@@ -35,11 +36,6 @@ interface Attempt extends Stamp {
 /** A head start or a delay of up to a quarter, so that processes which were refused together do not return together. */
 function jittered(ms: number): number {
   return ms * (0.75 + Math.random() / 2);
-}
-
-/** A grant that came nearly expired would be lost before its work had begun. */
-function isInTime(hold: Hold, { leaseMs }: Settings, now: number): boolean {
-  return hold.deadline - now >= (hold.grantedMs ?? leaseMs) / 2 && !hold.isLost;
 }
 
 /**
@@ -115,19 +111,40 @@ export class Contention<Granted> {
 
   /** @returns the hold, if the answer is one that can be used. Otherwise the contention goes on */
   #answered(answer: Hold | Busy, attempt: Attempt): KeptHold | undefined {
-    const { clock, store } = this.context;
-    const now = clock.mono();
-    this.room.heard(now);
+    const now = this.context.clock.mono();
     if (isBusy(answer)) {
+      this.room.heard(now);
       this.#failingSince = undefined;
       this.#missed(answer, attempt.mono);
-    } else if (isInTime(answer, attempt.settings, now)) {
-      return new KeptHold(answer, this.storeKey, attempt.settings, attempt, now, store, clock);
-    } else {
-      this.#tryAgain(answer, attempt).catch((error: unknown) => {
+    } else if (isProvisional(answer, attempt.settings.leaseMs)) {
+      this.#confirm(answer, attempt).catch((error: unknown) => {
         this.#bear(error, attempt.mono);
       });
+    } else {
+      return this.#accept({ hold: answer, deadline: answer.deadline }, attempt, now);
     }
+    return undefined;
+  }
+
+  /** No work starts on a provisional grant: if its holder blocked the event loop, the grant would expire long before the lease. */
+  async #confirm(hold: Hold, attempt: Attempt): Promise<void> {
+    const { clock, store } = this.context;
+    const deadline = await store.confirm(this.storeKey, hold, attempt.settings.leaseMs);
+    const kept = this.#accept({ hold, deadline: deadline === false ? -Infinity : deadline }, attempt, clock.mono());
+    if (kept) this.line.contended(kept);
+  }
+
+  /** @returns `undefined` if too little of the lease is left. The grant is then released, and the contention continues */
+  #accept(grant: ConfirmedGrant, attempt: Attempt, now: number): KeptHold | undefined {
+    const { clock, store } = this.context;
+    const { hold, deadline } = grant;
+    this.room.heard(now);
+    if (hasHalfLeft(deadline, lengthOf(hold, attempt.settings.leaseMs), now) && !hold.isLost) {
+      return new KeptHold(grant, this.storeKey, attempt.settings, attempt, now, store, clock);
+    }
+    this.#tryAgain(hold, attempt).catch((error: unknown) => {
+      this.#bear(error, attempt.mono);
+    });
     return undefined;
   }
 
@@ -188,9 +205,12 @@ export class Contention<Granted> {
     const { maxTurns } = this.context.store.backend;
     // Everybody had left, and before the store had answered somebody new came.
     if (this.#cancelled.aborted) this.#cancelled = new LazyAbort();
-    if (this.#hasPlace && !this.context.store.keepsPlaces(leaseMs)) this.#leavePlace();
+    const keepsPlaces = this.context.store.keepsPlaces(leaseMs);
+    if (this.#hasPlace && !keepsPlaces) this.#leavePlace();
     const carried = Math.min(turns, maxTurns);
     const mayWait = !head.triesOnce;
+    const joinsQueue = keepsPlaces && mayWait && mode === 'exclusive';
+    if (joinsQueue) this.#isAnnounced = this.#hasPlace = true;
     const most = permits === Infinity ? undefined : permits;
     return new LineRequest(
       this.storeKey,
@@ -200,6 +220,7 @@ export class Contention<Granted> {
       mode,
       most,
       mayWait,
+      joinsQueue,
       this.since,
       this.#cancelled,
       this,

@@ -64,6 +64,14 @@ export class HeldLease extends BaseLease {
     return this.isLive ? this.#kept.remainingMs : 0;
   }
 
+  get lengthMs(): number {
+    return this.#kept.lengthMs;
+  }
+
+  get isStale(): boolean {
+    return this.ended || !this.#kept.hasHalfLeft;
+  }
+
   get signal(): AbortSignal {
     this.#isSignalUsed = true;
     if (!this.#controller) {
@@ -131,13 +139,21 @@ export class HeldLease extends BaseLease {
   }
 
   protected end(): Promise<ReleaseResult> {
-    const reason = this.findLoss();
+    const { isSafe } = this;
+    const reason = this.lostReason;
     if (reason) return Promise.resolve({ released: false, reason });
     this.#over();
     this.context.telemetry.released(this.settings.label, this.token, this.#since);
     const { minHoldMs } = this.settings;
     const isKept = minHoldMs > 0 && !this.isUnused;
-    return this.#home.passOn(isKept ? this.#since + minHoldMs - this.context.clock.mono() : 0, this);
+    const released = this.#home.passOn(isKept ? this.#since + minHoldMs - this.context.clock.mono() : 0, this);
+    if (isSafe) return released;
+    // The machine may have slept past the deadline. Only a successful release shows that the lease has lasted.
+    return released.catch((error: unknown) => {
+      this.report(error);
+      this.lostReason = 'expired';
+      return { released: false, reason: 'expired' };
+    });
   }
 
   #over(): void {

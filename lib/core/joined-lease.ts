@@ -20,6 +20,8 @@ export async function join(outer: LiveLease, key: string, settings: Settings): P
 
 /** A part in an outer lease of the same async context. */
 class JoinedLease extends BaseLease {
+  /** The outer work has already started, and a reentrant call cannot get a newer lease. */
+  readonly isStale = false;
   readonly #outer: LiveLease;
   /** Why it was lost when it ended: what happens to the outer lease later does not reach it. */
   #loss: LostReason | undefined;
@@ -61,6 +63,10 @@ class JoinedLease extends BaseLease {
 
   get remainingMs(): number {
     return this.ended ? 0 : this.#outer.remainingMs;
+  }
+
+  get lengthMs(): number {
+    return this.#outer.lengthMs;
   }
 
   get lostReason(): LostReason | undefined {

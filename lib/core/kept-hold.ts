@@ -3,6 +3,7 @@ import type { AlarmClock } from './alarm-clock.js';
 import type { ClockTimer } from './clock.js';
 import { driftMs, marginMs, renewEveryMs, renewTimeoutMs } from './deadline.js';
 import type { LostReason } from './errors.js';
+import { type ConfirmedGrant, hasHalfLeft, lengthOf } from './grant.js';
 import type { Settings } from './options.js';
 import type { Store } from './store.js';
 
@@ -22,6 +23,8 @@ export interface Stamp {
 export interface HoldListener {
   onLost(reason: LostReason): void;
   onSuspect(error: unknown): void;
+  /** Reports the failure of background work that no caller awaits. */
+  report(work: Promise<unknown>): void;
 }
 
 /**
@@ -35,7 +38,8 @@ export class KeptHold implements HoldWatcher {
   doubt: unknown;
   /** Tokens handed out so far. */
   used = 0;
-  #lengthMs: number;
+  readonly hold: Hold;
+  readonly lengthMs: number;
   #listener: HoldListener | undefined;
   #timer: ClockTimer | undefined;
   #renewedUntil: number;
@@ -45,12 +49,11 @@ export class KeptHold implements HoldWatcher {
   #renewal: ClockTimer | undefined;
   #renewAt: number;
   #failures = 0;
-  #isGivenBack = false;
   /** Since then it serves callers without asking the store. */
   #servesSince: number;
 
   constructor(
-    readonly hold: Hold,
+    { hold, deadline }: ConfirmedGrant,
     readonly storeKey: string,
     readonly settings: Settings,
     sent: Stamp,
@@ -59,13 +62,13 @@ export class KeptHold implements HoldWatcher {
     private readonly clock: AlarmClock,
   ) {
     this.#servesSince = now;
-    this.#lengthMs = hold.grantedMs ?? settings.leaseMs;
-    this.#renewedUntil = hold.deadline;
+    this.hold = hold;
+    this.lengthMs = lengthOf(hold, settings.leaseMs);
+    this.#renewedUntil = deadline;
     this.#stamp = sent;
     // When its lease began: long after the request in a store that queues, and before it, if an earlier one whose answer
     // was lost had been granted.
-    const asked = hold.deadline - settings.leaseMs + driftMs(settings.leaseMs);
-    this.#renewAt = this.#lengthMs < settings.leaseMs && hold.renew ? this.#servesSince : this.#nextRenewal(asked);
+    this.#renewAt = this.#nextRenewal(deadline - settings.leaseMs + driftMs(settings.leaseMs));
     hold.watch?.(this);
   }
 
@@ -83,19 +86,13 @@ export class KeptHold implements HoldWatcher {
   /** From now on it is looked after, and whoever relies on it is told. */
   keepFor(listener: HoldListener): void {
     this.#listener = listener;
-    if (this.hold.renewal) this.#renew(this.clock.mono(), this.hold.renewal);
-    else this.#schedule();
+    this.#schedule();
     // Its session ended before anybody listened.
     if (this.lostReason) listener.onLost(this.lostReason);
   }
 
-  /** What the pace of all that is done for it goes by: a short grant has less time, and a session a length of its own. */
-  get #paceMs(): number {
-    return this.hold.renew ? Math.min(this.#lengthMs, this.settings.leaseMs) : this.#lengthMs;
-  }
-
   get #margin(): number {
-    return marginMs(this.#paceMs);
+    return marginMs(this.lengthMs);
   }
 
   /** A session's moves by itself. */
@@ -117,6 +114,10 @@ export class KeptHold implements HoldWatcher {
     return Math.max(0, this.safeUntil - this.clock.mono());
   }
 
+  get hasHalfLeft(): boolean {
+    return hasHalfLeft(this.#deadline, this.lengthMs, this.clock.mono());
+  }
+
   get isFinal(): boolean {
     return this.state === 'lost' || this.state === 'released';
   }
@@ -130,7 +131,7 @@ export class KeptHold implements HoldWatcher {
     if (this.isFinal) return false;
     const now = this.clock.mono();
     if (now >= this.safeUntil) {
-      if (!this.#isLengthening) this.lose('expired');
+      this.lose('expired');
       return false;
     }
     const slept = this.#slept(now);
@@ -157,7 +158,7 @@ export class KeptHold implements HoldWatcher {
       next.leaseMs === settings.leaseMs &&
       next.mode === settings.mode &&
       next.turns > 1 &&
-      this.remainingMs + this.#margin >= this.#lengthMs / 2 &&
+      this.hasHalfLeft &&
       this.isSafe() &&
       this.state === 'held'
     );
@@ -175,11 +176,6 @@ export class KeptHold implements HoldWatcher {
     return this.hold.first;
   }
 
-  /** Who has computed since a short grant may have a whole lease by now, and has not read it yet. */
-  get #isLengthening(): boolean {
-    return this.hold.renewal !== undefined && this.#renewal !== undefined && this.#lengthMs < this.settings.leaseMs;
-  }
-
   #schedule(): void {
     this.#timer?.cancel();
     if (this.isFinal) return;
@@ -187,7 +183,7 @@ export class KeptHold implements HoldWatcher {
     const look = (): void => {
       this.#look(this.clock.mono());
     };
-    this.#timer = this.clock.at(at, look, { afterReading: this.#isLengthening });
+    this.#timer = this.clock.at(at, look);
   }
 
   /** Loses what is over, renews when it is due. */
@@ -204,15 +200,17 @@ export class KeptHold implements HoldWatcher {
     this.lostReason = reason;
     this.#end('lost');
     this.#listener?.onLost(reason);
-    // A lease ends at the store by itself. A session may live on, and what it holds with it.
-    if (reason === 'expired' && !this.hold.renew) this.#giveBackOnceStopped();
+    if (reason === 'expired') this.#releaseAtDeadline();
   }
 
-  /** Whoever lost it has until the deadline to stop; after that others are to have it. */
-  #giveBackOnceStopped(): void {
-    if (this.#isGivenBack) return;
-    this.#isGivenBack = true;
-    this.store.giveBack(this.storeKey, this.hold, { used: this.used }, this.#deadline);
+  /**
+   * The backend may keep an expired hold beyond its deadline: a session can live on, and an unanswered renewal may have been applied.
+   * The holder has until the deadline to stop, so the release is never sent earlier.
+   */
+  #releaseAtDeadline(): void {
+    const deadline = this.#deadline;
+    const how = { used: this.used };
+    this.#listener?.report(this.store.releaseAt(this.storeKey, this.hold, how, deadline, deadline + this.lengthMs));
   }
 
   /** The line gives it back; nothing that arrives later changes it any more. */
@@ -235,18 +233,17 @@ export class KeptHold implements HoldWatcher {
     return ahead;
   }
 
-  /** @param begun if it is under way already */
-  #renew(now: number, begun?: Promise<number | false>): void {
+  #renew(now: number): void {
     const fallSilent = (): void => {
       this.#failed(new Error('the renewal was not answered in time'));
     };
-    const renewal = this.clock.at(now + renewTimeoutMs(this.#paceMs), fallSilent, { afterReading: true });
+    const renewal = this.clock.at(now + renewTimeoutMs(this.lengthMs), fallSilent, { afterReading: true });
     const sent = { mono: now, wall: this.clock.wall() };
     this.#renewal?.cancel();
     this.#renewal = renewal;
     this.#schedule();
     this.#mayLastUntil = now + this.settings.leaseMs;
-    (begun ?? this.store.renew(this.storeKey, this.hold, this.settings.leaseMs)).then(
+    this.store.renew(this.storeKey, this.hold, this.settings.leaseMs).then(
       (deadline) => {
         this.#answered(deadline, sent, renewal);
       },
@@ -257,11 +254,7 @@ export class KeptHold implements HoldWatcher {
   }
 
   #answered(deadline: number | false, sent: Stamp, renewal: ClockTimer): void {
-    if (this.isFinal) {
-      // Lost already, and now it lives on at the store: nobody here will ever use it.
-      if (this.state === 'lost' && deadline !== false) this.#giveBackOnceStopped();
-      return;
-    }
+    if (this.isFinal) return;
     if (deadline === false) {
       this.lose('taken');
       return;
@@ -269,7 +262,6 @@ export class KeptHold implements HoldWatcher {
     renewal.cancel();
     if (this.#renewal === renewal) this.#renewal = undefined;
     this.#renewedUntil = Math.max(this.#renewedUntil, deadline);
-    if (this.hold.renew) this.#lengthMs = this.settings.leaseMs;
     if (sent.mono >= this.#stamp.mono) this.#stamp = sent;
     this.#renewAt = Math.max(this.#renewAt, this.#nextRenewal(sent.mono));
     this.#failures = 0;
@@ -293,7 +285,7 @@ export class KeptHold implements HoldWatcher {
     this.#renewal?.cancel();
     this.#renewal = undefined;
     // 1/30, 1/15, 2/15 … of the lease: several tries fit before the deadline, without a storm on a sick store.
-    this.#renewAt = this.clock.mono() + (this.#paceMs / 30) * 2 ** Math.min(this.#failures++, 3);
+    this.#renewAt = this.clock.mono() + (this.lengthMs / 30) * 2 ** Math.min(this.#failures++, 3);
     this.#doubt(error);
     this.#schedule();
   }

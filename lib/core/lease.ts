@@ -31,6 +31,8 @@ export interface Lease extends AsyncDisposable {
   readonly signal: AbortSignal;
   /** How long this may still be relied on without a renewal, in ms. */
   readonly remainingMs: number;
+  /** The full length of the lease in ms: the `lease` option, or on ZooKeeper two thirds of the session. */
+  readonly lengthMs?: number;
   /**
    * Call it before what must not be done by two. The only check that holds also when the process was stopped in between.
    *

@@ -11,6 +11,7 @@ export class LineRequest implements AcquireRequest {
     readonly mode: LockMode,
     readonly permits: number | undefined,
     readonly mayWait: boolean,
+    readonly joinsQueue: boolean,
     readonly since: number,
     readonly cancelled: LazyAbort,
     private readonly contender: { refused(): void },

@@ -13,6 +13,9 @@ export interface LiveLease extends Lease {
   /** Whether others have the key with it, without a number: what joins it need not take turns. */
   readonly isForMany: boolean;
   readonly settings: Settings;
+  readonly lengthMs: number;
+  /** Whether work must not start with this lease, because it is lost or less than half of it is left. */
+  readonly isStale: boolean;
   readonly lostReason: LostReason | undefined;
   /** Whether calls in its async context may still join it. */
   readonly isLive: boolean;

@@ -45,7 +45,7 @@ import { Refresher } from './refresh/refresher.js';
 import { cannotBeAlone, sharesNothing, waitsForItself } from './refusals.js';
 import { SharedLine } from './shared-line.js';
 import { Store } from './store.js';
-import { takeAll } from './take-all.js';
+import { returnUnused, takeAll } from './take-all.js';
 import { Telemetry } from './telemetry.js';
 import { YoungMap } from './young-map.js';
 
@@ -137,7 +137,14 @@ export class Locker {
   ): Promise<unknown> {
     let leases: LiveLease[];
     try {
-      leases = isList(keys) ? await this.#takeAll(keys, settings, true) : [await this.#take(keys, settings, true)];
+      const { clock } = this.#context;
+      const waitUntil = clock.mono() + settings.waitMs;
+      for (let next = settings; ; next = { ...settings, waitMs: Math.max(0, waitUntil - clock.mono()) }) {
+        leases = isList(keys) ? await this.#takeAll(keys, next, true) : [await this.#take(keys, next, true)];
+        // Other work can block the event loop between the grant and this line.
+        if (!leases.some((lease) => lease.isStale)) break;
+        await returnUnused(leases);
+      }
     } catch (error) {
       return await answerBusy(error, settings);
     }

@@ -7,6 +7,7 @@ interface SharingLine {
   left(hold: SharedHold, lease: HeldLease, keepMs: number): Promise<ReleaseResult>;
   lost(hold: SharedHold, reason: LostReason): void;
   suspected(hold: SharedHold, error: unknown): void;
+  report(work: Promise<unknown>): void;
 }
 
 /** A hold that others have beside it. Readers of one process share it; a permit serves one caller after another. */
@@ -32,5 +33,9 @@ export class SharedHold implements HoldListener, LeaseHome {
 
   onSuspect(error: unknown): void {
     this.line.suspected(this, error);
+  }
+
+  report(work: Promise<unknown>): void {
+    this.line.report(work);
   }
 }

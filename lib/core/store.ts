@@ -50,8 +50,11 @@ export class Store {
     if (this.backend.hasTimeouts) return;
     const bound = (): void => {
       call.bound(this.clock, () => {
-        const back = answer.then((late) => isBusy(late) || this.release(key, late, { used: 0 }));
-        void this.follow(back.catch(() => undefined));
+        const undo = async (late: Hold | Busy): Promise<void> => {
+          if (!isBusy(late)) await this.release(key, late, { used: 0 });
+          else if (request.joinsQueue) await this.leavePlace(key, request.owner);
+        };
+        void this.follow(answer.then(undo).catch(() => undefined));
       });
     };
     if (this.backend.waits && request.mayWait) request.cancelled.onAbort(bound);
@@ -85,10 +88,30 @@ export class Store {
     await this.follow(this.#repeat(() => this.release(key, hold, how()), until));
   }
 
-  /** For a hold that nobody asks about any more; not before that monotonic time, unless all closes. */
-  giveBack(key: string, hold: Hold, how: ReleaseRequest, notBefore: number): void {
-    const paused = this.#pause(notBefore - this.clock.mono());
-    void this.follow(paused.then(() => this.release(key, hold, how)).catch(() => undefined));
+  /**
+   * Releases a hold at the monotonic time `at`, and retries until `until`. Closing does not bring the release forward: if the backend
+   * has been closed by then, the hold is left to expire.
+   */
+  releaseAt(key: string, hold: Hold, how: ReleaseRequest, at: number, until: number): Promise<void> {
+    const attempt = (): Promise<boolean> => this.release(key, hold, how);
+    const releaseWhenDue = async (): Promise<void> => {
+      await new Promise((resolve) => this.clock.at(at, resolve));
+      if (!this.#closed) await attempt().catch(() => this.#repeat(attempt, until));
+    };
+    return this.follow(releaseWhenDue());
+  }
+
+  /**
+   * Extends a provisional grant to the full lease. A renewal is idempotent, so a failed one is retried once.
+   *
+   * @returns the new deadline, or `false` if the grant has expired
+   */
+  confirm(key: string, hold: Hold, leaseMs: number): Promise<number | false> {
+    const attempt = (renewal = this.renew(key, hold, leaseMs)): Promise<number | false> =>
+      new Promise((resolve, reject) => {
+        new StoreCall(this.backend.name, 'renew', key, renewal, { resolve, reject }).bound(this.clock);
+      });
+    return attempt(hold.renewal).catch(() => attempt());
   }
 
   /**

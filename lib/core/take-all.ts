@@ -34,7 +34,7 @@ export async function takeAll(
     for (const lease of leases) lease.assertHeld();
     return leases;
   } catch (error) {
-    await giveBack(leases);
+    await returnUnused(leases);
     throw error;
   }
 }
@@ -48,10 +48,10 @@ async function tryTogether(
   const tries = await Promise.allSettled(keys.map(async (key) => await takeOne(key, trial)));
   const leases = tries.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
   if (leases.length === keys.length && leases.every((lease) => lease.findLoss() === undefined)) return leases;
-  await giveBack(leases);
+  await returnUnused(leases);
   return undefined;
 }
 
-async function giveBack(leases: readonly LiveLease[]): Promise<void> {
+export async function returnUnused(leases: readonly LiveLease[]): Promise<void> {
   await Promise.all(leases.toReversed().map((lease) => lease.returnUnused()));
 }

@@ -53,9 +53,11 @@ async function twoWait(scene: Scene): Promise<{ readonly next: Hold; readonly la
     const signal = AbortSignal.any([scene.over, patience.signal]);
     const request: AcquireRequest = {
       ...{ key: scene.key, owner: randomUUID(), leaseMs: LONG_MS, turns: 1, mode: 'exclusive', mayWait: true },
+      joinsQueue: true,
       signal,
     };
     const hold = await scene.granted(scene.one);
+    assert.ok(isBusy(await scene.two.acquire(request)), 'the backend granted a key that is held');
     const woken = scene.two.freed?.(scene.key, signal, performance.now(), request) ?? Promise.resolve();
     await sleep(ms);
     const last = randomUUID();

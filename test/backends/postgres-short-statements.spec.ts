@@ -94,7 +94,7 @@ describe('postgres: short statements for a key that nobody else wants', () => {
 
   it('a process that has waited for the key passes it on with one statement', async () => {
     await take(other, 'bob');
-    await table.want('k', WORD, 'ann');
+    await table.acquire('k', 'ann', 10, LEASE_MS, true);
     await other.release('k', 'bob', { used: 1, keepMs: 0, again: 'bob again' });
     expect(await statementsOf(free)).toEqual(['release']);
   });
@@ -104,7 +104,7 @@ describe('postgres: short statements for a key that nobody else wants', () => {
     ['outside of the queue', undefined, { wanted: true }],
   ])('a release finds a waiter %s', async (_, waiter, result) => {
     await take();
-    await other.want('k', WORD, waiter);
+    await (waiter ? other.acquire('k', waiter, 10, LEASE_MS, true) : other.want('k', WORD));
     expect(await free()).toMatchObject(result);
   });
 

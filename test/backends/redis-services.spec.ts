@@ -201,7 +201,7 @@ describe('a server or a network that is a little different', () => {
     const url = new URL(proxy.url);
     const client = new Cluster([{ host: url.hostname, port: Number(url.port) }], { redisOptions: LOCKER });
     let live = 0;
-    const listener = { onGranted: () => undefined, onLook: () => undefined, onRefused: () => undefined };
+    const listener = { onLook: () => undefined, onRefused: () => undefined };
     const channel = new WakeChannel(client, { ...listener, onLive: () => live++ }, () => Promise.resolve(0));
     await askUntil('it listens', () => Promise.resolve(live === 1));
     // Everything else arrives: only what is said of channels gets lost.

@@ -113,7 +113,7 @@ describe.each(SERVERS)('%s: keys that wait for a connection share a statement', 
     await stage.sql(`UPDATE nestjs_locked SET expires_at = 1 WHERE name = 'over'`);
     const word = { ms: LEASE_MS, enoughMs: LEASE_MS };
     const waiter = await stage.table();
-    await waiter.want('queued', word, 'bob');
+    await waiter.acquire('queued', 'bob', 1, LEASE_MS, true);
     await waiter.want('wanted', word);
     await waiter.close();
     const calls = () => [free('other'), free('over'), free('queued'), free('wanted'), free('kept', 1, LEASE_MS)];

@@ -1,10 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { GRANT_MS } from '../../lib/backends/sql/lock-row.js';
-import { keyHash } from '../../lib/backends/sql/wakes.js';
 import { type Lease, LockError, type Locker } from '../../lib/core/index.js';
-import { block } from '../../lib/testing/backend-suite.scene.js';
-import { askUntil } from '../support/ask-until.js';
 import { connected } from '../support/connected.js';
+import { latency } from '../support/proxy/toxics.js';
 import { type Engine, SqlStage } from './sql.stage.js';
 
 const LEASE_MS = 20_000;
@@ -19,15 +17,6 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
     stage = await SqlStage.start(engine);
   }, 120_000);
   afterAll(() => stage.stop());
-
-  /** Who has the key, and who waits for it. */
-  const namesOf = async (key: string): Promise<readonly string[]> => {
-    const { owner } = (await stage.row(key)) as { readonly owner?: string | null };
-    return (owner ?? '').split('|').slice(0, -1);
-  };
-
-  const untilWaiting = (key: string, count: number): Promise<void> =>
-    askUntil(`${String(count)} wait for ${key}`, async () => (await namesOf(key)).length === count + 1);
 
   const wait = (locker: Locker, key: string): Promise<Lease> => locker.acquire(key, { lease: LEASE_MS, wait: 20_000 });
 
@@ -44,7 +33,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
         await next.release();
       };
       waiting.push(takeTurn());
-      await untilWaiting('order', turn + 1);
+      await stage.untilQueued('order', turn + 1);
     }
     await lease.release();
     await Promise.all(waiting);
@@ -62,7 +51,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
       // On a busy machine the store may not have answered by then, which is another error.
       await expect(waiter.acquire('left', { wait })).rejects.toBeInstanceOf(LockError);
     }
-    await untilWaiting('left', 0);
+    await stage.untilQueued('left', 0);
     await lease.release();
     await (await waiter.acquire('left', { wait: 0 })).release();
   });
@@ -70,10 +59,10 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
   it('a waiter that has died holds the next one up for a moment only', async () => {
     const lease = await stage.locker().acquire('dead', { lease: LEASE_MS });
     const table = await stage.table();
-    await table.want('dead', { ms: 1, enoughMs: 0 }, 'who is killed now');
+    await table.acquire('dead', 'killed', 1, LEASE_MS, true);
     await table.close();
     const waiting = wait(stage.locker(), 'dead');
-    await untilWaiting('dead', 2);
+    await stage.untilQueued('dead', 2);
     await lease.release();
     const released = performance.now();
     const next = await waiting;
@@ -106,9 +95,9 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
       const lease = await wait(locker, 'behind');
       const waiting = locker.acquire('behind', short);
       const other = wait(stage.locker(), 'behind');
-      await untilWaiting('behind', 1);
+      await stage.untilQueued('behind', 1);
       await lease.release();
-      expect(await namesOf('behind')).toHaveLength(1);
+      expect(await stage.names('behind')).toHaveLength(1);
       await (await other).release();
       await expectShort(waiting);
     });
@@ -118,35 +107,45 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
       const [locker, patience] = [stage.locker(), new AbortController()];
       const first = locker.acquire('given up', { lease: LEASE_MS, signal: patience.signal });
       const waiting = locker.acquire('given up', short);
-      await untilWaiting('given up', 1);
+      await stage.untilQueued('given up', 1);
       patience.abort();
       await expect(first).rejects.toBeInstanceOf(LockError);
-      await untilWaiting('given up', 0);
+      await stage.untilQueued('given up', 0);
       await lease.release();
       await expectShort(waiting);
     });
   });
 
-  it.each([
-    ['a moment', 0.6, ['held']],
-    // Who has not read by then that it has a whole lease is told that it may have lost it.
-    ['longer than the first grant lasts', 1.5, ['held', 'lost']],
-  ])('who computes for %s before it is confirmed has the key alone', async (_, part, states) => {
-    const holder = await stage.contender();
-    await holder.acquire('busy', { lease: LEASE_MS });
-    const waiting = wait(stage.locker(), 'busy').then((next) => {
-      block(part * GRANT_MS);
-      return next;
-    });
-    await untilWaiting('busy', 1);
-    await holder.release();
-    const next = await waiting;
-    const { expires_at: expiresAt } = await stage.row('busy');
-    expect(Number(expiresAt)).toBeGreaterThan(Date.now() + LEASE_MS / 2);
-    expect(await stage.tokenOf('busy')).toBe(next.token);
-    expect(states).toContain(next.state);
-    await next.release();
-    await stage.clear();
+  it('adds a refused owner to the queue once, without changing the current grant', async () => {
+    const lease = await wait(stage.locker(), 'join');
+    const before = await stage.row('join');
+    const table = await stage.table();
+    for (const [joinsQueue, names] of [
+      [false, 1],
+      [true, 2],
+      [true, 2],
+    ] as const) {
+      expect(await table.acquire('join', 'waiter', 1, 2 * LEASE_MS, joinsQueue)).not.toHaveProperty('first');
+      expect(await stage.names('join')).toHaveLength(names);
+    }
+    expect({ ...(await stage.row('join')), owner: before['owner'] }).toEqual(before);
+    await table.leave?.('join', 'waiter');
+    await table.close();
+    await lease.release();
+  });
+
+  it('removes a waiter that gives up before the reply to its first attempt', async () => {
+    const lease = await wait(stage.locker(), 'early');
+    const proxy = await stage.proxy();
+    const waiter = await connected(stage.locker(proxy.url));
+    proxy.add(latency({ latencyMs: 300 }), 'toClient');
+    const caller = new AbortController();
+    const waiting = waiter.acquire('early', { signal: caller.signal });
+    await stage.untilQueued('early', 1);
+    caller.abort();
+    await expect(waiting).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
+    await stage.untilQueued('early', 0);
+    await lease.release();
   });
 
   it('everybody gets the key, however many wait, and whatever kind of word others leave', async () => {
@@ -168,41 +167,5 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
         `UPDATE nestjs_locked SET wanted_until = expires_at + 1000 WHERE name = 'crowd' AND expires_at > 0`,
       );
     }
-  });
-});
-
-describe('postgres: what others send to who waits', () => {
-  let stage: SqlStage;
-  beforeAll(async () => {
-    stage = await SqlStage.start('postgres');
-  }, 120_000);
-  afterAll(() => stage.stop());
-
-  it('grants nothing', async () => {
-    const lease = await stage.locker().acquire('k', { lease: LEASE_MS });
-    let isGranted = false;
-    const waiting = stage
-      .locker()
-      .acquire('k', { wait: 20_000 })
-      .then((next) => {
-        isGranted = true;
-        return next;
-      });
-    await stage.untilAwaited('k');
-    const owner = /\|(.*)\|/.exec(String((await stage.row('k'))['owner']))?.[1];
-    for (const text of [
-      '',
-      ' ',
-      ' x y z',
-      ` ${String(owner)}`,
-      ` ${String(owner)} -1 x`,
-      ' a 1 99999999999999999999',
-    ]) {
-      await stage.sql(`SELECT pg_notify('nestjs_locked', $1)`, [keyHash('k') + text]);
-    }
-    await pause(100);
-    expect(isGranted).toBe(false);
-    await lease.release();
-    await (await waiting).release();
   });
 });

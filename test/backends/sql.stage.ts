@@ -64,6 +64,17 @@ export class SqlStage extends Stage {
     return askUntil(`somebody waits for ${key}`, () => this.isAwaited(key));
   }
 
+  /** The names in the row of an exclusive lock: the holder, then the queue. */
+  async names(key: string): Promise<readonly string[]> {
+    const { owner } = (await this.row(key)) as { readonly owner?: string | null };
+    return (owner ?? '').split('|').slice(0, -1);
+  }
+
+  /** Settles when exactly `count` waiters are in the queue of the key. */
+  untilQueued(key: string, count: number): Promise<void> {
+    return askUntil(`${String(count)} wait for ${key}`, async () => (await this.names(key)).length === count + 1);
+  }
+
   /** Whether somebody has a place in the queue, or has left word. */
   async isAwaited(key: string): Promise<boolean> {
     const { owner, wanted_until: wantedUntil } = await this.row(key);

@@ -76,8 +76,8 @@ describe('the bounds of a guarded transaction', () => {
         });
         expect(inside[0].idle).not.toEqual(before[0].idle);
         const [{ wait, idle }] = inside;
-        // In ms, local to the transaction; in s, and the wait only for the guard.
-        expect(parseInt(String(idle), 10)).toBeLessThanOrEqual(engine === 'postgres' ? 9_900 : 10);
+        // Both servers show the length of the lease in seconds.
+        expect(parseInt(String(idle), 10)).toBe(10);
         if (engine === 'postgres') expect(wait).toEqual(idle);
         expect(await dataSource.query(ask)).toEqual(before);
         expect(await dataSource.query(ask)).toEqual(before);

@@ -1,4 +1,5 @@
 // A process that takes, watches and gives back locks of one store on command. Started by contender.ts.
+import { setTimeout as pause } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
 import { openStore } from './open-store.mjs';
 
@@ -15,6 +16,21 @@ const commands = {
     lease = await locks.acquire(key, options);
     lease.assertHeld();
     return { token: lease.token.toString(), at: now(), wallMs: Date.now() };
+  },
+  /** Runs work under `using()` that blocks the event loop from its first line, and then yields once. */
+  async work({ key, options, blockMs }) {
+    const run = {};
+    const work = async ({ token, remainingMs }) => {
+      Object.assign(run, { token: token.toString(), remainingMs, startedAt: now() });
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, blockMs);
+      await pause(20);
+      run.endedAt = now();
+    };
+    const outcome = await locks.using(key, options, work).then(
+      () => 'resolved',
+      (error) => error.code,
+    );
+    return { ...run, outcome };
   },
   /** Has so many callers, each with a line of its own, wait for each of the keys; says nothing when one is served. */
   async crowd({ keys, callers, options }) {

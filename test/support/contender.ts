@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import type { LockOptions } from '../../lib/core/index.js';
+import type { LockOptions, UsingOptions } from '../../lib/core/index.js';
 import { signalTree } from './signal-tree.js';
 
 export interface Granted {
@@ -17,6 +17,17 @@ export interface Watched {
   readonly lastHeld: string;
   readonly threwAt: string;
   readonly code: string;
+}
+
+/** One call of `using()`. Only `outcome` is set if the work never started. Times are as in {@link Granted.at}. */
+export interface WorkRun {
+  /** `resolved`, or the code of the error. */
+  readonly outcome: string;
+  readonly token?: string;
+  /** `lease.remainingMs` at the first line of the work. */
+  readonly remainingMs?: number;
+  readonly startedAt?: string;
+  readonly endedAt?: string;
 }
 
 interface Answer {
@@ -52,6 +63,11 @@ export class Contender {
 
   acquire(key: string, options: LockOptions): Promise<Granted> {
     return this.#call('acquire', { key, options }) as Promise<Granted>;
+  }
+
+  /** Calls `using()` with work that blocks the event loop for `blockMs`. */
+  work(key: string, options: UsingOptions, blockMs = 0): Promise<WorkRun> {
+    return this.#call('work', { key, options, blockMs }) as Promise<WorkRun>;
   }
 
   /** Has so many callers, who share nothing but the connection, wait for each of the keys. */

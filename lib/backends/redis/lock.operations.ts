@@ -10,8 +10,6 @@ export interface Refused {
   readonly granted: false;
   /** Of the present lease; negative where it never ends. */
   readonly remainingMs: number;
-  /** The server's clock, in µs. */
-  readonly serverMicros: number;
   /** Held by a client that will wake nobody, and nobody of ours stands ahead. */
   readonly isHeadBehindForeigner: boolean;
 }
@@ -241,7 +239,7 @@ function answerOf(reply: Reply, owner: string, sent: number): Answer {
   }
   const [done, remainingMs = NaN, serverMicros = NaN, isHead] = reply.split(' ').map(Number);
   if (done !== 0 || !Number.isFinite(remainingMs + serverMicros)) throw unreadable();
-  return { granted: false, remainingMs, serverMicros, isHeadBehindForeigner: isHead === 1, sent };
+  return { granted: false, remainingMs, isHeadBehindForeigner: isHead === 1, sent };
 }
 
 function markOf(reply: Reply): Marked {

@@ -72,8 +72,7 @@ export class RedisBackend implements LockBackend, WakeListener {
     if (!this.waits || !request.mayWait) return this.#tryOnce(names, claim);
     const channel = (this.#channel ??= this.#openChannel());
     const { owner } = claim;
-    const mustConfirm = this.#settings.minReplicas > 0;
-    const waiter = new Waiter(names, request, claim, this.#operations, channel, mustConfirm, () => {
+    const waiter = new Waiter(names, request, claim, this.#operations, channel, () => {
       if (this.#waiters.get(owner) === waiter) this.#waiters.delete(owner);
     });
     this.#waiters.set(owner, waiter);
@@ -101,10 +100,6 @@ export class RedisBackend implements LockBackend, WakeListener {
     this.#owed.clear();
     this.#opened = this.#channel = this.#checked = undefined;
     await this.#connections.close();
-  }
-
-  onGranted(owner: string, grant: Parameters<WakeListener['onGranted']>[1]): void {
-    this.#waiters.get(owner)?.pushed(grant);
   }
 
   onLook(owner: string, inMs: number): void {

@@ -4,10 +4,9 @@ import type { LockValue } from './block.js';
 import type { LockOperations } from './lock.operations.js';
 import type { KeyNames } from './key-names.js';
 
-export interface Granted {
+interface Granted {
   readonly value: LockValue;
   readonly deadline: number;
-  readonly grantedMs?: number;
   readonly permits?: number | undefined;
 }
 
@@ -16,7 +15,6 @@ export class RedisHold implements Hold {
   readonly first: bigint;
   readonly count: number;
   readonly deadline: number;
-  readonly grantedMs?: number;
   readonly permits: number | undefined;
   readonly admits?: () => Promise<boolean>;
   readonly #value: string;
@@ -24,13 +22,12 @@ export class RedisHold implements Hold {
   constructor(
     private readonly names: KeyNames,
     private readonly operations: LockOperations,
-    { value, deadline, grantedMs, permits }: Granted,
+    { value, deadline, permits }: Granted,
   ) {
     const { first, count, text } = value;
     this.first = first;
     this.count = count;
     this.deadline = deadline;
-    if (grantedMs !== undefined) this.grantedMs = grantedMs;
     this.permits = permits;
     if (text.endsWith('~')) this.admits = () => operations.admits(names, text);
     this.#value = text;

@@ -1,10 +1,10 @@
 import type { AcquireRequest, Busy, Hold } from '../../core/backend.js';
-import { deadlineOf, driftMs } from '../../core/deadline.js';
+import { deadlineOf } from '../../core/deadline.js';
 import type { KeyNames } from './key-names.js';
 import type { Answer, Claim, LockOperations, Refused } from './lock.operations.js';
 import { LONGEST_ALIVE_MS } from './lock.script.js';
-import { type Granted, RedisHold } from './redis.hold.js';
-import type { PushedGrant, WakeChannel } from './wake-channel.js';
+import { RedisHold } from './redis.hold.js';
+import type { WakeChannel } from './wake-channel.js';
 
 /** A client that is not ours wakes nobody: the head looks so often. */
 const FOREIGN_MS = [50, 250] as const;
@@ -14,23 +14,21 @@ const UNHEARD_MS = [50, 100] as const;
 const GRID_MS = 20;
 
 /**
- * One line of this process in the queue of one key. It looks every third of its waiter lease, which also says that it is
- * alive, and when the present lease ends; usually the grant is pushed long before.
+ * This process's entry in the queue of one key. It polls every third of its waiter lease, which keeps the entry alive, and when the
+ * current lease ends. Usually a message wakes it earlier. A message is only a hint: the grant, its token and its deadline always come
+ * from the reply to a poll, which also extends a provisional grant to the full lease.
  */
 export class Waiter {
   readonly settled: Promise<Hold | Busy>;
   #settle!: (answer: Hold | Busy | Promise<Hold | Busy>) => void;
   #fail!: (error: unknown) => void;
   readonly #aliveMs: number;
-  /** The server's clock, beside ours of just before it was asked: there is none before the first answer. */
-  #clocks: { readonly sent: number; readonly serverMicros: number } | undefined;
+  #isQueued = false;
   #stopHeeding: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #isLooking = false;
   /** Wanted while a look was under way, whose answer may be older than what happened since. */
   #looksAgain = false;
-  /** Came while a look was under way: nothing is decided before its answer is there, or it could undo the decision. */
-  #early: PushedGrant | undefined;
   #isLeaving = false;
   #isSettled = false;
 
@@ -40,8 +38,6 @@ export class Waiter {
     private readonly claim: Claim,
     private readonly operations: LockOperations,
     private readonly channel: WakeChannel,
-    /** A grant that came by message is not enough: replicas have to confirm it. */
-    private readonly mustConfirm: boolean,
     private readonly onSettled: () => void,
   ) {
     this.#aliveMs = Math.min(request.leaseMs, LONGEST_ALIVE_MS);
@@ -62,7 +58,6 @@ export class Waiter {
     clearTimeout(this.#timer);
     this.#isLooking = true;
     this.#looksAgain = false;
-    this.#early = undefined;
     this.channel.verify(performance.now());
     this.operations
       .acquire(this.names, this.claim, this.#aliveMs)
@@ -90,30 +85,6 @@ export class Waiter {
     ).unref();
   }
 
-  /**
-   * The grant came by message, which may have lain in the socket of a stopped process: its deadline is reckoned from the
-   * server's clock in an earlier answer, and never from the time of receipt alone.
-   */
-  pushed(grant: PushedGrant): void {
-    if (this.#isSettled) return;
-    if (this.#isLooking || !this.#clocks) {
-      this.#early = grant;
-      return;
-    }
-    const { sent, serverMicros } = this.#clocks;
-    const { madeMicros, lengthMs, value } = grant;
-    // Older than an answer which said that the key is somebody else's: a message that was long under way.
-    if (madeMicros <= serverMicros) {
-      this.look();
-      return;
-    }
-    const now = performance.now();
-    const ends = Math.min(sent + (madeMicros - serverMicros) / 1000 + lengthMs, now + lengthMs);
-    const deadline = ends - driftMs(Math.max(ends - sent, lengthMs));
-    if (!this.mustConfirm && deadline - now >= lengthMs / 2) this.#grant({ value, deadline, grantedMs: lengthMs });
-    else this.look();
-  }
-
   fail(error: unknown): void {
     if (this.#isSettled) return;
     this.#end();
@@ -122,23 +93,22 @@ export class Waiter {
 
   #answered(answer: Answer): void {
     if (this.#isSettled) return;
-    const { sent } = answer;
     this.#isLooking = false;
     if (this.#isLeaving) {
       this.#leave();
     } else if (answer.granted) {
-      const { value, permits } = answer;
-      this.#grant({ value, deadline: deadlineOf(sent, this.request.leaseMs), permits });
+      const { value, permits, sent } = answer;
+      const deadline = deadlineOf(sent, this.request.leaseMs);
+      this.#end();
+      this.#settle(new RedisHold(this.names, this.operations, { value, deadline, permits }));
     } else {
-      // The first answer only: until now there was nothing to wait for.
-      if (!this.#clocks) this.#queued();
-      this.#clocks = { sent, serverMicros: answer.serverMicros };
-      if (this.#early) this.pushed(this.#early);
-      else this.lookIn(this.#looksAgain ? 0 : this.#pauseMs(answer));
+      if (!this.#isQueued) this.#queued();
+      this.lookIn(this.#looksAgain ? 0 : this.#pauseMs(answer));
     }
   }
 
   #queued(): void {
+    this.#isQueued = true;
     this.request.onQueued?.();
     const { signal } = this.request;
     this.#stopHeeding = () => {
@@ -158,12 +128,6 @@ export class Waiter {
     const now = performance.now();
     const due = now + this.#aliveMs / 3;
     return Math.min(untilEnd, Math.max(1, due - (due % GRID_MS) - now));
-  }
-
-  #grant(granted: Granted): void {
-    const hold = new RedisHold(this.names, this.operations, granted);
-    this.#end();
-    this.#settle(hold);
   }
 
   /** The answer of a look under way comes first: it may be a grant. */

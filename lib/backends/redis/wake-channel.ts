@@ -1,21 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
 import { watchdog } from '../../core/watchdog.js';
-import { type LockValue, readLockValue } from './block.js';
 import { COUNTED } from './queue.script.js';
 import type { RedisClient } from './redis.client.js';
 
-/** A grant that was handed to a waiter of this process. */
-export interface PushedGrant {
-  /** When it was made, by the server's clock in µs. */
-  readonly madeMicros: number;
-  /** How long it lasts from then on, in ms. */
-  readonly lengthMs: number;
-  readonly value: LockValue;
-}
-
 export interface WakeListener {
-  onGranted(owner: string, grant: PushedGrant): void;
   /** Somebody ought to look at its key again, in so many ms. */
   onLook(owner: string, inMs: number): void;
   /** From now on every message arrives; what was sent before may have been missed. */
@@ -28,7 +17,8 @@ export interface WakeListener {
 const VERIFY_MS = 10_000;
 const REPEAT_MS = 1_000;
 
-const GRANTED = /^granted (\d+) (\d+) (.*)$/s;
+/** Only the owner is read. The time, length and tokens in the message are there for older releases. */
+const GRANTED = /^granted \d+ \d+ \d+\.\d+\.(.*)$/s;
 const LOOK = /^look (\d+) (.*)$/s;
 
 /** The one channel on which this process hears that it was granted a key; one connection, however many locks. */
@@ -102,12 +92,8 @@ export class WakeChannel {
   }
 
   #hear(message: string): void {
-    const grant = GRANTED.exec(message);
-    const value = grant && readLockValue(grant[3] ?? '');
-    if (value) {
-      this.listener.onGranted(value.owner, { madeMicros: Number(grant[1]), lengthMs: Number(grant[2]), value });
-      return;
-    }
+    const [, grantee] = GRANTED.exec(message) ?? [];
+    if (grantee !== undefined) this.listener.onLook(grantee, 0);
     const [, inMs, sleeper] = LOOK.exec(message) ?? [];
     if (sleeper !== undefined) this.listener.onLook(sleeper, Number(inMs));
   }

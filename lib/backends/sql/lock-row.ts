@@ -11,8 +11,8 @@
 /** Ends each name in a row with a queue. */
 export const NEXT = '|';
 /**
- * A release grants the key to the next one in the queue for so long. Who is alive renews it at once, and any call to the store is
- * answered by then, or has failed.
+ * The length of the provisional grant that a release makes to the first waiter in the queue. The waiter confirms it with `acquire`
+ * before it starts work. It is longer than the timeout of one statement, and limits how long a dead waiter blocks the queue.
  */
 export const GRANT_MS = 2_500;
 /** How many tokens one grant can carry. A block this long still lies within a few ms of the clock that tokens are minted from. */

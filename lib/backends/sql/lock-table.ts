@@ -29,28 +29,36 @@ export interface LockTable extends SharingTable {
   readonly marks: MarkTable;
   /**
    * Grants the key unless a live row of another owner stands there: then that row, if it could still be seen. The same
-   * owner gets the same block again: the answer to a first request may have been lost.
+   * owner gets the same block again, with a full lease: the first reply may have been lost, or the grant was provisional.
+   *
+   * @param joinsQueue if the key is held, the statement that refuses the owner also adds it to the queue, provided there is room.
+   *   With two statements, a process that takes the key in a loop could be between two holds every time the second one runs
    */
-  acquire(key: string, owner: string, turns: number, leaseMs: number): Awaitable<Grant | Row | undefined>;
+  acquire(
+    key: string,
+    owner: string,
+    turns: number,
+    leaseMs: number,
+    joinsQueue?: boolean,
+  ): Awaitable<Grant | Row | undefined>;
   /**
    * The live row, if it is still the owner's, lives for `leaseMs` from now, or longer if it did so before.
    *
-   * @param written called when the server will do it, whatever this process does next
    * @returns when that was sent; `undefined`: it was not the owner's any more
    */
-  renew(key: string, owner: string, leaseMs: number, written?: () => void): Awaitable<Sent | undefined>;
+  renew(key: string, owner: string, leaseMs: number): Awaitable<Sent | undefined>;
   /** Gives back the owner's live row, and tells the waiters if there are any. `undefined`: it was not the owner's. */
   release(key: string, owner: string, how: Return): Awaitable<Returned | undefined>;
   /** `undefined`: nobody ever had the key, or it was forgotten. */
   look(key: string): Awaitable<Row | undefined>;
   /**
-   * Leaves word that somebody waits for the key, unless there is one that holds long enough. In a table with a queue the owner gets a
-   * place there instead, if there is room.
+   * Records that a process is waiting for the key. It writes nothing if the wait marker is still fresh, or if `owner` is in the queue.
    *
-   * @param owner who will ask for the key. Without a name nobody can have a place
-   * @returns what stood there, or what the owner was granted meanwhile; `undefined`: the key is free, or just changed hands
+   * @param owner given if the waiter may use the queue
+   * @returns the row that blocks the waiter; `undefined` if it should call `acquire` now, because the key is free, has been handed to
+   *   `owner`, or has room for `owner` in its queue
    */
-  want(key: string, word: Word, owner?: string): Awaitable<Grant | Row | undefined>;
+  want(key: string, word: Word, owner?: string): Awaitable<Row | undefined>;
   /** Only with a queue: takes the owner out of it. `false`: it was not there, but may have been granted the key. */
   leave?(key: string, owner: string): Awaitable<boolean>;
   /** Calls `wake` when a release of the key is told, from now on; also for nothing at times. */
@@ -154,14 +162,12 @@ export interface Returned {
   readonly isPassedOn?: boolean;
 }
 
-/** @param told to whom a release has granted the key; without it the key may be free */
-export type Wake = (told?: Told) => void;
-
-/** A release that has granted the key to the next one in the queue. */
-export interface Told {
-  readonly owner: string;
-  readonly grant: Grant;
-}
+/**
+ * Receives a notification. It is only a hint: any database role can send one.
+ *
+ * @param grantee the owner that a release has handed the key to; without it the key may be free
+ */
+export type Wake = (grantee?: string) => void;
 
 /** That somebody waits. */
 export interface Word {

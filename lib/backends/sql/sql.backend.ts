@@ -5,10 +5,9 @@ import { isLockError, LockBackendError } from '../../core/errors.js';
 import { backOff } from './back-off.js';
 import type { Diagnosis } from './diagnosis.js';
 import { Janitor } from './janitor.js';
-import { type Dialect, type Grant, isGrant, type LockTable } from './lock-table.js';
+import { type Dialect, isGrant, type LockTable } from './lock-table.js';
 import { GRANT_MS, MAX_TURNS } from './lock-row.js';
 import { SqlMarks } from './marks/sql.marks.js';
-import { Places } from './places.js';
 import { acquireShare } from './shared/acquire-share.js';
 import { leaving } from './shared/share.hold.js';
 import { SharedRows } from './shared/shared-rows.js';
@@ -32,7 +31,6 @@ export class SqlBackend implements LockBackend {
   readonly marks = new SqlMarks((key) => this.#operatorOn(key));
   readonly #standBack = new StandBack();
   readonly #rows = new SharedRows();
-  readonly #places = new Places();
   readonly #janitor = new Janitor((after) => this.#operate((table) => table.purge(after)));
   // Private to the language, not only to the compiler: who logs a backend must not log its credentials.
   readonly #dialect: Dialect;
@@ -52,20 +50,18 @@ export class SqlBackend implements LockBackend {
   }
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {
-    const { key, owner, turns, leaseMs } = request;
+    const { key, owner, turns, leaseMs, joinsQueue = false } = request;
     const operate = this.#operatorOn(key, this.#closings);
-    const granted = this.#places.take(owner);
-    const begun = granted && this.#holdOf(request, granted);
-    // If too little is left of it, the table repeats the grant, for a whole lease.
-    if (begun && (await begun.begins(granted.remainingMs, leaseMs))) return begun;
-    if (request.mayWait && (await this.#standBack.hasPassedOn(key, owner))) return { busy: true };
+    if (joinsQueue && this.#standBack.wasJustQueued(owner)) return { busy: true };
     if (this.#standBack.has(key)) {
       await this.#standBack.pass(key, () => operate((table) => table.look(key)), request.signal);
     }
     if (request.mode === 'shared') return await acquireShare(request, operate, this.#rows, this.#standBack);
-    const answer = await operate((table) => table.acquire(key, owner, turns, leaseMs));
+    const answer = await operate((table) => table.acquire(key, owner, turns, leaseMs, joinsQueue));
     if (!isGrant(answer)) return { busy: true, remainingMs: Math.max(answer?.remainingMs ?? 0, 0) };
-    return this.#holdOf(request, answer);
+    // What remains, not what was asked for: a repeated request finds a lease that has been running for a while.
+    const deadline = deadlineOf(answer.sent, Math.min(answer.remainingMs, leaseMs));
+    return new SqlHold(key, owner, answer, deadline, this.#operatorOn(key), this.#standBack);
   }
 
   async freed(
@@ -80,13 +76,23 @@ export class SqlBackend implements LockBackend {
     const waiting =
       wish?.mode === 'shared'
         ? waitForShare(key, wish.permits ?? Infinity, operate, since)
-        : waitAlone(key, operate, this.#places, owner);
-    const wait = operate((table) => untilFree(table, key, operate, signal, since, waiting));
-    await (owner === undefined ? wait : this.#places.during(owner, wait));
+        : waitAlone(key, operate, owner);
+    await operate((table) => untilFree(table, key, signal, since, waiting));
   }
 
-  abandon(key: string, owner: string, wish?: Wish): Promise<void> {
-    return this.#abandon(this.#operatorOn(key, this.#closings), key, owner, wish);
+  async abandon(key: string, owner: string, wish?: Wish): Promise<void> {
+    const operate = this.#operatorOn(key, this.#closings);
+    const left = leaving(owner);
+    await operate(async (table) => {
+      if (wish?.mode === 'shared') {
+        await this.#rows.change(table, key, left);
+        return;
+      }
+      if ((await table.leave?.(key, owner)) === true) return;
+      // Tokens stay where they are: nobody knows how many were used.
+      await table.release(key, owner, { used: MAX_TURNS, keepMs: 0 });
+      await takeBackWord(table, key);
+    });
   }
 
   async ping(): Promise<void> {
@@ -105,47 +111,6 @@ export class SqlBackend implements LockBackend {
       this.marks.stop();
     }
     await table.close();
-  }
-
-  async #abandon(operate: Operate, key: string, owner: string, wish?: Wish): Promise<void> {
-    await this.#places.ended(owner);
-    this.#places.take(owner);
-    const left = leaving(owner);
-    await operate(async (table) => {
-      if (wish?.mode === 'shared') {
-        await this.#rows.change(table, key, left);
-        return;
-      }
-      if ((await table.leave?.(key, owner)) === true) return;
-      // Tokens stay where they are: nobody knows how many were used.
-      await table.release(key, owner, { used: MAX_TURNS, keepMs: 0 });
-      await takeBackWord(table, key);
-    });
-  }
-
-  /** A wait that was cut short, and has not been answered, may get a place for who just gives the key back. */
-  #latePlace(key: string, owner: string): (() => void) | undefined {
-    if (!this.#places.isWaiting(owner)) return undefined;
-    const operate = this.#operatorOn(key, this.#closings);
-    return () => {
-      // Whoever is granted the key for nothing has it for a moment only.
-      this.#abandon(operate, key, owner).catch(() => undefined);
-    };
-  }
-
-  /** The same for who loses the key and never gives it back. */
-  #leaveLater(key: string, owner: string): void {
-    const operate = this.#operatorOn(key, this.#closings);
-    const left = this.#places.ended(owner).then(() => operate(async (table) => await table.leave?.(key, owner)));
-    left.catch(() => undefined);
-  }
-
-  #holdOf({ key, owner, leaseMs }: AcquireRequest, grant: Grant): SqlHold {
-    // What remains, not what was asked for: a repeated request finds a lease that has been running for a while.
-    const deadline = deadlineOf(grant.sent, Math.min(grant.remainingMs, leaseMs));
-    if (this.#places.isWaiting(owner)) this.#leaveLater(key, owner);
-    const latePlace = (): (() => void) | undefined => this.#latePlace(key, owner);
-    return new SqlHold(key, owner, grant, deadline, this.#operatorOn(key), this.#standBack, latePlace);
   }
 
   #operatorOn(key: string | undefined, closings?: number): Operate {

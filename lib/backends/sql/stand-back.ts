@@ -23,7 +23,7 @@ interface Returned {
  */
 export class StandBack {
   readonly #returned = new ShortMemory<Returned>();
-  readonly #passedOn = new ShortMemory<string>();
+  readonly #justQueued = new ShortMemory<true>();
 
   /** After `heldMs` the key went back with `last` as its last token, which took `tookMs`, and another process waits for it. */
   start(key: string, last: bigint, heldMs: number, tookMs: number): void {
@@ -48,16 +48,13 @@ export class StandBack {
     }
   }
 
-  /** The release has granted the key to the next one in its queue, and `again` has the last place there. */
-  passedOn(key: string, again = ''): void {
-    this.#passedOn.keep(key, again, systemClock.mono() + JUST_MS);
+  /** Records that a release has handed the key to another process, and has added `owner` to the end of the queue. */
+  queued(owner: string): void {
+    this.#justQueued.keep(owner, true, systemClock.mono() + JUST_MS);
   }
 
-  /** Whether the key was just granted to somebody else, so that `owner`, who waits, need not ask for it first. Told once. */
-  async hasPassedOn(key: string, owner: string): Promise<boolean> {
-    const again = this.#passedOn.take(key);
-    // To get a place, this process has to write to the row. The new holder does so first, to renew its lease.
-    if (again !== undefined && again !== owner) await pause(LOOK_EVERY_MS);
-    return again !== undefined;
+  /** Whether `owner` can skip its first attempt, which would be refused. Returns `true` at most once. */
+  wasJustQueued(owner: string): boolean {
+    return this.#justQueued.take(owner) !== undefined;
   }
 }

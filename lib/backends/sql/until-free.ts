@@ -1,8 +1,6 @@
 import { type ClockTimer, systemClock } from '../../core/clock.js';
 import { jittered } from './back-off.js';
-import { GRANT_MS } from './lock-row.js';
-import { type Grant, isGrant, type LockTable, type Row, type Told, type Word } from './lock-table.js';
-import type { Places } from './places.js';
+import type { LockTable, Row, Word } from './lock-table.js';
 import { Polling, WANTED_MS } from './polling.js';
 import type { Operate } from './sql.hold.js';
 
@@ -20,9 +18,9 @@ export interface Waiting {
    *
    * @returns `undefined`: it may be had
    */
-  look(word: Word, signal: AbortSignal): Promise<Outlook | undefined>;
-  /** Whether a release that grants the key to somebody ends the waiting. */
-  isFor?(told: Told): boolean;
+  look(word: Word): Promise<Outlook | undefined>;
+  /** The waiter's name in the queue. A handoff to any other owner does not wake it. */
+  readonly owner?: string | undefined;
   /** The waiting is over, and has brought nothing. */
   giveUp?(): Promise<void>;
 }
@@ -33,25 +31,12 @@ export interface Outlook extends Row {
 }
 
 /** For who wants the key alone. */
-export function waitAlone(key: string, operate: Operate, places: Places, owner: string | undefined): Waiting {
+export function waitAlone(key: string, operate: Operate, owner: string | undefined): Waiting {
   let isShared = false;
-  const keep = (grant: Grant): void => {
-    if (owner !== undefined) places.granted(owner, grant);
-  };
   return {
-    isFor: (told) => {
-      if (owner === undefined) return true;
-      if (told.owner === owner) keep(told.grant);
-      return told.owner === owner;
-    },
-    look: async (word, signal) => {
-      // An attempt that is repeated after the end could get a place for nobody.
-      const row = await operate((table) => (signal.aborted ? undefined : table.want(key, word, owner)));
-      if (row && isGrant(row)) {
-        // Who has asked for the key meanwhile may have it already.
-        if (!signal.aborted) keep(row);
-        return undefined;
-      }
+    owner,
+    look: async (word) => {
+      const row = await operate((table) => table.want(key, word, owner));
       // A key that has just become free may have been shared.
       isShared = row?.isShared !== false;
       return row;
@@ -74,7 +59,6 @@ export async function takeBackWord(table: LockTable, key: string): Promise<void>
 export async function untilFree(
   table: LockTable,
   key: string,
-  operate: Operate,
   signal: AbortSignal,
   since: number,
   waiting: Waiting,
@@ -83,17 +67,15 @@ export async function untilFree(
   const ring = (): void => {
     bell.ring();
   };
-  const listener = table.listen(key, (told) => {
-    if (told === undefined || waiting.isFor?.(told) !== false) bell.ring();
-    // Whoever was granted the key may be dead.
-    else bell.wakeBy(systemClock.mono() + GRANT_MS);
+  const listener = table.listen(key, (grantee) => {
+    if (grantee === undefined || waiting.owner === undefined || grantee === waiting.owner) bell.ring();
   });
   const polling = new Polling(since);
   signal.addEventListener('abort', ring);
   try {
     while (!signal.aborted) {
       const word = listener.hears ? TOLD : polling.word(systemClock.mono());
-      const row = await waiting.look(word, signal);
+      const row = await waiting.look(word);
       if (row === undefined) break;
       const isTold = listener.hears && row.isUntold !== true;
       const pace = isTold ? LOOK_EVERY_MS : polling.pace(row, word, systemClock.mono());
@@ -111,39 +93,22 @@ export async function untilFree(
 class Bell {
   #rung = false;
   #wake: (() => void) | undefined;
-  #wakesBy = Infinity;
-  #timer: ClockTimer | undefined;
 
   ring(): void {
     this.#rung = true;
     this.#wake?.();
   }
 
-  /** Whoever sleeps, or is just going to, wakes at that time at the latest; monotonic ms. */
-  wakeBy(at: number): void {
-    if (at >= this.#wakesBy) return;
-    this.#wakesBy = at;
-    this.#setTimer();
-  }
-
   /** Settles when it rings, or after `ms` without. */
   async rings(ms: number): Promise<boolean> {
     if (!this.#rung) {
-      this.#wakesBy = Math.min(this.#wakesBy, systemClock.mono() + ms);
+      let timer: ClockTimer | undefined;
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
-        this.#setTimer();
+        timer = systemClock.setTimer(resolve, ms);
       });
-      this.#timer?.cancel();
-      this.#wake = undefined;
-      this.#wakesBy = Infinity;
+      timer?.cancel();
     }
     return this.#rung;
-  }
-
-  #setTimer(): void {
-    if (!this.#wake) return;
-    this.#timer?.cancel();
-    this.#timer = systemClock.setTimer(this.#wake, Math.max(0, this.#wakesBy - systemClock.mono()));
   }
 }

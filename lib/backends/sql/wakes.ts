@@ -1,13 +1,13 @@
 /** Who is to be woken, by the name under which a telling comes. */
-export class Wakes<Told = never> {
-  readonly #waiting = new Map<string, Set<(told?: Told) => void>>();
+export class Wakes<Detail = never> {
+  readonly #waiting = new Map<string, Set<(detail?: Detail) => void>>();
 
   get isEmpty(): boolean {
     return this.#waiting.size === 0;
   }
 
   /** @returns takes it out again */
-  add(name: string, wake: (told?: Told) => void): () => void {
+  add(name: string, wake: (detail?: Detail) => void): () => void {
     const wakes = this.#waiting.get(name) ?? new Set();
     this.#waiting.set(name, wakes.add(wake));
     return () => {
@@ -16,8 +16,8 @@ export class Wakes<Told = never> {
     };
   }
 
-  wake(name: string, told?: Told): void {
-    for (const wake of [...(this.#waiting.get(name) ?? [])]) wake(told);
+  wake(name: string, detail?: Detail): void {
+    for (const wake of [...(this.#waiting.get(name) ?? [])]) wake(detail);
   }
 
   wakeAll(): void {

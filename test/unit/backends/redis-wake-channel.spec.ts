@@ -10,7 +10,6 @@ class Connection extends EventEmitter {
 }
 
 const NOBODY = {
-  onGranted: () => undefined,
   onLook: () => undefined,
   onLive: () => undefined,
   onRefused: () => undefined,

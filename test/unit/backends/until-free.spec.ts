@@ -1,6 +1,5 @@
 import type { LockTable } from '../../../lib/backends/sql/lock-table.js';
 import type { Operate } from '../../../lib/backends/sql/sql.hold.js';
-import { Places } from '../../../lib/backends/sql/places.js';
 import { untilFree, waitAlone } from '../../../lib/backends/sql/until-free.js';
 
 const HELD = { last: 1n, remainingMs: 3_600_000, wantedMs: 0 };
@@ -18,14 +17,7 @@ describe('waiting until a key is free', () => {
       want: () => (asked++, wake?.(), Promise.resolve(HELD)),
     } as Partial<LockTable> as LockTable;
     const operate: Operate = async (operation) => await operation(table, false);
-    await untilFree(
-      table,
-      'k',
-      operate,
-      new AbortController().signal,
-      0,
-      waitAlone('k', operate, new Places(), undefined),
-    );
+    await untilFree(table, 'k', new AbortController().signal, 0, waitAlone('k', operate, undefined));
     expect(asked).toBe(1);
   });
 
@@ -45,7 +37,7 @@ describe('waiting until a key is free', () => {
       },
     } as Partial<LockTable> as LockTable;
     const operate: Operate = async (operation) => await operation(table, false);
-    await untilFree(table, 'k', operate, caller.signal, 0, waitAlone('k', operate, new Places(), undefined));
+    await untilFree(table, 'k', caller.signal, 0, waitAlone('k', operate, undefined));
     expect(done).toEqual(['want', 'withdraw']);
   });
 });

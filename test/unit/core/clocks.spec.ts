@@ -1,7 +1,7 @@
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { Locker, LockLostError } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fake-clock.js';
-import { answeredAfter, blackhole, FaultyStore } from './support/faulty-store.js';
+import { answeredAfter, blackhole, fails, FaultyStore } from './support/faulty-store.js';
 import { LEASE, Stage, watch } from './support/stage.js';
 
 const HOUR = 3_600_000;
@@ -93,6 +93,12 @@ describe('clocks that disagree', () => {
     expect(lease.signal.reason).toMatchObject({ reason: 'taken' });
     expect(next.token).toBeGreaterThan(lease.token);
     expect(await mine.tryAcquire('k')).toBeUndefined();
+  });
+
+  test('F09: using() rejects if the machine slept past the deadline and the release fails', async () => {
+    stage.store.always.renew = stage.store.always.release = fails(new Error('no network yet'));
+    const using = stage.locker.using('k', () => stage.clock.sleep(60_000));
+    await expect(using).rejects.toMatchObject({ code: 'LOCK_LOST', reason: 'expired', completed: true });
   });
 
   test('F09: nobody begins on a grant before whose answer the machine slept past its end', async () => {

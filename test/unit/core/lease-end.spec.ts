@@ -1,5 +1,5 @@
 import { isLockError, LockLostError } from '../../../lib/core/index.js';
-import { arrivesAfter, answeredAfter, blackhole, fails, pause, replyLost } from './support/faulty-store.js';
+import { answeredAfter, arrivesAfter, blackhole, fails, pause, replyLost } from './support/faulty-store.js';
 import { failure, gate, LEASE, Stage, watch } from './support/stage.js';
 
 describe('the end of a lease', () => {
@@ -146,30 +146,48 @@ describe('the end of a lease', () => {
     expect(await stage.freeToken('k')).toBeDefined();
   });
 
-  test('what a late answer has not kept is nobody’s to give back', async () => {
+  test('releases a lost lease at its deadline when an unanswered renewal has extended it', async () => {
     const lease = await stage.locker.acquire('k');
-    stage.store.always.renew = arrivesAfter(6_000);
-    await stage.real.abandon('k', stage.store.calls[0]!.owner!);
-    await stage.clock.advance(60_000);
-    expect(await lease.release()).toEqual({ released: false, reason: 'expired' });
-    expect(stage.store.count('release')).toBe(0);
+    stage.store.always.renew = replyLost;
+    await stage.clock.advance(LEASE.deadline - 1);
+    expect([lease.state, await stage.freeToken('k')]).toEqual(['lost', undefined]);
+    await stage.clock.advance(1);
+    expect(await stage.freeToken('k')).toBeDefined();
   });
 
-  test('F10: what a late answer has kept is given back before all closes', async () => {
+  test('retries the release of a lost lease while the backend is unavailable', async () => {
+    await stage.locker.acquire('k');
+    stage.store.always.renew = replyLost;
+    stage.store.next.release = [fails(new Error('unreachable')), blackhole];
+    await stage.clock.advance(LEASE.deadline + 2_000);
+    expect(await stage.freeToken('k')).toBeUndefined();
+    await stage.clock.advance(200);
+    expect(await stage.freeToken('k')).toBeDefined();
+  });
+
+  test('F10: close() waits for the deadline of a lost lease, and releases it then', async () => {
     const lease = await stage.locker.acquire('k');
-    stage.store.always.renew = arrivesAfter(6_000);
+    stage.store.always.renew = replyLost;
     await stage.clock.advance(LEASE.safe);
     expect(lease.state).toBe('lost');
-    await stage.clock.advance(900);
-    expect(stage.store.count('release')).toBe(0);
-    stage.store.always.release = arrivesAfter(50);
     const closed = watch(stage.locker.close());
-    await stage.clock.advance(49);
-    expect(closed.state).toBe('pending');
+    await stage.clock.advance(LEASE.margin - 1);
+    expect([closed.state, stage.store.count('release')]).toEqual(['pending', 0]);
     await stage.clock.advance(1);
     expect(closed.state).toBe('done');
-    expect(stage.store.count('release')).toBe(1);
     expect(await stage.freeToken('k')).toBeDefined();
+  });
+
+  test('close() leaves a lost lease to expire if its deadline is more than 2 s away', async () => {
+    const lease = await stage.locker.acquire('k', { lease: '60s' });
+    stage.store.always.renew = replyLost;
+    await stage.clock.advance(54_000);
+    expect(lease.state).toBe('lost');
+    const closed = watch(stage.locker.close());
+    await stage.clock.advance(2_000);
+    expect(closed.state).toBe('done');
+    await stage.clock.advance(60_000);
+    expect(stage.store.count('release')).toBe(0);
   });
 
   test('R02: a release is never followed by a renewal, and one under way changes nothing', async () => {
@@ -191,7 +209,7 @@ describe('the end of a lease', () => {
 
     const lost = await stage.locker.acquire('k');
     stage.store.always.renew = blackhole;
-    await stage.clock.advance(LEASE.ms);
+    await stage.clock.advance(LEASE.safe);
     expect(await lost.release()).toEqual({ released: false, reason: 'expired' });
     expect(await lost.release()).toEqual({ released: false, reason: 'expired' });
     expect(stage.store.count('release')).toBe(1);

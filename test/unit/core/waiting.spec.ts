@@ -64,7 +64,7 @@ describe('waiting', () => {
 
   test('W2: a holder that died: granted as soon as its lease has ended, and not before', async () => {
     const dead = new FaultyStore(stage.clock, stage.real);
-    dead.always.renew = blackhole;
+    dead.always.renew = dead.always.release = blackhole;
     await new Locker(dead, { clock: stage.clock }).acquire('k');
     const waiting = watch(stage.locker.acquire('k', { lease: '24h' }));
     await stage.clock.advance(LEASE.ms - 1);

@@ -30,22 +30,15 @@ interface DriverConnection {
 
 /** Prepared statements over a pool of mysql2, each of which ends, and connections that can be left for good. */
 export class MysqlPool {
-  /** The statements that each connection has prepared. */
-  readonly #seen = new Map<DriverConnection, Set<string>>();
+  readonly #seen = new Set<DriverConnection>();
 
   constructor(private readonly pool: Mysql2Pool) {}
 
   /**
    * Values never become part of the text, whose escapes depend on the session's `sql_mode`. mysql2's own bound leaves out the
    * preparing, and a connection that is silent would be kept: whoever came next would wait behind.
-   *
-   * @param written called when the statement is on its way to the server. If it has to be prepared, that is after its answer
    */
-  execute(
-    sql: string,
-    values: readonly unknown[],
-    written?: () => void,
-  ): Promise<{ readonly answer: unknown; readonly sent: Sent }> {
+  execute(sql: string, values: readonly unknown[]): Promise<{ readonly answer: unknown; readonly sent: Sent }> {
     return new Promise((resolve, reject) => {
       let connection: DriverConnection | undefined;
       let isOver = false;
@@ -67,7 +60,7 @@ export class MysqlPool {
           return;
         }
         connection = given;
-        const prepared = this.#preparedBy(given);
+        this.#track(given);
         const sent = systemClock.mono();
         // mysql2 is faster without options, and only a statement that returns rows needs them.
         given.execute(RETURNS_ROWS.test(sql) ? { sql, rowsAsArray: true } : sql, values, (error, answer) => {
@@ -80,10 +73,8 @@ export class MysqlPool {
             reject(error);
             return;
           }
-          prepared.add(sql);
           resolve({ answer, sent });
         });
-        if (prepared.has(sql)) written?.();
       });
     });
   }
@@ -91,7 +82,7 @@ export class MysqlPool {
   /** Says goodbye to the server, and does not wait for one that is gone. */
   async close(): Promise<void> {
     const hangUp = (): void => {
-      for (const connection of this.#seen.keys()) connection.stream.destroy();
+      for (const connection of this.#seen) connection.stream.destroy();
     };
     const timer = systemClock.setTimer(hangUp, GOODBYE_MS);
     // The pool fails to end where a connection does that is just being opened; it is given up, as was intended.
@@ -102,15 +93,12 @@ export class MysqlPool {
     hangUp();
   }
 
-  #preparedBy(connection: DriverConnection): Set<string> {
-    const known = this.#seen.get(connection);
-    if (known) return known;
-    for (const other of this.#seen.keys()) if (other.stream.destroyed) this.#seen.delete(other);
-    const prepared = new Set<string>();
-    this.#seen.set(connection, prepared);
+  #track(connection: DriverConnection): void {
+    if (this.#seen.has(connection)) return;
+    for (const other of this.#seen) if (other.stream.destroyed) this.#seen.delete(other);
+    this.#seen.add(connection);
     // An idle one that is cut leaves the pool by itself; nobody else hears its error, which would end the process.
     connection.on('error', () => undefined);
-    return prepared;
   }
 
   #drop(connection: DriverConnection): void {

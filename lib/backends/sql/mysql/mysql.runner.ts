@@ -5,13 +5,6 @@ import type { mysqlStatements } from './mysql.statements.js';
 
 type Statements = ReturnType<typeof mysqlStatements>;
 
-interface Sending {
-  /** See {@link MysqlPool.execute}. */
-  readonly written?: (() => void) | undefined;
-  /** See {@link Lanes.run}. */
-  readonly hasWaited?: boolean;
-}
-
 /** Attempts at a grant. A new key needs two, or three if its owner changes meanwhile. */
 export const ROUNDS = 3;
 
@@ -23,17 +16,16 @@ export class MysqlRunner {
     private readonly lanes: Lanes,
   ) {}
 
+  /** Runs a statement that returns the first token of a grant, or a number below 2 if it refuses. */
   async grant(
-    statement: 'acquire' | 'share',
-    where: readonly unknown[],
-    owner: string,
+    statement: 'take' | 'acquire' | 'share',
+    values: readonly unknown[],
     turns: number,
     leaseMs: number,
+    hasWaited = false,
   ): Promise<Grant | undefined> {
-    const lease = Math.ceil(leaseMs);
-    const values = [owner, owner, turns, turns, lease, lease, ...where];
-    const { id: first, sent } = await this.update('seeker', statement, values);
-    return first > 0n ? grantOf(first, sent, turns, leaseMs) : undefined;
+    const { id: first, sent } = await this.update('seeker', statement, values, hasWaited);
+    return first > 1n ? grantOf(first, sent, turns, leaseMs) : undefined;
   }
 
   async rows(statement: keyof Statements, values: readonly unknown[]): Promise<readonly (readonly unknown[])[]> {
@@ -45,23 +37,20 @@ export class MysqlRunner {
     lane: Lane,
     statement: keyof Statements,
     values: readonly unknown[],
-    sending?: Sending,
+    hasWaited = false,
   ): Promise<{ readonly id: bigint; readonly sent: Sent }> {
-    const { answer, sent } = await this.run(lane, statement, values, sending);
+    const { answer, sent } = await this.run(lane, statement, values, hasWaited);
     return { id: BigInt((answer as { readonly insertId: number | string }).insertId), sent };
   }
 
+  /** @param hasWaited see {@link Lanes.run} */
   run(
     lane: Lane,
     statement: keyof Statements,
     values: readonly unknown[],
-    sending?: Sending,
+    hasWaited = false,
   ): ReturnType<MysqlPool['execute']> {
-    return this.lanes.run(
-      lane,
-      () => this.pool.execute(this.statements[statement], values, sending?.written),
-      sending?.hasWaited,
-    );
+    return this.lanes.run(lane, () => this.pool.execute(this.statements[statement], values), hasWaited);
   }
 
   close(): Promise<void> {

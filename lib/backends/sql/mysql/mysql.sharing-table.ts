@@ -22,10 +22,10 @@ export class MysqlSharingTable implements SharingTable {
   ): Promise<Grant | Standing | undefined> {
     // A second holder needs the table of marks, so it is prepared before the first grant.
     await this.marks.ready();
+    const lease = Math.ceil(leaseMs);
+    const values = [owner, owner, turns, turns, lease, lease, owner, key, Number(givesWay), owner];
     for (let round = 0; round < ROUNDS; round++) {
-      const where = [owner, key, Number(givesWay), owner];
-      const answer =
-        (await this.runner.grant('share', where, owner, turns, leaseMs)) ?? (await this.survey(key, 'seeker'));
+      const answer = (await this.runner.grant('share', values, turns, leaseMs)) ?? (await this.survey(key, 'seeker'));
       if (answer) return answer;
       await this.runner.update('seeker', 'create', [key]);
     }

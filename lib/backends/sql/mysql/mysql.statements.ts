@@ -54,7 +54,7 @@ export function lockTableDdl(table: string): string {
 /**
  * SQL of the lock table for MySQL ≥ 8 and MariaDB ≥ 10.6, one text for both. Both names are quoted already. The answer of an
  * UPDATE is its insert id, set by LAST_INSERT_ID(): a count of rows means different things under different flags.
- * No assignment reads a column that another one before it has written: the two differ in what it would see.
+ * No result depends on whether an assignment sees the old or the new value of a column: the two servers can differ in that.
  */
 export function mysqlStatements(table: string, markTable: string) {
   const replayed = `${HOLDER} = ? AND expires_at > ${NOW}`;
@@ -64,13 +64,7 @@ export function mysqlStatements(table: string, markTable: string) {
   const extended = `GREATEST(${NOW} + ?, LEAST(expires_at, ${NOW} + 2 * ?))`;
   const echo = `LEAST(wanted_until, ${NOW} + ${String(ECHO_MS)})`;
   const row = `expires_at - ${NOW}, wanted_until - ${NOW}, last_token, ${isShared('owner')}, ${isWantedAlone(NOW)}`;
-  const grant = (owner: string, isFree: string, wantedUntil: string): string => `UPDATE ${table} SET
-  first_token = LAST_INSERT_ID(IF(${replayed}, first_token, ${next})),
-  last_token = IF(${replayed}, GREATEST(last_token, first_token + ? - 1), ${next} + ? - 1),
-  wanted_until = ${wantedUntil},
-  expires_at = ${extended},
-  owner = ${owner}
-WHERE name = ? AND (${isFree} OR ${HOLDER} = ?)`;
+  const isFree = `expires_at <= ${NOW}`;
   const following = `GREATEST(first_token + ?, ${NOW_US})`;
   const told = `IF(${QUEUE} = '', wanted_until, ${aloneUntil(`GREATEST(wanted_until, ${NOW} + ${String(3 * ECHO_MS)})`)})`;
   const swap = (place = '', text = ''): string => `UPDATE ${table} AS l${place} SET
@@ -93,26 +87,31 @@ ON DUPLICATE KEY UPDATE
   expires_at = IF(${IS_QUIET}, ${NOW} + ?, expires_at)`,
 
     /**
-     * (owner, owner, turns, turns, leaseMs, leaseMs, owner, owner with its end, the same, name, owner): the first token, or 0: held by
-     * another, or no such row. A repeated request of the same owner gets the same block, for another lease from now on.
+     * (owner, turns, owner, turns, owner, owner with its end × 3, owner, leaseMs × 2, name, owner, owner with its end, longest `owner`
+     * that may be joined): the first token of a grant; 1 if the owner has joined the queue; otherwise 0. The current holder gets the same
+     * block again, with a full lease. An owner that takes a free key drops the waiters ahead of it, which may be dead.
+     *
+     * The last assignment reads `owner` after it was written. Its condition is true for a grant with either the old or the new value.
      */
-    acquire: grant(
-      // Who was before that name in the queue has not taken a key that was free, and may be dead.
-      `IF(${HOLDER} = ?, owner, CONCAT(${NAME}, SUBSTRING_INDEX(${QUEUE}, ?, -1)))`,
-      `expires_at <= ${NOW}`,
-      `IF(expires_at = 0, ${echo}, wanted_until)`,
-    ),
+    acquire: `UPDATE ${table} SET
+  first_token = IF(${isFree}, LAST_INSERT_ID(${next}), first_token + 0 * LAST_INSERT_ID(IF(${HOLDER} = ?, first_token, 1))),
+  last_token = IF(${isFree}, ${next} + ? - 1, IF(${HOLDER} = ?, GREATEST(last_token, first_token + ? - 1), last_token)),
+  wanted_until = IF(expires_at = 0, ${echo}, wanted_until),
+  owner = IF(${HOLDER} = ?, owner, IF(${isFree}, CONCAT(${NAME}, SUBSTRING_INDEX(${QUEUE}, ?, -1)), CONCAT(owner, ${NAME}))),
+  expires_at = IF(${isFree} OR ${HOLDER} = ?, ${extended}, expires_at)
+WHERE name = ? AND (${isFree} OR ${HOLDER} = ? OR (owner LIKE '%${NEXT}' AND LOCATE(?, owner) = 0 AND CHAR_LENGTH(owner) <= ?))`,
 
     /**
-     * (owner, owner, turns, turns, leaseMs, leaseMs, owner, name, whether it gives way, owner): the same for readers and permits. Old
-     * words end soon: who still waits leaves a new one.
+     * (owner, owner, turns, turns, leaseMs, leaseMs, owner, name, whether it gives way, owner): the first token for the first reader or
+     * permit, or 0. Old wait markers expire soon, and waiters renew theirs. Writers that were in the queue get a marker.
      */
-    share: grant(
-      '?',
-      `expires_at <= ${NOW} AND NOT ${isSpokenFor(NOW, `${table}.`, '? = 1')}`,
-      // Those who waited in a queue for the key alone.
-      `IF(${QUEUE} <> '', ${aloneUntil(`${NOW} + ${String(SHARED_WORD.ms)}`)}, ${echo})`,
-    ),
+    share: `UPDATE ${table} SET
+  first_token = LAST_INSERT_ID(IF(${replayed}, first_token, ${next})),
+  last_token = IF(${replayed}, GREATEST(last_token, first_token + ? - 1), ${next} + ? - 1),
+  wanted_until = IF(${QUEUE} <> '', ${aloneUntil(`${NOW} + ${String(SHARED_WORD.ms)}`)}, ${echo}),
+  expires_at = ${extended},
+  owner = ?
+WHERE name = ? AND (${isFree} AND NOT ${isSpokenFor(NOW, `${table}.`, '? = 1')} OR ${HOLDER} = ?)`,
 
     /** (name of the mark, name): what `look` tells; first token, end; a text that is too long for the column */
     survey: `SELECT ${row}, coalesce(owner, ''), first_token, expires_at, mark
@@ -167,12 +166,8 @@ WHERE name = ? AND ${HOLDER} = ? AND owner <> ? AND wanted_until <= ${NOW} + ${S
   owner = NULL
 WHERE name = ? AND ${HOLDER} = ? AND expires_at > ${NOW}`,
 
-    /** (name): remaining ms, wanted ms, last token, whether it is shared, whether it is wanted alone, owner, first token */
-    look: `SELECT ${row}, owner, first_token FROM ${table} WHERE name = ?`,
-
-    /** (owner with its end, name, the same): 1 if it has its place in the queue now */
-    join: `UPDATE ${table} SET owner = CONCAT(owner, ${NAME}), first_token = first_token + 0 * LAST_INSERT_ID(1)
-WHERE name = ? AND expires_at > ${NOW} AND owner LIKE '%${NEXT}' AND LOCATE(?, owner) = 0 AND CHAR_LENGTH(owner) <= ?`,
+    /** (name): remaining ms, wanted ms, last token, whether it is shared, whether it is wanted alone, owner */
+    look: `SELECT ${row}, owner FROM ${table} WHERE name = ?`,
 
     /** (owner with both its ends, name, the same): 1 if it was there */
     leave: `UPDATE ${table} SET owner = REPLACE(owner, ?, '${NEXT}'), first_token = first_token + 0 * LAST_INSERT_ID(1)

@@ -2,7 +2,6 @@ import { ContendedKeys } from '../contended-keys.js';
 import { NEXT } from '../lock-row.js';
 import {
   type Grant,
-  grantOf,
   type Listener,
   type LockTable,
   type Return,
@@ -34,14 +33,25 @@ export class MysqlTable extends MysqlSharingTable implements LockTable {
     super(runner, marks);
   }
 
-  async acquire(key: string, owner: string, turns: number, leaseMs: number): Promise<Grant | Row | undefined> {
+  async acquire(
+    key: string,
+    owner: string,
+    turns: number,
+    leaseMs: number,
+    joinsQueue = false,
+  ): Promise<Grant | Row | undefined> {
     const name = nameOf(owner);
     const ended = name + NEXT;
+    const isQuiet = !this.#contended.has(key);
+    const taken = isQuiet && (await this.#take(key, ended, turns, leaseMs));
+    if (taken) return taken;
+    const lease = Math.ceil(leaseMs);
+    const changes = [name, turns, name, turns, name, ended, ended, ended, name, lease, lease];
+    const values = [...changes, key, name, ended, joinsQueue ? ROOM : 0];
     for (let round = 0; round < ROUNDS; round++) {
-      const isQuiet = round === 0 && !this.#contended.has(key);
-      const grant = await (isQuiet
-        ? this.#take(key, ended, turns, leaseMs)
-        : this.runner.grant('acquire', [name, ended, ended, key, name], name, turns, leaseMs));
+      // After a refused `take`, a caller that will not queue only needs to read the row.
+      const isRefused = round === 0 && isQuiet && !joinsQueue;
+      const grant = !isRefused && (await this.runner.grant('acquire', values, turns, leaseMs));
       if (grant) return grant;
       const [row] = await this.runner.rows('look', [key]);
       if (row === undefined) await this.runner.update('seeker', 'create', [key]);
@@ -51,9 +61,9 @@ export class MysqlTable extends MysqlSharingTable implements LockTable {
     return undefined;
   }
 
-  async renew(key: string, owner: string, leaseMs: number, written?: () => void): Promise<Sent | undefined> {
+  async renew(key: string, owner: string, leaseMs: number): Promise<Sent | undefined> {
     const lease = Math.ceil(leaseMs);
-    const { id, sent } = await this.runner.update('holder', 'renew', [lease, lease, key, nameOf(owner)], { written });
+    const { id, sent } = await this.runner.update('holder', 'renew', [lease, lease, key, nameOf(owner)]);
     return id === 1n ? sent : undefined;
   }
 
@@ -80,19 +90,17 @@ export class MysqlTable extends MysqlSharingTable implements LockTable {
     return row && rowOf(row);
   }
 
-  async want(key: string, word: Word, owner?: string): Promise<Grant | Row | undefined> {
+  async want(key: string, word: Word, owner?: string): Promise<Row | undefined> {
     this.#contended.add(key);
-    const { answer, sent } = await this.runner.run('seeker', 'look', [key]);
-    const [found] = answer as readonly (readonly unknown[])[];
+    const [found] = await this.runner.rows('look', [key]);
     const row = found && rowOf(found);
     if (found === undefined || row === undefined || row.remainingMs <= 0) return undefined;
     const names = ownerIn(found);
     if (owner !== undefined && hasQueue(names)) {
       const name = nameOf(owner);
       const ahead = aheadOf(name, names);
-      if (ahead < 0) return { ...row, sent, first: BigInt(found[6] as string) };
-      if (names.includes(name)) return { ...row, ahead };
-      if (hasRoom(names)) return (await this.#join(key, name + NEXT)) ? { ...row, ahead } : undefined;
+      if (names.includes(name)) return ahead < 0 ? undefined : { ...row, ahead };
+      if (hasRoom(names)) return undefined;
     }
     const { ms, enoughMs } = wordIn(row, word);
     if (row.wantedMs >= enoughMs && row.isWantedAlone) return row;
@@ -123,23 +131,18 @@ export class MysqlTable extends MysqlSharingTable implements LockTable {
     await this.runner.close();
   }
 
-  async #join(key: string, name: string): Promise<boolean> {
-    return (await this.runner.update('seeker', 'join', [name, key, name, ROOM])).id === 1n;
-  }
-
   async #take(key: string, owner: string, turns: number, leaseMs: number): Promise<Grant | undefined> {
     const hasWaited = this.batches?.shouldTake === true;
     const taken = hasWaited && (await this.batches.take(key, owner, turns, leaseMs));
     if (taken) return taken;
     const claim = [owner, turns, Math.ceil(leaseMs)];
-    const { id: first, sent } = await this.runner.update('seeker', 'take', [key, ...claim, ...claim], { hasWaited });
-    return first > 1n ? grantOf(first, sent, turns, leaseMs) : undefined;
+    return await this.runner.grant('take', [key, ...claim, ...claim], turns, leaseMs, hasWaited);
   }
 
   async #free(key: string, owner: string, used: number, first: bigint | undefined): Promise<boolean> {
     const hasWaited = first !== undefined && this.batches?.shouldFree === true;
     if (hasWaited && (await this.batches.free(key, owner, first, used))) return true;
-    return (await this.runner.update('holder', 'free', [used, key, owner], { hasWaited })).id === 1n;
+    return (await this.runner.update('holder', 'free', [used, key, owner], hasWaited)).id === 1n;
   }
 }
 

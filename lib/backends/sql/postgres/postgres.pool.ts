@@ -66,12 +66,11 @@ export class PreparedStatements<K extends string> {
     this.#names = Object.fromEntries(named) as Record<K, string>;
   }
 
-  /** @param written called when the statement is on its way to the server */
-  async run(statement: K, values: readonly unknown[] = [], written?: () => void): Promise<SentResult> {
+  async run(statement: K, values: readonly unknown[] = []): Promise<SentResult> {
     const text = this.texts[statement];
-    if (!this.#prepares) return await send(this.pool, { text, values }, written);
+    if (!this.#prepares) return await send(this.pool, { text, values });
     try {
-      return await send(this.pool, { text, values, name: this.#names[statement] }, written);
+      return await send(this.pool, { text, values, name: this.#names[statement] });
     } catch (error) {
       if (!FORGOTTEN.has(String((Object(error) as { code?: unknown }).code))) throw error;
       this.#prepares = false;
@@ -81,15 +80,18 @@ export class PreparedStatements<K extends string> {
 }
 
 /** As the pool's own `query` does it, which does not tell when it had a connection. Rows come back as arrays. */
-export async function send(pool: PgPool, query: Omit<PgQuery, 'rowMode'>, written?: () => void): Promise<SentResult> {
+export async function send(pool: PgPool, query: Omit<PgQuery, 'rowMode'>): Promise<SentResult> {
   const client = await clientOf(pool);
   const sent = systemClock.mono();
   let trouble: unknown;
   try {
     // No spread: it is slow in Node 20.
-    const answer = client.query({ name: query.name, text: query.text, values: query.values, rowMode: 'array' });
-    written?.();
-    const { rows, rowCount } = await answer;
+    const { rows, rowCount } = await client.query({
+      name: query.name,
+      text: query.text,
+      values: query.values,
+      rowMode: 'array',
+    });
     return { rows, rowCount, sent };
   } catch (error) {
     trouble = error;

@@ -24,7 +24,7 @@ const LAZILY = `(SELECT ${LAZY}) AS lazily`;
 /** The key is free, and nobody waits for it. */
 const IS_QUIET = 'l.owner IS NULL AND l.expires_at = 0 AND l.wanted_until = 0';
 
-/** So long the names of all who wait for a key may be: thousands of them would make each release slow. */
+/** An owner joins the queue only while the `owner` column is shorter than this, which admits 54 waiters. A long row slows every release. */
 const LONGEST_QUEUE = 2_000;
 
 export const postgresMarks: MarkDialect = {
@@ -65,31 +65,43 @@ export function postgresStatements(table: string, notifies: boolean) {
   const echo = `least(l.wanted_until, ${now} + ${ECHO_MS})`;
   const row = `expires_at - ${NOW}, wanted_until - ${NOW}, last_token, ${isShared('owner')}, ${isWantedAlone(NOW)}`;
   const standing = `${row}, first_token, expires_at, coalesce(owner, '')`;
-  const grant = (owner: string, othersLeft: string, isFree: string, wantedUntil: string): string => `WITH attempt AS (
+  // `joins` tells whether a refused owner is appended to the queue, given the row's `owner` column.
+  const grant = (owner: string, isFree: string, wantedUntil: string, joins: (column: string) => string): string => {
+    const ifGranted = (column: string, value: string): string =>
+      `${column} = CASE WHEN l.expires_at <= ${now} OR ${holder('l.owner')} = $2 THEN ${value} ELSE l.${column} END`;
+    const isRefused = `${holder('owner')} <> $2`;
+    // Only a statement that joins the queue may commit without waiting for the disk.
+    return `WITH attempt AS (
   INSERT INTO ${table} AS l (name, owner, first_token, last_token, expires_at, wanted_until)
   SELECT $1, ${owner}, us, us + $3::bigint - 1, us / 1000 + $4::bigint, 0 FROM (SELECT ${NOW_US} AS us) AS clock
   WHERE NOT EXISTS (
-    SELECT 1 FROM ${table} WHERE name = $1 AND expires_at > us / 1000 AND ${holder('owner')} IS DISTINCT FROM $2
+    SELECT 1 FROM ${table}
+    WHERE name = $1 AND expires_at > us / 1000 AND ${holder('owner')} IS DISTINCT FROM $2 AND ${joins('owner')} IS NOT TRUE
   )
   ON CONFLICT (name) DO UPDATE SET
-    owner = CASE WHEN ${holder('l.owner')} = $2 THEN l.owner ELSE excluded.owner${othersLeft} END,
-    first_token = CASE WHEN ${replayed} THEN l.first_token ELSE ${next} END,
-    last_token = CASE WHEN ${replayed} THEN l.last_token ELSE ${next} + excluded.last_token - excluded.first_token END,
-    expires_at = CASE WHEN ${replayed} THEN greatest(l.expires_at, excluded.expires_at) ELSE excluded.expires_at END,
+    owner = CASE WHEN ${holder('l.owner')} = $2 THEN l.owner
+      WHEN l.expires_at > ${now} THEN l.owner || excluded.owner
+      WHEN right(excluded.owner, 1) = '${NEXT}' THEN excluded.owner || ${after('excluded.owner', queue('l.owner'))}
+      ELSE excluded.owner END,
+    ${ifGranted('first_token', `CASE WHEN ${replayed} THEN l.first_token ELSE ${next} END`)},
+    ${ifGranted('last_token', `CASE WHEN ${replayed} THEN l.last_token ELSE ${next} + excluded.last_token - excluded.first_token END`)},
+    ${ifGranted('expires_at', 'greatest(l.expires_at, excluded.expires_at)')},
     wanted_until = ${wantedUntil}
-  WHERE ${isFree} OR ${holder('l.owner')} = $2
-  RETURNING first_token, last_token, expires_at - ${NOW} AS remaining
+  WHERE ${isFree} OR ${holder('l.owner')} = $2 OR ${joins('l.owner')}
+  RETURNING expires_at - ${NOW} AS remaining, CASE WHEN ${isRefused} THEN wanted_until - ${NOW} END AS wanted,
+    first_token, last_token, CASE WHEN ${isRefused} THEN ${LAZY} END
 )
-SELECT remaining, NULL::bigint, last_token, NULL::boolean, NULL::boolean, first_token, NULL::bigint, NULL::text FROM attempt
+SELECT remaining, wanted, last_token, NULL::boolean, NULL::boolean, first_token, NULL::bigint, NULL::text FROM attempt
 UNION ALL
 SELECT ${standing} FROM ${table} WHERE name = $1 AND NOT EXISTS (SELECT 1 FROM attempt)`;
+  };
   // Once for all who want a shared key alone, as long as one of them lives.
   const inShared = (value: string, most: number): string =>
     `CASE WHEN ${isShared('owner')} THEN least(${value}::bigint, ${String(most)}) ELSE ${value}::bigint END`;
   const [wordMs, enoughMs] = [inShared('$2', SHARED_WORD.ms), inShared('$3', SHARED_WORD.enoughMs)];
   const isSaid = `(wanted_until >= ${NOW} + ${enoughMs} AND wanted_until % 2 = 1)`;
   const isIn = `($4::text <> '' AND strpos(coalesce(owner, ''), $4 || '${NEXT}') > 0)`;
-  const joins = `($4::text <> '' AND right(owner, 1) = '${NEXT}' AND length(owner) < ${String(LONGEST_QUEUE)})`;
+  const mustMark = `NOT ${isIn} AND ($4::text = '' OR ${hasRoom('owner')} IS NOT TRUE)`;
   // Who is not in the queue gets a chance, too: then the key is free for everybody.
   const isPassedOn = `(${queue('owner')} <> '' AND $4::bigint <= 0 AND wanted_until <= us / 1000 + ${String(ECHO_MS)})`;
   const following = 'greatest(first_token + $3::bigint, us)';
@@ -101,18 +113,18 @@ SELECT ${standing} FROM ${table} WHERE name = $1 AND NOT EXISTS (SELECT 1 FROM a
 WHERE ${IS_QUIET}`;
   return {
     /**
-     * (name, owner, turns, leaseMs): what `survey` tells of the row that is in the way; or, with NULL for the wanted ms, of the
-     * grant. A key that is held is only read: whoever takes a row lock has to wait for the disk.
+     * (name, owner, turns, leaseMs, whether to join the queue): the columns of `survey`. The wanted ms are NULL for a grant. Unless the
+     * owner joins the queue, a held key is only read, because a statement that locks the row has to wait for the disk.
      */
     acquire: grant(
       `$2::text || '${NEXT}'`,
-      ` || ${after('excluded.owner', queue('l.owner'))}`,
       `l.expires_at <= ${now}`,
       `CASE WHEN l.expires_at = 0 THEN ${echo} ELSE l.wanted_until END`,
+      (column) => `($5::boolean AND ${hasRoom(column)} AND strpos(${column}, $2 || '${NEXT}') = 0)`,
     ),
 
     /**
-     * (the values of `acquire`): the first token. It takes a key that is new, or was released while nobody waited. It does not lock the
+     * (name, owner, turns, leaseMs): the first token. It takes a key that is new, or was released while nobody waited. It does not lock the
      * row of a held key. It is faster than `acquire`, because PostgreSQL has fewer expressions to set up for each run.
      */
     take: `INSERT INTO ${table} AS l (name, owner, first_token, last_token, expires_at, wanted_until)
@@ -156,13 +168,13 @@ WHERE name = ANY (ARRAY(
 ))
 RETURNING array_position($1::text[], name)`,
 
-    /** (the values of `acquire`, whether it gives way): `acquire` for readers and permits. Old words end soon: who still waits leaves a new one. */
+    /** (name, owner, turns, leaseMs, whether it gives way): `acquire` for readers and permits. Old words end soon: who still waits leaves a new one. */
     share: grant(
       '$2::text',
-      '',
       `l.expires_at <= ${now} AND NOT ${isSpokenFor(now, 'l.', '$5::boolean')}`,
       // Those who waited in a queue for the key alone.
       `CASE WHEN ${queue('l.owner')} <> '' THEN ${aloneUntil(`${now} + ${String(SHARED_WORD.ms)}`)} ELSE ${echo} END`,
+      () => 'false',
     ),
 
     /** (name): what `look` tells; first token, end, owner */
@@ -221,18 +233,14 @@ WHERE name = $1 AND strpos(owner, concat('${NEXT}', $2::text, '${NEXT}')) > 0`,
     look: `SELECT ${row} FROM ${table} WHERE name = $1`,
 
     /**
-     * (name, ms, enoughMs, owner): what `survey` tells; whether the owner has its place in the queue, or word is left, by this
-     * statement or another. The row is read as it was when the statement began: if it was released meanwhile, no word is left, and
-     * `false` says so; also when two leave theirs at once.
+     * (name, ms, enoughMs, owner): the columns of `survey`, and whether the waiter is registered, by a queue entry or a wait marker.
+     * That is `false` if the queue has room for the owner, if the key was released meanwhile, or if two waiters write at once.
      */
     want: `WITH word AS (
-  UPDATE ${table} SET
-    owner = CASE WHEN ${joins} THEN concat(owner, $4::text, '${NEXT}') ELSE owner END,
-    wanted_until = CASE WHEN ${joins} THEN wanted_until ELSE ${aloneUntil(`${NOW} + ${wordMs}`)} END
-  FROM ${LAZILY}
-  WHERE name = $1 AND expires_at > ${NOW} AND NOT ${isIn} AND (${joins} OR NOT ${isSaid}) RETURNING 1
+  UPDATE ${table} SET wanted_until = ${aloneUntil(`${NOW} + ${wordMs}`)} FROM ${LAZILY}
+  WHERE name = $1 AND expires_at > ${NOW} AND ${mustMark} AND NOT ${isSaid} RETURNING 1
 )
-SELECT ${standing}, ${isIn} OR ${isSaid} OR EXISTS (SELECT 1 FROM word) FROM ${table} WHERE name = $1`,
+SELECT ${standing}, ${isIn} OR (${mustMark} AND ${isSaid}) OR EXISTS (SELECT 1 FROM word) FROM ${table} WHERE name = $1`,
 
     /** (after): the last key of the slice, if there are more behind it. */
     slice: `SELECT name FROM ${table} WHERE name > $1 ORDER BY name LIMIT 1 OFFSET ${String(SLICE - 1)}`,
@@ -246,6 +254,11 @@ AND expires_at <= ${NOW} AND last_token < (${NOW} - ${String(IDLE_MS)}) * 1000`,
     /** (channel, payload) */
     notify: 'SELECT pg_notify($1, $2)',
   };
+}
+
+/** SQL: whether the row has a queue with room for another waiter. */
+function hasRoom(owner: string): string {
+  return `(right(${owner}, 1) = '${NEXT}' AND length(${owner}) < ${String(LONGEST_QUEUE)})`;
 }
 
 /** SQL: who holds a key. */

@@ -14,28 +14,25 @@ import {
   type Row,
   type Sent,
   type Standing,
-  type Told,
   type Wake,
   type Word,
 } from '../lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
-import { GRANT_MS, MAX_TURNS, NEXT } from '../lock-row.js';
+import { NEXT } from '../lock-row.js';
 import { aheadOf, hasQueue } from '../queue.js';
-import { ServerClock } from '../server-clock.js';
 import { keyHash } from '../wakes.js';
 import { postgresBatch, type SentRow } from './postgres.batch.js';
 import type { PgPool, PreparedStatements, SentResult } from './postgres.pool.js';
 import type { postgresStatements } from './postgres.statements.js';
 import type { WakeChannel } from './wake-channel.js';
 
-/** What `release` tells beside the key: who has it now, the first token, and the end. */
-const GRANTED = /^(\S+) (\d{1,19}) (\d{1,16})$/;
+/** The notification of a handoff, after the key's hash. Only the owner is read: the token and the expiry are there for older releases. */
+const HANDOFF = /^(\S+) \d+ \d+$/;
 
 type Statement = keyof ReturnType<typeof postgresStatements>;
 
 /** The lock table of a PostgreSQL: every statement is a transaction of its own. */
 export class PostgresTable implements LockTable {
-  readonly #clock = new ServerClock();
   readonly #contended = new ContendedKeys();
   readonly #takes: Batches<SentRow>;
   readonly #frees: Batches<SentRow>;
@@ -52,18 +49,24 @@ export class PostgresTable implements LockTable {
     this.#frees = new Batches(lanes, 'holder', batchOf('freeMany'));
   }
 
-  async acquire(key: string, owner: string, turns: number, leaseMs: number): Promise<Grant | Standing | undefined> {
+  async acquire(
+    key: string,
+    owner: string,
+    turns: number,
+    leaseMs: number,
+    joinsQueue = false,
+  ): Promise<Grant | Standing | undefined> {
     const values = [key, owner, turns, Math.ceil(leaseMs)] as const;
     const taking = this.#take(values);
     const taken = taking && (await taking);
     if (taken) return grantOf(bigint(taken.row.at(-1)), taken.sent, turns, leaseMs);
-    const answer = answerOf(await this.#seek('acquire', values, taking !== undefined));
+    const answer = answerOf(await this.#seek('acquire', [...values, joinsQueue], taking !== undefined));
     if (!isGrant(answer)) this.#contended.add(key);
     return answer;
   }
 
-  async renew(key: string, owner: string, leaseMs: number, written?: () => void): Promise<Sent | undefined> {
-    const { rowCount, sent } = await this.#run('holder', 'renew', [key, owner, Math.ceil(leaseMs)], written);
+  async renew(key: string, owner: string, leaseMs: number): Promise<Sent | undefined> {
+    const { rowCount, sent } = await this.#run('holder', 'renew', [key, owner, Math.ceil(leaseMs)]);
     return rowCount === 1 ? sent : undefined;
   }
 
@@ -86,16 +89,15 @@ export class PostgresTable implements LockTable {
     return row && rowOf(row);
   }
 
-  async want(key: string, { ms, enoughMs }: Word, owner = ''): Promise<Grant | Row | undefined> {
+  async want(key: string, { ms, enoughMs }: Word, owner = ''): Promise<Row | undefined> {
     this.#contended.add(key);
     const { rows, sent } = await this.#seek('want', [key, Math.ceil(ms), Math.ceil(enoughMs), owner]);
     const [found] = rows;
     const row = found?.[8] === true ? standingOf(found, sent) : undefined;
     if (row === undefined || row.remainingMs <= 0) return undefined;
-    this.#clock.saw(sent, row.expiresAt - row.remainingMs);
     if (owner === '' || !hasQueue(row.owner)) return row;
     const ahead = aheadOf(owner, row.owner);
-    return ahead < 0 ? { ...row, first: row.firstToken } : { ...row, ahead };
+    return ahead < 0 ? undefined : { ...row, ahead };
   }
 
   async leave(key: string, owner: string): Promise<boolean> {
@@ -134,7 +136,8 @@ export class PostgresTable implements LockTable {
 
   listen(key: string, wake: Wake): Listener {
     return this.wakeChannel.listen(keyHash(key), (more = '') => {
-      wake(this.#toldOf(more));
+      this.#contended.add(key);
+      wake(HANDOFF.exec(more)?.[1]);
     });
   }
 
@@ -167,20 +170,12 @@ export class PostgresTable implements LockTable {
     return this.#run('holder', 'free', values).then(({ rowCount }) => rowCount === 1);
   }
 
-  /** `undefined`: the key may be free, or somebody else has sent something. */
-  #toldOf(text: string): Told | undefined {
-    const [, owner, token, expiresAt] = GRANTED.exec(text) ?? [];
-    if (owner === undefined || token === undefined) return undefined;
-    const sent = this.#clock.earliest(Number(expiresAt) - GRANT_MS);
-    return { owner, grant: grantOf(BigInt(token), sent, MAX_TURNS, GRANT_MS) };
-  }
-
   #seek(statement: Statement, values: readonly unknown[], hasWaited = false): Promise<SentResult> {
     return this.lanes.run('seeker', () => this.statements.run(statement, values), hasWaited);
   }
 
-  #run(lane: Lane, statement: Statement, values: readonly unknown[], written?: () => void): Promise<SentResult> {
-    return this.lanes.run(lane, () => this.statements.run(statement, values, written));
+  #run(lane: Lane, statement: Statement, values: readonly unknown[]): Promise<SentResult> {
+    return this.lanes.run(lane, () => this.statements.run(statement, values));
   }
 }
 

@@ -15,14 +15,13 @@ export interface Bounds {
   readonly restore?: (runner: QueryRunner) => Promise<void>;
 }
 
-/** @param leftMs how long the lease may be relied on */
-export function boundsOf(engine: SqlEngine, leftMs: number): Bounds {
-  if (engine === 'postgres') return postgresBounds(leftMs);
-  return engine === 'mariadb' ? mariadbBounds(leftMs) : {};
+export function boundsOf(engine: SqlEngine, timeoutMs: number): Bounds {
+  if (engine === 'postgres') return postgresBounds(timeoutMs);
+  return engine === 'mariadb' ? mariadbBounds(timeoutMs) : {};
 }
 
-function postgresBounds(leftMs: number): Bounds {
-  const ms = String(Math.max(1, Math.floor(leftMs)));
+function postgresBounds(timeoutMs: number): Bounds {
+  const ms = String(Math.max(1, Math.floor(timeoutMs)));
   const setting = (name: string, bind: Bind): string => `set_config('${name}', ${bind(ms)}, true)`;
   return {
     // Local to the transaction, and in force for the wait of the very statement that sets it.
@@ -32,8 +31,8 @@ function postgresBounds(leftMs: number): Bounds {
 }
 
 /** MariaDB counts in seconds; both of its bounds take 0 for another meaning than "at once". */
-function mariadbBounds(leftMs: number): Bounds {
-  const s = Math.max(1, Math.ceil(leftMs / 1000));
+function mariadbBounds(timeoutMs: number): Bounds {
+  const s = Math.max(1, Math.ceil(timeoutMs / 1000));
   return {
     around: ({ sql, params }, isFirst) => {
       const bounded = `SET STATEMENT innodb_lock_wait_timeout = ${s} FOR ${sql}`;

@@ -19,7 +19,7 @@ type Work<T> = (manager: EntityManager) => Promise<T>;
  * (migration `CreateFences1767225600001`, or `fenceTableDdl()`) with the rights SELECT, INSERT and UPDATE.
  *
  * Contention on the guard is waited out while the lease is held. The server ends the transaction when it waits for a lock,
- * or its process is silent, for longer than the lease had left when it began (PostgreSQL and MariaDB; MySQL knows no such
+ * or its process is silent, for longer than the length of the lease (PostgreSQL and MariaDB; MySQL knows no such
  * bound): do nothing slow inside. On SQLite it runs on a connection of its own, one transaction at a time: let the
  * application's other transactions use {@link plainTransaction}.
  *

@@ -43,7 +43,7 @@ export class GuardedBeginning {
   /** Whether the lease leaves time for another attempt. @throws LockLostError when it is lost */
   mayWait(): boolean {
     this.lease.assertHeld();
-    return this.#leftMs > 0;
+    return this.#leases.every((lease) => lease.remainingMs > 0);
   }
 
   /** @throws what the last attempt failed with */
@@ -60,8 +60,9 @@ export class GuardedBeginning {
     }
   }
 
-  get #leftMs(): number {
-    return Math.min(...this.#leases.map((lease) => lease.remainingMs));
+  /** The lease is renewed during the transaction, so the timeouts follow its full length and not the time that is left. */
+  get #timeoutMs(): number {
+    return Math.min(...this.#leases.map((lease) => lease.lengthMs ?? lease.remainingMs));
   }
 
   #isRival(error: unknown): boolean {
@@ -71,7 +72,7 @@ export class GuardedBeginning {
   async #attempt(source: DataSource): Promise<Opened> {
     const { engine } = this.place;
     const fences = [...fencesOf(this.lease), ...this.#fencesOfTick()];
-    const bounds = boundsOf(engine, this.#leftMs);
+    const bounds = boundsOf(engine, this.#timeoutMs);
     const isolation = engine === 'sqlite' ? undefined : this.options.isolation;
     let sent = 0;
     const first = async (runner: QueryRunner): Promise<void> => {

@@ -1,0 +1,82 @@
+import { keyHash } from '../../lib/backends/sql/wakes.js';
+import type { Lease } from '../../lib/core/index.js';
+import { SqlStage } from '../backends/sql.stage.js';
+import { askUntil } from '../support/ask-until.js';
+import type { TcpProxy } from '../support/tcp-proxy.js';
+import { withSql } from '../support/with-sql.js';
+import { RedisStage } from './redis.stage.js';
+
+const LONG = { lease: '60s', wait: '60s' } as const;
+const FORGED_TOKEN = 9_000_000_000_000_000n;
+
+/**
+ * Has `forge` send notifications until the waiter is granted the key, or has reacted several times with a request to the backend.
+ * The waiter must get the key only after the real release, with a token from the backend.
+ */
+async function expectNoEffect(held: Lease, waiting: Promise<Lease>, proxy: TcpProxy, forge: () => Promise<void>) {
+  let granted: Lease | undefined;
+  const next = waiting.then((lease) => (granted = lease));
+  let received = 0;
+  let reactions = 0;
+  proxy.filter((direction, chunk) => {
+    if (direction === 'toClient' && chunk.includes(String(FORGED_TOKEN))) received++;
+    else if (direction === 'toServer' && received > reactions) reactions = received;
+    return chunk;
+  });
+  await askUntil('the waiter has read the notifications', async () => {
+    await forge();
+    return granted !== undefined || reactions >= 10;
+  });
+  expect(granted).toBeUndefined();
+  held.assertHeld();
+  await held.release();
+  const { token } = await next;
+  expect(token).toBeGreaterThan(held.token);
+  expect(token).toBeLessThan(FORGED_TOKEN);
+}
+
+describe('a notification that no release has sent grants nothing', () => {
+  it('postgres: NOTIFY from a role with only SELECT', async () => {
+    const stage = await SqlStage.start('postgres');
+    try {
+      await stage.sql(`CREATE ROLE reader LOGIN PASSWORD 'reader'`);
+      await stage.sql('GRANT CONNECT ON DATABASE locked TO reader');
+      await stage.sql('GRANT USAGE ON SCHEMA public TO reader');
+      await stage.sql('GRANT SELECT ON nestjs_locked TO reader');
+      const readerUrl = Object.assign(new URL(stage.server.url), { username: 'reader', password: 'reader' }).href;
+      const proxy = await stage.proxy();
+      const held = await stage.locker().acquire('k', LONG);
+      const waiting = stage.locker(proxy.url).acquire('k', LONG);
+      await stage.untilQueued('k', 1);
+      await withSql(readerUrl, async (query) => {
+        const [row] = await query(`SELECT split_part(owner, '|', 2) AS next FROM nestjs_locked`);
+        const owner = String(row?.['next']);
+        await expectNoEffect(held, waiting, proxy, async () => {
+          const wellFormed = ` ${owner} ${FORGED_TOKEN} ${Date.now() + 2_500}`;
+          for (const text of [wellFormed, '', ' ', ' x y z', ` ${owner}`, ` ${owner} -1 x`]) {
+            await query(`SELECT pg_notify('nestjs_locked', $1)`, [keyHash('k') + text]);
+          }
+        });
+      });
+    } finally {
+      await stage.stop();
+    }
+  }, 120_000);
+
+  it('redis: PUBLISH to the channel of a waiter', async () => {
+    const stage = await RedisStage.start();
+    try {
+      const proxy = await stage.proxy();
+      const held = await stage.locker().acquire('k', LONG);
+      const waiting = stage.locker(proxy.url).acquire('k', LONG);
+      await stage.untilHeard('k');
+      const [[owner, entry] = []] = Object.entries(await stage.admin.hgetall('nestjs-locked:waiters{lock:k}'));
+      const channel = String(entry?.split('.')[2]);
+      await expectNoEffect(held, waiting, proxy, async () => {
+        await stage.admin.publish(channel, `granted ${Date.now() * 1000} 5000 ${FORGED_TOKEN}.1.${String(owner)}`);
+      });
+    } finally {
+      await stage.stop();
+    }
+  }, 120_000);
+});

@@ -1,0 +1,120 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as pause } from 'node:timers/promises';
+import { MemoryBackend } from '../../lib/backends/memory/index.js';
+import { type Hold, isBusy, type Lease, type LockBackend, Locker, type UsingOptions } from '../../lib/core/index.js';
+import { block } from '../../lib/testing/backend-suite.scene.js';
+import { connected } from '../support/connected.js';
+import { QuorumStage } from '../support/quorum-stage.js';
+import { storeOf } from '../support/store-of.js';
+import { gate } from '../unit/core/support/stage.js';
+import { CONTENDED_STORES } from './contended.store.js';
+
+/** Long enough for the SQL queue. ZooKeeper gets a session of the same length. */
+const LEASE_MS = 3_000;
+const LONG_MS = 60_000;
+
+interface Fixture {
+  open(): LockBackend | Promise<LockBackend>;
+  /** Settles when a waiter has been refused. Backends that keep no record of waiters get time for that. */
+  untilAwaited(key: string): Promise<void>;
+  stop(): Promise<void>;
+}
+
+async function startFixture(name: 'memory' | 'quorum' | keyof typeof CONTENDED_STORES): Promise<Fixture> {
+  const untilAwaited = (): Promise<void> => pause(200);
+  if (name === 'memory') {
+    const backend = new MemoryBackend();
+    return { open: () => backend, untilAwaited, stop: () => Promise.resolve() };
+  }
+  if (name === 'quorum') {
+    const stage = await QuorumStage.open();
+    return { open: () => stage.client(), untilAwaited, stop: () => stage.close() };
+  }
+  const store = await CONTENDED_STORES[name]();
+  return { ...store, open: () => storeOf(store.url.replace(/session=\w+/, `session=${LEASE_MS}ms`)) };
+}
+
+/**
+ * Imitates lost replies on a real backend: a renewal extends the lease there by a minute, or the session lives on, and the holder
+ * never learns of it.
+ */
+function withUnansweredRenewals(backend: LockBackend, onGrant: (deadline: number) => void): LockBackend {
+  const wrap = (hold: Hold): Hold => {
+    const { first, count, deadline, grantedMs = LEASE_MS } = hold;
+    const renew = (): Promise<never> => hold.renew!(LONG_MS).then(() => new Promise<never>(() => undefined));
+    onGrant(deadline);
+    return { first, count, deadline, release: (how) => hold.release(how), ...(hold.renew ? { renew } : { grantedMs }) };
+  };
+  return {
+    ...{ name: backend.name, waits: backend.waits, maxTurns: backend.maxTurns },
+    acquire: (request) => backend.acquire(request).then((answer) => (isBusy(answer) ? answer : wrap(answer))),
+    abandon: (...call) => backend.abandon(...call),
+    ping: () => backend.ping(),
+    close: async () => await backend.close?.(),
+  };
+}
+
+describe.each(['memory', 'sqlite', 'redis', 'quorum', 'postgres', 'mariadb', 'zookeeper'] as const)(
+  '%s: lease guarantees',
+  (name) => {
+    let fixture: Fixture;
+    const lockers: Locker[] = [];
+    beforeAll(async () => {
+      fixture = await startFixture(name);
+    }, 120_000);
+    afterEach(() => Promise.all(lockers.splice(0).map((locker) => locker.close({ drain: 0 }))));
+    afterAll(() => fixture.stop());
+
+    async function newLocker(wrap = (backend: LockBackend) => backend): Promise<Locker> {
+      const locker = new Locker(wrap(await fixture.open()), { lease: LEASE_MS, wait: 20_000 });
+      lockers.push(locker);
+      return await connected(locker);
+    }
+
+    /** Runs `work` after another client has held the key and released it. */
+    async function afterWaiting<T>(options: UsingOptions, work: (lease: Lease) => T): Promise<T> {
+      const [key, holder, waiter] = [randomUUID(), await newLocker(), await newLocker()];
+      const held = await holder.acquire(key, { lease: LONG_MS });
+      const using = waiter.using(key, { ...options, onBusy: 'throw' }, work);
+      const handOff = fixture.untilAwaited(key).then(() => held.release());
+      return (await Promise.all([using, handOff]))[0];
+    }
+
+    it('starts work with at least half of the lease, whether or not the caller waited', async () => {
+      const remainingMs = (lease: Lease): number => lease.remainingMs;
+      const options = { lease: LONG_MS };
+      const free = await (await newLocker()).using(randomUUID(), options, remainingMs);
+      const waited = await afterWaiting(options, remainingMs);
+      // `remainingMs` leaves out at least a quarter of a ZooKeeper session, as a safety margin.
+      const leastMs = name === 'zookeeper' ? LEASE_MS * (1 / 2 - 1 / 4) : LONG_MS / 2;
+      expect(Math.min(free, waited)).toBeGreaterThan(leastMs);
+    });
+
+    it('rejects using() when the work has outlived its deadline, unless onLost is "return"', async () => {
+      const other = await newLocker();
+      const [started, blocked] = [gate(), gate()];
+      const returning = other.using(randomUUID(), { onLost: 'return' }, async (lease) => {
+        started.open();
+        await blocked.opened;
+        return lease;
+      });
+      await started.opened;
+      const throwing = afterWaiting({}, () => {
+        block(LEASE_MS);
+        blocked.open();
+      });
+      await expect(throwing).rejects.toMatchObject({ code: 'LOCK_LOST', completed: true });
+      expect((await returning).state).toBe('lost');
+    });
+
+    it('releases a lost lease at its deadline, although the backend has extended it', async () => {
+      let deadline = Infinity;
+      const holder = await newLocker((backend) => withUnansweredRenewals(backend, (at) => (deadline = at)));
+      const [key, waiter] = [randomUUID(), await newLocker()];
+      const { signal } = await holder.acquire(key);
+      await waiter.acquire(key);
+      expect(performance.now()).toBeGreaterThanOrEqual(deadline);
+      expect(signal.reason).toMatchObject({ code: 'LOCK_LOST', reason: 'expired' });
+    });
+  },
+);

@@ -1,0 +1,114 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { Locker, type UsingOptions } from '../../lib/core/index.js';
+import { type Engine, SqlStage } from '../backends/sql.stage.js';
+import { askUntil } from '../support/ask-until.js';
+import { connected } from '../support/connected.js';
+import { latency } from '../support/proxy/toxics.js';
+import { storeOf } from '../support/store-of.js';
+
+/** Waiters that fit into the row of a key, beside its holder. */
+const CAPACITY = { postgres: 54, mariadb: 4 };
+/** Waits per test. Each begins at another phase of the competing loop. */
+const WAITS = 6;
+
+/** Takes a key in a loop from each locker, for 1 ms at a time. */
+class HotKey {
+  grants = 0;
+  #isOver = false;
+  readonly #loops: Promise<unknown>;
+
+  constructor(key: string, lockers: readonly Locker[]) {
+    const loop = async (locker: Locker): Promise<void> => {
+      while (!this.#isOver) await locker.using(key, { wait: '60s' }, () => pause(1, this.grants++));
+    };
+    this.#loops = Promise.all(lockers.map(loop));
+  }
+
+  async untilGrants(count: number): Promise<void> {
+    const target = this.grants + count;
+    await askUntil(`${count} more grants`, () => Promise.resolve(this.grants >= target));
+  }
+
+  async stop(): Promise<void> {
+    this.#isOver = true;
+    await this.#loops;
+  }
+}
+
+describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (engine) => {
+  let stage: SqlStage;
+  beforeEach(async () => {
+    stage = await SqlStage.start(engine);
+  }, 120_000);
+  afterEach(() => stage.stop());
+
+  /** Lockers wait independently of each other, as processes do. These share one connection pool. */
+  async function withLockers(count: number, test: (lockers: Locker[]) => Promise<void>): Promise<void> {
+    const backend = await storeOf(stage.server.url);
+    const lockers = Array.from({ length: count }, () => new Locker(backend));
+    try {
+      await connected(lockers[0]!);
+      await test(lockers);
+    } finally {
+      await Promise.all(lockers.map((locker) => locker.close({ drain: 0 })));
+    }
+  }
+
+  it.each([20, 100])(
+    'grants a looping process at most 3 times during one wait, with a round trip of %d ms',
+    async (roundTripMs) => {
+      const proxy = await stage.proxy();
+      const looping = await connected(stage.locker(proxy.url));
+      const waiter = await connected(stage.locker(proxy.url));
+      proxy.add(latency({ latencyMs: roundTripMs / 2 }));
+      const overtaken: number[] = [];
+      for (let round = 0; round < WAITS; round++) {
+        const key = `hot-${round}`;
+        const hot = new HotKey(key, [looping]);
+        try {
+          await hot.untilGrants(1);
+          await pause((2 * roundTripMs * round) / WAITS);
+          const before = hot.grants;
+          overtaken.push(await waiter.using(key, () => hot.grants - before));
+        } finally {
+          await hot.stop();
+        }
+      }
+      expect(overtaken.filter((grants) => grants > 3)).toEqual([]);
+    },
+    120_000,
+  );
+
+  it.each<[string, UsingOptions]>([
+    ['a reader', { mode: 'shared' }],
+    ['a permit holder', { permits: 2 }],
+    ['a lease too short for the queue', { lease: '2s' }],
+  ])('gives %s its turns beside a queue that never empties', async (_, options) => {
+    await withLockers(3, async (lockers) => {
+      const outsider = await connected(stage.locker());
+      const hot = new HotKey('hot', lockers);
+      try {
+        for (let round = 0; round < WAITS; round++) {
+          await hot.untilGrants(10);
+          await expect(outsider.using('hot', { ...options, onBusy: 'throw' }, () => 'done')).resolves.toBe('done');
+        }
+      } finally {
+        await hot.stop();
+      }
+    });
+  });
+
+  it(`queues ${CAPACITY[engine]} waiters, and serves everyone when there are more`, async () => {
+    await withLockers(CAPACITY[engine] + 3, async (lockers) => {
+      const held = await stage.locker().acquire('full', { lease: '60s' });
+      const served = new Set<Locker>();
+      const loops = lockers.map(async (locker) => {
+        while (served.size < lockers.length) await locker.using('full', { wait: '60s' }, () => served.add(locker));
+      });
+      await askUntil('the overflow has left a wait marker', async () => (await stage.count('wanted_until > 0')) > 0);
+      expect(await stage.names('full')).toHaveLength(1 + CAPACITY[engine]);
+      await held.release();
+      await Promise.all(loops);
+    });
+  }, 90_000);
+});

@@ -1,0 +1,67 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { MemoryBackend } from '../../lib/backends/memory/index.js';
+import { fencedTransaction } from '../../lib/backends/typeorm/index.js';
+import { Locker } from '../../lib/core/index.js';
+import { FakeClock } from '../../lib/testing/fake-clock.js';
+import { startHandoffStage } from '../faults/handoff.stage.js';
+import { storeOf } from '../support/store-of.js';
+import { FencedStage, sell, sold, someStock } from './fenced.stage.js';
+
+const LONG = { lease: '60s', wait: '60s' } as const;
+
+describe.each([
+  ['postgres', ['postgres', 'redis']],
+  ['mariadb', ['mariadb']],
+] as const)('%s: the timeouts of a fenced transaction', (engine, lockBackends) => {
+  let stage: FencedStage;
+  beforeAll(async () => {
+    stage = await FencedStage.start(engine);
+  }, 120_000);
+  afterAll(() => stage.stop());
+
+  it.each(lockBackends)(
+    'allow a call that outlasts the provisional grant, after a wait for a lock on %s',
+    async (name) => {
+      const dataSource = await stage.open();
+      const { id, key } = await someStock(dataSource);
+      const backend = await startHandoffStage(name);
+      const locker = new Locker(await storeOf(backend.url));
+      try {
+        const holder = await backend.stage.contender();
+        await holder.acquire(key, LONG);
+        const selling = locker.using(key, LONG, (lease) =>
+          fencedTransaction(dataSource, lease, async (manager) => {
+            await pause(backend.provisionalMs + 1_000);
+            await sell(id)(manager);
+          }),
+        );
+        await backend.untilQueued(key, 1);
+        await holder.release();
+        await selling;
+        expect(await sold(dataSource, id)).toBe(1);
+      } finally {
+        await locker.close();
+        await backend.stage.stop();
+      }
+    },
+    120_000,
+  );
+
+  it('equal the length of the lease after a late local handover', async () => {
+    const dataSource = await stage.open();
+    const { key } = await someStock(dataSource);
+    const clock = new FakeClock();
+    const locker = new Locker(new MemoryBackend(clock), { clock, lease: '50s', handOver: { time: '1m' } });
+    const first = await locker.acquire(key);
+    const waiting = locker.acquire(key, { wait: '1m' });
+    clock.block(24_000);
+    await first.release();
+    const second = await waiting;
+    expect([second.token, second.remainingMs < 25_000]).toEqual([first.token + 1n, true]);
+    const sql = {
+      postgres: `SELECT current_setting('idle_in_transaction_session_timeout') AS idle`,
+      mariadb: `SELECT concat(@@idle_transaction_timeout, 's') AS idle`,
+    }[engine];
+    expect(await fencedTransaction(dataSource, second, (manager) => manager.query(sql))).toEqual([{ idle: '50s' }]);
+  });
+});
