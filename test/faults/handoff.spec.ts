@@ -21,6 +21,9 @@ describe.each(HANDOFF_BACKENDS)('%s: the handoff to a waiting process', (name) =
   async function queueUp(startB: (b: Contender) => Promise<WorkRun>, urlOfB?: string) {
     const { stage } = backend;
     const [a, b, c] = await Promise.all([stage.contender(), stage.contender(urlOfB), stage.contender()]);
+    // A first handoff opens B's connections and prepares its statements, as in a process that has been running for a while.
+    await a.acquire('warm-up', {});
+    await Promise.all([b.work('warm-up', WAIT), backend.untilQueued('warm-up', 1).then(() => a.release())]);
     await a.acquire('order', { lease: '60s' });
     const runOfB = startB(b);
     await backend.untilQueued('order', 1);

@@ -27,6 +27,8 @@ describe.each([
       const backend = await startHandoffStage(name);
       const locker = new Locker(await storeOf(backend.url));
       try {
+        // With the fence row in place, the next transaction starts immediately after its grant.
+        await locker.using(key, (lease) => fencedTransaction(dataSource, lease, () => Promise.resolve()));
         const holder = await backend.stage.contender();
         await holder.acquire(key, LONG);
         const selling = locker.using(key, LONG, (lease) =>
