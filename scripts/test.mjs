@@ -59,16 +59,18 @@ const LEFT_TO_ALL = [
 
 const except = (paths) => `--testPathIgnorePatterns=/(${paths.join('|')})`;
 
-/** @returns what Jest says of them, and its exit code */
+/** @returns Jest's exit code and results, and one line for each round that test/support/retry-on-stall.ts retried */
 async function specs({ all, jestArgs, workers }) {
   const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-jest-'));
   const results = join(folder, 'results.json');
+  const retryLog = join(folder, 'retries.log');
   const reporter = fileURLToPath(new URL('./support/progress.reporter.mjs', import.meta.url));
   const own = [`--maxWorkers=${workers}`, `--reporters=${reporter}`, '--json', `--outputFile=${results}`];
-  const env = { ...process.env, LOCKED_ALL_ROUNDS: all ? '1' : '' };
+  const env = { ...process.env, LOCKED_ALL_ROUNDS: all ? '1' : '', LOCKED_RETRY_LOG: retryLog };
   try {
     const { code } = await jest([...own, ...jestArgs], { stdio: ['ignore', 'inherit', 'inherit'], env });
-    return { code, results: existsSync(results) ? JSON.parse(readFileSync(results, 'utf8')) : undefined };
+    const retries = existsSync(retryLog) ? readFileSync(retryLog, 'utf8').trimEnd().split('\n') : [];
+    return { code, retries, results: existsSync(results) ? JSON.parse(readFileSync(results, 'utf8')) : undefined };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

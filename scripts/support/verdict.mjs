@@ -16,6 +16,8 @@ export function verdict(runs, { areChosen = false } = {}) {
   if (interrupted > 0) lines.push('The specs were interrupted.');
   if (skipped > 0) lines.push(`${skipped} skipped: nothing may be skipped silently.`, ...skippedIn(results));
   if (passed + failed === 0) lines.push('No test ran.');
+  const retries = runs.flatMap((run) => run.retries ?? []);
+  lines.push(`Rounds retried after a machine stall: ${retries.length}`, ...retries.map((retry) => `  ${retry}`));
   lines.push(`${passed} passed, ${failed} failed`);
   const code = runs.find((run) => run.code !== 0)?.code ?? 0;
   const green = code === 0 && failed === 0 && skipped === 0 && passed > 0;

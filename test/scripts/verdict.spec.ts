@@ -12,9 +12,14 @@ const results = (counts: Record<string, number>) => ({
 
 const run = (code: number, counts: Record<string, number>) => ({ code, results: results(counts) });
 
+const NO_RETRIES = 'Rounds retried after a machine stall: 0';
+
 describe('the verdict of npm test', () => {
   it('is green when every test passed', () => {
-    expect(verdict([run(0, { numPassedTests: 7 })])).toEqual({ lines: ['7 passed, 0 failed'], exitCode: 0 });
+    expect(verdict([run(0, { numPassedTests: 7 })])).toEqual({
+      lines: [NO_RETRIES, '7 passed, 0 failed'],
+      exitCode: 0,
+    });
   });
 
   it.each([
@@ -31,23 +36,23 @@ describe('the verdict of npm test', () => {
 
   it('is about all runs together', () => {
     const green = run(0, { numPassedTests: 7 });
-    expect(verdict([green, green])).toEqual({ lines: ['14 passed, 0 failed'], exitCode: 0 });
+    expect(verdict([green, green])).toEqual({ lines: [NO_RETRIES, '14 passed, 0 failed'], exitCode: 0 });
     const red = run(1, { numPassedTests: 6, numFailedTests: 1 });
     for (const runs of [
       [green, red],
       [red, green],
     ])
-      expect(verdict(runs)).toEqual({ lines: ['13 passed, 1 failed'], exitCode: 1 });
+      expect(verdict(runs)).toEqual({ lines: [NO_RETRIES, '13 passed, 1 failed'], exitCode: 1 });
   });
 
   it('is red where a run was interrupted', () => {
     const { lines, exitCode } = verdict([run(0, { numPassedTests: 7 }), { code: 0, results: undefined }]);
-    expect([lines, exitCode]).toEqual([['The specs were interrupted.', '7 passed, 1 failed'], 1]);
+    expect([lines, exitCode]).toEqual([['The specs were interrupted.', NO_RETRIES, '7 passed, 1 failed'], 1]);
   });
 
   it('does not count tests that were left out by their names', () => {
     const { lines, exitCode } = verdict([run(0, { numPassedTests: 1, numPendingTests: 9 })], { areChosen: true });
-    expect([lines, exitCode]).toEqual([['1 passed, 0 failed'], 0]);
+    expect([lines, exitCode]).toEqual([[NO_RETRIES, '1 passed, 0 failed'], 0]);
   });
 
   it('repeats what has failed, just before the count', () => {
@@ -56,7 +61,23 @@ describe('the verdict of npm test', () => {
       { name: 'red.spec.ts', status: 'failed', message: '● a test\nExpected: 4' },
     ];
     const { lines } = verdict([{ code: 1, results: { ...results({ numFailedTests: 1 }), testResults } }]);
-    expect(lines).toEqual(['✗ red.spec.ts', '● a test', 'Expected: 4', '0 passed, 1 failed']);
+    expect(lines).toEqual(['✗ red.spec.ts', '● a test', 'Expected: 4', NO_RETRIES, '0 passed, 1 failed']);
+  });
+
+  it('counts and lists the retries of all runs before the last line', () => {
+    const runs = ['a.spec.ts: late', 'b.spec.ts: slow'].map((retry) => ({
+      ...run(0, { numPassedTests: 1 }),
+      retries: [retry],
+    }));
+    expect(verdict(runs)).toEqual({
+      lines: [
+        'Rounds retried after a machine stall: 2',
+        '  a.spec.ts: late',
+        '  b.spec.ts: slow',
+        '2 passed, 0 failed',
+      ],
+      exitCode: 0,
+    });
   });
 
   it('names what was skipped', () => {
