@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 const PAUSE_MS = 10;
 
 /**
- * Asks until the answer is yes.
+ * Polls until `ask` returns true. An error counts as false, except for a failed `expect`, which is rethrown immediately.
  * @throws Error that says what has not come to pass, with the last failure to ask as its cause
  */
 export async function askUntil(what: string, ask: () => Promise<boolean>, withinMs = 20_000): Promise<void> {
@@ -15,6 +15,7 @@ export async function askUntil(what: string, ask: () => Promise<boolean>, within
       if (await ask()) return;
       cause = undefined;
     } catch (error) {
+      if (typeof error === 'object' && error !== null && 'matcherResult' in error) throw error;
       cause = error;
     }
     await pause(PAUSE_MS);

@@ -1,0 +1,21 @@
+import { askUntil } from './ask-until.js';
+
+describe('askUntil', () => {
+  it('polls again after an error', async () => {
+    let polls = 0;
+    await askUntil('the server is up', async () => {
+      if (++polls === 1) throw new Error('ECONNREFUSED');
+      return true;
+    });
+    expect(polls).toBe(2);
+  });
+
+  it('fails on a failed assertion, even if the next poll would pass', async () => {
+    let polls = 0;
+    const polling = askUntil('the server is up', async () => {
+      expect(++polls).toBe(2);
+      return true;
+    });
+    await expect(polling).rejects.toHaveProperty('matcherResult');
+  });
+});
