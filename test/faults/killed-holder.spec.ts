@@ -1,12 +1,16 @@
 import { Contender } from '../support/contender.js';
-import { childrenOfThis, watchWaits } from '../support/held-up.js';
+import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
 import { boundOfRounds, rounds } from '../support/rounds.js';
 import { withSchedulerDelay } from '../support/scheduler-delay.js';
+import { childPids, watchCpuWait } from '../support/stall-monitor.js';
 import { LEASING_STORES, type LeasingStore } from './contended.store.js';
 
 const ROUNDS = rounds('killedHolders');
 const WAIT_MS = 5_000;
-const HELD = { lease: 200, wait: WAIT_MS };
+const LEASE_MS = 600;
+const HELD = { lease: LEASE_MS, wait: WAIT_MS };
+/** The holder renews after a third of its lease and gives up shortly before the end, so it survives a shorter pause. */
+const FATAL_PAUSE_MS = LEASE_MS / 2;
 /** A waiter looks every third of its lease: one that only did that would come much too late. */
 const AWAITED = { lease: 5_000, wait: WAIT_MS };
 
@@ -24,7 +28,7 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: kill -9 
 
   beforeAll(async () => {
     store = await LEASING_STORES[name]();
-    servers = childrenOfThis();
+    servers = childPids();
   }, 120_000);
 
   afterAll(async () => {
@@ -32,45 +36,48 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: kill -9 
     await store.stop();
   });
 
+  /** Kills a holder, and returns how long after the end of its lease the waiter got the key, in ms. */
+  async function killHolder(waiter: Contender, tokens: bigint[], resetStall: () => Promise<unknown>): Promise<number> {
+    const holder = await start();
+    await resetStall();
+    const held = await holder.acquire('order', HELD);
+    const deadlines = [await holder.heldUntil()];
+    const waiting = waiter.acquire('order', AWAITED);
+    await Promise.race([store.untilAwaited('order'), waiting]);
+    deadlines.push(await holder.heldUntil());
+    const cpuWaitMs = watchCpuWait([...servers, waiter.pid]);
+    await holder.kill();
+    const stored = await store.lease('order');
+    const next = await waiting;
+    const excusedMs = cpuWaitMs();
+    await waiter.release();
+
+    for (const deadline of deadlines) expect(BigInt(next.at)).toBeGreaterThan(deadline);
+    for (const { token } of [held, next]) {
+      expect(BigInt(token)).toBeGreaterThan(tokens.at(-1) ?? 0n);
+      tokens.push(BigInt(token));
+    }
+    if (stored.token !== BigInt(held.token))
+      throw new TimingFailure('The lease ended before the test could read it', { pauseMs: FATAL_PAUSE_MS });
+    // A token is the backend's clock at the time of the grant, in µs.
+    expect(Number(BigInt(next.token) / 1000n)).toBeGreaterThanOrEqual(stored.endsAt);
+    return next.wallMs - stored.endsAt - excusedMs;
+  }
+
   it(
     `passes to the waiter at the lease's end, never before, ${ROUNDS} times; tokens only grow`,
     async () => {
       const waiter = await start();
-      const late: number[] = [];
+      // Opens the waiter's connections before the first short lease starts.
+      await waiter.acquire('warm-up', AWAITED);
+      await waiter.release();
+      const lateMs: number[] = [];
       const tokens: bigint[] = [];
       const { delayMs } = await withSchedulerDelay(async () => {
-        let starting = start();
-        while (late.length < ROUNDS) {
-          const holder = await starting;
-          // A process takes longer to start than a lease to end.
-          starting = start();
-          const held = await holder.acquire('order', HELD);
-          const waiting = waiter.acquire('order', AWAITED);
-          const awaited = store.untilAwaited('order').then(() => true);
-          const isAwaited = await Promise.race([awaited, waiting.then(() => false)]);
-          const withheldMs = watchWaits([...servers, waiter.pid]);
-          await holder.kill();
-          const { token, endsAt } = await store.lease('order');
-          const next = await waiting;
-          // What this machine has kept the waiter and the server from doing is no lateness of theirs.
-          const excusedMs = withheldMs();
-          await waiter.release();
-          tokens.push(BigInt(held.token), BigInt(next.token));
-          // This machine was too slow to renew the lease, or to see it before its end: the round says nothing.
-          if (!isAwaited || token !== BigInt(held.token)) {
-            awaited.catch(() => undefined);
-            continue;
-          }
-
-          // A token is the store's clock in µs at the moment of the grant: its own word on "before".
-          expect(Number(BigInt(next.token) / 1000n)).toBeGreaterThanOrEqual(endsAt);
-          late.push(next.wallMs - endsAt - excusedMs);
-        }
+        for (let round = 0; round < ROUNDS; round++)
+          lateMs.push(await retryOnStall((resetStall) => killHolder(waiter, tokens, resetStall)));
       });
-
-      expect(tokens).toEqual([...tokens].sort((a, b) => (a < b ? -1 : 1)));
-      expect(new Set(tokens).size).toBe(tokens.length);
-      expect(Math.max(...late)).toBeLessThanOrEqual(25 + 3 * delayMs);
+      expect(Math.max(...lateMs)).toBeLessThanOrEqual(25 + 3 * delayMs);
     },
     boundOfRounds(120_000),
   );

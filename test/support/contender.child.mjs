@@ -61,6 +61,12 @@ const commands = {
   async watched() {
     return await watched;
   },
+  async heldUntil() {
+    // The clock is read first, so a pause between the two reads makes the result earlier, never later.
+    const readAt = process.hrtime.bigint();
+    const { remainingMs } = lease;
+    return remainingMs > 0 ? (readAt + BigInt(Math.floor(remainingMs * 1e6))).toString() : '0';
+  },
   async release() {
     return await lease.release();
   },

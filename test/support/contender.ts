@@ -90,6 +90,11 @@ export class Contender {
     return this.#call('watched') as Promise<Watched>;
   }
 
+  /** Returns the time until which the process relies on its lease, on the clock of `Granted.at`, or 0 if the lease is lost. */
+  async heldUntil(): Promise<bigint> {
+    return BigInt((await this.#call('heldUntil')) as string);
+  }
+
   release(): Promise<unknown> {
     return this.#call('release');
   }
