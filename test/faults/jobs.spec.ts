@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fenceTableDdl } from '../../lib/fencing/index.js';
 import { SqlStage } from '../backends/sql.stage.js';
-import { childrenOfThis, watchWaits } from '../support/held-up.js';
+import { childPids, watchCpuWait } from '../support/stall-monitor.js';
 import { seeded } from '../support/random.js';
 import { boundOfRounds, rounds, SEED, some } from '../support/rounds.js';
 import { CONTENDED_STORES, type ContendedStore } from './contended.store.js';
@@ -83,7 +83,7 @@ class Fleet {
     if (!child.kill(isKilled ? 'SIGKILL' : 'SIGSTOP')) return;
     this.#note(child, { tick, what: isKilled ? 'is killed' : 'is stopped', at: now() });
     const others = [...this.#running].flatMap(({ pid }) => (pid === undefined || pid === child.pid ? [] : [pid]));
-    this.#struck = { tick, at: now(), withheldMs: watchWaits([...others, ...childrenOfThis()]) };
+    this.#struck = { tick, at: now(), withheldMs: watchCpuWait([...others, ...childPids()]) };
     if (isKilled) {
       this.#add(ahead);
       return;

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { SHARED_STORE_NAMES, SHARED_STORES, type SharedStore } from '../backends/shared.stores.js';
 import { Contender } from '../support/contender.js';
-import { lateBy } from '../support/held-up.js';
+import { assertInTime, retryOnStall } from '../support/retry-on-stall.js';
 import { withSchedulerDelay } from '../support/scheduler-delay.js';
 
 const LEASE_MS = 600;
@@ -38,9 +38,10 @@ describe.each(SHARED_STORE_NAMES)('%s: kill -9 of one who shares a key', (name) 
   });
 
   it('its permit is the next one’s when its lease has ended, and not before', async () => {
-    const lateMs = await lateBy(async () => {
+    await retryOnStall(async (resetStall) => {
       const victim = await Contender.start(store.url);
       await alive!.acquire('partner', PERMIT);
+      await resetStall();
       const since = performance.now();
       await victim.acquire('partner', PERMIT);
       const next = waiter!.acquire('partner', { ...PERMIT, lease: 5_000 });
@@ -50,8 +51,7 @@ describe.each(SHARED_STORE_NAMES)('%s: kill -9 of one who shares a key', (name) 
       expect(tookMs).toBeGreaterThanOrEqual(LEASE_MS - 5);
       for (const holder of [alive, waiter]) expect(await holder!.release()).toEqual({ released: true });
       // It may have renewed its lease just before.
-      return { tookMs, boundMs: 3 * LEASE_MS + 5 * delayMs };
+      assertInTime('The handoff of the permit', tookMs, 3 * LEASE_MS + 5 * delayMs);
     });
-    expect(lateMs).toBeLessThan(0);
   });
 });

@@ -3,7 +3,7 @@ import type { Locker } from '../../lib/core/index.js';
 import { askUntil } from '../support/ask-until.js';
 import { connected } from '../support/connected.js';
 import type { Contender } from '../support/contender.js';
-import { lateBy } from '../support/held-up.js';
+import { assertInTime, retryOnStall } from '../support/retry-on-stall.js';
 import { withSchedulerDelay } from '../support/scheduler-delay.js';
 import type { ZookeeperServer } from '../support/zookeeper-server.js';
 import { EnsembleStage } from './zookeeper-ensemble.stage.js';
@@ -35,19 +35,19 @@ describe('zookeeper: an ensemble', () => {
     await other.using(`${key}-other`, () => Promise.resolve());
     await askUntil('it waits', async () => (await stage.queued(key)) === 2);
     let killed: ZookeeperServer | undefined;
-    const lateMs = await lateBy(async () => {
+    await retryOnStall(async (resetStall) => {
       await killed?.restart('kept');
       if (killed) await stage.ensemble.complete();
       const leader = (killed = await stage.ensemble.leader());
+      await resetStall();
       const { result: tookMs, delayMs } = await withSchedulerDelay(async () => {
         const since = performance.now();
         await leader.kill();
         await askUntil('it is granted', () => other.using(`${key}-other`, OPTIONS, () => Promise.resolve(true)));
         return performance.now() - since;
       });
-      return { tookMs, boundMs: 1_000 + 10 * delayMs };
+      assertInTime('The first grant after the kill', tookMs, 1_000 + 10 * delayMs);
     });
-    expect(lateMs).toBeLessThan(0);
     expect(lease.signal.aborted).toBe(false);
     expect(await lease.release()).toEqual({ released: true });
     const next = await waiting;
