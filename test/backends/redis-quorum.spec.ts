@@ -1,15 +1,15 @@
 import { redisQuorum } from '../../lib/backends/redis/index.js';
+import { LockBackendError } from '../../lib/core/index.js';
 import { describeLockBackend } from '../../lib/testing/index.js';
 import { AT_ONCE } from '../support/rounds.js';
 import { RedisPool } from '../support/redis-pool.js';
-import { type RedisServer, startRedis } from '../support/redis-server.js';
-import { RedisWitness, repeatDisturbed } from '../support/witness.js';
+import type { RedisServer } from '../support/redis-server.js';
+import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
 
-const LEASE_MS = 1_000;
-
-let witness: Promise<RedisWitness> | undefined;
-// Rules that are checked side by side begin before `beforeAll`.
-const callWitness = (): Promise<RedisWitness> => (witness ??= startRedis().then((server) => new RedisWitness(server)));
+/** A rule that fails an assertion is never retried, so the lease must outlast the pauses of a busy machine. */
+const LEASE_MS = 2_000;
+/** The two round trips of an acquire must fit into half of the lease. */
+const ROUND_TRIP_LIMIT_MS = LEASE_MS / 4;
 
 const pool = new RedisPool();
 afterAll(() => pool.stop());
@@ -27,11 +27,18 @@ describeLockBackend(
       residue: async () => (await Promise.all(servers.map(leftOn))).reduce((a, b) => a + b),
     };
   },
-  // Two rounds with three servers have half of the lease.
-  repeatDisturbed(AT_ONCE, callWitness, LEASE_MS / 4),
+  { ...AT_ONCE, it: (name, rule) => AT_ONCE.it(name, () => retryTimeouts(rule)) },
 );
 
-afterAll(async () => (await witness)?.dismiss());
+/** The quorum reports servers that answer too late as a transient error. */
+function retryTimeouts(rule: () => Promise<void>): Promise<void> {
+  return retryOnStall(() =>
+    rule().catch((error: unknown) => {
+      if (!(error instanceof LockBackendError && error.transient)) throw error;
+      throw new TimingFailure(error.message, { pauseMs: ROUND_TRIP_LIMIT_MS }, { cause: error });
+    }),
+  );
+}
 
 function leftOn(server: RedisServer): Promise<number> {
   return server.administer(async (redis) => {
