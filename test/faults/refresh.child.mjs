@@ -12,12 +12,12 @@ const cache = {
   set: (key, value, ttlMs) => redis.set(key, JSON.stringify(value), 'PX', ttlMs),
 };
 const loading = [];
-// The machine has kept this process, the store or the cache from answering in time. Its locks have the names of the values as labels.
+// Reports timeouts and lost leases. The label of each lock is the key of its value.
 for (const trouble of ['trouble', 'lost', 'refused']) {
   lockChannels[trouble].subscribe(({ label, error, reason, code }) => {
     // Behind the answers a last one may just have begun to look when all is closed.
     if (code === 'LOCK_SHUTDOWN') return;
-    if (process.connected) process.send({ key: label, what: 'held up', why: `${trouble}: ${error ?? reason ?? code}` });
+    if (process.connected) process.send({ key: label, what: 'error', why: `${trouble}: ${error ?? reason ?? code}` });
   });
 }
 
@@ -43,4 +43,6 @@ const commands = {
 };
 
 process.on('message', ({ command, ...input }) => commands[command](input));
+// Thousands of callers keep the event loop busy, which would delay the handshake beyond the timeout of the cache.
+await redis.ping();
 process.send('ready');

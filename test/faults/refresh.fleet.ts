@@ -8,7 +8,7 @@ const PROCESSES = 4;
 /** What a process says of a value. */
 interface Said {
   readonly key: string;
-  readonly what: 'asked' | 'loads' | 'answered' | 'held up';
+  readonly what: 'asked' | 'loads' | 'answered' | 'error';
   readonly values?: readonly unknown[];
   readonly why?: string;
 }
@@ -19,8 +19,8 @@ export interface Asked {
   loads: number;
   /** All that callers have got, each once. */
   readonly values: Set<unknown>;
-  /** What has kept somebody waiting for too long: then the round says nothing. */
-  readonly heldUp: string[];
+  /** The timeouts and lost leases that the processes reported. Each can cause one more load. */
+  readonly errors: string[];
 }
 
 interface AskOptions {
@@ -67,17 +67,17 @@ export class RefreshFleet {
 
   /** Has all callers ask at once. Settles when they have their answers, and a load has come to its end. */
   async ask(key: string, { callers, loadsUntil, kills = false }: AskOptions): Promise<Asked> {
-    const result: Asked = { loads: 0, values: new Set(), heldUp: [] };
+    const result: Asked = { loads: 0, values: new Set(), errors: [] };
     const alive = (): readonly ChildProcess[] => this.#children;
     const everybody = { asked: new Everybody(alive), answered: new Everybody(alive) };
-    // Who was held up may wait for the load, although others have the old value: it must not last until all have their answers.
+    // After an error, a process may wait for the load instead of returning the old value. The load must then end without its answer.
     let disturb: () => void = () => undefined;
     const disturbed = new Promise<void>((resolve) => (disturb = resolve));
     const loaded = new Promise<void>((resolve) => {
       this.#hearers.set(key, (child, { what, values = [], why = '' }) => {
         for (const value of values) result.values.add(value);
-        if (what === 'held up') {
-          result.heldUp.push(why);
+        if (what === 'error') {
+          result.errors.push(why);
           disturb();
           return;
         }

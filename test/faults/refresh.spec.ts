@@ -1,5 +1,7 @@
+import { randomUUID } from 'node:crypto';
 import { writeDate } from '../../lib/core/refresh/value.date.js';
 import { type RedisServer, startRedis } from '../support/redis-server.js';
+import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
 import { boundOfRounds, rounds, some } from '../support/rounds.js';
 import { LEASING_STORES, type LeasingStore } from './contended.store.js';
 import { type Asked, RefreshFleet } from './refresh.fleet.js';
@@ -7,8 +9,8 @@ import { type Asked, RefreshFleet } from './refresh.fleet.js';
 /** In each of four processes. */
 const CALLERS = 2_500;
 const HOUR = 60 * 60 * 1000;
-/** As a multiple of those that are wanted. */
-const MOST_ROUNDS = 4;
+/** A shorter delay can neither end the shortest lease (3 s) nor exceed the timeout of the backend or the cache (2 s). */
+const FATAL_DELAY_MS = 1_500;
 
 describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb'] as const))('one load for all, locks in %s', (name) => {
   let store: LeasingStore;
@@ -18,9 +20,6 @@ describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb'] as const))('one lo
   beforeAll(async () => {
     [store, cache] = await Promise.all([LEASING_STORES[name](), startRedis()]);
   }, 120_000);
-  beforeEach(async () => {
-    fleet = await RefreshFleet.start(store.url, cache.adminUrl);
-  });
   afterEach(() => {
     fleet.kill();
   });
@@ -33,33 +32,40 @@ describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb'] as const))('one lo
       await redis.set(`${key}#date`, JSON.stringify(writeDate({ at: Date.now() - HOUR / 2 })));
     });
 
-  /** One value after the other, for each of which all callers ask. A round in which the machine stood still is repeated. */
-  async function askFor(
-    kind: string,
+  /** Requests `count` values one after another from the same processes, and checks every one of them. */
+  function expectEach(
     count: number,
+    expected: { readonly loads: number; readonly value: string },
     ask: (key: string) => Promise<Asked>,
-  ): Promise<Omit<Asked, 'heldUp'>[]> {
-    const results: Asked[] = [];
-    const undisturbed = (): Asked[] => results.filter(({ heldUp }) => heldUp.length === 0);
-    while (undisturbed().length < count && results.length < MOST_ROUNDS * count) {
-      results.push(await ask(`${kind} ${results.length}`));
-    }
-    // A load too many may be one that begins late.
-    await fleet.close();
-    const heldUp = results.flatMap((result) => result.heldUp);
-    expect(undisturbed().length > 0 ? [] : heldUp).toEqual([]);
-    return undisturbed().map(({ loads, values }) => ({ loads, values }));
+  ): Promise<void> {
+    return retryOnStall(async (resetStall) => {
+      fleet = await RefreshFleet.start(store.url, cache.adminUrl);
+      const results: Asked[] = [];
+      const reportedErrors = (): string[] => results.flatMap(({ errors }) => errors);
+      while (results.length < count && reportedErrors().length === 0) {
+        await resetStall();
+        results.push(await ask(randomUUID()));
+      }
+      // A duplicate load may start late, and closing waits for it.
+      await fleet.close();
+      for (const { loads, values, errors } of results) {
+        if (errors.length > 0) expect(loads).toBeLessThanOrEqual(expected.loads + errors.length);
+        else expect({ loads, values }).toEqual({ loads: expected.loads, values: new Set([expected.value]) });
+      }
+      const errors = reportedErrors();
+      if (errors.length > 0)
+        throw new TimingFailure(`${errors.length} errors, the first: ${errors[0]}`, { delayMs: FATAL_DELAY_MS });
+    });
   }
 
   const expiries = rounds('expiries');
   it(
     `${expiries} values expire: 10,000 callers in 4 processes get the old one, and one process loads`,
     async () => {
-      const results = await askFor('stale', expiries, async (key) => {
+      await expectEach(expiries, { loads: 1, value: 'old' }, async (key) => {
         await expired(key);
         return await fleet.ask(key, { callers: CALLERS, loadsUntil: 'answered' });
       });
-      expect(results).toEqual(results.map(() => ({ loads: 1, values: new Set(['old']) })));
     },
     boundOfRounds(120_000),
   );
@@ -67,10 +73,9 @@ describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb'] as const))('one lo
   it(
     `${expiries} values are gone: one process loads, and 10,000 callers in 4 processes get what it has loaded`,
     async () => {
-      const results = await askFor('gone', expiries, (key) =>
+      await expectEach(expiries, { loads: 1, value: 'load 1' }, (key) =>
         fleet.ask(key, { callers: CALLERS, loadsUntil: 'asked' }),
       );
-      expect(results).toEqual(results.map(() => ({ loads: 1, values: new Set(['load 1']) })));
     },
     boundOfRounds(120_000),
   );
@@ -84,11 +89,10 @@ describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb'] as const))('one lo
   )(
     `${kills} values are %s, and kill -9 ends the process that loads: one other loads`,
     async (kind, value) => {
-      const results = await askFor(`killed, ${kind}`, kills, async (key) => {
+      await expectEach(kills, { loads: 2, value }, async (key) => {
         if (kind === 'stale') await expired(key);
         return await fleet.ask(key, { callers: CALLERS, loadsUntil: 'asked', kills: true });
       });
-      expect(results).toEqual(results.map(() => ({ loads: 2, values: new Set([value]) })));
     },
     boundOfRounds(120_000),
   );
