@@ -1,3 +1,4 @@
+import { OPERATION_TIMEOUT_MS } from '../../lib/core/deadline.js';
 import { type Engine, SqlStage } from '../backends/sql.stage.js';
 import { askUntil } from '../support/ask-until.js';
 
@@ -14,16 +15,30 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: kill -9 of the server and a 
   it('leaves holders their leases, tokens their order, and waiters their turn', async () => {
     const [holder, waiter] = [stage.locker(), stage.locker()];
     const lease = await holder.acquire('order', { lease: 20_000 });
-    const waiting = waiter.acquire('order', { lease: 20_000, wait: 20_000 });
+    const waitingSince = performance.now();
+    const waiting = waiter.acquire('order', { lease: 20_000, wait: 20_000 }).then(
+      (granted) => ({ granted, error: undefined, at: performance.now() }),
+      (error: unknown) => ({ granted: undefined, error, at: performance.now() }),
+    );
     await stage.untilAwaited('order');
     await stage.server.kill();
     expect(await waiter.tryAcquire('other').catch((error: unknown) => error)).toMatchObject({ code: 'LOCK_BACKEND' });
     await stage.server.restart('kept');
+    const restartedAt = performance.now();
     lease.assertHeld();
     expect(await stage.tokenOf('order')).toBe(lease.token);
+    const releasingAt = performance.now();
     expect(await lease.release()).toEqual({ released: true });
-    // A waiter gives up with the store when that is away for longer than a call may last.
-    const next = await waiting.catch(() => waiter.acquire('order'));
+    const { granted, error, at } = await waiting;
+    if (granted) {
+      expect(at).toBeGreaterThan(releasingAt);
+    } else {
+      // A waiter may only give up because of the outage, and only after it has retried for the whole operation timeout.
+      expect(error).toMatchObject({ code: 'LOCK_BACKEND' });
+      expect(at - waitingSince).toBeGreaterThanOrEqual(OPERATION_TIMEOUT_MS);
+      expect(at - restartedAt).toBeLessThan(2 * OPERATION_TIMEOUT_MS);
+    }
+    const next = granted ?? (await waiter.acquire('order'));
     expect(next.token).toBeGreaterThan(lease.token);
     expect(await next.release()).toEqual({ released: true });
   }, 60_000);
