@@ -32,6 +32,31 @@ it.each(names)('every link of %s leads to a page and a heading', (page) => {
   expect(dead.map(([link]) => link)).toEqual([]);
 });
 
+/** Where the figures of one bullet under "Headline figures" come from. */
+interface Headline {
+  /** Selects the bullet in README.md. */
+  readonly bullet: RegExp;
+  readonly page: string;
+  /** One pattern for each number in the bullet, in the bullet's order. Its group captures that number at its first match in the page. */
+  readonly figures: readonly RegExp[];
+}
+
+const HEADLINES: readonly Headline[] = [
+  {
+    bullet: /flash sale/,
+    page: 'docs/performance.md',
+    figures: [/│ stock +│ +([\d,]+)/, /│ sold +│ +([\d,]+)/, /│ sold +│[^│]+│ +([\d,]+)/],
+  },
+  { bullet: /µs/, page: 'docs/performance.md', figures: [/^\| `decorator`.*?([\d.]+) µs/m] },
+  { bullet: /SET NX PX/, page: 'docs/performance.md', figures: [/^\| `redis-contended`.*?([\d.]+) × the grants/m] },
+  { bullet: /faults\.md/, page: 'docs/faults.md', figures: [/\*\*\d+ of (\d+) cells/, /\*\*(\d+) of \d+ cells/] },
+];
+
+/** Ignores code spans, link targets and names such as p99. */
+function numbersIn(text: string): string[] {
+  return text.replace(/`[^`]*`|\]\([^)]*\)/g, '').match(/\b\d+(?:[.,]\d+)*/g) ?? [];
+}
+
 describe('README.md', () => {
   it('has the whole example on its first screen', () => {
     const [first = ''] = texts.get('README.md')?.split('\n## ') ?? [];
@@ -43,10 +68,20 @@ describe('README.md', () => {
     for (const name of names.slice(1)) expect(pages).toContain(`(${name})`);
   });
 
-  it('has no headline figure that no page measures', () => {
-    const measured = `${texts.get('docs/performance.md') ?? ''}${texts.get('docs/faults.md') ?? ''}`;
-    const figures = sectionOf('README.md', 'Headline figures').match(/\d[\d.,]*\d/g) ?? [];
-    expect(figures.length).toBeGreaterThan(3);
-    expect(figures.filter((figure) => !measured.includes(figure))).toEqual([]);
+  describe('headline figures', () => {
+    const paragraphs = sectionOf('README.md', 'Headline figures').split(/\n(?=- )|\n\n/);
+
+    it.each(HEADLINES)('the bullet that matches $bullet has the figures of $page', ({ bullet, page, figures }) => {
+      const measured = figures.map(
+        (figure) => figure.exec(texts.get(page) ?? '')?.[1] ?? `no match for ${figure.source}`,
+      );
+      const stated = paragraphs.filter((text) => bullet.test(text)).flatMap(numbersIn);
+      expect(stated).toEqual(measured);
+    });
+
+    it('every figure has a source in HEADLINES', () => {
+      const unchecked = paragraphs.filter((text) => !HEADLINES.some(({ bullet }) => bullet.test(text)));
+      expect(unchecked.filter((text) => numbersIn(text).length > 0)).toEqual([]);
+    });
   });
 });
