@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
+import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
 import { isWhole, rounds, some } from '../support/rounds.js';
 import type { SaleRun } from '../support/flash-sale.js';
 import { SALE_STORES, type SaleStoreKind } from './sale.stores.js';
@@ -22,12 +23,13 @@ const SCALE: Scale = {
   seed: Number(SALE_SEED),
 };
 
-/** On a busy machine a worker may have sold nothing yet when it is to be stopped: such a sale shows nothing, and is repeated. */
-const SHOWS_NOTHING = /was to be stopped never sold/;
-const MOST_SALES = 3;
+/** The sample's error when the stock sold out before a delayed worker could be stopped in the middle of an order. */
+const MISSED_PAUSE = /was to be stopped never sold/;
+/** An estimate of how long the other workers need to sell the remaining stock. */
+const SELL_OUT_MS = 1_000;
 
 /** For the sales, and for their servers. */
-const BOUND_MS = MOST_SALES * (boundOf(SCALE) + 120_000);
+const BOUND_MS = MAX_ATTEMPTS * (boundOf(SCALE) + 120_000);
 
 describe('F01, F02, F40: workers killed and stopped, and the lock store killed and restarted, in mid-sale', () => {
   it.each(some(SALE_STORES))(
@@ -63,17 +65,13 @@ describe('F01, F02, F40: workers killed and stopped, and the lock store killed a
   }
 });
 
-async function sell(kind: SaleStoreKind, mode: SaleRun['mode']): Promise<SaleUnderFaults> {
-  for (let sale = 1; ; sale++) {
-    try {
-      const sold = await sellOnce(kind, mode);
-      // Without the lock it may be over before the last accident is due.
-      const isComplete = mode === 'locked' || sold.run.killed === SCALE.accidents;
-      if (isComplete || sale === MOST_SALES) return sold;
-    } catch (error) {
-      if (sale === MOST_SALES || !SHOWS_NOTHING.test(String(error))) throw error;
-    }
-  }
+function sell(kind: SaleStoreKind, mode: SaleRun['mode']): Promise<SaleUnderFaults> {
+  return retryOnStall(async () => {
+    const sale = await sellOnce(kind, mode);
+    if (mode !== 'locked' && sale.run.killed !== SCALE.accidents)
+      throw new TimingFailure('The sale ended before the last worker was killed', { delayMs: SELL_OUT_MS });
+    return sale;
+  });
 }
 
 async function sellOnce(kind: SaleStoreKind, mode: SaleRun['mode']): Promise<SaleUnderFaults> {
@@ -84,6 +82,11 @@ async function sellOnce(kind: SaleStoreKind, mode: SaleRun['mode']): Promise<Sal
       const sale = await sellUnderFaults(store, folder, mode, SCALE);
       if ('SALE_BUYERS' in process.env) console.log(`${kind.name}, ${mode}: ${JSON.stringify(sale)}`);
       return sale;
+    } catch (error) {
+      if (!MISSED_PAUSE.test(String(error))) throw error;
+      if (mode === 'locked')
+        expect(await store.database.books()).toEqual({ sold: SCALE.stock, left: 0, duplicates: 0 });
+      throw new TimingFailure('The sale ended before a worker was stopped', { delayMs: SELL_OUT_MS }, { cause: error });
     } finally {
       await store.server?.stop();
     }

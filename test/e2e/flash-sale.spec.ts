@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { flashSale, SALE_BOUND_MS } from '../support/flash-sale.js';
 import { startRedis } from '../support/redis-server.js';
+import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
 import { some } from '../support/rounds.js';
 import { startSqlServer } from '../support/sql-server.js';
 import { ZookeeperServer } from '../support/zookeeper-server.js';
@@ -12,15 +13,11 @@ const SMALL = ['--buyers', '300', '--stock', '30', '--workers', '2', '--json'];
 /** Enough for every worker to sell some. */
 const SOME_EACH = ['--buyers', '300', '--stock', '120', '--workers', '2', '--json'];
 
-/**
- * The first run of a sale takes one second, with a stopped worker in it four. Where it takes longer, buyers who wait for the lock
- * in the second run may be sent away, and the sale shows nothing: it is repeated.
- */
-const SLOW_MACHINE_MS = 5_000;
-const MOST_SALES = 3;
+/** A shorter delay can neither end the shop's lease (2 s) nor exhaust a buyer's wait timeout (5 s). */
+const FATAL_DELAY_MS = 1_000;
 
 /** For what hangs: the sales, each with a bound of its own, and their servers. */
-const BOUND_MS = MOST_SALES * SALE_BOUND_MS + 60_000;
+const BOUND_MS = MAX_ATTEMPTS * SALE_BOUND_MS + 60_000;
 
 /** As options of the sale. */
 const LOCK_STORES = {
@@ -46,16 +43,19 @@ describe('flash sale', () => {
 
   const sale = (...args: string[]) => flashSale(folder, args);
 
-  const saleInTime = async (...args: string[]) => {
-    for (let sales = 1; ; sales++) {
+  const saleInTime = (...args: string[]) =>
+    retryOnStall(async () => {
       const ended = await sale(...args);
-      const [first, locked] = ended.runs();
-      // The order of a stopped worker is refused, as it should be.
-      const sentAway = Number(locked?.errors) - (locked?.staleWrites?.length ?? 0);
-      const showsNothing = sentAway > 0 && Number(first?.elapsedMs) > SLOW_MACHINE_MS;
-      if (!showsNothing || sales === MOST_SALES) return ended;
-    }
-  };
+      const [, locked] = ended.runs();
+      const { sold = NaN, left = NaN, errors = NaN, staleWrites = [] } = locked ?? {};
+      expect(locked).toMatchObject({ oversold: 0, duplicates: 0 });
+      expect(sold + left).toBe(Number(args[args.indexOf('--stock') + 1]));
+      expect(staleWrites).not.toContain('written');
+      // The order of a stopped worker is expected to fail.
+      const failed = errors - staleWrites.length;
+      if (failed > 0) throw new TimingFailure(`${failed} orders failed with the lock`, { delayMs: FATAL_DELAY_MS });
+      return ended;
+    });
 
   it.each(some(['sqlite', 'postgres', 'mariadb'] as const))(
     'oversells without the lock, and sells exactly the stock with it: locks and orders in %s',

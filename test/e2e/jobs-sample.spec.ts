@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import type { Results } from '../../sample-app/jobs/result.js';
 import { flashSale as npmStart, SALE_BOUND_MS } from '../support/flash-sale.js';
+import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
 
 /** With the fewest ticks an instance is killed at one, and another one stopped at one. */
 const TICKS = 4;
-const MOST_SHOWS = 3;
+/** Ticks are 4 s apart. A takeover needs the lease (2 s), and each of the two runs needs 0.5 s. */
+const SLACK_MS = 1_000;
 
 describe('npm start -- jobs', () => {
   let folder: string;
@@ -20,15 +22,18 @@ describe('npm start -- jobs', () => {
 
   const jobs = (...args: string[]) => npmStart(folder, ['jobs', ...args]);
 
-  /** On a busy machine a tick can take so long that the next one takes its place: such a run says nothing. */
-  async function inTime(): Promise<{ readonly results: Results; readonly stderr: string }> {
-    for (let shows = 1; ; shows++) {
+  /** On a stalled machine, a tick can take so long that it is merged into the next one. */
+  function inTime(): Promise<{ readonly results: Results; readonly stderr: string }> {
+    return retryOnStall(async () => {
       const { code, stdout, stderr } = await jobs('--ticks', String(TICKS), '--json');
       // A failure shows what happened.
       expect(code === 0 ? '' : stdout + stderr).toBe('');
       const results = JSON.parse(stdout) as Results;
-      if (results.once.merged === 0 || shows === MOST_SHOWS) return { results, stderr };
-    }
+      expect(results.once).toMatchObject({ lost: 0, repeated: 0 });
+      if (results.once.merged > 0)
+        throw new TimingFailure('A tick was merged into the next one', { delayMs: SLACK_MS });
+      return { results, stderr };
+    });
   }
 
   it(
@@ -46,6 +51,6 @@ describe('npm start -- jobs', () => {
       expect(await readdir(folder)).toEqual([]);
     },
     // Longer than the run may take: what it has said is shown then.
-    MOST_SHOWS * SALE_BOUND_MS + 30_000,
+    MAX_ATTEMPTS * SALE_BOUND_MS + 30_000,
   );
 });

@@ -10,10 +10,7 @@ import { SALE_STORES, type SaleStoreKind } from './sale.stores.js';
 
 const REQUESTS = 200;
 
-/** A process that stands still for longer than its lease has lost the lock: such a show says nothing, and is repeated. */
-const LOST = /LOCK_LOST/;
-const MOST_SHOWS = 3;
-const BOUND_MS = MOST_SHOWS * SALE_BOUND_MS + 60_000;
+const BOUND_MS = SALE_BOUND_MS + 60_000;
 
 /** The first one is what who gives no option gets: files that are thrown away. */
 const STORES: readonly (Pick<SaleStoreKind, 'name'> & Partial<SaleStoreKind>)[] = [{ name: 'files' }, ...SALE_STORES];
@@ -29,12 +26,11 @@ describe('npm start, where several have a key at once', () => {
 
   /** @returns what it told; a failure shows all that it said */
   async function runsOf<Run>(...args: readonly string[]): Promise<[unlocked: Run, locked: Run]> {
-    for (let shows = 1; ; shows++) {
-      const { code, stdout, stderr } = await npmStart(folder, [...args, '--requests', String(REQUESTS), '--json']);
-      if (LOST.test(stderr) && shows < MOST_SHOWS) continue;
-      expect(code === 0 ? '' : stdout + stderr).toBe('');
-      return (JSON.parse(stdout) as { runs: [Run, Run] }).runs;
-    }
+    const { code, stdout, stderr } = await npmStart(folder, [...args, '--requests', String(REQUESTS), '--json']);
+    expect(code === 0 ? '' : stdout + stderr).toBe('');
+    // The samples use a lease of 10 s, which outlasts the pauses of a busy machine.
+    expect(stderr).not.toContain('LOCK_LOST');
+    return (JSON.parse(stdout) as { runs: [Run, Run] }).runs;
   }
 
   async function onStore(
