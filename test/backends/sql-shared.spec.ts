@@ -5,6 +5,7 @@ import { firstSharer, Sharers } from '../../lib/backends/sql/shared/sharers.js';
 import { type AcquireRequest, isBusy, type LockBackend, Locker } from '../../lib/core/index.js';
 import { askUntil } from '../support/ask-until.js';
 import { COUNTER, countAndRead, READER } from '../support/count-together.js';
+import { assertInTime, retryOnStall } from '../support/retry-on-stall.js';
 import { boundOfRounds, oneEach, rounds } from '../support/rounds.js';
 import { withSchedulerDelay } from '../support/scheduler-delay.js';
 import { SHARED_STORE_NAMES, SHARED_STORES, type SharedStore } from './shared.stores.js';
@@ -54,48 +55,41 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
     /** Who is not told looks by itself after a second, no sooner than 750 ms. */
     const TOLD_MS = 600;
 
-    /** The quickest of a few rounds: in the others the machine may have stood still. */
-    const quickest = async (round: () => Promise<[served: Promise<unknown>, begins: () => Promise<unknown>]>) => {
-      const waited: number[] = [];
-      while (waited.length < 5) {
+    const expectNotified = (round: () => Promise<[served: Promise<unknown>, begins: () => Promise<unknown>]>) =>
+      retryOnStall(async () => {
         key = randomUUID();
         const [served, begins] = await round();
         const since = performance.now();
         await begins();
         await served;
-        waited.push(performance.now() - since);
-      }
-      return Math.min(...waited);
-    };
+        assertInTime('Waking the waiter', performance.now() - since, TOLD_MS);
+      });
 
     it('who waits for the key alone', async () => {
-      const waitedMs = await quickest(async () => {
+      await expectNotified(async () => {
         const reader = await granted(one!, { key, ...SHARED });
         const { served } = waitFor(two!, { key });
         await untilClosed(one!, key);
         return [served, () => reader.release({ used: 1 })];
       });
-      expect(waitedMs).toBeLessThan(TOLD_MS);
     });
 
     it('who waits for a place', async () => {
-      const waitedMs = await quickest(async () => {
+      await expectNotified(async () => {
         const permit = await granted(one!, { key, ...SHARED, permits: 1 });
         const { served } = waitFor(two!, { key, ...SHARED, permits: 1 });
         await untilAwaited(table, key);
         return [served, () => permit.release({ used: 1 })];
       });
-      expect(waitedMs).toBeLessThan(TOLD_MS);
     });
 
     it('who waits behind one who gives up', async () => {
-      const waitedMs = await quickest(async () => {
+      await expectNotified(async () => {
         await granted(one!, { key, ...SHARED });
         const impatient = waitFor(two!, { key });
         await untilClosed(one!, key);
         return [waitFor(one!, { key, ...SHARED }).served, () => impatient.giveUp()];
       });
-      expect(waitedMs).toBeLessThan(TOLD_MS);
     });
   });
 
@@ -131,24 +125,25 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
   });
 
   it('goes from writer to writer before readers have it who came at the same time', async () => {
-    /** So long readers give way, and then they have had their turn: a round that takes longer says nothing. */
+    /** Readers yield to writers for this long. After that, a reader may go first. */
     const GIVES_WAY_MS = 100;
-    const first: string[] = [];
-    for (let round = 0; round < 60 && first.length < 10; round++) {
+    const round = async (): Promise<void> => {
       key = randomUUID();
       const held = await granted(one!, { key });
-      const served: string[] = [];
+      const served: { role: string; afterMs: number }[] = [];
       const since = performance.now();
       const waiting = [{ key, ...SHARED }, { key }].map(async (wish) => {
         await waitFor(two!, wish).served;
-        served.push('mode' in wish ? 'reader' : 'writer');
+        served.push({ role: 'mode' in wish ? 'reader' : 'writer', afterMs: performance.now() - since });
       });
       await askUntil('a writer waits', async () => (await table.look(key))?.isWantedAlone === true);
       await held.release({ used: 1 });
       await Promise.all(waiting);
-      if (performance.now() - since < GIVES_WAY_MS) first.push(served[0] ?? 'nobody');
-    }
-    expect(first).toEqual(Array.from({ length: 10 }, () => 'writer'));
+      const { role, afterMs } = served[0]!;
+      if (role === 'reader') assertInTime('A handoff that went to the reader', afterMs, GIVES_WAY_MS);
+      expect(role).toBe('writer');
+    };
+    for (let i = 0; i < 10; i++) await retryOnStall(round);
   });
 
   it('keeps the word of who wants it alone, although somebody leaves another one who had not seen it', async () => {

@@ -3,15 +3,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { askUntil } from '../support/ask-until.js';
 import { connected } from '../support/connected.js';
+import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
 import { boundOfRounds, rounds } from '../support/rounds.js';
 import { type LossyStore, LOSSY_STORES, OPERATIONS } from './lossy.store.js';
-import { LossyRound, type Tally } from './lost-reply.rounds.js';
+import { IN_TIME, LossyRound, type Tally } from './lost-reply.rounds.js';
 
 const ROUNDS = rounds('lostReplies');
 /** So many go on side by side, each with a connection of its own. */
 const ABREAST = 10;
-/** Only a repetition that comes in time gets the same grant: on a machine that stands still, none does. */
-const MOST_ATTEMPTS = 5;
 
 const FAULTS = { acquire: 'F23', renew: 'F22', release: 'F24', enqueue: 'F22', cancel: 'F22' } as const;
 
@@ -29,9 +28,8 @@ describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: lost 
   it.each(CASES)(
     `$fault $operation: ${String(ROUNDS)} replies are lost, each is granted once`,
     async ({ operation }) => {
-      const tally: Tally = { drops: 0, repeated: 0 };
       const other = await connected(store.stage.locker());
-      const lane = async (): Promise<void> => {
+      const lane = async (tally: Tally): Promise<void> => {
         const proxy = await store.stage.proxy();
         const locker = await connected(store.stage.locker(proxy.url));
         for (let round = 0; round < ROUNDS / ABREAST; round++) {
@@ -39,13 +37,15 @@ describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: lost 
         }
         await locker.close();
       };
-      const saysNothing = (): boolean => operation === 'acquire' && tally.repeated === 0;
-      let attempts = 0;
-      do await Promise.all(Array.from({ length: ABREAST }, lane));
-      while (++attempts < MOST_ATTEMPTS && saysNothing());
+      await retryOnStall(async () => {
+        const tally: Tally = { drops: 0, repeated: 0 };
+        await Promise.all(Array.from({ length: ABREAST }, () => lane(tally)));
+        expect(tally.drops).toBe(ROUNDS);
+        // Each round has checked that a repeated request gets the same grant if it is in time, so all of them were late.
+        if (operation === 'acquire' && tally.repeated === 0)
+          throw new TimingFailure('No request was repeated in time', { delayMs: (store.leaseMs * IN_TIME) / 2 });
+      });
       await other.close();
-      expect(tally.drops).toBe(attempts * ROUNDS);
-      expect(saysNothing()).toBe(false);
     },
     boundOfRounds(120_000),
   );

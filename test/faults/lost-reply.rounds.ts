@@ -4,7 +4,7 @@ import type { TcpProxy } from '../support/tcp-proxy.js';
 import type { LossyStore, Operation } from './lossy.store.js';
 
 /** What comes with less than half its lease left is given back, and the next grant is another. */
-const IN_TIME = 2 / 5;
+export const IN_TIME = 2 / 5;
 
 export interface Tally {
   drops: number;

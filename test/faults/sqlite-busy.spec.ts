@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockFile, granted, request } from '../backends/sqlite.lock-file.js';
+import { assertInTime, retryOnStall } from '../support/retry-on-stall.js';
 import { withSchedulerDelay } from '../support/scheduler-delay.js';
 import { SQLITE_ENGINES } from '../support/sqlite-engines.js';
 
@@ -36,15 +37,14 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
   }
 
   it('every operation waits for it, and nothing else stands still', async () => {
-    // A machine may stand still in one round; a driver that stops the event loop does in each.
-    let round = await stoodStill();
-    for (let rounds = 1; rounds < 3 && round.delayMs >= round.boundMs; rounds++) {
+    await retryOnStall(async () => {
+      // A retry needs a file without the locks of the previous attempt.
       await file.remove();
       file = await LockFile.make({ engine });
       await file.open().ping();
-      round = await stoodStill();
-    }
-    expect(round.delayMs).toBeLessThan(round.boundMs);
+      const { delayMs, boundMs } = await stoodStill();
+      assertInTime('The longest turn of the event loop', delayMs, boundMs);
+    });
   });
 
   /** For how long the event loop did while every operation waited; and what it may at most. */

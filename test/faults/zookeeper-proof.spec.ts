@@ -5,6 +5,7 @@ import { type AcquireRequest, isBusy } from '../../lib/core/backend.js';
 import { Locker } from '../../lib/core/index.js';
 import { askUntil } from '../support/ask-until.js';
 import { lost } from '../support/lost.js';
+import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
 import { withSchedulerDelay } from '../support/scheduler-delay.js';
 import type { TcpProxy } from '../support/tcp-proxy.js';
 import { answerTo, asksFor, countOf, handshakesOf, messagesOf, welcomeWith } from '../support/zookeeper-messages.js';
@@ -13,7 +14,6 @@ import { ZookeeperStage } from './zookeeper.stage.js';
 const SESSION_MS = 3_000;
 /** Of the server. */
 const TICK_MS = 200;
-const ATTEMPTS = 5;
 const SESSION_EXPIRED = -112;
 
 function block(ms: number): void {
@@ -43,7 +43,7 @@ describe('zookeeper: what proves that a session lives', () => {
 
   it('a lease that was lost although its session lives on is given back: others get the key', async () => {
     const locker = stage.locker(proxy.url);
-    for (let attempt = 1; ; attempt++) {
+    await retryOnStall(async () => {
       const lease = await locker.acquire(key, { wait: '20s' });
       const handshakes = handshakesOf(proxy);
       // Longer than it may be relied on, and shorter than the session.
@@ -52,12 +52,9 @@ describe('zookeeper: what proves that a session lives', () => {
       const next = await stage.locker().acquire(key, { wait: '20s' });
       expect(next.token).toBeGreaterThan(lease.token);
       expect(await next.release()).toEqual({ released: true });
-      // On a busy machine the session may have ended after all, which says nothing about one that lives.
-      if (handshakes() === 0 || attempt === ATTEMPTS) {
-        expect(handshakes()).toBe(0);
-        return;
-      }
-    }
+      // The session outlasts the lease by a third of its timeout. The block above and the next heartbeat use part of that.
+      if (handshakes() > 0) throw new TimingFailure('The session ended with the lease', { pauseMs: SESSION_MS / 6 });
+    });
   }, 120_000);
 
   it('a ping is a write that was sent after the question: one that is under way answers an older one', async () => {

@@ -4,6 +4,7 @@ import { LockUsageError, StaleTokenError, type Lease } from '../../lib/core/inde
 import { fencedTransaction, plainTransaction } from '../../lib/backends/typeorm/index.js';
 import { fenceTableDdl } from '../../lib/fencing/index.js';
 import { askUntil } from '../support/ask-until.js';
+import { assertInTime, retryOnStall } from '../support/retry-on-stall.js';
 import { SQLITE_DRIVER_NAMES } from '../support/sqlite-engines.js';
 import { FencedStage, newLocker, rivals, sell, sold, someStock, Stock } from './fenced.stage.js';
 
@@ -101,16 +102,12 @@ describe.each(SQLITE_DRIVER_NAMES)('transactions of one process on SQLite, by %s
     const lease = await newLocker().acquire(key);
     const other = await stage.open();
     await other.query('BEGIN IMMEDIATE');
-    let turns = 0;
-    const ticks = setInterval(() => turns++, 5);
     const works = [fencedTransaction(dataSource, lease, sell(id)), plainTransaction(dataSource, sell(id))];
-    // A machine may stand still in one round; a loop that is stopped does not turn in any.
-    for (let rounds = 0; rounds < 5 && turns <= 10; rounds++) {
-      turns = 0;
-      await sleep(200);
-    }
-    clearInterval(ticks);
-    expect(turns).toBeGreaterThan(10);
+    await retryOnStall(async () => {
+      const since = performance.now();
+      for (let turn = 0; turn < 10; turn++) await sleep(5);
+      assertInTime('Running ten timers of 5 ms', performance.now() - since, 200);
+    });
     await other.query('COMMIT');
     await Promise.all(works);
     expect(await sold(dataSource, id)).toBe(2);
