@@ -7,6 +7,7 @@ const LEASE_MS = 10_000;
 const HOUR_MS = 3_600_000;
 const OWNER = 'owner';
 const NAME = nameOf(OWNER);
+const ENTRY = `${NAME}|`;
 
 /** A statement's clock stands still from its beginning, however long it waits for the table while later ones pass. */
 describe('mariadb: statements that were overtaken', () => {
@@ -30,7 +31,11 @@ describe('mariadb: statements that were overtaken', () => {
 
   it.each([
     ['a renewal', renew, [LEASE_MS, LEASE_MS, 'k', NAME]],
-    ['a repeated request', acquire, [NAME, NAME, 1, 1, LEASE_MS, LEASE_MS, NAME, NAME, NAME, 'k', NAME]],
+    [
+      'a repeated request',
+      acquire,
+      [NAME, 1, NAME, 1, NAME, ENTRY, ENTRY, ENTRY, NAME, LEASE_MS, LEASE_MS, 'k', NAME, ENTRY, 0],
+    ],
   ])(
     '%s that comes late does not shorten the lease, and ends one of a clock that was ahead',
     async (_, sql, values) => {

@@ -1,10 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Lease } from '../../lib/core/index.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
+import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
 import { RedisStage } from './redis.stage.js';
 
 const LEASE_MS = 600;
-const MOST_ROUNDS = 3;
 const OPTIONS = { lease: LEASE_MS, wait: 20_000 };
 
 /** What was held is gone, and nobody has handed it over: whoever looks first finds out whose turn it is. */
@@ -35,15 +34,16 @@ describe('redis: a lease ends by itself while others wait', () => {
   });
 
   it('those who share it have it once each, and keep it', async () => {
-    for (let round = 1; ; round++) {
-      const key = `k${round}`;
-      const { result, delayMs } = await withSchedulerDelay(() => shareAfterTheEnd(key));
-      // Who stands still for that long loses its leases, as it should: this round says nothing.
-      if (delayMs > LEASE_MS / 3 && round < MOST_ROUNDS) continue;
-      expect(result).toEqual({ states: ['held', 'held', 'held'], places: 3 });
+    let round = 0;
+    await retryOnStall(async () => {
+      const key = `k${round++}`;
+      const result = await shareAfterTheEnd(key);
+      if (result.states.some((state) => state !== 'held')) {
+        throw new TimingFailure('A reader could not renew its lease', { pauseMs: LEASE_MS / 6 });
+      }
+      expect(result.places).toBe(3);
       expect(await stage.locker().tryAcquire(key)).toBeDefined();
-      return;
-    }
+    });
   });
 
   /** Three readers wait for a key whose lease ends, and have it for longer than a lease. */

@@ -1,10 +1,11 @@
 import type { Contender } from '../support/contender.js';
 import { RedisStage } from './redis.stage.js';
+import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
 import { boundOfRounds, rounds } from '../support/rounds.js';
 
 const ROUNDS = rounds('stalePushes');
 /** Those who wait keep their places as long as a lease, also on a machine that stands still for a moment. */
-const OPTIONS = { lease: 400, wait: 10_000 };
+const OPTIONS = { lease: 600, wait: 10_000 };
 
 /** A grant that lay in the socket of a stopped process is not worth the moment it is read. */
 describe('redis: SIGSTOP of a waiter to whom the key is then granted', () => {
@@ -21,8 +22,7 @@ describe('redis: SIGSTOP of a waiter to whom the key is then granted', () => {
   it(
     `never runs on it once it has gone on to the next, ${String(ROUNDS)} times`,
     async () => {
-      let said = 0;
-      for (let round = 0; said < ROUNDS && round < 2 * ROUNDS; round++) {
+      const round = async (): Promise<void> => {
         const [holder, head, next] = contenders;
         await holder.acquire('order', { ...OPTIONS, lease: 5_000 });
         const awaited = head.acquire('order', OPTIONS);
@@ -41,15 +41,15 @@ describe('redis: SIGSTOP of a waiter to whom the key is then granted', () => {
         const served = await awaited;
         await head.release();
 
-        // The machine stood still until the first place had ended: the grant was the next one's, and the round says nothing.
-        if (BigInt(followed.token) === stale) continue;
-        said++;
-        expect(BigInt(followed.token)).toBeGreaterThan(stale);
         expect(first).toBeUndefined();
         expect(BigInt(served.token)).toBeGreaterThan(BigInt(followed.token));
         expect(BigInt(served.at)).toBeGreaterThan(releasedAt);
-      }
-      expect(said).toBe(ROUNDS);
+        if (BigInt(followed.token) === stale) {
+          throw new TimingFailure('The first queue entry expired before the release', { delayMs: OPTIONS.lease / 2 });
+        }
+        expect(BigInt(followed.token)).toBeGreaterThan(stale);
+      };
+      for (let i = 0; i < ROUNDS; i++) await retryOnStall(round);
     },
     boundOfRounds(120_000),
   );

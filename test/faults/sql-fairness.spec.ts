@@ -4,6 +4,7 @@ import { type Engine, SqlStage } from '../backends/sql.stage.js';
 import { askUntil } from '../support/ask-until.js';
 import { connected } from '../support/connected.js';
 import { latency } from '../support/proxy/toxics.js';
+import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
 import { storeOf } from '../support/store-of.js';
 
 /** Waiters that fit into the row of a key, beside its holder. */
@@ -61,20 +62,24 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
       const looping = await connected(stage.locker(proxy.url));
       const waiter = await connected(stage.locker(proxy.url));
       proxy.add(latency({ latencyMs: roundTripMs / 2 }));
-      const overtaken: number[] = [];
-      for (let round = 0; round < WAITS; round++) {
-        const key = `hot-${round}`;
+      let keys = 0;
+      const waitOnce = async (phaseMs: number): Promise<void> => {
+        const key = `hot-${keys++}`;
         const hot = new HotKey(key, [looping]);
         try {
           await hot.untilGrants(1);
-          await pause((2 * roundTripMs * round) / WAITS);
+          await pause(phaseMs);
           const before = hot.grants;
-          overtaken.push(await waiter.using(key, () => hot.grants - before));
+          const overtaken = await waiter.using(key, () => hot.grants - before);
+          if (overtaken <= 3) return;
+          // An undelayed waiter is overtaken at most twice, and each further grant takes two round trips.
+          const delayMs = (overtaken - 3) * 2 * roundTripMs;
+          throw new TimingFailure(`The waiter was overtaken ${overtaken} times`, { delayMs });
         } finally {
           await hot.stop();
         }
-      }
-      expect(overtaken.filter((grants) => grants > 3)).toEqual([]);
+      };
+      for (let i = 0; i < WAITS; i++) await retryOnStall(() => waitOnce((2 * roundTripMs * i) / WAITS));
     },
     120_000,
   );

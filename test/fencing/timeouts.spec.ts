@@ -27,20 +27,21 @@ describe.each([
       const backend = await startHandoffStage(name);
       const locker = new Locker(await storeOf(backend.url));
       try {
-        // With the fence row in place, the next transaction starts immediately after its grant.
-        await locker.using(key, (lease) => fencedTransaction(dataSource, lease, () => Promise.resolve()));
         const holder = await backend.stage.contender();
-        await holder.acquire(key, LONG);
-        const selling = locker.using(key, LONG, (lease) =>
-          fencedTransaction(dataSource, lease, async (manager) => {
-            await pause(backend.provisionalMs + 1_000);
-            await sell(id)(manager);
-          }),
-        );
-        await backend.untilQueued(key, 1);
-        await holder.release();
-        await selling;
-        expect(await sold(dataSource, id)).toBe(1);
+        // The first round creates the fence row and prepares the statements, so the second transaction begins right after its grant.
+        for (const callMs of [0, backend.provisionalMs + 1_000]) {
+          await holder.acquire(key, LONG);
+          const selling = locker.using(key, LONG, (lease) =>
+            fencedTransaction(dataSource, lease, async (manager) => {
+              await pause(callMs);
+              await sell(id)(manager);
+            }),
+          );
+          await backend.untilQueued(key, 1);
+          await holder.release();
+          await selling;
+        }
+        expect(await sold(dataSource, id)).toBe(2);
       } finally {
         await locker.close();
         await backend.stage.stop();
