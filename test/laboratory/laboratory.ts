@@ -9,7 +9,6 @@ import type { Figures } from './checker/figures.js';
 import type { Violation } from './checker/rule.js';
 import { pausesInVain } from './checker/struck.rule.js';
 import { untilCalm, untilClean, untilClosed } from './endings.js';
-import { OURS } from './contestants/index.js';
 import type { Fault, Rig } from './faults/fault.js';
 import { IN_MEMORY } from '../support/in-memory.js';
 import { readHistory } from './history/read-history.js';
@@ -32,7 +31,6 @@ export interface RunOptions {
   readonly seed: number;
   /** How long the nemesis is at work. */
   readonly ms: number;
-  readonly library?: string | undefined;
   /** How many contend. */
   readonly processes?: number | undefined;
   /** Default: the lease of the fault, or of the store. */
@@ -42,13 +40,14 @@ export interface RunOptions {
 
 /** What a run came to. */
 export interface Run extends Figures {
-  readonly library: string;
   readonly store: string;
   readonly fault: string;
   readonly seed: number;
   /** With the history; kept where a rule was broken. */
   readonly folder: string;
   readonly violations: readonly Violation[];
+  /** Whether this backend cannot keep some rule under this fault. */
+  readonly hasKnownLimit: boolean;
   /** What broke a rule that this kind of store cannot keep under this fault. */
   readonly excused: readonly Violation[];
   /** Acknowledged writes that were overwritten unread. */
@@ -61,11 +60,11 @@ export interface Run extends Figures {
 
 /** One fault, again and again, over processes that contend for two keys of one store; then the history is judged. */
 export async function runFault(options: RunOptions): Promise<Run> {
-  const { store, fault, seed, library = OURS, processes = USUAL_PROCESSES } = options;
+  const { store, fault, seed, processes = USUAL_PROCESSES } = options;
   const folder = await mkdtemp(join(IN_MEMORY, 'nestjs-locked-laboratory-'));
   const random = seeded(seed);
   const leaseMs = options.leaseMs ?? fault.leaseMs?.(store.kind) ?? store.kind.leaseMs;
-  const url = library === OURS ? store.url(leaseMs) : (store.adminUrl ?? store.url(leaseMs));
+  const url = store.url(leaseMs);
   const proxies = store.kind.hasWire ? await Promise.all(repeat(processes, () => TcpProxy.start(url))) : [];
   const keys = ['a', 'b'].map((name) => `${fault.id}-${seed}-${name}`);
   const clocks = fault.ownClocks
@@ -76,7 +75,7 @@ export async function runFault(options: RunOptions): Promise<Run> {
   let unwatch: (() => void) | undefined;
   try {
     team = await Team.start({
-      task: { library, leaseMs, waitMs: 5 * leaseMs, keys, clients: CLIENTS },
+      task: { leaseMs, waitMs: 5 * leaseMs, keys, clients: CLIENTS },
       manner: { habits: fault.habits ?? USUAL_HABITS, longThoughts: LONG_THOUGHTS },
       ...{ processes, folder, seed, urlOf: (place) => proxies[place]?.url ?? url },
       environmentOf: (place) => clocks[place]?.environment ?? {},
@@ -99,16 +98,16 @@ export async function runFault(options: RunOptions): Promise<Run> {
   found.push(...registerOf(team));
   const { violations, excused, figures } = check(await readHistory(folder), {
     ...{ leaseMs, isHarmless: fault.isHarmless ?? false, blocksLoops: fault.blocksLoops ?? false },
-    ...{ isOurs: library === OURS, excuse: fault.excuses?.(store.kind), found },
-    // Other libraries have no habits but the plain one.
-    isShownBy: fault.habits && library !== OURS ? undefined : (event) => fault.isShownBy?.(event) ?? false,
+    ...{ excuse: fault.excuses?.(store.kind), found },
+    isShownBy: (event) => fault.isShownBy?.(event) ?? false,
   });
   const { staleRefused } = team.bank;
   const lost = { plainLost: team.bank.lost('plain'), fencedLost: team.bank.lost('fenced') };
   const inVain = fault.stopsHolders ? pausesInVain({ ...figures, ...lost, staleRefused }) : [];
   const run: Run = {
-    ...{ library, store: store.kind.name, fault: fault.id, seed, folder, ...figures },
+    ...{ store: store.kind.name, fault: fault.id, seed, folder, ...figures },
     ...{ violations: [...violations, ...inVain], excused, ...lost, staleRefused, processes },
+    hasKnownLimit: fault.excuses !== undefined,
   };
   await keepOrForget(folder, run);
   return run;

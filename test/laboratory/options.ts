@@ -2,14 +2,12 @@ import { Command, InvalidArgumentError } from 'commander';
 import { FAULTS } from './faults/index.js';
 import type { Fault } from './faults/fault.js';
 import { USUAL_PROCESSES } from './laboratory.js';
-import { LIBRARIES, OURS } from './contestants/index.js';
 import { STORES } from './stores/index.js';
 import type { StoreKind } from './stores/store-kind.js';
 
 export interface Options {
   readonly stores: readonly StoreKind[];
   readonly faults: readonly Fault[];
-  readonly libraries: readonly string[];
   readonly seeds: readonly number[];
   /** How long the nemesis is at work in each run, in ms. */
   readonly ms: number;
@@ -22,7 +20,6 @@ export interface Options {
 interface Given {
   readonly backend?: readonly string[];
   readonly fault?: readonly string[];
-  readonly library: readonly string[];
   readonly all?: true;
   readonly report?: true;
   readonly seed: number;
@@ -36,7 +33,7 @@ const EPILOGUE = `
 Exit code: 0 every rule was kept, 1 one was broken, 2 it could not run.
 
 Examples: npm run faults -- --backend redis --fault pause --seed 7 --minutes 1
-          npm run faults -- --all --seeds 5 --report`;
+          npm run faults -- --all --report`;
 
 /** Reads the command line; ends the process with 2 where it is wrong, with 0 after \`--help\`. */
 export function readOptions(argv: readonly string[]): Options {
@@ -44,18 +41,16 @@ export function readOptions(argv: readonly string[]): Options {
     .description('Breaks lock stores, networks and processes, again and again, and judges what locks did meanwhile.')
     .option('--backend <names...>', `which stores: ${[...new Set(STORES.map(({ name }) => name))].join(', ')}`)
     .option('--fault <names...>', `which faults: ${FAULTS.map(({ id, name }) => `${name} (${id})`).join(', ')}`)
-    .option('--library <names...>', `which libraries: ${Object.keys(LIBRARIES).join(', ')}`, [OURS])
     .option('--all', 'every fault on every store')
     .option('--seed <number>', 'seed of the first run', wholeNumber, 1)
     .option('--seeds <number>', 'how many runs of each, every one with the next seed', wholeNumber, 1)
     .option('--minutes <number>', 'how long each run goes on', minutes, 0.05)
     .option('--processes <number>', 'how many processes contend', processes, USUAL_PROCESSES)
+    .option('--lease <ms>', 'override the lease of every run', wholeNumber)
     .option(
-      '--lease <ms>',
-      'another lease than the short one of each store; SQL queues need more than 2500',
-      wholeNumber,
+      '--report',
+      'write the results to docs/faults.md; without a selection, only render the stored results again',
     )
-    .option('--report', 'write what came of it into docs/faults.md; alone: write that page anew')
     .addHelpText('after', EPILOGUE)
     .allowExcessArguments(false)
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
@@ -63,6 +58,9 @@ export function readOptions(argv: readonly string[]): Options {
   const given = program.opts<Given>();
   const isAnyChosen = given.all ?? given.backend ?? given.fault;
   if (!isAnyChosen && !given.report) program.error('error: say which: --backend, --fault, or --all.');
+  if (given.report && (given.lease !== undefined || given.processes !== USUAL_PROCESSES)) {
+    program.error('error: the report describes the default setup. Remove --lease and --processes, or --report.');
+  }
   const refuse = (what: string, name: string) => program.error(`error: there is no ${what} called ${name}.`);
   const stores = chosen(
     STORES,
@@ -76,17 +74,10 @@ export function readOptions(argv: readonly string[]): Options {
     ({ id, name }) => [id, name],
     (name) => refuse('fault', name),
   );
-  const libraries = chosen(
-    Object.keys(LIBRARIES),
-    given.library,
-    (name) => [name],
-    (name) => refuse('library', name),
-  );
   const seeds = Array.from({ length: given.seeds }, (_, i) => given.seed + i);
   return {
     stores,
     faults,
-    libraries,
     seeds,
     ms: given.minutes * 60_000,
     processes: given.processes,

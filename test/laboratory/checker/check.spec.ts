@@ -158,7 +158,7 @@ describe('the checker', () => {
       ['waiting'],
       [
         [0, 'A', asked('a', 1_000)],
-        [6_000, 'A', refused('a')],
+        [6_000, 'A', refused('a', 'LOCK_TIMEOUT')],
       ],
     ],
     [
@@ -167,7 +167,7 @@ describe('the checker', () => {
       [
         [0, 'A', asked('a', 1_000)],
         [10, 'A', hungUp('a')],
-        [70, 'A', refused('a')],
+        [70, 'A', refused('a', 'LOCK_ABORTED')],
       ],
     ],
     [
@@ -229,7 +229,7 @@ describe('the checker', () => {
       [
         [0, 'A', asked('a', 1_000)],
         [5_500, 'A', late(4_500)],
-        [5_500, 'A', refused('a')],
+        [5_500, 'A', refused('a', 'LOCK_TIMEOUT')],
       ],
     ],
     [
@@ -238,10 +238,10 @@ describe('the checker', () => {
         [0, 'A', asked('a', 1_000)],
         [0, 'A', asked('b', 1_000)],
         [10, 'A', hungUp('a')],
-        [29, 'A', refused('a')],
+        [29, 'A', refused('a', 'LOCK_ABORTED')],
         [30, 'A', hungUp('b')],
         [330, 'A', late(295)],
-        [330, 'A', refused('b')],
+        [330, 'A', refused('b', 'LOCK_ABORTED')],
       ],
     ],
   ])('%s', (_, script) => {

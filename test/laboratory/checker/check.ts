@@ -28,8 +28,6 @@ export interface Conditions {
   readonly isHarmless?: boolean;
   /** Whether what was done stops event loops or keeps them at work. */
   readonly blocksLoops?: boolean;
-  /** Whether the library is ours, whose errors are known. */
-  readonly isOurs?: boolean;
   readonly excuse?: Excuse | undefined;
   /** What was seen beside the history. */
   readonly found?: readonly Violation[];
@@ -44,15 +42,7 @@ export interface Conditions {
  * @param events in the order of time
  */
 export function check(events: readonly HistoryEvent[], conditions: Conditions): Verdict {
-  const {
-    leaseMs,
-    isHarmless = false,
-    blocksLoops = false,
-    isOurs = false,
-    isShownBy,
-    excuse,
-    found = [],
-  } = conditions;
+  const { leaseMs, isHarmless = false, blocksLoops = false, isShownBy, excuse, found = [] } = conditions;
   const claims = new Claims();
   const spells = new LateSpells();
   const strikes = new Strikes();
@@ -78,8 +68,8 @@ export function check(events: readonly HistoryEvent[], conditions: Conditions): 
     ...tokensOutOfOrder(byKey),
     ...waiting.violations(spells),
     ...hangUps.violations(spells),
-    ...(isOurs ? errors.violations() : []),
-    ...(isOurs && isHarmless ? errors.needless(byKey, spells, leaseMs) : []),
+    ...errors.violations(),
+    ...(isHarmless ? errors.needless(byKey, spells, leaseMs) : []),
     ...toldTooLate(claims.all, spells),
     ...(isHarmless ? needlessLosses(claims.all, spells, leaseMs) : []),
     ...rules.flatMap((rule) => rule.violations()),

@@ -30,7 +30,7 @@ describe('the errors that our own library answers with', () => {
     ],
     ['an error of the driver', 'ECONNRESET', [[0, 'A', asked('a', 100)]]],
   ])('are wrong: %s', (_, code, script) => {
-    expect(broken([...script, [101, 'A', refused('a', code)]], { isOurs: true })).toEqual(['errors']);
+    expect(broken([...script, [101, 'A', refused('a', code)]])).toEqual(['errors']);
   });
 
   it.each<[string, Script]>([
@@ -60,7 +60,7 @@ describe('the errors that our own library answers with', () => {
     ],
     ['LOCK_BACKEND', [[90, 'A', asked('a', 100)]]],
   ])('are right where that has happened: %s', (code, script) => {
-    expect(broken([...script, [101, 'A', refused('a', code)]], { isOurs: true })).toEqual([]);
+    expect(broken([...script, [101, 'A', refused('a', code)]])).toEqual([]);
   });
 
   it('say to nobody who waits for a free key that it was taken', () => {
@@ -73,14 +73,14 @@ describe('the errors that our own library answers with', () => {
       [1, 'B', granted('b', '5', 300)],
       [50, 'B', over('b', 300)],
     ];
-    const judged = (from: number): string[] => broken([...held, ...waits(from)], { isOurs: true, isHarmless: true });
+    const judged = (from: number): string[] => broken([...held, ...waits(from)], { isHarmless: true });
     expect([judged(60), judged(400)]).toEqual([[], ['errors']]);
   });
 
   it('blame the store nowhere where nothing is wrong with it', () => {
     const judged = (...between: Script): string[] => {
       const script: Script = [[1, 'A', asked('a', 100)], ...between, [101, 'A', refused('a', 'LOCK_BACKEND')]];
-      return broken(script, { isOurs: true, isHarmless: true });
+      return broken(script, { isHarmless: true });
     };
     expect(judged()).toEqual(['errors']);
     // The laboratory stood still, or a processor was away, and perhaps the server with it.
@@ -99,14 +99,6 @@ describe('the errors that our own library answers with', () => {
       [50, 'A', notReleased('a', code)],
       [60, 'A', lost('a', 300)],
     ];
-    expect(broken(script, { isOurs: true, isHarmless }).filter((rule) => rule === 'errors')).toEqual(rules);
-  });
-
-  it('are not looked at in other libraries', () => {
-    const script: Script = [
-      [0, 'A', asked('a', 100)],
-      [10, 'A', refused('a', 'ExecutionError')],
-    ];
-    expect(broken(script)).toEqual([]);
+    expect(broken(script, { isHarmless }).filter((rule) => rule === 'errors')).toEqual(rules);
   });
 });

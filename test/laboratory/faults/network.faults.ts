@@ -78,25 +78,25 @@ export const networkFaults: readonly Fault[] = [
   onWire(
     'F20',
     'reset',
-    'connections ended: at once, in the middle, for one side only',
+    'connections are reset, cut mid-message or left half-open',
     (proxy, rig) => rig.oneOf(ENDINGS)(proxy, rig),
     { metAt: endsAt },
   ),
-  onWire('F21', 'blackhole', 'nothing passes, either way, and nobody is told', (proxy) => proxy.add(blackhole())),
-  onWire('F22', 'one-way', 'requests arrive, answers do not, or the other way round', (proxy, { oneOf }) =>
+  onWire('F21', 'blackhole', 'a network partition silently blocks both directions', (proxy) => proxy.add(blackhole())),
+  onWire('F22', 'one-way', 'a network partition blocks one direction', (proxy, { oneOf }) =>
     proxy.add(blackhole(), oneOf(['toServer', 'toClient'] as const)),
   ),
   onWire(
     'F23',
     'lost-replies',
-    'requests are served, their answers lost, with the connection or without',
+    'the server executes a request, but the reply is lost',
     (proxy, rig, onLost) => proxy.add(lostReplies({ how: rig.oneOf(['cut', 'silence'] as const), times: 1, onLost })),
     { metAt: () => () => 0 },
   ),
   onWire(
     'F25',
     'latency',
-    'everything up to a twelfth of the lease late, each way, give or take a half',
+    'latency of up to a twelfth of the lease in each direction',
     (proxy, { random, leaseMs }) => {
       const latencyMs = (random() * leaseMs) / 18;
       proxy.add(latency({ latencyMs, jitterMs: latencyMs / 2, random }));
@@ -106,17 +106,21 @@ export const networkFaults: readonly Fault[] = [
   onWire(
     'F26',
     'drip',
-    'data in slices of a few bytes',
+    'data arrives a few bytes at a time',
     (proxy, { random }) => proxy.add(slicer({ averageBytes: 5, variation: 4, delayMs: 0.1, random })),
     { isHarmless: true },
   ),
-  onWire('F27', 'thin-line', '32 kB a second, or a third of all packets sent again', (proxy, { random, oneOf }) =>
-    proxy.add(oneOf([bandwidth({ kbPerSecond: 32 }), packetLoss({ probability: 0.3, random })])),
+  onWire(
+    'F27',
+    'thin-line',
+    'bandwidth is limited to 32 kB/s, or 30 % of packets are retransmitted',
+    (proxy, { random, oneOf }) =>
+      proxy.add(oneOf([bandwidth({ kbPerSecond: 32 }), packetLoss({ probability: 0.3, random })])),
   ),
   {
     id: 'F28',
     name: 'deaf',
-    what: 'the connections that wake waiters cut',
+    what: 'the connections that notify waiters are closed',
     applies: withTrouble('F28'),
     isHarmless: true,
     async bout({ store, leases }) {
@@ -128,7 +132,7 @@ export const networkFaults: readonly Fault[] = [
   {
     id: 'F29',
     name: 'moved',
-    what: 'the server has moved: connections end, and the next ones lead elsewhere',
+    what: 'connections are reset and the server address changes',
     applies: withWire,
     async bout({ proxies, store, leaseMs, oneOf, leases }) {
       const proxy = oneOf(proxies);

@@ -9,7 +9,7 @@ export const processFaults: readonly Fault[] = [
   {
     id: 'F01',
     name: 'kill',
-    what: 'kill -9 of a process, and another in its place',
+    what: 'a process is killed with SIGKILL and replaced',
     applies: everywhere,
     async bout({ team, place, leases }) {
       const victim = place();
@@ -22,7 +22,7 @@ export const processFaults: readonly Fault[] = [
   {
     id: 'F02',
     name: 'pause',
-    what: 'SIGSTOP beyond the lease, then SIGCONT',
+    what: 'a process is paused (SIGSTOP) for longer than the lease',
     applies: everywhere,
     stopsHolders: true,
     blocksLoops: true,
@@ -41,7 +41,7 @@ export const processFaults: readonly Fault[] = [
   {
     id: 'F03',
     name: 'block',
-    what: 'an event loop that stands still for up to two leases',
+    what: 'an event loop is blocked for up to two leases',
     applies: everywhere,
     blocksLoops: true,
     isShownBy: (event) => event.op === 'late' && event.ms > STANDSTILL_MS,
@@ -54,7 +54,7 @@ export const processFaults: readonly Fault[] = [
   {
     id: 'F04',
     name: 'starve',
-    what: 'four processes that never rest beside the team',
+    what: 'four busy processes compete for the CPU',
     applies: everywhere,
     async bout({ leases }) {
       const stop = startBusyProcesses(4);
@@ -65,7 +65,7 @@ export const processFaults: readonly Fault[] = [
   {
     id: 'F10',
     name: 'shutdown',
-    what: 'an orderly shutdown with locks held and waited for',
+    what: 'a process shuts down while it holds and awaits locks',
     applies: everywhere,
     isHarmless: true,
     async bout({ team, place, leases }) {
@@ -79,7 +79,7 @@ export const processFaults: readonly Fault[] = [
   {
     id: 'F11',
     name: 'exit',
-    what: 'process.exit() with locks held and waited for',
+    what: 'a process calls process.exit() while it holds and awaits locks',
     applies: everywhere,
     async bout({ team, place, leases }) {
       const victim = place();

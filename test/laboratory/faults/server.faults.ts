@@ -22,7 +22,7 @@ export const serverFaults: readonly Fault[] = [
   {
     id: 'F40',
     name: 'restart',
-    what: 'kill -9 of the server, and a restart with its data',
+    what: 'the server is killed and restarts with its data',
     applies: withServer,
     async bout({ store: { server }, leases }) {
       await server!.kill();
@@ -35,7 +35,7 @@ export const serverFaults: readonly Fault[] = [
   {
     id: 'F41',
     name: 'amnesia',
-    what: 'kill -9 of the server, and a restart without its data',
+    what: 'the server is killed and restarts without its data',
     applies: withServer,
     async bout({ store, leases }) {
       await store.server!.restart('lost');
@@ -50,7 +50,7 @@ export const serverFaults: readonly Fault[] = [
   {
     id: 'F42',
     name: 'frozen-server',
-    what: 'SIGSTOP of the server beyond the lease, then SIGCONT',
+    what: 'the server is paused (SIGSTOP) for up to 2.5 leases',
     applies: withServer,
     async bout({ store: { server }, leases }) {
       server!.signal('SIGSTOP');
@@ -60,12 +60,12 @@ export const serverFaults: readonly Fault[] = [
       return 1;
     },
   },
-  trouble('F44', 'leader-killed', 'kill -9 of the master or the leader'),
-  trouble('F45', 'minority', 'a master without its replicas, or a server without the others'),
-  trouble('F49', 'out-of-memory', 'a server that is full and refuses to write'),
-  trouble('F51', 'no-connections', 'no connection is left, and those that there are end'),
-  trouble('F52', 'forgetful', 'scripts forgotten, or a server that only reads'),
+  trouble('F44', 'leader-killed', 'the Redis master or the ZooKeeper leader is killed'),
+  trouble('F45', 'minority', 'a Redis master lacks replicas, or a ZooKeeper follower is isolated'),
+  trouble('F49', 'out-of-memory', 'the server is out of memory and rejects writes'),
+  trouble('F51', 'no-connections', 'the server closes connections and is at its connection limit'),
+  trouble('F52', 'forgetful', 'the script cache is flushed, or the database rejects writes'),
   // What an administrator frees is granted at once; who held it hears with the next renewal or heartbeat, and hands it over
   // from turn to turn until then.
-  trouble('F53', 'admin-deletes', 'an administrator frees what is held', [0.3, 1], forgottenLease),
+  trouble('F53', 'admin-deletes', 'an administrator deletes held locks', [0.3, 1], forgottenLease),
 ];

@@ -12,9 +12,9 @@ const habit = (id: string, name: Habit, what: string): Fault => ({
 });
 
 export const userFaults: readonly Fault[] = [
-  habit('F05', 'throws', 'work that throws'),
-  habit('F06', 'releases-twice', 'leases that are released twice, at once and later'),
-  habit('F07', 'aborts', 'callers that hang up while they wait'),
-  habit('F13', 'joins', 'work that takes its own key again, in siblings'),
-  { ...habit('F65', 'never-settles', 'work that never settles, bounded by maxHold'), isHarmless: false },
+  habit('F05', 'throws', 'the work throws'),
+  habit('F06', 'releases-twice', 'a lease is released several times, concurrently and later'),
+  habit('F07', 'aborts', 'callers abort while they wait'),
+  habit('F13', 'joins', 'concurrent reentrant calls take the key of their caller'),
+  { ...habit('F65', 'never-settles', 'the work never settles and is ended by maxHold'), isHarmless: false },
 ];

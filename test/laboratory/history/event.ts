@@ -26,7 +26,6 @@ export interface Bounded {
 export type ClientEvent = OfCall &
   (
     | { readonly op: 'acquire'; readonly phase: 'invoke'; readonly waitMs: number }
-    /** A library without fencing tokens has none to tell. */
     | ({
         readonly op: 'acquire';
         readonly phase: 'ok';

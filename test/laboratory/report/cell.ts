@@ -1,15 +1,17 @@
 import type { RuleName, Violation } from '../checker/rule.js';
 import type { Run } from '../laboratory.js';
+import type { Source } from './source.js';
 
 type Counts = Partial<Record<RuleName, number>>;
 
-/** What all runs of one library on one kind of store under one fault came to. */
-export interface Cell {
-  readonly library: string;
+/** The results of one fault on one backend, summed over all seeds. */
+export interface Cell extends Source {
   readonly store: string;
   readonly fault: string;
+  /** Whether the backend cannot keep some rule under this fault, even if these runs did not show it. */
+  readonly hasKnownLimit: boolean;
   readonly seeds: number;
-  /** How long the nemesis was at work in each run. */
+  /** The minimum time for which faults were injected in each run. */
   readonly seconds: number;
   readonly faults: number;
   readonly grants: number;
@@ -26,20 +28,20 @@ export interface Cell {
   readonly excused: Counts;
 }
 
-export function cellsOf(runs: readonly Run[], ms: number): Cell[] {
+export function cellsOf(runs: readonly Run[], ms: number, source: Source): Cell[] {
   const groups = new Map<string, Run[]>();
   for (const run of runs) {
-    const key = `${run.library} ${run.store} ${run.fault}`;
+    const key = `${run.store} ${run.fault}`;
     groups.set(key, [...(groups.get(key) ?? []), run]);
   }
-  return [...groups.values()].map((group) => cellOf(group, ms));
+  return [...groups.values()].map((group) => cellOf(group, ms, source));
 }
 
-function cellOf(runs: readonly Run[], ms: number): Cell {
+function cellOf(runs: readonly Run[], ms: number, source: Source): Cell {
   const sum = (of: (run: Run) => number): number => runs.reduce((total, run) => total + of(run), 0);
-  const { library, store, fault } = runs[0] as Run;
+  const { store, fault, hasKnownLimit } = runs[0] as Run;
   return {
-    ...{ library, store, fault, seeds: runs.length, seconds: ms / 1_000 },
+    ...{ store, fault, ...source, hasKnownLimit, seeds: runs.length, seconds: ms / 1_000 },
     faults: sum(({ faults }) => faults),
     grants: sum(({ grants }) => grants),
     losses: sum(({ losses }) => losses),
@@ -66,6 +68,9 @@ function countsOf(violations: readonly Violation[]): Counts {
   return counts;
 }
 
-export function isClean({ violations }: Cell): boolean {
-  return Object.keys(violations).length === 0;
+export type Outcome = 'passed' | 'limited' | 'failed';
+
+export function outcomeOf({ violations, hasKnownLimit }: Cell): Outcome {
+  if (Object.keys(violations).length > 0) return 'failed';
+  return hasKnownLimit ? 'limited' : 'passed';
 }

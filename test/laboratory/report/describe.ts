@@ -1,4 +1,3 @@
-import { OURS } from '../contestants/index.js';
 import { FAULTS } from '../faults/index.js';
 import type { Run } from '../laboratory.js';
 
@@ -7,7 +6,7 @@ const SHOWN = 3;
 
 /** A run in a line, and what it broke in further ones. */
 export function describe(run: Run): string {
-  const { library, fault, store, seed, violations, excused } = run;
+  const { fault, store, seed, violations, excused } = run;
   const name = FAULTS.find(({ id }) => id === fault)?.name ?? fault;
   const facts = [
     `${run.faults} faults`,
@@ -24,13 +23,12 @@ export function describe(run: Run): string {
   if (excused.length > 0)
     lines.push(`    ${excused.length} excused by what the store is, such as: ${excused[0]!.what}`);
   const mark = violations.length === 0 ? '✓' : '✗';
-  return [`${mark} ${fault} ${name}, ${library} on ${store}, seed ${seed}: ${facts.join('; ')}`, ...lines].join('\n');
+  return [`${mark} ${fault} ${name} on ${store}, seed ${seed}: ${facts.join('; ')}`, ...lines].join('\n');
 }
 
 /** The command that does the same again. */
-export function replayOf({ library, fault, store, seed, processes }: Run, ms: number, leaseMs?: number): string {
+export function replayOf({ fault, store, seed, processes }: Run, ms: number, leaseMs?: number): string {
   const lease = leaseMs === undefined ? '' : ` --lease ${leaseMs}`;
-  const whose = library === OURS ? '' : ` --library ${library}`;
   const what = `--backend ${store} --fault ${fault} --seed ${seed} --minutes ${ms / 60_000} --processes ${processes}`;
-  return `npm run faults -- ${what}${lease}${whose}`;
+  return `npm run faults -- ${what}${lease}`;
 }

@@ -1,76 +1,68 @@
-/* What docs/faults.md says between its tables. */
+/* The prose of docs/faults.md. */
 
-export const FOREWORD = `# Faults
+export const INTRODUCTION = `# Fault tests
 
-What locks do on their worst days, and how that is known. This page is written by a command, from runs:
+The fault harness kills and pauses processes, breaks connections and restarts servers while several processes compete for the same
+locks. It then checks the recorded history against the [rules](#rules) below.
 
 \`\`\`sh
-npm run faults -- --all --seeds 5 --report                               # every fault on every store: about an hour
-npm run faults -- --backend redis --fault pause --seed 7 --minutes 1     # one of them
+npm run faults -- --backend redis --fault pause --seed 7 --minutes 1   # one fault on one backend
+npm run faults -- --all --report                                       # the whole matrix; generates this page
 \`\`\`
 
-Each run has four processes with two clients each. They lock the same two keys of one store: most of the time each alone, now and then
-shared or with permits. Each process connects
-through a proxy of its own. Faults come in bouts, at times that a random seed decides. Every process writes down what it
-asks for and what it is told. All share one monotonic clock, so the order of events is known. After some seconds all
-faults end, the processes close, and the history is checked:
+\`npm test\` runs each fault briefly on one backend, and \`npm run test:all\` on every backend it applies to. A failed run prints the
+command that repeats it. The harness is in \`test/laboratory\`.`;
 
-- **overlap**: nobody relies on a key while somebody else does, unless both share it; no more rely on it than it has permits. A claim lasts from its grant until its release is asked for,
-  its loss is told, its process ends, or its lease does.
-- **tokens**: each grant that is worth anything has a larger token than the one before; no token is given twice. **owners**: no
-  two processes ask in the name of one owner.
-- **register**: a counter that is fenced by tokens loses no write that it has acknowledged. A second one that trusts its lock
-  shows what the fence is for.
-- **waiting**: every call ends, within 100 ms of its wait; who hangs up is answered within 20 ms. **recovery**: once the faults
-  are over, every key is granted again. **void**: a run in which the fault struck nobody shows nothing.
-- **residue**: processes end by themselves after \`close()\`; two leases later nothing is left in the store.
-- **trouble**: no rejection that nobody handles, no exception, no warning. **blocking**: no event loop stands still, for work
-  or for anything else. **renewals**: what was given back is not renewed.
-- **errors**: each error has its cause. A time-out comes only after \`wait\` has passed, a shutdown error only from a
-  process that closes, and an error of the store only when the store has a fault. There are no other errors.
-- **signal**: whoever loses a lease is told before it can end, if its event loop turned. **assert**: \`assertHeld()\` never
-  passes after the end, whatever stood still. **loss**: where nothing threatens a lease, none is lost.
+export const METHOD = `## How a run works
 
-Leases last 300 ms, those of stopped processes 150 ms, ZooKeeper's sessions 400 to 2,000 ms: so that faults outlast them.
-\`npm test\` runs each fault on one store, \`npm run test:all\` on every store that can suffer it, both for a short time. When a
-rule is broken, the output shows the command that repeats the run. Delays of the machine itself are measured, in every process
-and on every processor, and break no rule.`;
+Four processes with two callers each lock two keys. Most calls take an exclusive lock; some take a shared lock or a permit. Each process
+connects through its own TCP proxy, except on SQLite and on replicated servers. The harness injects one kind of fault repeatedly, at times
+drawn from a seed. The processes record every request and result on a shared monotonic clock.
 
-export const LIMITS = `## What a store cannot keep
+Leases are short, so that faults outlast them: 300 ms, or 150 ms when processes are paused and 1 s with Redis Sentinel. ZooKeeper
+sessions last 400 to 2,000 ms.
 
-Some faults break a rule whatever a library does. The checker counts these cases separately. The first lock must be
-granted before the fault, and end within one lease after it. The second lock must be granted after the fault, and have
-the larger token. Everything else is a violation there, too.
+## Rules
 
-- A Redis, PostgreSQL or MariaDB that loses its data (F41), or whose clock jumps ahead (F46), has ended leases whose holders
-  hear of it with their next renewal. The next holder's token is larger.
-- What an administrator frees by hand (F53) is granted at once.
-- A ZooKeeper that loses all its data (F41) begins its transaction ids anew, and they are the tokens: the fence refuses
-  everything until it is reset (\`resetFence\`), and a token that comes twice opens it to a stale holder of the first time.
-  Tokens of before and after such a restart are not compared, all others are.`;
+| Rule | What must hold |
+| --- | --- |
+| overlap | An exclusive holder is alone, and a semaphore has no more holders than permits. A caller counts as a holder until it calls release, is told of the loss, exits or reaches its deadline. |
+| tokens | Each exclusive grant has a larger fencing token than the previous one. |
+| register | A counter that checks fencing tokens loses no acknowledged write. |
+| owners | No two processes or holds use the same owner ID. |
+| assert | \`assertHeld()\` never passes after the lease has ended. |
+| renewals | A released, lost or expired lease is not renewed. |
+| signal | A holder is told of a loss before its deadline. A paused or blocked process is told as soon as it resumes. |
+| loss | No lease is lost under a fault that should not affect leases. |
+| waiting | Every call settles within 100 ms of its wait timeout, and within 45 ms of an abort. |
+| errors | Every error code matches its cause. For example, \`LOCK_TIMEOUT\` only occurs after the wait timeout. |
+| blocking | The library does not block the event loop. |
+| trouble | There are no unhandled rejections, uncaught exceptions or process warnings. |
+| recovery | Every key is granted again after the last fault. |
+| residue | Processes exit after \`close()\`, and no lock remains in the backend two leases later. |
+| void | The fault actually took effect. |`;
 
-export const ON_CELLS = `## Every cell
+export const LIMITS = `## Known limits
 
-Counts of all seeds. **Told in time**: of the leases lost, those whose holder knew before the store could give the key to
-another. Who stood still, was stopped or found no processor is told when it goes on, as nobody can before; its \`assertHeld()\` says no at
-once. **Back after**: how long after the last bout it took until every key had
-been granted again.`;
+Under these faults the backend itself cannot keep a rule. Such cells never count as passed, even if a run saw no violation.
 
-export const ON_PAUSES = `## Stopped processes
+- **The backend drops a lease early.** This happens when Redis, PostgreSQL or MariaDB loses its data (F41) or its clock jumps forward
+  (F46), and when an administrator deletes a lock on any backend (F53). The key can be granted again before the first holder notices, so
+  two holders overlap. The checker accepts this only if the first grant precedes the fault and ends within one lease of it, and the second
+  grant follows the fault and has the larger token. Fenced writes stay safe.
+- **ZooKeeper loses all its data** (F41). Its transaction IDs are the fencing tokens, and they start again from zero. The fencing check
+  rejects new holders until you call \`resetFence\`, and a reused token can admit a stale holder. The checker does not compare tokens across
+  the restart, and accepts lost fenced writes in this cell.`;
 
-\`npm run faults -- --fault pause --minutes 2 --report\`: processes are stopped for up to two leases of 150 ms (ZooKeeper: sessions of
-400 ms), wherever they happen to be, and go on as if nothing had been. Nobody asks \`assertHeld()\` before writing.`;
+export const CELLS = `## All cells
 
-export const ON_OTHERS = `## Others under the same faults
+- **Reported in time**: lost leases whose holder was told before its deadline. A paused process only learns of the loss when it resumes.
+- **Unfenced writes lost**: lost updates of a counter that ignores fencing tokens. The workload writes even after it has lost the lease, so
+  these are expected. They show what [fencing](fencing.md) prevents.
+- **Recovery**: the time from the end of the last fault until every key was granted again.
 
-\`npm run faults -- --backend redis --library redlock redis-semaphore verrou --report\`: the same clients, keys, faults and seeds on
-the same Redis, each library as its documentation would have it: redlock 5 beta with \`using\`, which extends by itself as
-early as it can (100 ms after the grant); redis-semaphore's \`Mutex\` with a refresh thrice in a lease; Verrou, which extends
-only when told to, and is not told to. All of them poll every 25 ms. Where a library does not say when a lease ends, its claim
-lasts until it tells of a loss. None of them has fencing tokens: writes
-lost are those of the counter that trusts its lock, ours too, whose fenced one lost none. In one of ten turns work takes up to two leases: a library that
-does not renew loses its lease then, and does not say so.`;
+A cell without grants has tested nothing, and the report generator rejects it.`;
 
-export const AFTERWORD = `The laboratory is in \`test/laboratory\`: \`faults/\` what goes wrong, \`stores/\` where, \`workload/\` the processes, \`history/\` what
-they write down, \`checker/\` the rules, \`contestants/\` the libraries, \`report/\` this page.
-`;
+export const SPECS = `## Faults covered by separate specs
+
+These cases run in Jest and are not included in the counts above.`;

@@ -1,26 +1,24 @@
-import { OURS } from '../contestants/index.js';
 import { COLUMNS, ELSEWHERE, rows } from '../catalogue.js';
-import { type Cell, isClean } from './cell.js';
+import { type Cell, outcomeOf } from './cell.js';
 
 const TITLE_WIDTH = 520;
 const WIDTH = 96;
 const HEIGHT = 24;
-const COLOURS = { kept: '#2e9e5b', spec: '#a9dcbc', broken: '#d64545', none: '#eef0f2' } as const;
+const COLOURS = { passed: '#2e9e5b', limited: '#f2c14e', spec: '#a9dcbc', failed: '#d64545', none: '#eef0f2' } as const;
 
 interface Box {
   readonly colour: string;
   readonly text: string;
 }
 
-/** The matrix as a picture: what goes wrong, where, and how often it did without a rule broken. */
+/** Renders docs/faults.svg: one row per fault, one column per backend. */
 export function pictureOf(cells: readonly Cell[]): string {
-  const ours = cells.filter(({ library, seconds }) => library === OURS && seconds < 60);
   const lines = rows();
   const width = TITLE_WIDTH + COLUMNS.length * WIDTH + 8;
   const height = (lines.length + 2) * HEIGHT + 12;
   const parts = [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" font-family="sans-serif" font-size="12">`,
-    '<title>Faults by store: how often each was suffered without a rule broken</title>',
+    '<title>Results by fault and backend</title>',
     `<rect width="${width}" height="${height}" fill="#ffffff"/>`,
     ...COLUMNS.map((name, column) => label(TITLE_WIDTH + (column + 0.5) * WIDTH, 18, name, 'middle', 'bold')),
   ];
@@ -28,7 +26,7 @@ export function pictureOf(cells: readonly Cell[]): string {
     const top = (row + 1) * HEIGHT;
     parts.push(label(8, top + 16, id, 'start', 'bold'), label(44, top + 16, what, 'start'));
     COLUMNS.forEach((name, column) => {
-      const { colour, text } = boxOf(ours, id, name);
+      const { colour, text } = boxOf(cells, id, name);
       const left = TITLE_WIDTH + column * WIDTH;
       parts.push(
         `<rect x="${left}" y="${top}" width="${WIDTH - 2}" height="${HEIGHT - 2}" rx="3" fill="${colour}"/>`,
@@ -38,7 +36,7 @@ export function pictureOf(cells: readonly Cell[]): string {
           text,
           'middle',
           'normal',
-          colour === COLOURS.kept ? '#ffffff' : '#20303c',
+          colour === COLOURS.passed ? '#ffffff' : '#20303c',
         ),
       );
     });
@@ -50,8 +48,11 @@ export function pictureOf(cells: readonly Cell[]): string {
 function boxOf(cells: readonly Cell[], fault: string, store: string): Box {
   const cell = cells.find((one) => one.fault === fault && one.store === store);
   if (cell) {
-    if (!isClean(cell)) return { colour: COLOURS.broken, text: 'broken' };
-    return { colour: COLOURS.kept, text: `${cell.faults.toLocaleString('en')} ×` };
+    const outcome = outcomeOf(cell);
+    return {
+      colour: COLOURS[outcome],
+      text: outcome === 'failed' ? 'failed' : `${cell.faults.toLocaleString('en')} ×`,
+    };
   }
   const spec = ELSEWHERE.some(({ id, specs }) => id === fault && specs[store] !== undefined);
   return spec ? { colour: COLOURS.spec, text: 'spec' } : { colour: COLOURS.none, text: '' };
@@ -59,14 +60,15 @@ function boxOf(cells: readonly Cell[], fault: string, store: string): Box {
 
 function legend(top: number): string {
   const entries = [
-    [COLOURS.kept, 'suffered so often, every rule kept'],
-    [COLOURS.spec, 'shown by a spec of its own'],
-    [COLOURS.broken, 'a rule was broken'],
-    [COLOURS.none, 'does not arise'],
+    [COLOURS.passed, 'passed (number of injections)'],
+    [COLOURS.limited, 'known limit of the backend'],
+    [COLOURS.spec, 'covered by a separate spec'],
+    [COLOURS.failed, 'failed'],
+    [COLOURS.none, 'not applicable or not measured'],
   ] as const;
   return entries
     .map(([colour, text], i) => {
-      const left = 8 + i * 240;
+      const left = 8 + i * 215;
       const box = `<rect x="${left}" y="${top + 8}" width="14" height="14" rx="3" fill="${colour}"/>`;
       return box + label(left + 20, top + 20, text, 'start');
     })

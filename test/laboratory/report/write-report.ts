@@ -1,26 +1,46 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Run } from '../laboratory.js';
 import { type Cell, cellsOf } from './cell.js';
 import { pageOf } from './page.js';
 import { pictureOf } from './picture.js';
+import { ReportError, type Source } from './source.js';
 
-const DATA = 'docs/faults.json';
-const PAGE = 'docs/faults.md';
-const PICTURE = 'docs/faults.svg';
-
-/** Puts what the runs came to in the place of what is known of their cells, and draws it all anew. */
-export function writeReport(runs: readonly Run[], ms: number): void {
-  const known = existsSync(DATA) ? (JSON.parse(readFileSync(DATA, 'utf8')) as Cell[]) : [];
-  const fresh = cellsOf(runs, ms);
-  const kept = known.filter((cell) => !fresh.some((other) => idOf(other) === idOf(cell)));
-  const cells = [...kept, ...fresh].sort((a, b) => idOf(a).localeCompare(idOf(b)));
-  writeFileSync(DATA, `[\n${cells.map((cell) => `  ${JSON.stringify(cell)}`).join(',\n')}\n]\n`);
-  writeFileSync(PICTURE, pictureOf(cells));
-  writeFileSync(PAGE, pageOf(cells));
-  console.log(`${fresh.length} cells are new in ${PAGE}, ${PICTURE} and ${DATA}.`);
+export interface Measurement {
+  readonly runs: readonly Run[];
+  /** How long faults were injected in each run. */
+  readonly ms: number;
+  readonly source: Source;
 }
 
-/** The pause is looked at for minutes, too: that is a cell of its own. */
-function idOf({ library, store, fault, seconds }: Cell): string {
-  return [library, fault, store, seconds >= 60 ? 'long' : 'short'].join(' ');
+/**
+ * Writes faults.json, faults.md and faults.svg. New results are merged with the stored results of the same commit, so the matrix can
+ * be measured in parts. Results of other commits are dropped.
+ *
+ * @param measurement without it, the stored results are rendered again
+ * @throws ReportError if a run or a cell has no grants. Nothing is written then
+ */
+export function writeReport(measurement?: Measurement, folder = 'docs'): void {
+  const data = join(folder, 'faults.json');
+  const stored = existsSync(data) ? (JSON.parse(readFileSync(data, 'utf8')) as Cell[]) : [];
+  const cells = measurement ? merge(stored, measurement) : stored;
+  if (cells.length === 0) throw new ReportError('There are no results. Run with --all --report.');
+  // Runs are checked too: in a cell, the grants of one seed would hide that another seed had none.
+  const empty = new Set([...(measurement?.runs ?? []), ...cells].filter(({ grants }) => grants === 0).map(idOf));
+  if (empty.size > 0) {
+    throw new ReportError(`No lock was granted in ${[...empty].join(', ')}, so nothing was tested. Fix the setup.`);
+  }
+  writeFileSync(data, `[\n${cells.map((cell) => `  ${JSON.stringify(cell)}`).join(',\n')}\n]\n`);
+  writeFileSync(join(folder, 'faults.svg'), pictureOf(cells));
+  writeFileSync(join(folder, 'faults.md'), pageOf(cells));
+}
+
+function merge(stored: readonly Cell[], { runs, ms, source }: Measurement): Cell[] {
+  const current = stored.filter(({ commit }) => commit === source.commit);
+  const byId = new Map([...current, ...cellsOf(runs, ms, source)].map((cell) => [idOf(cell), cell]));
+  return [...byId.values()].sort((a, b) => idOf(a).localeCompare(idOf(b)));
+}
+
+function idOf({ fault, store }: Pick<Cell, 'fault' | 'store'>): string {
+  return `${fault} on ${store}`;
 }

@@ -7,7 +7,6 @@ export const redisDefinition: Definition<RedisStage> = {
   hasWire: true,
   start: (environment) => RedisStage.start(undefined, environment),
   url: ({ server }) => server.url,
-  adminUrl: ({ server }) => server.adminUrl,
   server: ({ server }) => server,
   residue: (stage) => stage.leftovers(),
   troubles: {

@@ -22,8 +22,6 @@ export interface Store {
   readonly kind: StoreKind;
   /** @param leaseMs that sessions are to last, where leases are sessions */
   url(leaseMs: number): string;
-  /** For other libraries: ours comes as a user with the least rights that it needs. */
-  readonly adminUrl: string | undefined;
   /** Absent where the store is no process of its own, or several. */
   readonly server?: Server | undefined;
   /** What is left of locks: keys, rows, nodes, entries of queues; without what is kept on purpose. */
@@ -65,7 +63,6 @@ export interface Definition<S extends Stage> {
   /** @param environment of the server, beside our own */
   start(environment?: NodeJS.ProcessEnv): Promise<S>;
   url(stage: S, leaseMs: number): string;
-  readonly adminUrl?: (stage: S) => string;
   readonly server?: (stage: S) => Server;
   residue(stage: S): Promise<readonly string[]> | readonly string[];
   readonly prepare?: (stage: S) => Promise<void>;
@@ -82,7 +79,6 @@ export function defineStore<S extends Stage>(definition: Definition<S>): StoreKi
       return {
         kind,
         url: (lease) => definition.url(stage, lease),
-        adminUrl: definition.adminUrl?.(stage),
         server: server?.(stage),
         residue: async () => await definition.residue(stage),
         trouble: async (fault) => troubleOf((await troubles[fault]?.(stage)) ?? 0),

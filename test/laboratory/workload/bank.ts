@@ -4,7 +4,7 @@ import type { RegisterKind } from '../history/event.js';
 export interface BankRequest {
   readonly key: string;
   readonly register: RegisterKind;
-  /** Absent where the library has no fencing tokens. */
+  /** Only for the fenced register. */
   readonly token?: string | undefined;
   /** The value to write; a read where it is absent. */
   readonly value?: number | undefined;

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bounded, RegisterKind } from '../history/event.js';
 import { type Recorder, sharedMs } from '../history/recorder.js';
-import type { Held } from '../contestants/contestant.js';
+import type { Held } from '../client/held.js';
 import type { RemoteBank } from './remote-bank.js';
 import type { Habit, Manner } from './task.js';
 
@@ -47,7 +47,7 @@ export class Call {
   /** From now on the key is relied upon. */
   granted(held: Held): void {
     this.wasGranted = true;
-    const token = held.token?.toString();
+    const token = held.token.toString();
     const { owner, permits } = held;
     this.recorder.add({ op: 'acquire', phase: 'ok', ...this.#me, token, owner, permits, ...boundsOf(held) });
     held.onLost((reason) => {
@@ -57,10 +57,9 @@ export class Call {
 
   /** Reads both registers, thinks, and writes each one higher, as a service does that trusts its lock. */
   async work(held: Held): Promise<void> {
-    const token = held.token?.toString();
+    const token = held.token.toString();
     const plain = await this.bank.ask({ key: this.key, register: 'plain' });
-    const fenced =
-      token === undefined ? { refused: true } : await this.bank.ask({ key: this.key, register: 'fenced', token });
+    const fenced = await this.bank.ask({ key: this.key, register: 'fenced', token });
     const isLong = this.random() < this.manner().longThoughts;
     await sleep(this.random() * (isLong ? LONG_THOUGHT_LEASES * this.leaseMs : USUAL_THOUGHT_MS));
     this.ask(held);
@@ -77,7 +76,6 @@ export class Call {
 
   /** Whether the library says that the key is held. */
   ask(held: Held): void {
-    if (!held.isHeld) return;
     // Before it is asked: whoever is stopped afterwards was told the truth of that time.
     const askedAt = sharedMs(performance.now());
     const isHeld = held.isHeld();
@@ -117,5 +115,5 @@ export class Call {
 }
 
 function boundsOf(held: Held): Bounded {
-  return { deadline: held.deadline(), ...(held.safeUntil && { safeUntil: held.safeUntil() }) };
+  return { deadline: held.deadline(), safeUntil: held.safeUntil() };
 }

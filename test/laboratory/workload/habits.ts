@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { CallOptions, Lease } from 'nestjs-locked/core';
 import { LockAbortedError, LockUsageError } from 'nestjs-locked/core';
 import type { Call } from './call.js';
-import type { Locks } from '../contestants/nestjs-locked.js';
+import type { Locks } from '../client/locks.js';
 import type { Habit, Task } from './task.js';
 
 type HabitOf = (call: Call, locks: Locks, task: Task) => Promise<void>;

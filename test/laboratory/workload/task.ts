@@ -4,8 +4,6 @@ export interface Task {
   readonly process: string;
   /** File for its part of the history. */
   readonly history: string;
-  /** Which library it uses. */
-  readonly library: string;
   readonly url: string;
   readonly leaseMs: number;
   readonly waitMs: number;

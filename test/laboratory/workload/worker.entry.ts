@@ -4,10 +4,8 @@ import { seeded } from '../../support/random.js';
 import { Recorder } from '../history/recorder.js';
 import type { BankAnswer } from './bank.js';
 import { Call } from './call.js';
-import { LIBRARIES } from '../contestants/index.js';
-import type { Contestant } from '../contestants/contestant.js';
 import { HABITS } from './habits.js';
-import { Locks } from '../contestants/nestjs-locked.js';
+import { Locks } from '../client/locks.js';
 import { RemoteBank } from './remote-bank.js';
 import type { Habit, Order, Task } from './task.js';
 import { watchItself } from './watch-itself.js';
@@ -32,32 +30,30 @@ function callOf(habit: Habit): Call {
   return new Call(named, id, random, task.leaseMs, recorder, bank, () => manner);
 }
 
-async function turn(contestant: Contestant, call: Call, habit: Habit): Promise<void> {
-  if (habit !== 'plain' && contestant instanceof Locks) {
-    await HABITS[habit](call, contestant, task);
+async function turn(call: Call, habit: Habit): Promise<void> {
+  if (habit !== 'plain') {
+    await HABITS[habit](call, locks, task);
     return;
   }
   call.asked(task.waitMs);
-  const held = await contestant.acquire(call.key, AbortSignal.timeout(60_000));
+  const held = await locks.acquire(call.key, AbortSignal.timeout(60_000));
   call.granted(held);
   await call.work(held);
   await call.release(held);
 }
 
-async function client(contestant: Contestant): Promise<void> {
+async function client(): Promise<void> {
   while (!isClosing) {
-    const habit = contestant instanceof Locks ? oneOf(manner.habits) : 'plain';
+    const habit = oneOf(manner.habits);
     const call = callOf(habit);
-    await turn(contestant, call, habit).catch((error: unknown) => call.refused(error));
+    await turn(call, habit).catch((error: unknown) => call.refused(error));
     await sleep(random() * 5);
   }
 }
 
 watchItself(recorder);
-const library = LIBRARIES[task.library];
-if (!library) throw new Error(`There is no library called ${task.library}.`);
-const contestant = await library.open(task, recorder);
-const clients = Array.from({ length: task.clients }, () => client(contestant));
+const locks = await Locks.open(task, recorder);
+const clients = Array.from({ length: task.clients }, () => client());
 recorder.add({ op: 'process', phase: 'started' });
 process.send?.({ started: true });
 
@@ -78,7 +74,7 @@ async function close(): Promise<void> {
   isClosing = true;
   recorder.add({ op: 'process', phase: 'closing' });
   try {
-    await contestant.close();
+    await locks.close();
   } finally {
     // A library that fails to close is found out as a rejection that nobody handles, not by what hangs after it.
     await Promise.all(clients);

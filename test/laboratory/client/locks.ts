@@ -1,13 +1,13 @@
 import { type LockBackend, type Lease, Locker, LockLostError } from 'nestjs-locked/core';
 import { storeOf } from '../../support/store-of.js';
 import { type Recorder, sharedMs } from '../history/recorder.js';
-import type { Contestant, Held } from './contestant.js';
+import type { Held } from './held.js';
 import { DecisionClock } from './decision.clock.js';
 import { RecordingBackend } from './recording-backend.js';
 import type { Task } from '../workload/task.js';
 
-/** Our own library, as a client of the laboratory uses it. */
-export class Locks implements Contestant {
+/** The locker of one worker process, on a backend that records every request. */
+export class Locks {
   readonly locker: Locker;
   readonly #backend: RecordingBackend;
 
