@@ -10,12 +10,16 @@ const LONGEST_RECOVERY_MS = 6_000;
 const LONGEST_CLOSE_MS = 8_000;
 const LOOK_EVERY_MS = 25;
 
-/** Once nothing is wrong any more, every key is granted again. */
-export async function untilCalm(team: Team, keys: readonly string[]): Promise<Violation[]> {
+/**
+ * Checks that every key is granted again after the last fault.
+ *
+ * @param longLeaseMs extra time for a long lease to expire, because its release may have been lost
+ */
+export async function untilCalm(team: Team, keys: readonly string[], longLeaseMs: number): Promise<Violation[]> {
   const before = new Map(keys.map((key) => [key, team.bank.readers(key)]));
   // One of them may have been granted the key before.
   const pending = () => keys.filter((key) => team.bank.readers(key) < before.get(key)! + 2);
-  const stuck = await until(() => pending().length === 0, LONGEST_RECOVERY_MS);
+  const stuck = await until(() => pending().length === 0, LONGEST_RECOVERY_MS + longLeaseMs);
   if (!stuck) return [];
   return pending().map((key) => ({
     rule: 'recovery',

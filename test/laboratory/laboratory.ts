@@ -14,6 +14,7 @@ import { IN_MEMORY } from '../support/in-memory.js';
 import { readHistory } from './history/read-history.js';
 import type { Store } from './stores/store-kind.js';
 import { witnessed } from './stores/witnessed-store.js';
+import { watchQueues } from './stores/watch-queues.js';
 import type { Habit } from './workload/task.js';
 import { Team } from './workload/team.js';
 import type { Processors } from './workload/processors.js';
@@ -23,6 +24,8 @@ export const USUAL_PROCESSES = 4;
 const CLIENTS = 2;
 const USUAL_HABITS: readonly Habit[] = ['plain', 'plain', 'plain', 'tries', 'aborts', 'reads', 'reads', 'permits'];
 const LONG_THOUGHTS = 0.1;
+/** Queue runs have more callers, so that a process usually waits for both keys. Their work is short unless a fault prolongs it. */
+const QUEUE_WORKLOAD = { clients: 4, longThoughts: 0 };
 
 export interface RunOptions {
   readonly store: Store;
@@ -70,22 +73,25 @@ export async function runFault(options: RunOptions): Promise<Run> {
   const clocks = fault.ownClocks
     ? await Promise.all(repeat(processes, (i) => OwnClock.make(join(folder, `clock-${i}`))))
     : [];
+  const { usesQueue = false, keepsLeases = false } = fault;
+  const { clients, longThoughts } = usesQueue ? QUEUE_WORKLOAD : { clients: CLIENTS, longThoughts: LONG_THOUGHTS };
   const found: Violation[] = [];
   let team: Team | undefined;
   let unwatch: (() => void) | undefined;
   try {
     team = await Team.start({
-      task: { leaseMs, waitMs: 5 * leaseMs, keys, clients: CLIENTS },
-      manner: { habits: fault.habits ?? USUAL_HABITS, longThoughts: LONG_THOUGHTS },
+      task: { leaseMs, waitMs: 5 * leaseMs, keys, clients },
+      manner: { habits: fault.habits ?? USUAL_HABITS, longThoughts },
       ...{ processes, folder, seed, urlOf: (place) => proxies[place]?.url ?? url },
       environmentOf: (place) => clocks[place]?.environment ?? {},
     });
     unwatch = watchClocks(team.recorder);
     const rig = rigOf({ store: witnessed(store, team.recorder), team, proxies, random, leaseMs, clocks });
-    await torment(rig, options);
+    const unwatchQueues = usesQueue ? watchQueues(store, keys, team) : undefined;
+    await torment(rig, options).finally(unwatchQueues);
     // What users do to locks is a fault, too, and ends; who holds a key for long would keep the others from it by right.
     team.behave({ habits: USUAL_HABITS, longThoughts: 0 });
-    found.push(...(await untilCalm(team, keys)));
+    found.push(...(await untilCalm(team, keys, usesQueue ? leaseMs : 0)));
     found.push(...(await untilClosed(team)));
     found.push(...(await untilClean(store, leaseMs, fault.id)));
   } finally {
@@ -98,7 +104,7 @@ export async function runFault(options: RunOptions): Promise<Run> {
   found.push(...registerOf(team));
   const { violations, excused, figures } = check(await readHistory(folder), {
     ...{ leaseMs, isHarmless: fault.isHarmless ?? false, blocksLoops: fault.blocksLoops ?? false },
-    ...{ excuse: fault.excuses?.(store.kind), found },
+    ...{ usesQueue, keepsLeases, excuse: fault.excuses?.(store.kind), found },
     isShownBy: (event) => fault.isShownBy?.(event) ?? false,
   });
   const { staleRefused } = team.bank;
@@ -117,13 +123,15 @@ export async function runFault(options: RunOptions): Promise<Run> {
 async function torment(rig: Rig, { fault, ms, onProgress }: RunOptions): Promise<void> {
   const { recorder, bank } = rig.team;
   const started = performance.now();
-  await rig.leases(0.5, 1);
+  // Queue runs have a long lease, but rest no longer than the other runs.
+  const scale = fault.usesQueue ? rig.store.kind.leaseMs / rig.leaseMs : 1;
+  await rig.leases(0.5 * scale, scale);
   do {
     onProgress?.(performance.now() - started, bank.allReaders());
     recorder.add({ op: 'fault', phase: 'begin', fault: fault.id });
     const struck = await fault.bout(rig);
     recorder.add({ op: 'fault', phase: 'end', fault: fault.id, struck });
-    await rig.leases(0.1, 0.6);
+    await rig.leases(0.1 * scale, 0.6 * scale);
   } while (performance.now() - started < ms);
 }
 

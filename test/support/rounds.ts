@@ -56,6 +56,9 @@ const ROUNDS = {
   /** Of the laboratory: how many processes contend, and how long each fault torments each store, in ms. */
   laboratoryProcesses: [2, 4],
   laboratoryMs: [700, 3_000],
+  /** The same for the queue faults. An injection takes 4 to 7 s, and each run has at least one. */
+  queueFaultProcesses: [3, 4],
+  queueFaultMs: [700, 10_000],
 } as const;
 
 /** Whether all rounds are wanted: `npm run test:all`, or LOCKED_ALL_ROUNDS=1 before a single spec. */

@@ -5,6 +5,8 @@ import { overlaps, tokensOutOfOrder } from './claim.rules.js';
 import { Claims } from './claims.js';
 import { ErrorsRule } from './errors.rule.js';
 import { type Figures, FiguresOf } from './figures.js';
+import { HalfLeaseRule } from './half-lease.rule.js';
+import { Handoffs } from './handoffs.js';
 import { HangUpRule } from './hang-up.rule.js';
 import { LateSpells } from './late-spells.js';
 import { OwnersRule } from './owners.rule.js';
@@ -26,6 +28,10 @@ export interface Conditions {
   readonly leaseMs: number;
   /** Whether what was done cannot cost anybody a lease. */
   readonly isHarmless?: boolean;
+  /** Whether no lease may be lost, although calls may fail. */
+  readonly keepsLeases?: boolean;
+  /** Whether handoffs must have gone through the backend's queue. */
+  readonly usesQueue?: boolean;
   /** Whether what was done stops event loops or keeps them at work. */
   readonly blocksLoops?: boolean;
   readonly excuse?: Excuse | undefined;
@@ -42,13 +48,24 @@ export interface Conditions {
  * @param events in the order of time
  */
 export function check(events: readonly HistoryEvent[], conditions: Conditions): Verdict {
-  const { leaseMs, isHarmless = false, blocksLoops = false, isShownBy, excuse, found = [] } = conditions;
+  const {
+    leaseMs,
+    isHarmless = false,
+    keepsLeases = false,
+    usesQueue = false,
+    blocksLoops = false,
+    isShownBy,
+    excuse,
+    found = [],
+  } = conditions;
   const claims = new Claims();
   const spells = new LateSpells();
   const strikes = new Strikes();
   const waiting = new WaitingRule();
   const hangUps = new HangUpRule();
   const errors = new ErrorsRule();
+  const halfLease = new HalfLeaseRule();
+  const handoffs = new Handoffs();
   const figures = new FiguresOf();
   const rules = [
     new AssertRule(),
@@ -59,22 +76,25 @@ export function check(events: readonly HistoryEvent[], conditions: Conditions): 
     ...(isShownBy ? [new StruckRule(isShownBy)] : []),
   ];
   for (const event of events) {
-    for (const part of [claims, spells, strikes, waiting, hangUps, errors, figures, ...rules]) part.see(event);
+    for (const part of [claims, spells, strikes, waiting, hangUps, errors, halfLease, handoffs, figures, ...rules])
+      part.see(event);
   }
   const byKey = claims.byKey();
   const all: Violation[] = [
     ...found,
     ...overlaps(byKey),
     ...tokensOutOfOrder(byKey),
+    ...halfLease.violations(spells),
+    ...(usesQueue ? handoffs.violations() : []),
     ...waiting.violations(spells),
     ...hangUps.violations(spells),
     ...errors.violations(),
     ...(isHarmless ? errors.needless(byKey, spells, leaseMs) : []),
     ...toldTooLate(claims.all, spells),
-    ...(isHarmless ? needlessLosses(claims.all, spells, leaseMs) : []),
+    ...(isHarmless || keepsLeases ? needlessLosses(claims.all, spells, leaseMs) : []),
     ...rules.flatMap((rule) => rule.violations()),
   ];
   const isExcused = (violation: Violation): boolean => excuse?.(violation, { strikes: strikes.all, leaseMs }) ?? false;
   const violations = all.filter((violation) => !isExcused(violation));
-  return { violations, excused: all.filter(isExcused), figures: figures.of(claims.all) };
+  return { violations, excused: all.filter(isExcused), figures: figures.of(claims.all, handoffs.count) };
 }

@@ -5,6 +5,8 @@ import type { Claim } from './claims.js';
 export interface Figures {
   readonly events: number;
   readonly grants: number;
+  /** Grants that went from one process to another through the backend's queue. Only counted in queue runs. */
+  readonly handoffs: number;
   /** Bouts of the nemesis. */
   readonly faults: number;
   /** Leases that were lost, and how many of their holders heard of it before the end of the lease. */
@@ -42,11 +44,12 @@ export class FiguresOf {
     else this.#lastFaultAt = event.t;
   }
 
-  of(claims: readonly Claim[]): Figures {
+  of(claims: readonly Claim[], handoffs: number): Figures {
     const losses = claims.flatMap(({ lost }) => lost ?? []);
     return {
       events: this.#events,
       grants: claims.length,
+      handoffs,
       faults: this.#faults,
       losses: losses.length,
       toldInTime: losses.filter(({ at, deadline }) => at <= deadline).length,

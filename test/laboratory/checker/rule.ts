@@ -15,6 +15,7 @@ export type RuleName =
   | 'renewals'
   | 'signal'
   | 'assert'
+  | 'half-lease'
   | 'loss'
   | 'void';
 

@@ -3,6 +3,8 @@ export interface Held {
   readonly token: bigint;
   /** The owner under which the backend stores the hold. */
   readonly owner: string;
+  /** Whether the lease came from the backend, rather than from a local handover. */
+  readonly isFirstTurn: boolean;
   /** How many callers may hold the key concurrently. Default: one. */
   readonly permits?: number | undefined;
   /** The last deadline that the backend confirmed. */

@@ -29,9 +29,9 @@ export class Locks {
 
   held(lease: Lease): Held {
     const { token, signal } = lease;
-    const { owner, bounds } = this.#backend.holdOf(lease.storeKey, token);
+    const { owner, first, bounds } = this.#backend.holdOf(lease.storeKey, token);
     return {
-      ...{ token, owner },
+      ...{ token, owner, isFirstTurn: token === first },
       deadline: () => sharedMs(bounds().deadline),
       safeUntil: () => sharedMs(bounds().safeUntil),
       onLost: (listener) => {

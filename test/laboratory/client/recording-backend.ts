@@ -35,6 +35,7 @@ export class RecordingBackend implements LockBackend {
   readonly shares: boolean;
   readonly keepsPlaces: (leaseMs: number) => boolean;
   readonly maxTurns: number;
+  readonly hasTimeouts: boolean;
   readonly freed?: NonNullable<LockBackend['freed']>;
   /** By key. */
   readonly #holds = new Map<string, RecordedHold[]>();
@@ -49,6 +50,7 @@ export class RecordingBackend implements LockBackend {
     this.shares = real.shares ?? false;
     this.keepsPlaces = (leaseMs) => real.keepsPlaces?.(leaseMs) ?? false;
     this.maxTurns = real.maxTurns;
+    this.hasTimeouts = real.hasTimeouts ?? false;
     const { freed } = real;
     if (freed) this.freed = (...wait) => freed.apply(real, wait);
   }
@@ -74,7 +76,7 @@ export class RecordingBackend implements LockBackend {
       key,
       owner,
       () => this.real.acquire(request),
-      (hold) => (isBusy(hold) ? undefined : boundsOf(hold, leaseMs)),
+      (hold) => (isBusy(hold) ? undefined : { ...boundsOf(hold, leaseMs), leaseMs: fullLeaseMs(hold, leaseMs) }),
     );
     if (isBusy(answer)) return answer;
     return this.#recorded(answer, key, owner, leaseMs);
@@ -146,7 +148,7 @@ export class RecordingBackend implements LockBackend {
     key: string,
     owner: string,
     ask: () => Promise<T>,
-    boundsAfter: (answer: T) => Bounds | undefined,
+    boundsAfter: (answer: T) => (Bounds & { readonly leaseMs?: number }) | undefined,
   ): Promise<T> {
     const event = { op: 'store', what, key, owner } as const;
     const decidedAt = sharedMs(this.clock.decidedAt);
@@ -157,7 +159,7 @@ export class RecordingBackend implements LockBackend {
       const isNo = answer === false || (typeof answer === 'object' && answer !== null && 'busy' in answer);
       this.recorder.add({
         ...{ ...event, phase: isNo ? 'no' : 'ok' },
-        ...(bounds && { deadline: sharedMs(bounds.deadline), safeUntil: sharedMs(bounds.safeUntil) }),
+        ...(bounds && { ...bounds, deadline: sharedMs(bounds.deadline), safeUntil: sharedMs(bounds.safeUntil) }),
       });
       return answer;
     } catch (error) {
@@ -165,6 +167,11 @@ export class RecordingBackend implements LockBackend {
       throw error;
     }
   }
+}
+
+/** A hold that cannot be renewed lasts as long as its session, whatever lease was requested. */
+function fullLeaseMs(hold: Hold, requestedMs: number): number {
+  return hold.renew ? requestedMs : (hold.grantedMs ?? requestedMs);
 }
 
 function safely(deadline: number, lengthMs: number): Bounds {

@@ -56,6 +56,10 @@ export interface Fault {
   readonly ownClocks?: true;
   /** Whether nobody may lose a lease by it. */
   readonly isHarmless?: boolean;
+  /** No lease may be lost, although calls may fail. `isHarmless` implies it. */
+  readonly keepsLeases?: true;
+  /** The run tests the backend's queue, and fails unless handoffs went through it. */
+  readonly usesQueue?: true;
 }
 
 export const everywhere = ({ isSpecial }: StoreKind): boolean => !isSpecial;

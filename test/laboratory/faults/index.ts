@@ -2,6 +2,7 @@ import { clockFaults } from './clock.faults.js';
 import type { Fault } from './fault.js';
 import { networkFaults } from './network.faults.js';
 import { processFaults } from './process.faults.js';
+import { queueFaults } from './queue.faults.js';
 import { serverFaults } from './server.faults.js';
 import { userFaults } from './user.faults.js';
 
@@ -11,4 +12,5 @@ export const FAULTS: readonly Fault[] = [
   ...userFaults,
   ...networkFaults,
   ...serverFaults,
+  ...queueFaults,
 ].sort((a, b) => a.id.localeCompare(b.id));

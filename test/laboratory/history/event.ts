@@ -61,6 +61,8 @@ export interface StoreEvent extends Partial<Bounded> {
   readonly owner: string;
   /** Of a renewal: the time that whoever decided to ask for it went by. */
   readonly decidedAt?: number;
+  /** For a grant: the length of the full lease. On ZooKeeper, the part of the session that a holder may rely on. */
+  readonly leaseMs?: number;
 }
 
 export type ProcessEvent =
@@ -89,5 +91,11 @@ export interface StrikeEvent {
   readonly ms: number;
 }
 
-export type Happening = ClientEvent | StoreEvent | ProcessEvent | FaultEvent | StrikeEvent;
+/** The harness saw this entry in a queue on the server for the first time. */
+export interface QueuedEvent {
+  readonly op: 'queued';
+  readonly entry: string;
+}
+
+export type Happening = ClientEvent | StoreEvent | ProcessEvent | FaultEvent | StrikeEvent | QueuedEvent;
 export type HistoryEvent = Moment & Happening;

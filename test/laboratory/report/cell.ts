@@ -15,6 +15,7 @@ export interface Cell extends Source {
   readonly seconds: number;
   readonly faults: number;
   readonly grants: number;
+  readonly handoffs: number;
   readonly losses: number;
   readonly toldInTime: number;
   readonly asserted: number;
@@ -44,6 +45,7 @@ function cellOf(runs: readonly Run[], ms: number, source: Source): Cell {
     ...{ store, fault, ...source, hasKnownLimit, seeds: runs.length, seconds: ms / 1_000 },
     faults: sum(({ faults }) => faults),
     grants: sum(({ grants }) => grants),
+    handoffs: sum(({ handoffs }) => handoffs),
     losses: sum(({ losses }) => losses),
     toldInTime: sum(({ toldInTime }) => toldInTime),
     asserted: sum(({ asserted }) => asserted),

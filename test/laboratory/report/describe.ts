@@ -11,6 +11,7 @@ export function describe(run: Run): string {
   const facts = [
     `${run.faults} faults`,
     `${run.grants} grants`,
+    ...(run.handoffs > 0 ? [`${run.handoffs} handoffs`] : []),
     `${run.losses} lost, ${run.toldInTime} told in time`,
     `assertHeld() asked ${run.asserted} times, ${run.denied} times no`,
     `writes lost: ${run.plainLost} plain, ${run.fencedLost} fenced`,

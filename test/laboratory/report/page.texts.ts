@@ -1,4 +1,5 @@
 /* The prose of docs/faults.md. */
+import { MIN_HANDOFFS } from '../checker/handoffs.js';
 
 export const INTRODUCTION = `# Fault tests
 
@@ -19,10 +20,19 @@ Four processes with two callers each lock two keys. Most calls take an exclusive
 connects through its own TCP proxy, except on SQLite and on replicated servers. The harness injects one kind of fault repeatedly, at times
 drawn from a seed. The processes record every request and result on a shared monotonic clock.
 
-Leases are short, so that faults outlast them: 300 ms, or 150 ms when processes are paused and 1 s with Redis Sentinel. ZooKeeper
-sessions last 400 to 2,000 ms.
+Except in the queue runs, leases are short, so that faults outlast them: 300 ms, or 150 ms when processes are paused and 1 s with Redis Sentinel. ZooKeeper
+sessions last 400 to 2,000 ms.`;
 
-## Rules
+export const QUEUE = `## Queue runs
+
+On Redis, PostgreSQL and MariaDB, a release reserves the key for the next waiter with a provisional grant: up to 5 s on Redis, and 2.5 s
+on SQL. Short leases do not exercise this, so F70 to F74 use the default lease of 10 s and four callers per process.
+
+Each fault starts when a process has just received one key from the queue and still waits for the other. It lasts 1 s longer than the
+provisional grant, and no lease may be lost. The harness also reads the queue on the server. A **handoff** is a grant to a waiter that was
+seen there, after another process held the key. A run with fewer than ${MIN_HANDOFFS} handoffs fails. \`npm test\` includes all of these runs.`;
+
+export const RULES = `## Rules
 
 | Rule | What must hold |
 | --- | --- |
@@ -31,6 +41,7 @@ sessions last 400 to 2,000 ms.
 | register | A counter that checks fencing tokens loses no acknowledged write. |
 | owners | No two processes or holds use the same owner ID. |
 | assert | \`assertHeld()\` never passes after the lease has ended. |
+| half-lease | After a grant from the backend, work starts with at least half of the lease remaining. On ZooKeeper, the lease is two thirds of the session. |
 | renewals | A released, lost or expired lease is not renewed. |
 | signal | A holder is told of a loss before its deadline. A paused or blocked process is told as soon as it resumes. |
 | loss | No lease is lost under a fault that should not affect leases. |
@@ -40,7 +51,7 @@ sessions last 400 to 2,000 ms.
 | trouble | There are no unhandled rejections, uncaught exceptions or process warnings. |
 | recovery | Every key is granted again after the last fault. |
 | residue | Processes exit after \`close()\`, and no lock remains in the backend two leases later. |
-| void | The fault actually took effect. |`;
+| void | The fault took effect, and a queue run used the queue. |`;
 
 export const LIMITS = `## Known limits
 

@@ -2,7 +2,7 @@ import { ELSEWHERE, rows } from '../catalogue.js';
 import { FAULTS } from '../faults/index.js';
 import { STORES } from '../stores/index.js';
 import { type Cell, type Outcome, outcomeOf } from './cell.js';
-import { CELLS, INTRODUCTION, LIMITS, METHOD, SPECS } from './page.texts.js';
+import { CELLS, INTRODUCTION, LIMITS, METHOD, QUEUE, RULES, SPECS } from './page.texts.js';
 
 type Column<Row> = readonly [heading: string, textOf: (row: Row) => string | number];
 
@@ -21,6 +21,12 @@ export function pageOf(cells: readonly Cell[]): string {
     summaryOf(cells),
     '![Results by fault and backend](faults.svg)',
     METHOD,
+    QUEUE,
+    table(
+      cells.filter(({ fault }) => FAULTS.some(({ id, usesQueue }) => id === fault && usesQueue)),
+      [FAULT, BACKEND, ['Result', resultOf], INJECTIONS, ['Handoffs', ({ handoffs }) => handoffs]],
+    ),
+    RULES,
     LIMITS,
     table(
       cells.filter(({ hasKnownLimit }) => hasKnownLimit),

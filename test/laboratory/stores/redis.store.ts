@@ -1,3 +1,4 @@
+import { LONGEST_ALIVE_MS } from '../../../lib/backends/redis/lock.script.js';
 import { RedisStage } from '../../faults/redis.stage.js';
 import { type Definition, defineStore } from './store-kind.js';
 
@@ -9,6 +10,14 @@ export const redisDefinition: Definition<RedisStage> = {
   url: ({ server }) => server.url,
   server: ({ server }) => server,
   residue: (stage) => stage.leftovers(),
+  queue: {
+    provisionalMs: LONGEST_ALIVE_MS,
+    entries: async ({ admin }, keys) => {
+      const queues = await Promise.all(keys.map((key) => admin.zrange(`nestjs-locked:queue{lock:${key}}`, 0, -1)));
+      // The entry of a shared request is the owner followed by ~ and the number of permits.
+      return queues.flat().map((entry) => entry.replace(/~.*/, ''));
+    },
+  },
   troubles: {
     F28: async ({ admin }) => {
       // As ioredis has it typed, it answers OK; with a filter it answers how many there were.

@@ -1,3 +1,4 @@
+import { GRANT_MS, NEXT } from '../../../lib/backends/sql/lock-row.js';
 import { type Engine, createLockTables, SqlStage } from '../../backends/sql.stage.js';
 import { LOCKER } from '../../support/sql-accounts.js';
 import { type Definition, defineStore } from './store-kind.js';
@@ -63,6 +64,16 @@ function definitionOf(engine: Engine): Definition<SqlStage> {
     residue: async (stage) => {
       const rows = await stage.sql(`SELECT name FROM nestjs_locked WHERE expires_at > ${MS_OF[engine]}`);
       return rows.map(({ name }) => String(name));
+    },
+    queue: {
+      provisionalMs: GRANT_MS,
+      entries: async (stage, keys) => {
+        const rows = await stage.sql('SELECT name, owner FROM nestjs_locked');
+        // The column lists the holder and then the waiters, each followed by a separator.
+        return rows
+          .filter(({ name }) => keys.includes(String(name)))
+          .flatMap(({ owner }) => String(owner).split(NEXT).slice(1, -1));
+      },
     },
     prepare: ({ server }) => createLockTables(server),
     troubles: TROUBLES[engine],

@@ -26,6 +26,8 @@ export interface Store {
   readonly server?: Server | undefined;
   /** What is left of locks: keys, rows, nodes, entries of queues; without what is kept on purpose. */
   residue(): Promise<readonly string[]>;
+  /** The entries of the waiters in the server's queues for these keys. */
+  queued(keys: readonly string[]): Promise<readonly string[]>;
   /** Does what only this kind of store can suffer. */
   trouble(fault: string): Promise<Trouble>;
   /** What a store needs after it has lost its data: its tables. */
@@ -43,6 +45,8 @@ export interface StoreKind {
   /** Whether a network lies before it. */
   readonly hasWire: boolean;
   readonly hasServer: boolean;
+  /** The longest provisional grant that a release gives to the next waiter. Absent if the backend makes none. */
+  readonly provisionalMs: number | undefined;
   /** Ids of the faults that only stores of this kind can suffer. */
   readonly troubles: readonly string[];
   start(): Promise<Store>;
@@ -65,15 +69,20 @@ export interface Definition<S extends Stage> {
   url(stage: S, leaseMs: number): string;
   readonly server?: (stage: S) => Server;
   residue(stage: S): Promise<readonly string[]> | readonly string[];
+  readonly queue?: {
+    readonly provisionalMs: number;
+    entries(stage: S, keys: readonly string[]): Promise<readonly string[]>;
+  };
   readonly prepare?: (stage: S) => Promise<void>;
   /** Each answers what ends it, or how much it struck where nothing has to be ended. */
   readonly troubles?: Readonly<Record<string, (stage: S) => Promise<Undo | number | Trouble>>>;
 }
 
 export function defineStore<S extends Stage>(definition: Definition<S>): StoreKind {
-  const { name, leaseMs, hasWire, isSpecial = false, server, prepare, troubles = {} } = definition;
+  const { name, leaseMs, hasWire, isSpecial = false, server, prepare, queue, troubles = {} } = definition;
   const kind: StoreKind = {
     ...{ name, leaseMs, hasWire, isSpecial, hasServer: server !== undefined, troubles: Object.keys(troubles) },
+    provisionalMs: queue?.provisionalMs,
     start: async () => {
       const stage = await definition.start();
       return {
@@ -81,6 +90,7 @@ export function defineStore<S extends Stage>(definition: Definition<S>): StoreKi
         url: (lease) => definition.url(stage, lease),
         server: server?.(stage),
         residue: async () => await definition.residue(stage),
+        queued: async (keys) => (await queue?.entries(stage, keys)) ?? [],
         trouble: async (fault) => troubleOf((await troubles[fault]?.(stage)) ?? 0),
         prepare: async () => prepare?.(stage),
         stop: () => stage.stop(),

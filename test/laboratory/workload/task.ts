@@ -34,11 +34,21 @@ export interface Manner {
   readonly longThoughts: number;
 }
 
+/** What a worker does for `ms` right after its next handoff: stop itself, block its event loop, or just hold the key. */
+export interface AtHandoff {
+  readonly action: 'pause' | 'block' | 'hold';
+  readonly ms: number;
+}
+
 /** What a process may be told while it is at work. */
 export type Order =
   | { readonly manner: Manner }
   /** Its event loop stands still. */
   | { readonly blockMs: number }
+  /** `null` cancels the previous order. */
+  | { readonly atHandoff: AtHandoff | null }
+  /** An entry that the harness has seen in a queue on the server. */
+  | { readonly queued: string }
   /** It ends as a program does that nobody has told about shutdown hooks. */
   | { readonly exit: true }
   | { readonly close: true };

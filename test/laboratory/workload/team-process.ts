@@ -5,17 +5,20 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { endWithUs } from '../../support/running-program.js';
 import type { Recorder } from '../history/recorder.js';
 import type { Bank, BankRequest } from './bank.js';
-import type { Order, Task } from './task.js';
+import type { AtHandoff, Order, Task } from './task.js';
 
 /** Within which whoever is asked to leave does: leases of holders who work on are waited for; clients close. */
 const LONGEST_LEAVE_MS = 8_000;
+
+/** A contended queue hands a key to each process several times per second. */
+const HANDOFF_TIMEOUT_MS = 15_000;
 
 const ENTRY = 'dist/test/laboratory/workload/worker.entry.js';
 
 /** One process of the team, until it ends. */
 export class TeamProcess {
   readonly ended: Promise<void>;
-  #isStopped = false;
+  #onTrapped: (() => void) | undefined;
 
   private constructor(
     readonly name: string,
@@ -23,9 +26,13 @@ export class TeamProcess {
     bank: Bank,
     recorder: Recorder,
   ) {
-    child.on('message', (message: { readonly id?: number; readonly request?: BankRequest }) => {
-      if (message.request) this.#send({ id: message.id, answer: bank.serve(message.request) });
-    });
+    child.on(
+      'message',
+      (message: { readonly id?: number; readonly request?: BankRequest; readonly trapped?: true }) => {
+        if (message.trapped) this.#onTrapped?.();
+        if (message.request) this.#send({ id: message.id, answer: bank.serve(message.request) });
+      },
+    );
     this.ended = once(child, 'exit').then(() => {
       recorder.add({ op: 'process', phase: 'ended' }, name);
     });
@@ -56,14 +63,21 @@ export class TeamProcess {
     throw new Error(`${this.name} had not ended ${LONGEST_LEAVE_MS} ms after it was asked to ${how}.`);
   }
 
+  /** Resolves when the worker has received a handoff and begins the action, or with `false` if no handoff came in time. */
+  async trap(atHandoff: AtHandoff): Promise<boolean> {
+    const trapped = new Promise<boolean>((resolve) => (this.#onTrapped = () => resolve(true)));
+    this.tell({ atHandoff });
+    const isTrapped = await Promise.race([trapped, sleep(HANDOFF_TIMEOUT_MS, false, { ref: false })]);
+    if (!isTrapped) this.tell({ atHandoff: null });
+    return isTrapped;
+  }
+
   stop(): void {
-    this.#isStopped = true;
     this.child.kill('SIGSTOP');
   }
 
   goOn(): void {
-    if (this.#isStopped) this.child.kill('SIGCONT');
-    this.#isStopped = false;
+    this.child.kill('SIGCONT');
   }
 
   async kill(): Promise<void> {

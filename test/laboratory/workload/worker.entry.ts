@@ -4,6 +4,7 @@ import { seeded } from '../../support/random.js';
 import { Recorder } from '../history/recorder.js';
 import type { BankAnswer } from './bank.js';
 import { Call } from './call.js';
+import { HandoffTrap } from './handoff-trap.js';
 import { HABITS } from './habits.js';
 import { Locks } from '../client/locks.js';
 import { RemoteBank } from './remote-bank.js';
@@ -13,6 +14,7 @@ import { watchItself } from './watch-itself.js';
 const task = JSON.parse(process.argv[2] ?? '') as Task;
 const recorder = new Recorder(task.history, task.process);
 const bank = new RemoteBank();
+const trap = new HandoffTrap();
 const random = seeded(task.seed);
 let { manner } = task;
 let calls = 0;
@@ -38,6 +40,7 @@ async function turn(call: Call, habit: Habit): Promise<void> {
   call.asked(task.waitMs);
   const held = await locks.acquire(call.key, AbortSignal.timeout(60_000));
   call.granted(held);
+  await trap.onGrant(call, held);
   await call.work(held);
   await call.release(held);
 }
@@ -46,7 +49,9 @@ async function client(): Promise<void> {
   while (!isClosing) {
     const habit = oneOf(manner.habits);
     const call = callOf(habit);
+    trap.calls.add(call);
     await turn(call, habit).catch((error: unknown) => call.refused(error));
+    trap.calls.delete(call);
     await sleep(random() * 5);
   }
 }
@@ -61,6 +66,8 @@ process.on('message', (message: Order | { readonly id: number; readonly answer: 
   if ('answer' in message) bank.answered(message.id, message.answer);
   else if ('manner' in message) ({ manner } = message);
   else if ('blockMs' in message) block(message.blockMs);
+  else if ('atHandoff' in message) trap.arm(message.atHandoff ?? undefined);
+  else if ('queued' in message) trap.queued.add(message.queued);
   else if ('exit' in message) process.exit(1);
   else void close();
 });

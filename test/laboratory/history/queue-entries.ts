@@ -1,0 +1,17 @@
+import { nameOf } from '../../../lib/backends/sql/mysql/short-name.js';
+
+/** The entries that were seen in a server's queues. Redis and PostgreSQL store the owner, and MariaDB a hash of it. */
+export class QueueEntries {
+  readonly #entries = new Set<string>();
+
+  /** @returns whether the entry is new */
+  add(entry: string): boolean {
+    const isNew = !this.#entries.has(entry);
+    this.#entries.add(entry);
+    return isNew;
+  }
+
+  has(owner: string): boolean {
+    return this.#entries.size > 0 && (this.#entries.has(owner) || this.#entries.has(nameOf(owner)));
+  }
+}
