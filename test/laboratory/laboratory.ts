@@ -8,7 +8,7 @@ import { check } from './checker/check.js';
 import type { Figures } from './checker/figures.js';
 import type { Violation } from './checker/rule.js';
 import { pausesInVain } from './checker/struck.rule.js';
-import { untilCalm, untilClean, untilClosed } from './endings.js';
+import { Endings } from './endings.js';
 import type { Fault, Rig } from './faults/fault.js';
 import { IN_MEMORY } from '../support/in-memory.js';
 import { readHistory } from './history/read-history.js';
@@ -53,6 +53,8 @@ export interface Run extends Figures {
   readonly hasKnownLimit: boolean;
   /** What broke a rule that this kind of store cannot keep under this fault. */
   readonly excused: readonly Violation[];
+  /** Timing checks that only passed because of a measured stall. Runs are never repeated. */
+  readonly stallExcuses: number;
   /** Acknowledged writes that were overwritten unread. */
   readonly plainLost: number;
   readonly fencedLost: number;
@@ -76,6 +78,7 @@ export async function runFault(options: RunOptions): Promise<Run> {
   const { usesQueue = false, keepsLeases = false } = fault;
   const { clients, longThoughts } = usesQueue ? QUEUE_WORKLOAD : { clients: CLIENTS, longThoughts: LONG_THOUGHTS };
   const found: Violation[] = [];
+  const endings = new Endings();
   let team: Team | undefined;
   let unwatch: (() => void) | undefined;
   try {
@@ -91,9 +94,9 @@ export async function runFault(options: RunOptions): Promise<Run> {
     await torment(rig, options).finally(unwatchQueues);
     // What users do to locks is a fault, too, and ends; who holds a key for long would keep the others from it by right.
     team.behave({ habits: USUAL_HABITS, longThoughts: 0 });
-    found.push(...(await untilCalm(team, keys, usesQueue ? leaseMs : 0)));
-    found.push(...(await untilClosed(team)));
-    found.push(...(await untilClean(store, leaseMs, fault.id)));
+    found.push(...(await endings.untilCalm(team, keys, usesQueue ? leaseMs : 0)));
+    found.push(...(await endings.untilClosed(team)));
+    found.push(...(await endings.untilClean(store, leaseMs, fault.id)));
   } finally {
     await team?.kill();
     await options.processors.tell(folder);
@@ -102,9 +105,10 @@ export async function runFault(options: RunOptions): Promise<Run> {
     await Promise.all(proxies.map((proxy) => proxy.close()));
   }
   found.push(...registerOf(team));
-  const { violations, excused, figures } = check(await readHistory(folder), {
+  const { violations, excused, stallExcuses, figures } = check(await readHistory(folder), {
     ...{ leaseMs, isHarmless: fault.isHarmless ?? false, blocksLoops: fault.blocksLoops ?? false },
     ...{ usesQueue, keepsLeases, excuse: fault.excuses?.(store.kind), found },
+    ...{ starvesWorkers: fault.starvesWorkers ?? false, stallExcuses: endings.stallExcuses },
     isShownBy: (event) => fault.isShownBy?.(event) ?? false,
   });
   const { staleRefused } = team.bank;
@@ -112,7 +116,7 @@ export async function runFault(options: RunOptions): Promise<Run> {
   const inVain = fault.stopsHolders ? pausesInVain({ ...figures, ...lost, staleRefused }) : [];
   const run: Run = {
     ...{ store: store.kind.name, fault: fault.id, seed, folder, ...figures },
-    ...{ violations: [...violations, ...inVain], excused, ...lost, staleRefused, processes },
+    ...{ violations: [...violations, ...inVain], excused, stallExcuses, ...lost, staleRefused, processes },
     hasKnownLimit: fault.excuses !== undefined,
   };
   await keepOrForget(folder, run);

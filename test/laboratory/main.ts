@@ -40,6 +40,8 @@ if (runs.length === 0 && options.faults.length > 0) {
 }
 const failed = runs.filter(({ violations }) => violations.length > 0).length;
 const limited = runs.filter(({ violations, hasKnownLimit }) => violations.length === 0 && hasKnownLimit).length;
+const stallExcuses = runs.reduce((sum, run) => sum + run.stallExcuses, 0);
+console.log(`Timing checks excused by machine stalls: ${stallExcuses}`);
 console.log(
   `${runs.length} runs: ${runs.length - failed - limited} passed, ${limited} with a known limit, ${failed} failed`,
 );

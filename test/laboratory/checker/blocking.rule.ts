@@ -1,6 +1,6 @@
 import type { HistoryEvent } from '../history/event.js';
 import type { LateSpells } from './late-spells.js';
-import type { Rule, Violation } from './rule.js';
+import type { Violation } from './rule.js';
 
 /** Of work at a stretch: always, and now and then. What a host takes from a virtual machine may count as work, too. */
 const LONGEST_MS = 50;
@@ -11,11 +11,9 @@ const LONGEST_IDLE_MS = 1_000;
 const FREE = 0.1;
 
 /** (g) Nobody's event loop stands still, by work or by waiting for something, once modules are loaded. */
-export class BlockingRule implements Rule {
+export class BlockingRule {
   readonly #startedAt = new Map<string, number>();
   readonly #late: (HistoryEvent & { readonly op: 'late' })[] = [];
-
-  constructor(private readonly spells: LateSpells) {}
 
   see(event: HistoryEvent): void {
     if (event.op === 'process' && event.phase === 'started') this.#startedAt.set(event.process, event.t);
@@ -24,10 +22,10 @@ export class BlockingRule implements Rule {
     }
   }
 
-  violations(): Violation[] {
+  violations(spells: LateSpells): Violation[] {
     let times = 0;
     return this.#late.flatMap(({ process, t, ms, ranMs = 0, queuedMs = ms }): Violation[] => {
-      const awayMs = this.spells.away(t - ms, t);
+      const awayMs = spells.away(t - ms, t);
       const atWorkMs = ranMs - awayMs;
       const idleMs = ms - ranMs - queuedMs - awayMs;
       const isBusy = atWorkMs > LONGEST_MS && (++times > TIMES || atWorkMs > LONGEST_ONCE_MS);

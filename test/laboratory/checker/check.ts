@@ -12,6 +12,7 @@ import { LateSpells } from './late-spells.js';
 import { OwnersRule } from './owners.rule.js';
 import { RenewalsRule } from './renewals.rule.js';
 import { AssertRule, needlessLosses, toldTooLate } from './signal.rule.js';
+import { tooManyStalls } from './stalls.js';
 import { StruckRule } from './struck.rule.js';
 import { TroubleRule } from './trouble.rule.js';
 import type { Violation } from './rule.js';
@@ -21,6 +22,8 @@ export interface Verdict {
   readonly violations: readonly Violation[];
   /** What breaks a rule as no library could avoid it on this store under this fault. */
   readonly excused: readonly Violation[];
+  /** Timing checks that only passed because of a measured stall. */
+  readonly stallExcuses: number;
   readonly figures: Figures;
 }
 
@@ -34,6 +37,10 @@ export interface Conditions {
   readonly usesQueue?: boolean;
   /** Whether what was done stops event loops or keeps them at work. */
   readonly blocksLoops?: boolean;
+  /** Whether the fault takes the CPU from the workers. */
+  readonly starvesWorkers?: boolean;
+  /** Checks outside the history that a stall has excused. */
+  readonly stallExcuses?: number;
   readonly excuse?: Excuse | undefined;
   /** What was seen beside the history. */
   readonly found?: readonly Violation[];
@@ -54,6 +61,7 @@ export function check(events: readonly HistoryEvent[], conditions: Conditions): 
     keepsLeases = false,
     usesQueue = false,
     blocksLoops = false,
+    starvesWorkers = false,
     isShownBy,
     excuse,
     found = [],
@@ -64,6 +72,7 @@ export function check(events: readonly HistoryEvent[], conditions: Conditions): 
   const waiting = new WaitingRule();
   const hangUps = new HangUpRule();
   const errors = new ErrorsRule();
+  const blocking = new BlockingRule();
   const halfLease = new HalfLeaseRule();
   const handoffs = new Handoffs();
   const figures = new FiguresOf();
@@ -72,29 +81,51 @@ export function check(events: readonly HistoryEvent[], conditions: Conditions): 
     new RenewalsRule(),
     new OwnersRule(),
     new TroubleRule(),
-    ...(blocksLoops ? [] : [new BlockingRule(spells)]),
     ...(isShownBy ? [new StruckRule(isShownBy)] : []),
   ];
   for (const event of events) {
-    for (const part of [claims, spells, strikes, waiting, hangUps, errors, halfLease, handoffs, figures, ...rules])
+    for (const part of [
+      claims,
+      spells,
+      strikes,
+      waiting,
+      hangUps,
+      errors,
+      blocking,
+      halfLease,
+      handoffs,
+      figures,
+      ...rules,
+    ])
       part.see(event);
   }
   const byKey = claims.byKey();
+  /** The rules that a slow machine can break. Safety rules must not be listed here. */
+  const timing = (workers: LateSpells, machine: LateSpells): Violation[] => [
+    ...waiting.violations(workers),
+    ...hangUps.violations(workers),
+    ...toldTooLate(claims.all, workers),
+    ...(isHarmless ? errors.needless(byKey, machine, leaseMs) : []),
+    ...(isHarmless || keepsLeases ? needlessLosses(claims.all, machine, leaseMs) : []),
+    ...(blocksLoops ? [] : blocking.violations(machine)),
+  ];
+  const late = timing(spells, spells);
+  // The same rules without the measured delays show how many checks were excused. Delays that the fault injects are not stalls.
+  const none = new LateSpells();
+  const strict = timing(blocksLoops || starvesWorkers ? spells : none, none);
+  const stallExcuses = strict.length - late.length + (conditions.stallExcuses ?? 0);
   const all: Violation[] = [
     ...found,
     ...overlaps(byKey),
     ...tokensOutOfOrder(byKey),
+    ...late,
     ...halfLease.violations(spells),
     ...(usesQueue ? handoffs.violations() : []),
-    ...waiting.violations(spells),
-    ...hangUps.violations(spells),
     ...errors.violations(),
-    ...(isHarmless ? errors.needless(byKey, spells, leaseMs) : []),
-    ...toldTooLate(claims.all, spells),
-    ...(isHarmless || keepsLeases ? needlessLosses(claims.all, spells, leaseMs) : []),
     ...rules.flatMap((rule) => rule.violations()),
+    ...tooManyStalls(stallExcuses),
   ];
   const isExcused = (violation: Violation): boolean => excuse?.(violation, { strikes: strikes.all, leaseMs }) ?? false;
   const violations = all.filter((violation) => !isExcused(violation));
-  return { violations, excused: all.filter(isExcused), figures: figures.of(claims.all, handoffs.count) };
+  return { violations, excused: all.filter(isExcused), stallExcuses, figures: figures.of(claims.all, handoffs.count) };
 }

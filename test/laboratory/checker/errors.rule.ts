@@ -58,7 +58,7 @@ export class ErrorsRule implements Rule {
     const found: Violation[] = [];
     for (const [id, { key, process, from, blamedAt, timedOutAt }] of this.#calls) {
       const until = blamedAt ?? timedOutAt;
-      if (until === undefined || spells.onTheWay(process, from, until) > leaseMs / 6) continue;
+      if (until === undefined || spells.stalled(process, from, until) > leaseMs / 6) continue;
       const isHeld = (claim: Claim): boolean => claim.from <= until && claim.until >= from - leaseMs;
       if (blamedAt !== undefined)
         found.push({ rule: 'errors', what: `${id} blamed the store, and nothing was wrong with it` });

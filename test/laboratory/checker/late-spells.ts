@@ -1,34 +1,49 @@
 import { type HistoryEvent, LABORATORY, PROCESSOR } from '../history/event.js';
 
-/** The times for which processes stood still: what they should have done then, they could not. */
+interface Spell {
+  readonly from: number;
+  readonly until: number;
+  /** For how long the process was runnable but had no CPU, according to the kernel. */
+  readonly queuedMs: number;
+}
+
+/** The intervals in which the event loop of a process did not run. All results are in ms. */
 export class LateSpells {
-  readonly #byProcess = new Map<string, { from: number; until: number }[]>();
+  readonly #byProcess = new Map<string, Spell[]>();
 
   see(event: HistoryEvent): void {
     if (event.op !== 'late') return;
     const spells = this.#byProcess.get(event.process) ?? [];
     this.#byProcess.set(event.process, spells);
-    spells.push({ from: event.t - event.ms, until: event.t });
+    spells.push({ from: event.t - event.ms, until: event.t, queuedMs: event.queuedMs ?? 0 });
   }
 
-  /** For how long a process stood still between two moments, in ms. */
+  /** For how long the event loop of a process did not run, for any reason. */
   within(process: string, from: number, until: number): number {
-    let ms = 0;
-    for (const spell of this.#byProcess.get(process) ?? []) {
-      ms += Math.max(0, Math.min(spell.until, until) - Math.max(spell.from, from));
-    }
-    return ms;
+    return this.#sum(process, from, until, () => Infinity);
   }
 
-  /** For how long a processor was away between two moments, in ms: whoever ran there stood still, servers too. */
+  /** For how long a CPU was unavailable, as measured by an idle process that is pinned to it. */
   away(from: number, until: number): number {
     const watchers = [...this.#byProcess.keys()].filter((name) => name.startsWith(PROCESSOR));
-    // All of them at once, where the whole machine was.
+    // Not the sum: when the whole machine stalls, every watcher reports the same interval.
     return Math.max(0, ...watchers.map((watcher) => this.within(watcher, from, until)));
   }
 
-  /** For how long a process or what it reaches the store through stood still between two moments, in ms. */
-  onTheWay(process: string, from: number, until: number): number {
-    return this.within(process, from, until) + this.within(LABORATORY, from, until) + this.away(from, until);
+  /**
+   * For how long the machine delayed a process or its requests, as measured by the kernel, the harness process and the CPU watchers.
+   * The worker's own timer delay is no evidence: the library under test could have caused it.
+   */
+  stalled(process: string, from: number, until: number): number {
+    const withoutCpu = this.#sum(process, from, until, ({ queuedMs }) => queuedMs);
+    return withoutCpu + this.within(LABORATORY, from, until) + this.away(from, until);
+  }
+
+  #sum(process: string, from: number, until: number, limitOf: (spell: Spell) => number): number {
+    let ms = 0;
+    for (const spell of this.#byProcess.get(process) ?? []) {
+      ms += Math.max(0, Math.min(Math.min(spell.until, until) - Math.max(spell.from, from), limitOf(spell)));
+    }
+    return ms;
   }
 }

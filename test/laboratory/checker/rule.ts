@@ -17,6 +17,7 @@ export type RuleName =
   | 'assert'
   | 'half-lease'
   | 'loss'
+  | 'stalls'
   | 'void';
 
 export interface Violation {

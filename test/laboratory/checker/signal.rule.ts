@@ -29,7 +29,7 @@ export function toldTooLate(claims: readonly Claim[], spells: LateSpells): Viola
 export function needlessLosses(claims: readonly Claim[], spells: LateSpells, leaseMs: number): Violation[] {
   return claims.flatMap(({ call, process, from, lost }): Violation[] => {
     // What this machine kept waiting in the time of the last lease may have renewed too late.
-    if (!lost || spells.onTheWay(process, Math.max(from, lost.at - leaseMs) - leaseMs / 2, lost.at) > leaseMs / 6)
+    if (!lost || spells.stalled(process, Math.max(from, lost.at - leaseMs) - leaseMs / 2, lost.at) > leaseMs / 6)
       return [];
     return [{ rule: 'loss', what: `${call} lost its lease, and nothing had threatened it` }];
   });

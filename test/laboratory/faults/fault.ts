@@ -46,6 +46,8 @@ export interface Fault {
   readonly stopsHolders?: true;
   /** Whether event loops are stopped or kept at work by it. */
   readonly blocksLoops?: true;
+  /** Whether it takes the CPU from the workers. */
+  readonly starvesWorkers?: true;
   /** What it breaks by what the kind of store is; docs/faults.md says why. */
   readonly excuses?: (kind: StoreKind) => Excuse;
   /** Instead of the usual ones. */

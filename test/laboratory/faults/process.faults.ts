@@ -56,6 +56,7 @@ export const processFaults: readonly Fault[] = [
     name: 'starve',
     what: 'four busy processes compete for the CPU',
     applies: everywhere,
+    starvesWorkers: true,
     async bout({ leases }) {
       const stop = startBusyProcesses(4);
       await leases(2, 4);

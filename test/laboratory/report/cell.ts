@@ -25,6 +25,7 @@ export interface Cell extends Source {
   readonly staleRefused: number;
   /** Until every key had been granted again after the last bout; null where one was not. */
   readonly backAfterMs: number | null;
+  readonly stallExcuses: number;
   readonly violations: Counts;
   readonly excused: Counts;
 }
@@ -54,6 +55,7 @@ function cellOf(runs: readonly Run[], ms: number, source: Source): Cell {
     fencedLost: sum(({ fencedLost }) => fencedLost),
     staleRefused: sum(({ staleRefused }) => staleRefused),
     backAfterMs: finite(Math.round(Math.max(...runs.map(({ backAfterMs }) => backAfterMs)))),
+    stallExcuses: sum(({ stallExcuses }) => stallExcuses),
     violations: countsOf(runs.flatMap(({ violations }) => violations)),
     excused: countsOf(runs.flatMap(({ excused }) => excused)),
   };

@@ -17,6 +17,7 @@ export function describe(run: Run): string {
     `writes lost: ${run.plainLost} plain, ${run.fencedLost} fenced`,
     `${run.staleRefused} stale refused`,
     `back after ${Math.round(run.backAfterMs)} ms`,
+    `${run.stallExcuses} checks excused by stalls`,
   ];
   const lines = violations.slice(0, SHOWN).map(({ rule, what }) => `    ${rule}: ${what}`);
   if (violations.length > SHOWN)

@@ -1,5 +1,7 @@
 /* The prose of docs/faults.md. */
 import { MIN_HANDOFFS } from '../checker/handoffs.js';
+import { MAX_STALL_EXCUSES } from '../checker/stalls.js';
+import { MAX_EXTENSION_MS } from '../endings.js';
 
 export const INTRODUCTION = `# Fault tests
 
@@ -51,7 +53,17 @@ export const RULES = `## Rules
 | trouble | There are no unhandled rejections, uncaught exceptions or process warnings. |
 | recovery | Every key is granted again after the last fault. |
 | residue | Processes exit after \`close()\`, and no lock remains in the backend two leases later. |
-| void | The fault took effect, and a queue run used the queue. |`;
+| void | The fault took effect, and a queue run used the queue. |
+
+### Machine stalls
+
+A run is never repeated, and a stall never excuses a safety violation. Only timing checks make allowances:
+
+- A lost lease or an unexpected error is excused only if the kernel, the harness process or a CPU watcher measured a stall.
+- The time limits of *waiting* and *signal* exclude time in which the caller's event loop did not run. *blocking* checks that time separately.
+- A stall of the harness process extends the time limits of *recovery* and *residue* by up to ${MAX_EXTENSION_MS / 1_000} s.
+
+Excused checks are counted, and a run with more than ${MAX_STALL_EXCUSES} fails.`;
 
 export const LIMITS = `## Known limits
 

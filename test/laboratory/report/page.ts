@@ -78,7 +78,8 @@ function summaryOf(cells: readonly Cell[]): string {
     ]),
     `In total: ${total(({ faults }) => faults)} injections, ${total(({ grants }) => grants)} grants and ` +
       `${total(({ losses }) => losses)} lost leases. The fencing check rejected ${total(({ staleRefused }) => staleRefused)} ` +
-      `stale reads and writes, and ${total(({ fencedLost }) => fencedLost)} fenced writes were lost.`,
+      `stale reads and writes, and ${total(({ fencedLost }) => fencedLost)} fenced writes were lost.\n` +
+      `Timing checks excused by [machine stalls](#machine-stalls): ${total(({ stallExcuses }) => stallExcuses)}.`,
   ].join('\n\n');
 }
 

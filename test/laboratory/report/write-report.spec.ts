@@ -16,7 +16,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 const run = (fault: string, overrides: Partial<Run> = {}): Run => ({
   ...verdict([]).figures,
   ...{ store: 'redis', fault, seed: 1, folder: '', processes: 4, grants: 10, hasKnownLimit: false },
-  ...{ violations: [], excused: [], plainLost: 0, fencedLost: 0, staleRefused: 0 },
+  ...{ violations: [], excused: [], plainLost: 0, fencedLost: 0, staleRefused: 0, stallExcuses: 0 },
   ...overrides,
 });
 
