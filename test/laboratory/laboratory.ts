@@ -91,7 +91,11 @@ export async function runFault(options: RunOptions): Promise<Run> {
     unwatch = watchClocks(team.recorder);
     const rig = rigOf({ store: witnessed(store, team.recorder), team, proxies, random, leaseMs, clocks });
     const unwatchQueues = usesQueue ? watchQueues(store, keys, team) : undefined;
-    await torment(rig, options).finally(unwatchQueues);
+    try {
+      await torment(rig, options);
+    } finally {
+      await unwatchQueues?.();
+    }
     // What users do to locks is a fault, too, and ends; who holds a key for long would keep the others from it by right.
     team.behave({ habits: USUAL_HABITS, longThoughts: 0 });
     found.push(...(await endings.untilCalm(team, keys, usesQueue ? leaseMs : 0)));
