@@ -90,11 +90,12 @@ export async function runFault(options: RunOptions): Promise<Run> {
     });
     unwatch = watchClocks(team.recorder);
     const rig = rigOf({ store: witnessed(store, team.recorder), team, proxies, random, leaseMs, clocks });
-    const unwatchQueues = usesQueue ? watchQueues(store, keys, team) : undefined;
+    const queues = usesQueue ? watchQueues(store, keys, team) : undefined;
     try {
+      await queues?.warmUp();
       await torment(rig, options);
     } finally {
-      await unwatchQueues?.();
+      await queues?.stop();
     }
     // What users do to locks is a fault, too, and ends; who holds a key for long would keep the others from it by right.
     team.behave({ habits: USUAL_HABITS, longThoughts: 0 });

@@ -2,7 +2,7 @@ import type { HistoryEvent } from '../history/event.js';
 import { QueueEntries } from '../history/queue-entries.js';
 import type { Violation } from './rule.js';
 
-/** A healthy queue run has dozens of handoffs per second. */
+/** A healthy queue run has several times as many. */
 export const MIN_HANDOFFS = 5;
 
 /** Counts handoffs: grants to an owner that was seen in the server's queue, after a grant of the same key to another process. */

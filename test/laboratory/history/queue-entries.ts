@@ -4,6 +4,10 @@ import { nameOf } from '../../../lib/backends/sql/mysql/short-name.js';
 export class QueueEntries {
   readonly #entries = new Set<string>();
 
+  get size(): number {
+    return this.#entries.size;
+  }
+
   /** @returns whether the entry is new */
   add(entry: string): boolean {
     const isNew = !this.#entries.has(entry);
@@ -12,6 +16,6 @@ export class QueueEntries {
   }
 
   has(owner: string): boolean {
-    return this.#entries.size > 0 && (this.#entries.has(owner) || this.#entries.has(nameOf(owner)));
+    return this.size > 0 && (this.#entries.has(owner) || this.#entries.has(nameOf(owner)));
   }
 }

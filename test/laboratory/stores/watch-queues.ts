@@ -1,17 +1,26 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { MIN_HANDOFFS } from '../checker/handoffs.js';
 import { QueueEntries } from '../history/queue-entries.js';
 import type { Team } from '../workload/team.js';
 import type { Store } from './store-kind.js';
 
 const POLL_MS = 20;
+/** Not every waiter gets a handoff: some abort, and on SQL a reader can take the key first. */
+const WARM_UP_ENTRIES = 4 * MIN_HANDOFFS;
+const WARM_UP_TIMEOUT_MS = 10_000;
+
+export interface QueueWatch {
+  /** Resolves when enough waiters have been seen, or after a timeout. The checker fails a run that did not use the queue. */
+  warmUp(): Promise<void>;
+  /** Stops the polling, and rejects if a read has failed. */
+  stop(): Promise<void>;
+}
 
 /**
  * Reads the queues on the server through an admin connection, as evidence that does not depend on the library. Each new entry is
  * recorded in the history and sent to the workers.
- *
- * @returns a function that stops the polling, and rejects if a read has failed
  */
-export function watchQueues(store: Store, keys: readonly string[], team: Team): () => Promise<void> {
+export function watchQueues(store: Store, keys: readonly string[], team: Team): QueueWatch {
   const seen = new QueueEntries();
   const stop = new AbortController();
   const polling = (async () => {
@@ -25,8 +34,14 @@ export function watchQueues(store: Store, keys: readonly string[], team: Team): 
     }
   })();
   polling.catch(() => undefined);
-  return () => {
-    stop.abort();
-    return polling;
+  return {
+    async warmUp() {
+      const deadline = performance.now() + WARM_UP_TIMEOUT_MS;
+      while (seen.size < WARM_UP_ENTRIES && performance.now() < deadline) await sleep(POLL_MS);
+    },
+    stop() {
+      stop.abort();
+      return polling;
+    },
   };
 }
