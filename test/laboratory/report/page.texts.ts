@@ -22,8 +22,8 @@ Four processes with two callers each lock two keys. Most calls take an exclusive
 connects through its own TCP proxy, except on SQLite and on replicated servers. The harness injects one kind of fault repeatedly, at times
 drawn from a seed. The processes record every request and result on a shared monotonic clock.
 
-Except in the queue runs, leases are short, so that faults outlast them: 300 ms, or 150 ms when processes are paused and 1 s with Redis Sentinel. ZooKeeper
-sessions last 400 to 2,000 ms.`;
+Except in the queue runs, leases are short, so that faults outlast them: 300 ms, or 150 ms when processes are paused and 1 s with
+Redis Sentinel. ZooKeeper sessions last 400 to 2,000 ms.`;
 
 export const QUEUE = `## Queue runs
 
@@ -43,7 +43,7 @@ export const RULES = `## Rules
 | register | A counter that checks fencing tokens loses no acknowledged write. |
 | owners | No two processes or holds use the same owner ID. |
 | assert | \`assertHeld()\` never passes after the lease has ended. |
-| half-lease | After a grant from the backend, work starts with at least half of the lease remaining. On ZooKeeper, the lease is two thirds of the session. |
+| half-lease | After a grant from the backend, work starts with at least half of the lease remaining, unless the process is paused after the backend's reply. On ZooKeeper, the lease is two thirds of the session. |
 | renewals | A released, lost or expired lease is not renewed. |
 | signal | A holder is told of a loss before its deadline. A paused or blocked process is told as soon as it resumes. |
 | loss | No lease is lost under a fault that should not affect leases. |
