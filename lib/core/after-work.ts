@@ -32,8 +32,11 @@ export function endAll(leases: readonly LiveLease[], settings: Settings): Promis
  */
 function end(lease: LiveLease, { awaitRelease }: Settings): Promise<LiveLease | undefined> {
   // Work that joined it goes on: the key goes back with the last of them, and the caller need not wait for that.
-  const isAwaited = awaitRelease && !lease.isShared;
-  const ended = lease.release().then(
+  const { isShared } = lease;
+  const releasing = lease.release();
+  // A lease that is still live after the call is being verified, and may turn out to be lost.
+  const isAwaited = !isShared && (awaitRelease || lease.isLive);
+  const ended = releasing.then(
     ({ released }) => {
       if (released) return undefined;
       if (isAwaited) return lease;

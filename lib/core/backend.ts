@@ -56,8 +56,8 @@ export interface LockBackend {
    */
   freed?(key: string, signal: AbortSignal, since?: number, wish?: Wish | AcquireRequest): Promise<void>;
   /**
-   * Whether the backend queues requests with this lease although core does the waiting. The owner joins the queue in `freed`, or
-   * already in `acquire` if the request has `joinsQueue`. The entry stays when the signal aborts. A release may reserve the key for
+   * Whether the backend queues requests with this lease although core does the waiting. It may add the owner to the queue in `freed`,
+   * or in `acquire` if the request has `joinsQueue`. The entry stays when the signal aborts. A release may reserve the key for
    * the first entry, and that owner's next `acquire` returns the grant. Core calls `abandon` when the entry is no longer needed.
    */
   keepsPlaces?(leaseMs: number): boolean;
@@ -135,6 +135,7 @@ export interface Hold {
   /**
    * The length of the grant in ms, if it differs from the requested `leaseMs`: the length of a session, or of a provisional grant.
    * A shorter grant that has `renew` is provisional. Core renews it to the full lease, and starts the work only after the reply.
+   * The renewal must grant the requested lease: core rejects a grant that has less than half of it left.
    */
   readonly grantedMs?: number;
   /** The first renewal of a provisional grant, if the backend has already sent it. Core awaits it instead of calling `renew`. */

@@ -129,7 +129,7 @@ export class Contention<Granted> {
   /** No work starts on a provisional grant: if its holder blocked the event loop, the grant would expire long before the lease. */
   async #confirm(hold: Hold, attempt: Attempt): Promise<void> {
     const { clock, store } = this.context;
-    const deadline = await store.confirm(this.storeKey, hold, attempt.settings.leaseMs);
+    const deadline = await store.confirm(this.storeKey, hold, attempt.settings.leaseMs, hold.renewal);
     const kept = this.#accept({ hold, deadline: deadline === false ? -Infinity : deadline }, attempt, clock.mono());
     if (kept) this.line.contended(kept);
   }

@@ -139,21 +139,28 @@ export class HeldLease extends BaseLease {
   }
 
   protected end(): Promise<ReleaseResult> {
-    const { isSafe } = this;
+    // No work has run in an unused lease, so it can be released immediately even if it has expired.
+    if (this.isUnused || this.isSafe || this.ended) return this.#release();
+    return this.#verifyAndRelease();
+  }
+
+  /** The machine may have slept past the deadline. Only the backend knows whether the lease has lasted. */
+  async #verifyAndRelease(): Promise<ReleaseResult> {
+    await this.#kept.verify();
+    // A reentrant call may have joined meanwhile.
+    while (this.isShared) await this.siblings.idle();
+    this.findLoss();
+    return await this.#release();
+  }
+
+  #release(): Promise<ReleaseResult> {
     const reason = this.lostReason;
     if (reason) return Promise.resolve({ released: false, reason });
     this.#over();
     this.context.telemetry.released(this.settings.label, this.token, this.#since);
     const { minHoldMs } = this.settings;
     const isKept = minHoldMs > 0 && !this.isUnused;
-    const released = this.#home.passOn(isKept ? this.#since + minHoldMs - this.context.clock.mono() : 0, this);
-    if (isSafe) return released;
-    // The machine may have slept past the deadline. Only a successful release shows that the lease has lasted.
-    return released.catch((error: unknown) => {
-      this.report(error);
-      this.lostReason = 'expired';
-      return { released: false, reason: 'expired' };
-    });
+    return this.#home.passOn(isKept ? this.#since + minHoldMs - this.context.clock.mono() : 0, this);
   }
 
   #over(): void {

@@ -138,6 +138,16 @@ export class KeptHold implements HoldWatcher {
     return slept === 0 || now + slept < this.safeUntil;
   }
 
+  /** Asks the backend whether the hold is still valid, and loses it unless the backend confirms that. */
+  async verify(): Promise<void> {
+    try {
+      if ((await this.store.confirm(this.storeKey, this.hold, this.settings.leaseMs)) === false) this.lose('taken');
+    } catch (error) {
+      this.doubt = error;
+      this.lose('expired');
+    }
+  }
+
   /** Whether several callers have it at the same time: readers. */
   get servesMany(): boolean {
     const { mode, permits } = this.settings;

@@ -60,6 +60,11 @@ export class Leadership {
   async #runOnce(): Promise<void> {
     const lease = await this.#wait.forLease(this.candidacy);
     if (!lease) return;
+    // Other work can block the event loop between the grant and this line.
+    if (lease.isStale) {
+      await lease.returnUnused();
+      return;
+    }
     const since = this.context.clock.mono();
     this.#term = lease;
     const failure = await this.#serve(lease);

@@ -43,9 +43,10 @@ import type { RefreshCache } from './refresh/refresh.cache.js';
 import { checkRefresh, prepareRefresh, type RefreshOptions } from './refresh/refresh.options.js';
 import { Refresher } from './refresh/refresher.js';
 import { cannotBeAlone, sharesNothing, waitsForItself } from './refusals.js';
+import { areStale, Retakes } from './retake.js';
 import { SharedLine } from './shared-line.js';
 import { Store } from './store.js';
-import { returnUnused, takeAll } from './take-all.js';
+import { takeAll } from './take-all.js';
 import { Telemetry } from './telemetry.js';
 import { YoungMap } from './young-map.js';
 
@@ -138,12 +139,10 @@ export class Locker {
     let leases: LiveLease[];
     try {
       const { clock } = this.#context;
-      const waitUntil = clock.mono() + settings.waitMs;
-      for (let next = settings; ; next = { ...settings, waitMs: Math.max(0, waitUntil - clock.mono()) }) {
+      const retakes = new Retakes(settings, clock.mono(), clock);
+      for (let next = settings; ; next = await retakes.prepare(leases)) {
         leases = isList(keys) ? await this.#takeAll(keys, next, true) : [await this.#take(keys, next, true)];
-        // Other work can block the event loop between the grant and this line.
-        if (!leases.some((lease) => lease.isStale)) break;
-        await returnUnused(leases);
+        if (!areStale(leases)) break;
       }
     } catch (error) {
       return await answerBusy(error, settings);
@@ -369,9 +368,14 @@ export class Locker {
     if (this.#lines.size === 0) this.#whenIdle?.();
   }
 
-  #takeByHand(keys: string | readonly string[], settings: Settings): Promise<Lease | LeaseSet> {
-    if (!isList(keys)) return this.#take(keys, settings, false);
-    return this.#takeAll(keys, settings, false).then((leases) => new LeaseSet(leases));
+  async #takeByHand(keys: string | readonly string[], settings: Settings): Promise<Lease | LeaseSet> {
+    const { clock } = this.#context;
+    const retakes = new Retakes(settings, clock.mono(), clock);
+    for (let next = settings; ;) {
+      const leases = isList(keys) ? await this.#takeAll(keys, next, false) : [await this.#take(keys, next, false)];
+      if (!areStale(leases)) return viewOf(keys, leases);
+      next = await retakes.prepare(leases);
+    }
   }
 
   /** Not `async`, and nor is what it calls: this is on the way of nearly every lock, and each promise has its price. */

@@ -88,30 +88,28 @@ export class Store {
     await this.follow(this.#repeat(() => this.release(key, hold, how()), until));
   }
 
-  /**
-   * Releases a hold at the monotonic time `at`, and retries until `until`. Closing does not bring the release forward: if the backend
-   * has been closed by then, the hold is left to expire.
-   */
+  /** Releases a hold at the monotonic time `at`, never earlier, and retries until `until`. If all closes first, it is left to expire. */
   releaseAt(key: string, hold: Hold, how: ReleaseRequest, at: number, until: number): Promise<void> {
     const attempt = (): Promise<boolean> => this.release(key, hold, how);
     const releaseWhenDue = async (): Promise<void> => {
-      await new Promise((resolve) => this.clock.at(at, resolve));
-      if (!this.#closed) await attempt().catch(() => this.#repeat(attempt, until));
+      await this.#pause(at - this.clock.mono());
+      if (!this.#isClosing()) await attempt().catch(() => this.#repeat(attempt, until));
     };
     return this.follow(releaseWhenDue());
   }
 
   /**
-   * Extends a provisional grant to the full lease. A renewal is idempotent, so a failed one is retried once.
+   * Renews a hold and waits for the reply. A renewal is idempotent, so a failed one is retried once.
    *
-   * @returns the new deadline, or `false` if the grant has expired
+   * @param sent a renewal that is already in flight, to be used as the first attempt
+   * @returns the new deadline, or `false` if the hold has expired
    */
-  confirm(key: string, hold: Hold, leaseMs: number): Promise<number | false> {
+  confirm(key: string, hold: Hold, leaseMs: number, sent?: Promise<number | false>): Promise<number | false> {
     const attempt = (renewal = this.renew(key, hold, leaseMs)): Promise<number | false> =>
       new Promise((resolve, reject) => {
         new StoreCall(this.backend.name, 'renew', key, renewal, { resolve, reject }).bound(this.clock);
       });
-    return attempt(hold.renewal).catch(() => attempt());
+    return attempt(sent).catch(() => attempt());
   }
 
   /**

@@ -134,6 +134,18 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
     await lease.release();
   });
 
+  it('queues a waiter whose request has passed a wrapper that does not know `joinsQueue`', async () => {
+    const lease = await wait(stage.locker(), 'wrapped');
+    const locker = stage.locker();
+    const acquire = locker.backend.acquire.bind(locker.backend);
+    locker.backend.acquire = ({ key, owner, leaseMs, turns, mode, mayWait, signal }) =>
+      acquire({ key, owner, leaseMs, turns, mode, mayWait, signal });
+    const waiting = wait(locker, 'wrapped');
+    await stage.untilQueued('wrapped', 1);
+    await lease.release();
+    expect(await (await waiting).release()).toEqual({ released: true });
+  });
+
   it('removes a waiter that gives up before the reply to its first attempt', async () => {
     const lease = await wait(stage.locker(), 'early');
     const proxy = await stage.proxy();

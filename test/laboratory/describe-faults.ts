@@ -1,3 +1,4 @@
+import { recordStall } from '../support/retry-on-stall.js';
 import { boundOfRounds, rounds } from '../support/rounds.js';
 import type { Fault } from './faults/fault.js';
 import { runFault, type RunOptions } from './laboratory.js';
@@ -34,6 +35,8 @@ export function describeFaults(
       '$id $name: $what',
       async (fault) => {
         const run = await runFault({ store, fault, processors, seed: SEED, ms, leaseMs, processes });
+        if (run.stallExcuses > 0)
+          recordStall(`${run.stallExcuses} timing checks were excused; the run was not retried`);
         if (run.violations.length > 0) throw new Error(`${describeRun(run)}\nAgain: ${replayOf(run, ms, leaseMs)}`);
         expect(run.faults).toBeGreaterThan(0);
         expect(run.grants).toBeGreaterThan(0);

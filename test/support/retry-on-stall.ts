@@ -66,7 +66,7 @@ export function createRetryOnStall(
  * Runs one round of a test, and retries it only if it throws a {@link TimingFailure} and the stall measured during the round is long
  * enough to explain that failure. Jest loads this module once per spec file, so each file has its own budget.
  */
-export const retryOnStall = createRetryOnStall(() => new StallMonitor(), recordRetry);
+export const retryOnStall = createRetryOnStall(() => new StallMonitor(), recordStall);
 
 function compare(stall: Stall, { explainedBy }: TimingFailure): { isExplained: boolean; evidence: string } {
   const [kind, measuredMs, requiredMs] =
@@ -79,12 +79,12 @@ function compare(stall: Stall, { explainedBy }: TimingFailure): { isExplained: b
   };
 }
 
-/** `npm test` names a log file and prints it at the end. When Jest runs on its own, the retry is printed immediately. */
-function recordRetry(reason: string): void {
+/** `npm test` names a log file and prints it at the end. When Jest runs on its own, the line is printed immediately. */
+export function recordStall(reason: string): void {
   const { testPath = '', currentConcurrentTestName, currentTestName } = expect.getState();
   const test = currentConcurrentTestName?.() ?? currentTestName ?? '';
   const line = `${relative(process.cwd(), testPath)}: ${test}: ${reason}`.replaceAll('\n', ' ');
   const log = process.env['LOCKED_RETRY_LOG'];
   if (log) appendFileSync(log, `${line}\n`);
-  else console.warn(`Retrying ${line}`);
+  else console.warn(`Machine stall: ${line}`);
 }

@@ -31,7 +31,7 @@ export interface RedisSettings {
 /** Enough for all that one connection can have under way. */
 const MOST_OWED = 10_000;
 
-/** Locks of one Redis server, or of a cluster: granted by a script, queued in order, handed over by message. */
+/** Locks of one Redis server, or of a cluster: a script grants keys in queue order, and a message wakes the next waiter. */
 export class RedisBackend implements LockBackend, WakeListener {
   readonly name = 'redis';
   readonly waits: boolean;

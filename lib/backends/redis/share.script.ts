@@ -95,7 +95,7 @@ local function shares()
     return sharing.block_of(one)
   end
 
-  -- An earlier request was granted: its answer was lost, or it is told by message at the same time.
+  -- Extends an existing share to the full lease: it was provisional, or the reply to an earlier request was lost.
   function sharing.again(all, own, lease)
     own.ends = math.max(own.ends, now_ms + lease)
     sharing.save(all)

@@ -29,7 +29,7 @@ export interface LockTable extends SharingTable {
   readonly marks: MarkTable;
   /**
    * Grants the key unless a live row of another owner stands there: then that row, if it could still be seen. The same
-   * owner gets the same block again, with a full lease: the first reply may have been lost, or the grant was provisional.
+   * owner gets the same block again, because the first reply may have been lost. A provisional grant is extended to the full lease.
    *
    * @param joinsQueue if the key is held, the statement that refuses the owner also adds it to the queue, provided there is room.
    *   With two statements, a process that takes the key in a loop could be between two holds every time the second one runs

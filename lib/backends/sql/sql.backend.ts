@@ -50,7 +50,9 @@ export class SqlBackend implements LockBackend {
   }
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {
-    const { key, owner, turns, leaseMs, joinsQueue = false } = request;
+    const { key, owner, turns, leaseMs } = request;
+    // A wrapper around this backend may copy only the fields of an older release.
+    const { joinsQueue = request.mayWait && this.keepsPlaces(leaseMs) } = request;
     const operate = this.#operatorOn(key, this.#closings);
     if (joinsQueue && this.#standBack.wasJustQueued(owner)) return { busy: true };
     if (this.#standBack.has(key)) {

@@ -1,5 +1,5 @@
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
-import { Locker, LockLostError } from '../../../lib/core/index.js';
+import { Locker, LockLostError, type UsingOptions } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fake-clock.js';
 import { answeredAfter, blackhole, fails, FaultyStore } from './support/faulty-store.js';
 import { LEASE, Stage, watch } from './support/stage.js';
@@ -95,10 +95,24 @@ describe('clocks that disagree', () => {
     expect(await mine.tryAcquire('k')).toBeUndefined();
   });
 
-  test('F09: using() rejects if the machine slept past the deadline and the release fails', async () => {
-    stage.store.always.renew = stage.store.always.release = fails(new Error('no network yet'));
-    const using = stage.locker.using('k', () => stage.clock.sleep(60_000));
-    await expect(using).rejects.toMatchObject({ code: 'LOCK_LOST', reason: 'expired', completed: true });
+  describe.each<[string, UsingOptions]>([
+    ['an exclusive lock', {}],
+    ['awaitRelease: false', { awaitRelease: false }],
+    ['a reader beside another reader', { mode: 'shared' }],
+  ])('F09: the wall clock is past the deadline when the work ends, with %s', (_, options) => {
+    async function use(): Promise<unknown> {
+      if (options.mode) await stage.locker.acquire('k', { mode: options.mode });
+      return await stage.locker.using('k', { ...options, onBusy: 'throw' }, () => (stage.clock.jumpWall(HOUR), 'done'));
+    }
+
+    test('using() rejects if the backend cannot confirm the lease', async () => {
+      stage.store.always.renew = fails(new Error('no network yet'));
+      await expect(use()).rejects.toMatchObject({ code: 'LOCK_LOST', reason: 'expired', completed: true });
+    });
+
+    test('using() resolves if the backend confirms the lease', async () => {
+      await expect(use()).resolves.toBe('done');
+    });
   });
 
   test('F09: nobody begins on a grant before whose answer the machine slept past its end', async () => {
@@ -158,13 +172,16 @@ describe('clocks that disagree', () => {
     lease.assertHeld();
   });
 
-  test('a doubtful hold is not handed over', async () => {
-    const { locker, clock } = stage;
+  test('a hold is handed over after a jump only when the backend has confirmed it', async () => {
+    const { locker, clock, store } = stage;
     const first = await locker.acquire('k');
-    const second = locker.acquire('k');
+    const second = watch(locker.acquire('k'));
+    store.always.renew = answeredAfter(10);
     clock.jumpWall(HOUR);
-    await first.release();
-    await second;
-    expect(stage.store.count('acquire')).toBe(2);
+    void first.release();
+    await clock.advance(9);
+    expect(second.state).toBe('pending');
+    await clock.advance(1);
+    expect(second.value?.state).toBe('held');
   });
 });

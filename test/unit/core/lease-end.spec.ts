@@ -165,27 +165,12 @@ describe('the end of a lease', () => {
     expect(await stage.freeToken('k')).toBeDefined();
   });
 
-  test('F10: close() waits for the deadline of a lost lease, and releases it then', async () => {
+  test('F10: close() neither waits for the deadline of a lost lease nor releases it early', async () => {
     const lease = await stage.locker.acquire('k');
     stage.store.always.renew = replyLost;
     await stage.clock.advance(LEASE.safe);
     expect(lease.state).toBe('lost');
-    const closed = watch(stage.locker.close());
-    await stage.clock.advance(LEASE.margin - 1);
-    expect([closed.state, stage.store.count('release')]).toEqual(['pending', 0]);
-    await stage.clock.advance(1);
-    expect(closed.state).toBe('done');
-    expect(await stage.freeToken('k')).toBeDefined();
-  });
-
-  test('close() leaves a lost lease to expire if its deadline is more than 2 s away', async () => {
-    const lease = await stage.locker.acquire('k', { lease: '60s' });
-    stage.store.always.renew = replyLost;
-    await stage.clock.advance(54_000);
-    expect(lease.state).toBe('lost');
-    const closed = watch(stage.locker.close());
-    await stage.clock.advance(2_000);
-    expect(closed.state).toBe('done');
+    await stage.locker.close();
     await stage.clock.advance(60_000);
     expect(stage.store.count('release')).toBe(0);
   });

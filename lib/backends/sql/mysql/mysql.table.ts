@@ -75,10 +75,10 @@ export class MysqlTable extends MysqlSharingTable implements LockTable {
       return (await this.runner.update('holder', 'passOn', [used, used, last, last, key, name, ended])).id === 1n;
     };
     if (keepMs <= 0) {
-      const isContended = this.#contended.has(key);
-      if (isContended && (await passOn())) return { wanted: false, isPassedOn: true };
+      if (this.#contended.has(key) && (await passOn())) return { wanted: false, isPassedOn: true };
       if (await this.#free(key, ended, used, first)) return { wanted: false };
-      if (!isContended && (await passOn())) return { wanted: false, isPassedOn: true };
+      // Also for a contended key: a waiter may have joined since the first attempt, and `release` would erase its entry.
+      if (await passOn()) return { wanted: false, isPassedOn: true };
     }
     const keep = Math.ceil(keepMs);
     const { id } = await this.runner.update('holder', 'release', [used, keep, keep, key, name]);

@@ -1,0 +1,45 @@
+/*
+ * A grant reaches its caller a few microtasks after it was accepted. Other work can block the event loop in between, so the caller
+ * checks its leases again, and takes them a second time if too little is left.
+ */
+
+import type { Clock } from './clock.js';
+import { LockLostError } from './errors.js';
+import type { LiveLease } from './live-lease.js';
+import type { Settings } from './options.js';
+import { returnUnused } from './take-all.js';
+
+/** Only the newest grant must have half of its lease left. Earlier keys of a list are between two renewals, and only have to be valid. */
+export function areStale(leases: readonly LiveLease[]): boolean {
+  return leases.some((lease, i) => lease.isStale && (i === leases.length - 1 || lease.remainingMs === 0));
+}
+
+/** The retakes of one call. They share its wait timeout, but the first one is always allowed. */
+export class Retakes {
+  #isFirst = true;
+
+  /** @param since when the call began, in monotonic ms */
+  constructor(
+    private readonly settings: Settings,
+    private readonly since: number,
+    private readonly clock: Pick<Clock, 'mono'>,
+  ) {}
+
+  /**
+   * Releases the stale leases.
+   *
+   * @returns the settings for the next attempt
+   * @throws LockLostError if no attempt is left
+   */
+  async prepare(stale: readonly LiveLease[]): Promise<Settings> {
+    await returnUnused(stale);
+    const { waitMs } = this.settings;
+    const leftMs = this.since + waitMs - this.clock.mono();
+    if (leftMs <= 0 && !this.#isFirst) {
+      const lease = stale.at(-1);
+      throw new LockLostError('expired', { key: lease?.storeKey, backend: lease?.backend });
+    }
+    this.#isFirst = false;
+    return { ...this.settings, waitMs: waitMs === 0 ? 0 : Math.max(1, leftMs) };
+  }
+}
