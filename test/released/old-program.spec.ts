@@ -1,38 +1,32 @@
+// Checks the fixtures themselves. api.spec.ts runs the same programs with the present package.
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import ts from 'typescript';
-import { expectToWork, PROGRAM } from './old-program.js';
+import { exportsOf } from './exports.js';
+import { expectToWork } from './program.js';
 import { Project } from './project.js';
+import { programOf, type Release, RELEASES, tarballOf } from './releases.js';
 
-/** Whether the program that `released.spec.ts` runs with the present package is one that was written against 0.1.0. */
-describe('the program written against 0.1.0', () => {
+describe.each(RELEASES)('the program written against release %s', (release) => {
   let released: Project;
 
   beforeAll(async () => {
-    released = await Project.ofRelease('test/released/nestjs-locked-0.1.0.tgz');
+    released = await Project.ofRelease(tarballOf(release));
   });
   afterAll(() => released.remove());
 
-  it('compiles and runs with that release', () => expectToWork(released), 120_000);
+  it('compiles and runs with that release', () => expectToWork(release, released), 120_000);
 
-  it('uses all that it exports', async () => {
-    const files = await readdir(PROGRAM);
-    const program = await Promise.all(files.map((file) => readFile(join(PROGRAM, file), 'utf8')));
-    const names = exportsOf(released);
-    expect(names.length).toBeGreaterThan(120);
-    expect(names.filter((name) => !program.some((text) => new RegExp(`\\b${name}\\b`).test(text)))).toEqual([]);
-  });
+  it('uses every export that the programs of earlier releases do not use', async () => {
+    const sources = await Promise.all(RELEASES.slice(0, RELEASES.indexOf(release) + 1).map(sourceOf));
+    const words = new Set(sources.join('\n').match(/\w+/g));
+    const names = new Set(exportsOf(released).map(({ name }) => name));
+    expect(names.size).toBeGreaterThan(120);
+    expect([...names].filter((name) => !words.has(name))).toEqual([]);
+  }, 120_000);
 });
 
-/** Names of all that the package offers, types included. */
-function exportsOf(project: Project): string[] {
-  const entries = project.entries();
-  const program = ts.createProgram(entries, { module: ts.ModuleKind.NodeNext, skipLibCheck: true });
-  const checker = program.getTypeChecker();
-  const names = entries.flatMap((entry) => {
-    const file = program.getSourceFile(entry);
-    const symbol = file && checker.getSymbolAtLocation(file);
-    return symbol ? checker.getExportsOfModule(symbol).map((one) => one.name) : [];
-  });
-  return [...new Set(names)];
+async function sourceOf(release: Release): Promise<string> {
+  const folder = programOf(release);
+  const files = await readdir(folder);
+  return (await Promise.all(files.map((file) => readFile(join(folder, file), 'utf8')))).join('\n');
 }

@@ -5,6 +5,9 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from '../../scripts/support/build.mjs';
 
+/** A value in the `exports` of package.json, without or with conditions. */
+type ExportTarget = { readonly types: string } | { readonly default: { readonly types: string } };
+
 /** A project with some version of this package installed. All other packages are ours: it lies within `node_modules`. */
 export class Project {
   private constructor(readonly folder: string) {}
@@ -35,16 +38,20 @@ export class Project {
     return join(this.folder, 'node_modules/nestjs-locked');
   }
 
-  /** The types of each subpath. */
-  entries(): string[] {
+  /** The declaration file of each subpath, as an ES module resolves it. */
+  entries(): { readonly subpath: string; readonly file: string }[] {
     const text = readFileSync(join(this.#package, 'package.json'), 'utf8');
-    const { exports } = JSON.parse(text) as { exports: Record<string, string | { types: string }> };
-    return Object.values(exports).flatMap((one) => (typeof one === 'string' ? [] : [join(this.#package, one.types)]));
+    const { exports } = JSON.parse(text) as { exports: Record<string, string | ExportTarget> };
+    return Object.entries(exports).flatMap(([subpath, target]) => {
+      if (typeof target === 'string') return [];
+      const types = 'types' in target ? target.types : target.default.types;
+      return [{ subpath, file: join(this.#package, types) }];
+    });
   }
 
-  /** Copies a folder of ours to the same place in it. */
-  async copy(folder: string): Promise<void> {
-    await cp(folder, join(this.folder, folder), { recursive: true });
+  /** Copies a file or folder of this repository to the same relative path in the project. */
+  async copy(path: string): Promise<void> {
+    await cp(path, join(this.folder, path), { recursive: true });
   }
 
   remove(): Promise<void> {

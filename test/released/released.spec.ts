@@ -2,23 +2,21 @@ import { join } from 'node:path';
 import { STORE_NAMES, STORES } from '../security/stores.js';
 import { COUNTER, countTogether, expectTurnsForAll } from '../support/count-together.js';
 import { everySecond, rounds } from '../support/rounds.js';
-import { expectToWork } from './old-program.js';
 import { Project } from './project.js';
+import { tarballOf } from './releases.js';
 
-describe('0.1.0, the first release', () => {
+describe('a mixed fleet with release ad8d57a', () => {
   let released: Project;
   let present: Project;
 
   beforeAll(async () => {
-    released = await Project.ofRelease('test/released/nestjs-locked-0.1.0.tgz');
+    released = await Project.ofRelease(tarballOf('ad8d57a'));
     present = await Project.ofPresent();
   }, 120_000);
   afterAll(async () => {
     await released.remove();
     await present.remove();
   });
-
-  it('a program written against it compiles and runs with the present package', () => expectToWork(present), 120_000);
 
   // The other half is in shared.spec.ts.
   it.each(everySecond(0, STORE_NAMES))(

@@ -3,15 +3,16 @@ import { STORE_NAMES, STORES } from '../security/stores.js';
 import { COUNTER, countAndRead, expectTurnsForAll } from '../support/count-together.js';
 import { everySecond, rounds } from '../support/rounds.js';
 import { Project } from './project.js';
+import { tarballOf } from './releases.js';
 
 const READER = 'test/support/reading-counter.child.mjs';
 
-describe('0.1.0, the first release, which knows nothing of shared keys', () => {
+describe('a mixed fleet with release ad8d57a, which has no shared locks', () => {
   let released: Project;
   let present: Project;
 
   beforeAll(async () => {
-    released = await Project.ofRelease('test/released/nestjs-locked-0.1.0.tgz');
+    released = await Project.ofRelease(tarballOf('ad8d57a'));
     present = await Project.ofPresent();
     await released.copy('test/support');
   }, 120_000);

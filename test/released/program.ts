@@ -1,11 +1,9 @@
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { runNode } from '../support/run-node.js';
 import type { Project } from './project.js';
-
-/** A program that uses all that version 0.1.0 offers. */
-export const PROGRAM = 'test/released/program';
+import { programOf, type Release } from './releases.js';
 
 const TSC = [
   resolve('node_modules/typescript/bin/tsc'),
@@ -14,15 +12,18 @@ const TSC = [
   ...['--types', 'node', '--typeRoots', resolve('node_modules/@types')],
 ];
 
-/** Compiles the program in a project, and runs it there. */
-export async function expectToWork(project: Project): Promise<void> {
-  await project.copy(PROGRAM);
+/** Compiles and runs the program of a release against the package installed in `project`. */
+export async function expectToWork(release: Release, project: Project): Promise<void> {
+  const program = programOf(release);
+  await project.copy(program);
   const cwd = project.folder;
-  const sources = (await readdir(PROGRAM)).map((file) => join(PROGRAM, file));
+  // `nestjs-locked/nestjs-locks` imports this optional peer, for which the specs only have a stand-in.
+  await cp('test/support/nestjs-locks', join(cwd, 'node_modules/@nestjs/locks'), { recursive: true });
+  const sources = (await readdir(program)).map((file) => join(program, file));
   expect(await runNode([...TSC, ...sources], { cwd })).toEqual({ code: 0, output: '' });
   const data = await mkdtemp(join(tmpdir(), 'nestjs-locked-released-'));
   try {
-    const ended = await runNode([join(PROGRAM, 'main.js'), data], { cwd });
+    const ended = await runNode([join(program, 'main.js'), data], { cwd });
     expect(ended).toEqual({ code: 0, output: 'All of it works.\n' });
   } finally {
     await rm(data, { recursive: true });

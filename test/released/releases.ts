@@ -1,0 +1,14 @@
+/** The released commits, oldest first. Fixtures are named by commit because the releases share one package version. */
+export const RELEASES = ['ad8d57a', '3d77914'] as const;
+
+export type Release = (typeof RELEASES)[number];
+
+/** The output of `npm pack` at the release's commit. */
+export function tarballOf(release: Release): string {
+  return `test/released/nestjs-locked-${release}.tgz`;
+}
+
+/** The folder of a program that uses the API added in the release. */
+export function programOf(release: Release): string {
+  return `test/released/program-${release}`;
+}
