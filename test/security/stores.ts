@@ -15,6 +15,8 @@ export interface OwnStore {
   residue(): Promise<number>;
   /** Connections of those who lock. */
   connections(): Promise<number>;
+  /** The number of entries behind the holder in the key's queue. Always 0 on SQLite, which has no queue. */
+  queueLength(key: string): Promise<number>;
   stop(): Promise<void>;
 }
 
@@ -25,6 +27,7 @@ export const STORES = {
       url: `sqlite:${file.path}`,
       residue: async () => file.count('owner IS NOT NULL'),
       connections: async () => 0,
+      queueLength: async () => 0,
       stop: () => file.remove(),
     };
   },
@@ -35,6 +38,7 @@ export const STORES = {
       url: server.url,
       residue: async () => (await leftovers(server)).length,
       connections: async () => (await clients()).split('\n').filter((line) => line.includes('user=locker')).length,
+      queueLength: (key) => server.administer((admin) => admin.zcard(`nestjs-locked:queue{lock:${key}}`)),
       stop: () => server.stop(),
     };
   },
@@ -54,6 +58,7 @@ export const STORES = {
       },
       // The administrator's own, and the one that asks.
       connections: async () => (await fourLetters(server.port, 'cons')).trim().split('\n').length - 2,
+      queueLength: async (key) => Math.max(0, (await admin.children(`/locks/${key}`)).length - 1),
       stop: async () => {
         await admin.close();
         await server.stop();
@@ -72,6 +77,8 @@ async function sqlStore(engine: 'postgres' | 'mariadb', sessions: string): Promi
     url: stage.server.url,
     residue: () => stage.count('owner IS NOT NULL'),
     connections: async () => Number((await stage.sql(sessions))[0]?.['n']),
+    // The column holds `holder|first waiter|second waiter|`.
+    queueLength: async (key) => Math.max(0, String((await stage.row(key))['owner']).split('|').length - 2),
     stop: () => stage.stop(),
   };
 }

@@ -49,6 +49,10 @@ const ROUNDS = {
   /** The same, where it does not matter whose turn it is. */
   countingAnyhowSeconds: [1, 4],
   fencedSeconds: [2, 8],
+  /** Turns that every process of a mixed fleet must get in each lock mode. */
+  mixedFleetTurns: [10, 100],
+  /** Tasks and ticks that all processes of a mixed fleet try to run concurrently. */
+  mixedFleetJobs: [10, 100],
   /** Workers that are killed, and workers that are stopped, in each sale under faults. */
   saleAccidents: [1, 2],
   /** Workers of a queue that go down in the middle of it, for each order of imports. */

@@ -1,0 +1,96 @@
+// One process of a mixed fleet, controlled over IPC by worker.ts. It uses the version of the package that its location resolves.
+import { appendFileSync } from 'node:fs';
+import { readFile, writeFile } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { currentTick, every, Locker } from 'nestjs-locked/core';
+import { openStore } from '../../support/open-store.mjs';
+
+const [name, url, tickMs] = process.argv.slice(2);
+// No `lease`: the fleet runs with the default, which is long enough for the SQL backends to queue.
+const locks = new Locker(await openStore(url), { wait: '60s' });
+const leases = new Map();
+
+let isContending = false;
+let resumeTick;
+
+// The spec decides which tick is due, so that all processes compete for the same tick however slow the machine is.
+let dueTick = 0;
+const interval = every(Number(tickMs));
+const schedule = { ...interval, lastDue: (at) => interval.lastDue(Math.min(at, dueTick)) };
+
+/** Logs entry and exit while holding the lock. Appends are atomic, so the log orders the sections of all processes. */
+async function criticalSection({ log, counter }, role, lease) {
+  const record = (event) => appendFileSync(log, `${JSON.stringify({ worker: name, role, ...event })}\n`);
+  record({ type: 'enter', token: String(lease.token) });
+  const count = Number(await readFile(counter, 'utf8'));
+  await sleep(2);
+  if (role === 'writer') await writeFile(counter, String(count + 1));
+  record({ type: 'exit' });
+}
+
+const commands = {
+  async start() {
+    await locks.ping();
+    return import.meta.resolve('nestjs-locked/core');
+  },
+
+  async acquire(key, options) {
+    const lease = await locks.acquire(key, options);
+    leases.set(key, lease);
+    return String(lease.token);
+  },
+
+  async release(key) {
+    return (await leases.get(key).release()).released;
+  },
+
+  async isAvailable(key, options) {
+    const lease = await locks.tryAcquire(key, options);
+    await lease?.release();
+    return lease !== undefined;
+  },
+
+  async contend(key, callers, files) {
+    isContending = true;
+    const loop = async ({ role, options }) => {
+      while (isContending) await locks.using(key, options, (lease) => criticalSection(files, role, lease));
+    };
+    await Promise.all(callers.map(loop));
+  },
+
+  stopContending() {
+    isContending = false;
+  },
+
+  async once(key, { fail }) {
+    const result = await locks.once(key, async () => {
+      if (fail) throw new Error('The task failed.');
+      await sleep(2);
+      return true;
+    });
+    return result === true;
+  },
+
+  async runTick(key, tick, { pause }) {
+    dueTick = tick;
+    const resumed = pause ? new Promise((resolve) => (resumeTick = resolve)) : undefined;
+    const ticks = [];
+    await locks.job(key, schedule).ring(async () => {
+      ticks.push(currentTick().getTime());
+      await (resumed ?? sleep(2));
+    });
+    return ticks;
+  },
+
+  resumeTick: () => resumeTick(),
+  jobStatus: (key) => locks.jobStatus(key),
+};
+
+process.on('message', async ({ id, command, args }) => {
+  try {
+    process.send({ id, result: await commands[command](...args) });
+  } catch (error) {
+    process.send({ id, error: error.stack });
+  }
+});
+process.on('disconnect', () => process.exit());

@@ -1,0 +1,93 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import type { LockOptions } from '../../../lib/core/index.js';
+
+export const WORKER_SCRIPT = 'test/released/fleet/worker.child.mjs';
+
+/** The interval of the workers' job schedule. */
+export const TICK_MS = 1_000;
+
+/** A loop that takes the lock repeatedly. Only a writer increments the counter. */
+export interface Caller {
+  readonly role: 'writer' | 'reader' | 'permit';
+  readonly options: LockOptions;
+}
+
+/** A `JobStatus` after JSON serialization. */
+interface SerializedJobStatus {
+  readonly lastRun?: { readonly tick?: string; readonly outcome: string };
+  readonly running?: { readonly tick?: string };
+  readonly nextDue?: string;
+}
+
+/** The commands of worker.child.mjs. */
+interface Commands {
+  /** Connects, and returns the URL of the module that the worker has loaded. */
+  start(): string;
+  /** Returns the token. The worker holds the lease until `release`. */
+  acquire(key: string, options: LockOptions): string;
+  /** Returns whether the lease was still held. */
+  release(key: string): boolean;
+  /** Tries the lock once, and releases it if it was granted. */
+  isAvailable(key: string, options: LockOptions): boolean;
+  /** Runs the callers concurrently until `stopContending`. */
+  contend(key: string, callers: readonly Caller[], files: { log: string; counter: string }): undefined;
+  stopContending(): undefined;
+  /** Returns whether this worker ran the task. */
+  once(key: string, options: { fail?: boolean }): boolean;
+  /** Fires the job's timer, and returns the ticks that this worker ran. With `pause`, the run lasts until `resumeTick`. */
+  runTick(key: string, tick: number, options: { pause?: boolean }): number[];
+  resumeTick(): undefined;
+  jobStatus(key: string): SerializedJobStatus;
+}
+
+interface Reply {
+  readonly id: number;
+  readonly result?: unknown;
+  readonly error?: string;
+}
+
+/** A child process with one `Locker`. */
+export class Worker {
+  readonly #child: ChildProcess;
+  readonly #exited: Promise<Error>;
+  readonly #pending = new Map<number, (reply: Reply) => void>();
+  #nextId = 0;
+
+  constructor(
+    readonly name: string,
+    script: string,
+    url: string,
+  ) {
+    const args = [name, url, String(TICK_MS)];
+    this.#child = fork(script, args, { execArgv: [], stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
+    let stderr = '';
+    this.#child.stderr?.setEncoding('utf8').on('data', (chunk: string) => (stderr += chunk));
+    this.#child.on('error', (error) => (stderr += `${error.message}\n`));
+    this.#child.on('message', (reply: Reply) => this.#pending.get(reply.id)?.(reply));
+    this.#exited = new Promise((resolve) => {
+      this.#child.once('close', (code, signal) => {
+        resolve(new Error(`Worker ${name} exited with ${String(signal ?? code)}.\n${stderr}`));
+      });
+    });
+  }
+
+  /** Runs a command in the child process. Rejects if the command throws or the process exits. */
+  async call<Name extends keyof Commands>(
+    command: Name,
+    ...args: Parameters<Commands[Name]>
+  ): Promise<ReturnType<Commands[Name]>> {
+    const id = this.#nextId++;
+    const replied = new Promise<Reply>((resolve) => this.#pending.set(id, resolve));
+    this.#child.send({ id, command, args });
+    const reply = await Promise.race([replied, this.#exited]);
+    this.#pending.delete(id);
+    if (reply instanceof Error) throw reply;
+    if (reply.error !== undefined) throw new Error(`${command} failed in worker ${this.name}: ${reply.error}`);
+    return reply.result as ReturnType<Commands[Name]>;
+  }
+
+  async stop(): Promise<void> {
+    this.#child.kill('SIGKILL');
+    await this.#exited;
+  }
+}
