@@ -1,6 +1,8 @@
 // Who may import whom: the table of docs/architecture.md. Type imports count: they end up in the published types.
 
 const CORE = '^lib/core/';
+const FENCING = '^lib/fencing/(?!typeorm/)';
+const FENCED = '^lib/fencing/typeorm/';
 const NEST_PART = ['^lib/nest/', '^lib/[^/]+$'];
 /** From the URL of a store to its code. */
 const LOADER = '^lib/backends/backend\\.loader\\.ts$';
@@ -20,9 +22,10 @@ const only = (name, from, to, { pure = false } = {}) => ({
 module.exports = {
   forbidden: [
     only('core-stands-alone', CORE, [CORE, ...npm('ms')]),
-    only('keys-are-pure', '^lib/keys/', ['^lib/keys/', '^lib/core/errors\\.ts$'], { pure: true }),
-    only('sql-needs-only-core', '^lib/sql/', ['^lib/sql/', CORE], { pure: true }),
-    only('fencing-needs-no-driver', '^lib/fencing/', ['^lib/(fencing|sql)/', CORE]),
+    only('keys-are-pure', '^lib/keys/', ['^lib/keys/', '^lib/core/contract/errors\\.ts$'], { pure: true }),
+    only('sql-needs-only-core', '^lib/sql-common/', ['^lib/sql-common/', CORE], { pure: true }),
+    only('fencing-needs-no-driver', FENCING, [FENCING, '^lib/sql-common/', CORE]),
+    only('fenced-transactions-need-no-backend', FENCED, ['^lib/(fencing|sql-common)/', CORE, ...npm('typeorm')]),
     only('memory-needs-only-core', '^lib/backends/memory/', ['^lib/backends/memory/', CORE]),
     only('redis-needs-only-core-and-ioredis', '^lib/backends/redis/', [
       '^lib/backends/redis/',
@@ -31,13 +34,13 @@ module.exports = {
     ]),
     only('sql-stores-need-only-core-and-drivers', '^lib/backends/sql/', [
       '^lib/backends/sql/',
-      '^lib/sql/',
+      '^lib/sql-common/',
       CORE,
       ...npm('pg', 'mysql2', 'better-sqlite3', 'libsql'),
     ]),
     only('typeorm-needs-only-core-and-typeorm', '^lib/backends/typeorm/', [
       '^lib/backends/(sql|typeorm)/',
-      '^lib/(fencing|sql)/',
+      '^lib/(fencing|sql-common)/',
       CORE,
       ...npm('typeorm'),
     ]),
@@ -46,12 +49,16 @@ module.exports = {
       CORE,
       ...npm('node-zookeeper-client'),
     ]),
-    only('testing-needs-no-peer-but-nest', '^lib/testing/', ['^lib/(?!backends/(?!memory/))', ...NEST]),
+    only('testing-needs-no-peer-but-nest', '^lib/testing/', [
+      '^lib/(?!backends/(?!memory/)|fencing/typeorm/)',
+      ...NEST,
+    ]),
     only('nest-part-loads-no-store', NEST_PART, [
       ...NEST_PART,
       '^lib/(core|keys|backends/memory)/',
       // A backend given as a URL is loaded by `import()`; the rule below refuses the static form.
       '^lib/backends/',
+      FENCED,
       ...NEST,
       ...npm('croner'),
       NEST_LOCKS,
@@ -72,7 +79,7 @@ module.exports = {
       name: 'nest-part-loads-stores-by-import-call',
       severity: 'error',
       from: { path: [...NEST_PART, LOADER] },
-      to: { path: '^lib/backends/(?!memory/)', pathNot: LOADER, dynamic: false },
+      to: { path: ['^lib/backends/(?!memory/)', FENCED], pathNot: LOADER, dynamic: false },
     },
     {
       name: 'sample-uses-the-package-by-its-name',

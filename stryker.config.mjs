@@ -10,8 +10,8 @@ export default {
     configFile: 'jest.config.js',
     config: {
       roots: ['<rootDir>/test/mutation'],
-      testMatch: ['<rootDir>/test/mutation/every-spec.ts'],
-      testEnvironment: './test/mutation/first-failure.environment.cjs',
+      testMatch: ['<rootDir>/test/mutation/stryker/every-spec.ts'],
+      testEnvironment: './test/mutation/stryker/first-failure.environment.cjs',
       testTimeout: 20_000,
     },
     // Which tests reach a change is known from the first run, better than from the imports.

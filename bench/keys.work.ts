@@ -1,6 +1,6 @@
 import { Locker } from 'nestjs-locked/core';
 import type { Figures } from './support/bench.js';
-import { storeOf } from '../test/support/store-of.js';
+import { storeOf } from '../test/support/clients/store-of.js';
 import { countPairs, nameOf, timePairs } from './support/pairs.js';
 
 export interface Keys {

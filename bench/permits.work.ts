@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isLockError, Locker } from 'nestjs-locked/core';
 import { monotonicMs } from './support/monotonic.js';
-import { storeOf } from '../test/support/store-of.js';
+import { storeOf } from '../test/support/clients/store-of.js';
 
 export interface PermitUsers {
   readonly url: string;

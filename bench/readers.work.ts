@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type CallOptions, Locker } from 'nestjs-locked/core';
 import { monotonicMs } from './support/monotonic.js';
-import { storeOf } from '../test/support/store-of.js';
+import { storeOf } from '../test/support/clients/store-of.js';
 import { started } from './support/starting-line.js';
 
 export interface Library {

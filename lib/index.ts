@@ -5,7 +5,7 @@ export { composeLocked } from './nest/decorators/compose-locked.js';
 export { getLocksToken, InjectLocks } from './nest/module/inject-locks.decorator.js';
 export { LockExceptionFilter } from './nest/errors/lock-exception.filter.js';
 export { type HttpLockError, lockErrorToHttp } from './nest/errors/lock-error-to-http.js';
-export { LockInterceptor } from './nest/decorators/lock.interceptor.js';
+export { LockInterceptor } from './nest/invocation/lock.interceptor.js';
 export { Leader, type LeaderOptions } from './nest/decorators/leader.decorator.js';
 export { LockKey } from './nest/decorators/lock-key.decorator.js';
 export type { ContextKey } from './nest/decorators/lock.metadata.js';
@@ -18,7 +18,7 @@ export type {
   ShutdownOptions,
   StoreOptions,
 } from './nest/module/lock.options.js';
-export type { DecoratorOptions, OnBusy, TickOptions } from './nest/decorators/lock.rule.js';
+export type { DecoratorOptions, OnBusy, TickOptions } from './nest/invocation/lock.rule.js';
 export { LockService } from './nest/module/lock.service.js';
 export { Locked, type LockedOptions, type OnceLockedOptions } from './nest/decorators/locked.decorator.js';
 export type { BusyAnswer, KeySource, LockedDecorator, Verdict, Wrong } from './nest/decorators/locked.types.js';

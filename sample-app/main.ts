@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isLockError } from 'nestjs-locked/core';
-import { readShow } from './shows.js';
+import { readShow } from './demos/shows.js';
 
 const show = readShow(process.argv);
 

@@ -63,7 +63,7 @@ await main(async () => {
   await install({ tools: true });
   await build();
   await buildLaboratory();
-  const { startRedis } = await import(pathToFileURL(join(ROOT, 'dist/test/support/redis-server.js')));
+  const { startRedis } = await import(pathToFileURL(join(ROOT, 'dist/test/support/servers/redis-server.js')));
   const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-apps-'));
   const redis = await startRedis();
   const failures = [];

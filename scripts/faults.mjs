@@ -9,6 +9,6 @@ await main(async () => {
   await install({ tools: true });
   await build();
   await buildLaboratory();
-  const { code } = await run(process.execPath, ['dist/test/laboratory/main.js', ...process.argv.slice(2)]);
+  const { code } = await run(process.execPath, ['dist/test/faults/harness/main.js', ...process.argv.slice(2)]);
   return code;
 });

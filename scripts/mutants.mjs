@@ -1,4 +1,4 @@
-// `npm run mutants`: breaks the code in every way of test/mutants, one at a time, and sees the specs turn red.
+// `npm run mutants`: breaks the code in every way of test/mutation/patches, one at a time, and sees the specs turn red.
 // `npm run mutants -- R01 R07` runs some; `--types` asks the compiler about them first, a minute for all.
 import './support/node-version.mjs';
 import { parseArgs } from 'node:util';
@@ -15,7 +15,8 @@ const LANES = 2;
 function chosen(ids) {
   const all = readMutants();
   const unknown = ids.filter((id) => !all.some((mutant) => mutant.id === id));
-  if (unknown.length > 0) throw new Trouble(`There is no mutant ${unknown.join(', ')}. See test/mutants/README.md.`, 2);
+  if (unknown.length > 0)
+    throw new Trouble(`There is no mutant ${unknown.join(', ')}. See test/mutation/patches/README.md.`, 2);
   return ids.length === 0 ? all : all.filter(({ id }) => ids.includes(id));
 }
 

@@ -1,4 +1,4 @@
-// `npm start`: installs, builds and runs a demonstration of `sample-app/shows.ts`. Node's own modules only: nothing is installed yet.
+// `npm start`: installs, builds and runs a demonstration of `sample-app/demos/shows.ts`. Node's own modules only: nothing is installed yet.
 import './support/node-version.mjs';
 import { build } from './support/build.mjs';
 import { install } from './support/install.mjs';

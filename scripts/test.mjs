@@ -41,7 +41,7 @@ const MUTANTS = program('mutants', 'scripts/mutants.mjs');
 const WORKERS = 4;
 /** With all their rounds, each of these specs keeps all processors busy: several at once make each other repeat what came too late. */
 const CROWDED = [
-  { name: 'faults', folder: 'test/laboratory' },
+  { name: 'faults', folder: 'test/faults/harness' },
   { name: 'samples', folder: 'test/e2e' },
 ];
 
@@ -52,14 +52,14 @@ const CROWDED = [
  */
 const LEFT_TO_ALL = [
   'test/package/old-drivers.spec.ts',
-  'test/released/old-program.spec.ts',
+  'test/package/released/old-program.spec.ts',
   'test/e2e/flash-sale-under-faults.spec.ts',
-  'test/backends/mysql-8.spec.ts',
+  'test/integration/backends/sql/mysql-8.spec.ts',
 ];
 
 const except = (paths) => `--testPathIgnorePatterns=/(${paths.join('|')})`;
 
-/** @returns Jest's exit code and results, and one line for each round that test/support/retry-on-stall.ts retried */
+/** @returns Jest's exit code and results, and one line for each round that test/support/timing/retry-on-stall.ts retried */
 async function specs({ all, jestArgs, workers }) {
   const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-jest-'));
   const results = join(folder, 'results.json');

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { monitorRedis } from '../../test/support/monitor-redis.js';
+import { monitorRedis } from '../../test/support/clients/monitor-redis.js';
 import { acquireFor, contestantModule } from '../support/contestant.js';
 
 /** Until the waiter waits, and until the monitor has told everything. */

@@ -1,5 +1,5 @@
 import { latency } from '../../test/support/proxy/toxics.js';
-import { TcpProxy } from '../../test/support/tcp-proxy.js';
+import { TcpProxy } from '../../test/support/proxy/tcp-proxy.js';
 import type { Bench, Measure } from '../support/bench.js';
 import { inChild } from '../support/child.js';
 import { calls, pings } from './far.work.js';

@@ -1,5 +1,5 @@
 import { Redis } from 'ioredis';
-import { startServer } from '../../test/support/start-server.js';
+import { startServer } from '../../test/support/servers/start-server.js';
 import { keepApart } from './keep-apart.js';
 
 export interface BenchServer {

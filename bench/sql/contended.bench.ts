@@ -1,4 +1,4 @@
-import type { SqlEngine } from '../../test/support/sql-engines.js';
+import type { SqlEngine } from '../../test/support/servers/sql-engines.js';
 import type { Bench } from '../support/bench.js';
 import { crowdFigures, grantsOf } from '../support/crowd.figures.js';
 import { weMustNot } from '../support/entrant.js';

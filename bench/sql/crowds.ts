@@ -1,4 +1,4 @@
-import type { SqlEngine } from '../../test/support/sql-engines.js';
+import type { SqlEngine } from '../../test/support/servers/sql-engines.js';
 import { inChild } from '../support/child.js';
 import type { CrowdLog } from '../support/crowd.js';
 import { backwardTokens, twoInside } from '../support/crowd.figures.js';

@@ -1,4 +1,4 @@
-import type { SqlEngine } from '../../test/support/sql-engines.js';
+import type { SqlEngine } from '../../test/support/servers/sql-engines.js';
 import type { Database, DatabaseSettings } from './database.types.js';
 import { openMariadb } from './mariadb.js';
 import { openPostgres } from './postgres.js';

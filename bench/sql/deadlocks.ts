@@ -1,4 +1,4 @@
-import { withSql } from '../../test/support/with-sql.js';
+import { withSql } from '../../test/support/clients/with-sql.js';
 import { engineOf } from './database.js';
 
 const COUNTS = {

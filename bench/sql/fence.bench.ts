@@ -1,4 +1,4 @@
-import type { SqlEngine } from '../../test/support/sql-engines.js';
+import type { SqlEngine } from '../../test/support/servers/sql-engines.js';
 import type { Bench, Measure } from '../support/bench.js';
 import { inChild } from '../support/child.js';
 import { sell } from './fence.work.js';

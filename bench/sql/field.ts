@@ -1,4 +1,4 @@
-import type { SqlEngine } from '../../test/support/sql-engines.js';
+import type { SqlEngine } from '../../test/support/servers/sql-engines.js';
 import type { Bench, Figures, Measure, Scale, Variants } from '../support/bench.js';
 import { CONTROL, type Entrant, OURS } from '../support/entrant.js';
 

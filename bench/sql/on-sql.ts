@@ -1,6 +1,6 @@
 import { lockTableDdl } from 'nestjs-locked/typeorm';
-import { SqlServer } from '../../test/support/sql-server.js';
-import type { SqlEngine } from '../../test/support/sql-engines.js';
+import { SqlServer } from '../../test/support/servers/sql-server.js';
+import type { SqlEngine } from '../../test/support/servers/sql-engines.js';
 
 /** Enough for a connection per waiter. */
 const CONNECTIONS = '200';

@@ -1,8 +1,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { KindName } from '../../test/support/server-kinds.js';
-import { startServer } from '../../test/support/start-server.js';
+import type { KindName } from '../../test/support/servers/server-kinds.js';
+import { startServer } from '../../test/support/servers/start-server.js';
 
 /** Lends the URL of a store of its own. */
 export type OnStore = <T>(work: (url: string) => Promise<T>) => Promise<T>;

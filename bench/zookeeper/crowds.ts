@@ -1,4 +1,4 @@
-import { ZookeeperServer } from '../../test/support/zookeeper-server.js';
+import { ZookeeperServer } from '../../test/support/servers/zookeeper-server.js';
 import { inChild } from '../support/child.js';
 import type { CrowdLog } from '../support/crowd.js';
 import { backwardTokens, twoInside } from '../support/crowd.figures.js';

@@ -1,7 +1,7 @@
 import { memory } from './memory/index.js';
-import type { LockBackend } from '../core/backend.js';
-import { refuseUnloaded } from '../core/driver-package.js';
-import { LockOptionsError } from '../core/errors.js';
+import type { LockBackend } from '../core/contract/backend.js';
+import { refuseUnloaded } from '../core/backend/driver-package.js';
+import { LockOptionsError } from '../core/contract/errors.js';
 
 type Load = (url: string) => LockBackend | Promise<LockBackend>;
 

@@ -1,6 +1,6 @@
-import { LockBusyError, LockLostError, LockTimeoutError } from './errors.js';
-import type { LiveLease } from './live-lease.js';
-import type { Settings } from './options.js';
+import { LockBusyError, LockLostError, LockTimeoutError } from './contract/errors.js';
+import type { LiveLease } from './lease/live-lease.js';
+import type { Settings } from './contract/options.js';
 
 /** What the caller gets when the key stayed taken; every other error is thrown on. */
 export async function answerBusy(error: unknown, { onBusy }: Settings): Promise<unknown> {

@@ -1,24 +1,37 @@
-export * from './backend.js';
-export { type GrantedEvent, type LockEvent, type LockEvents, type LostEvent, lockChannels } from './channel.js';
-export type { PermitsEvent, RefusedEvent, ReleasedEvent, SuspectEvent, TickEvent, TroubleEvent } from './channel.js';
-export { type Clock, type ClockTimer, systemClock } from './clock.js';
-export type { Quota } from './context.js';
-export { currentLease, detached, findCurrentLease } from './current-lease.js';
-export * from './deadline.js';
-export { type ConfiguredDuration, type Duration, type DurationBounds, parseDuration } from './duration.js';
-export * from './errors.js';
-export { MAX_KEY_BYTES } from './key.js';
-export type { LeaderWork } from './leadership.js';
-export type { MarkStore, ReadMark } from './marks.js';
-export type { Lease, LeaseState, ReleaseResult } from './lease.js';
-export { currentTick } from './once/current-tick.js';
-export type { Job } from './once/job.js';
-export type { JobRun, JobStatus } from './once/job.status.js';
-export { every, type Schedule } from './once/schedule.js';
-export type { JobWork } from './once/wishes.js';
-export type { RefreshCache } from './refresh/refresh.cache.js';
-export type { RefreshOptions } from './refresh/refresh.options.js';
-export { LeaseSet } from './lease-set.js';
+export * from './contract/backend.js';
+export {
+  type GrantedEvent,
+  type LockEvent,
+  type LockEvents,
+  type LostEvent,
+  lockChannels,
+} from './diagnostics/channel.js';
+export type {
+  PermitsEvent,
+  RefusedEvent,
+  ReleasedEvent,
+  SuspectEvent,
+  TickEvent,
+  TroubleEvent,
+} from './diagnostics/channel.js';
+export { type Clock, type ClockTimer, systemClock } from './util/clock.js';
+export type { Quota } from './lease/context.js';
+export { currentLease, detached, findCurrentLease } from './lease/current-lease.js';
+export * from './contract/deadline.js';
+export { type ConfiguredDuration, type Duration, type DurationBounds, parseDuration } from './contract/duration.js';
+export * from './contract/errors.js';
+export { MAX_KEY_BYTES } from './contract/key.js';
+export type { LeaderWork } from './recipes/leadership.js';
+export type { MarkStore, ReadMark } from './contract/marks.js';
+export type { Lease, LeaseState, ReleaseResult } from './lease/lease.js';
+export { currentTick } from './recipes/once/current-tick.js';
+export type { Job } from './recipes/once/job.js';
+export type { JobRun, JobStatus } from './recipes/once/job.status.js';
+export { every, type Schedule } from './recipes/once/schedule.js';
+export type { JobWork } from './recipes/once/wishes.js';
+export type { RefreshCache } from './recipes/refresh/refresh.cache.js';
+export type { RefreshOptions } from './recipes/refresh/refresh.options.js';
+export { LeaseSet } from './lease/lease-set.js';
 export { Locker } from './locker.js';
 export type { LockerOptions } from './locker-options.js';
 export type {
@@ -32,4 +45,4 @@ export type {
   Settings,
   Taken,
   UsingOptions,
-} from './options.js';
+} from './contract/options.js';

@@ -1,8 +1,8 @@
-import type { LockBackend } from './backend.js';
-import { type Clock, systemClock } from './clock.js';
-import { DEFAULT_QUOTA, type Quota } from './context.js';
-import { LockOptionsError } from './errors.js';
-import type { ConfiguredLockOptions } from './options.js';
+import type { LockBackend } from './contract/backend.js';
+import { type Clock, systemClock } from './util/clock.js';
+import { DEFAULT_QUOTA, type Quota } from './lease/context.js';
+import { LockOptionsError } from './contract/errors.js';
+import type { ConfiguredLockOptions } from './contract/options.js';
 
 /** Defaults for all locks of one Locker, and its limits. */
 export interface LockerOptions extends ConfiguredLockOptions {

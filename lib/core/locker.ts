@@ -1,28 +1,28 @@
 import { randomUUID } from 'node:crypto';
-import type { LockBackend } from './backend.js';
-import { AlarmClock } from './alarm-clock.js';
-import { systemClock } from './clock.js';
-import type { LockerContext } from './context.js';
-import { findOwnLease, leasesAround, runHolding } from './current-lease.js';
-import { type ConfiguredDuration, parseDuration } from './duration.js';
-import { LockBusyError, LockQuotaError, LockShutdownError, LockUsageError } from './errors.js';
-import type { HeldLease } from './held-lease.js';
-import { join } from './joined-lease.js';
-import { inLockingOrder, storeKeyOf } from './key.js';
-import { type LeaderWork, Leadership } from './leadership.js';
-import type { Lease } from './lease.js';
-import { LeaseSet } from './lease-set.js';
-import { LockOrder } from './lock-order.js';
+import type { LockBackend } from './contract/backend.js';
+import { AlarmClock } from './util/alarm-clock.js';
+import { systemClock } from './util/clock.js';
+import type { LockerContext } from './lease/context.js';
+import { findOwnLease, leasesAround, runHolding } from './lease/current-lease.js';
+import { type ConfiguredDuration, parseDuration } from './contract/duration.js';
+import { LockBusyError, LockQuotaError, LockShutdownError, LockUsageError } from './contract/errors.js';
+import type { HeldLease } from './lease/held-lease.js';
+import { join } from './lease/joined-lease.js';
+import { inLockingOrder, storeKeyOf } from './contract/key.js';
+import { type LeaderWork, Leadership } from './recipes/leadership.js';
+import type { Lease } from './lease/lease.js';
+import { LeaseSet } from './lease/lease-set.js';
+import { LockOrder } from './diagnostics/lock-order.js';
 import { checkOwn, type LockerOptions, quotaOf } from './locker-options.js';
-import { ExclusiveLine } from './exclusive-line.js';
-import type { Line } from './line.js';
-import type { LiveLease } from './live-lease.js';
-import type { MarkStore } from './marks.js';
-import { Job } from './once/job.js';
-import { type JobStatus, statusOf } from './once/job.status.js';
-import { MarkRegister } from './once/mark.register.js';
-import { Once } from './once/once.js';
-import type { Schedule } from './once/schedule.js';
+import { ExclusiveLine } from './queue/exclusive-line.js';
+import type { Line } from './queue/line.js';
+import type { LiveLease } from './lease/live-lease.js';
+import type { MarkStore } from './contract/marks.js';
+import { Job } from './recipes/once/job.js';
+import { type JobStatus, statusOf } from './recipes/once/job.status.js';
+import { MarkRegister } from './recipes/once/mark.register.js';
+import { Once } from './recipes/once/once.js';
+import type { Schedule } from './recipes/once/schedule.js';
 import {
   type CallOptions,
   DEFAULTS,
@@ -37,18 +37,18 @@ import {
   type Settings,
   type Taken,
   type UsingOptions,
-} from './options.js';
+} from './contract/options.js';
 import { answerBusy, endAll, lossOf } from './after-work.js';
-import type { RefreshCache } from './refresh/refresh.cache.js';
-import { checkRefresh, prepareRefresh, type RefreshOptions } from './refresh/refresh.options.js';
-import { Refresher } from './refresh/refresher.js';
-import { cannotBeAlone, sharesNothing, waitsForItself } from './refusals.js';
+import type { RefreshCache } from './recipes/refresh/refresh.cache.js';
+import { checkRefresh, prepareRefresh, type RefreshOptions } from './recipes/refresh/refresh.options.js';
+import { Refresher } from './recipes/refresh/refresher.js';
+import { cannotBeAlone, sharesNothing, waitsForItself } from './contract/refusals.js';
 import { areStale, Retakes } from './retake.js';
-import { SharedLine } from './shared-line.js';
-import { Store } from './store.js';
+import { SharedLine } from './queue/shared-line.js';
+import { Store } from './backend/store.js';
 import { takeAll } from './take-all.js';
-import { Telemetry } from './telemetry.js';
-import { YoungMap } from './young-map.js';
+import { Telemetry } from './diagnostics/telemetry.js';
+import { YoungMap } from './util/young-map.js';
 
 type Work<L, T> = (lease: L) => T | Promise<T>;
 type Skipping = UsingOptions & { readonly onBusy: 'skip' };

@@ -3,10 +3,10 @@
  * checks its leases again, and takes them a second time if too little is left.
  */
 
-import type { Clock } from './clock.js';
-import { LockLostError } from './errors.js';
-import type { LiveLease } from './live-lease.js';
-import type { Settings } from './options.js';
+import type { Clock } from './util/clock.js';
+import { LockLostError } from './contract/errors.js';
+import type { LiveLease } from './lease/live-lease.js';
+import type { Settings } from './contract/options.js';
 import { returnUnused } from './take-all.js';
 
 /** Only the newest grant must have half of its lease left. Earlier keys of a list are between two renewals, and only have to be valid. */

@@ -1,7 +1,7 @@
-import type { Clock } from './clock.js';
-import { inLockingOrder } from './key.js';
-import type { LiveLease } from './live-lease.js';
-import type { Settings } from './options.js';
+import type { Clock } from './util/clock.js';
+import { inLockingOrder } from './contract/key.js';
+import type { LiveLease } from './lease/live-lease.js';
+import type { Settings } from './contract/options.js';
 
 /**
  * Takes several keys, in the order of their bytes. Usually all are free, so they are first asked for together, without waiting:

@@ -1,4 +1,4 @@
-import { LockUsageError } from '../core/errors.js';
+import { LockUsageError } from '../core/contract/errors.js';
 import type { Statement } from './statement.js';
 
 /**

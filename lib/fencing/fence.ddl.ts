@@ -1,4 +1,4 @@
-import { engineNamed, type SqlEngine, type SqlEngineName } from '../sql/engine.js';
+import { engineNamed, type SqlEngine, type SqlEngineName } from '../sql-common/engine.js';
 import { fenceTable } from './fence.options.js';
 
 /** Types of the columns. Keys are compared byte by byte: an engine's default collation may fold case and accents. */

@@ -1,7 +1,7 @@
-import { checkKnown } from '../core/check-known.js';
-import { LockOptionsError } from '../core/errors.js';
-import { engineNamed, quoted, type SqlEngineName } from '../sql/engine.js';
-import { checkedTable } from '../sql/table-name.js';
+import { checkKnown } from '../core/contract/check-known.js';
+import { LockOptionsError } from '../core/contract/errors.js';
+import { engineNamed, quoted, type SqlEngineName } from '../sql-common/engine.js';
+import { checkedTable } from '../sql-common/table-name.js';
 
 export const DEFAULT_FENCE_TABLE = 'nestjs_locked_fences';
 

@@ -1,4 +1,4 @@
-import { engineNamed } from '../sql/engine.js';
+import { engineNamed } from '../sql-common/engine.js';
 import { type FenceOptions, fenceTable } from './fence.options.js';
 import type { FencingToken } from './fencing-token.js';
 import { asBigInt, type Bind, type Statement, statement } from './statement.js';

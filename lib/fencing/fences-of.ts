@@ -1,6 +1,6 @@
-import { LockUsageError } from '../core/errors.js';
-import type { Lease } from '../core/lease.js';
-import type { LeaseSet } from '../core/lease-set.js';
+import { LockUsageError } from '../core/contract/errors.js';
+import type { Lease } from '../core/lease/lease.js';
+import type { LeaseSet } from '../core/lease/lease-set.js';
 import type { FencingToken } from './fencing-token.js';
 import { checkedKind, parseFencingToken } from './parse-fencing-token.js';
 

@@ -1,6 +1,6 @@
 import { checkedOptions, type FenceOptions } from './fence.options.js';
 import { fenceStatements } from './fence.statements.js';
-import { fencesOfTick } from '../core/once/tick-fence.js';
+import { fencesOfTick } from '../core/recipes/once/tick-fence.js';
 import { type Fence, fencesOf } from './fences-of.js';
 import { type FenceExecutor, runWith } from './executor.js';
 import { raiseFences } from './raise-fences.js';

@@ -1,4 +1,4 @@
-export type { SqlEngine, SqlEngineName } from '../sql/engine.js';
+export type { SqlEngine, SqlEngineName } from '../sql-common/engine.js';
 export type { FenceExecutor } from './executor.js';
 export { fenceTableDdl } from './fence.ddl.js';
 export type { FenceOptions } from './fence.options.js';

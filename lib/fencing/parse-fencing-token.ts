@@ -1,6 +1,6 @@
-import { systemClock } from '../core/clock.js';
-import { LockUsageError } from '../core/errors.js';
-import { storeKeyOf } from '../core/key.js';
+import { systemClock } from '../core/util/clock.js';
+import { LockUsageError } from '../core/contract/errors.js';
+import { storeKeyOf } from '../core/contract/key.js';
 import type { FencingToken } from './fencing-token.js';
 
 /** How far a token may lie ahead of this machine's clock, in µs: an hour. */

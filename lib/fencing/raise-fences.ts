@@ -1,4 +1,4 @@
-import { LockUsageError, StaleTokenError } from '../core/errors.js';
+import { LockUsageError, StaleTokenError } from '../core/contract/errors.js';
 import type { FenceStatements } from './fence.statements.js';
 import type { FencingToken } from './fencing-token.js';
 import type { Statement } from './statement.js';

@@ -1,4 +1,4 @@
-import { storeKeyOf } from '../core/key.js';
+import { storeKeyOf } from '../core/contract/key.js';
 import { type FenceExecutor, runWith } from './executor.js';
 import { checkedOptions, type FenceOptions } from './fence.options.js';
 import { fenceStatements } from './fence.statements.js';

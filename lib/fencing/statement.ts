@@ -1,4 +1,4 @@
-import type { SqlEngine } from '../sql/engine.js';
+import type { SqlEngine } from '../sql-common/engine.js';
 
 /** A statement and what is bound to its placeholders. */
 export interface Statement {

@@ -1,4 +1,4 @@
-import type { LockKeyError } from '../core/errors.js';
+import type { LockKeyError } from '../core/contract/errors.js';
 import { classOf, isStatic, type KeySite } from './key.site.js';
 import { findMember } from './class.reader.js';
 import { type Parameter, readParameters } from './parameter.reader.js';

@@ -1,4 +1,4 @@
-import { LockKeyError } from '../core/errors.js';
+import { LockKeyError } from '../core/contract/errors.js';
 import { refuseBracedParameters, resolveArgument } from './argument.resolver.js';
 import { type KeySite, nameOf } from './key.site.js';
 import { partEncoder } from './part.encoder.js';

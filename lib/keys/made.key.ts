@@ -1,4 +1,4 @@
-import { LockKeyError } from '../core/errors.js';
+import { LockKeyError } from '../core/contract/errors.js';
 
 /** A whole part, as `:` separates them: `file:/dev/null` and `note:null and void` are meant. */
 const NOTHING = /(?:^|:)(undefined|null|NaN)(?=:|$)/g;

@@ -1,4 +1,4 @@
-import type { LockKeyError } from '../core/errors.js';
+import type { LockKeyError } from '../core/contract/errors.js';
 
 /** Control characters (C0, DEL, C1) and lone surrogates: stores refuse them or do not keep them apart. */
 export const UNFIT = /[\p{Cc}\p{Cs}]/u;

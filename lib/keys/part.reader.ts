@@ -1,4 +1,4 @@
-import { LockKeyError, LockUsageError } from '../core/errors.js';
+import { LockKeyError, LockUsageError } from '../core/contract/errors.js';
 import type { Argument } from './argument.resolver.js';
 import { UNFIT } from './part.encoder.js';
 

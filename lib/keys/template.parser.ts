@@ -1,4 +1,4 @@
-import type { LockKeyError } from '../core/errors.js';
+import type { LockKeyError } from '../core/contract/errors.js';
 import { UNFIT } from './part.encoder.js';
 
 /** `<dto.orderId>`: name `dto`, path `['orderId']`. */

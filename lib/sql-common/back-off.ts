@@ -1,4 +1,4 @@
-import { systemClock } from '../../core/clock.js';
+import { systemClock } from '../core/util/clock.js';
 
 /** First attempts follow each other within turns of the event loop: most rivals hold a lock for some µs. */
 const QUICK_ATTEMPTS = 8;

@@ -1,4 +1,4 @@
-import { LockOptionsError } from '../core/errors.js';
+import { LockOptionsError } from '../core/contract/errors.js';
 
 /** SQL engines whose text differs. MariaDB and MySQL share all of it but a few bounds on transactions. */
 export type SqlEngine = 'postgres' | 'mysql' | 'mariadb' | 'sqlite';

@@ -1,4 +1,4 @@
-import { diagnose, type Diagnoses, type Diagnosis } from '../diagnosis.js';
+import { diagnose, type Diagnoses, type Diagnosis } from './diagnosis.js';
 
 const RIVAL = 'Others were quicker all the time. Keep transactions on this table short.';
 const CUT = 'The connection to PostgreSQL was cut.';

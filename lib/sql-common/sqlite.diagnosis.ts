@@ -1,4 +1,4 @@
-import { diagnose, type Diagnoses, type Diagnosis } from '../diagnosis.js';
+import { diagnose, type Diagnoses, type Diagnosis } from './diagnosis.js';
 
 const BUSY =
   'Other processes kept the lock file busy all the time. Keep transactions on it short, or give locks a file of their own.';

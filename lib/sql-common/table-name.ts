@@ -1,4 +1,4 @@
-import { LockOptionsError } from '../core/errors.js';
+import { LockOptionsError } from '../core/contract/errors.js';
 
 export const DEFAULT_TABLE = 'nestjs_locked';
 

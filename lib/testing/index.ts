@@ -1,5 +1,5 @@
-export type { BackendFixture } from './backend-suite.fixture.js';
-export { describeLockBackend, type SuiteRunner } from './backend-suite.js';
-export { bindLocks } from './bind-locks.js';
-export { FakeClock } from './fake-clock.js';
-export { FakeLocks, provideFakeLocks } from './fake-locks.js';
+export type { BackendFixture } from './conformance/backend-suite.fixture.js';
+export { describeLockBackend, type SuiteRunner } from './conformance/backend-suite.js';
+export { bindLocks } from './fakes/bind-locks.js';
+export { FakeClock } from './fakes/fake-clock.js';
+export { FakeLocks, provideFakeLocks } from './fakes/fake-locks.js';

@@ -1,8 +1,8 @@
 import { cacheShow } from './cache/cache.show.js';
 import { jobsShow } from './jobs/jobs.show.js';
 import { limitShow } from './limit/limit.show.js';
-import { saleShow } from './sale/sale.show.js';
-import type { Show } from './show/show.js';
+import { saleShow } from './flash-sale/sale.show.js';
+import type { Show } from './harness/show.js';
 import { syncShow } from './sync/sync.show.js';
 import { transferShow } from './transfer/transfer.show.js';
 

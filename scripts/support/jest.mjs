@@ -11,7 +11,7 @@ const FLAGS = ['--experimental-vm-modules', '--disable-warning=ExperimentalWarni
 
 /** Runs Jest in ESM mode. */
 export async function jest(args, options = {}) {
-  // Where servers of one run share what they would all prepare anew: test/support/prepared-data.ts.
+  // Where servers of one run share what they would all prepare anew: test/support/servers/prepared-data.ts.
   const prepared = mkdtempSync(join(tmpdir(), 'nestjs-locked-prepared-'));
   const env = {
     ...process.env,

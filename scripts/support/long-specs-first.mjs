@@ -2,15 +2,13 @@ import Sequencer from '@jest/test-sequencer';
 
 /** Folders whose specs start many processes and servers. */
 const LONG = [
-  'laboratory',
+  'faults/harness',
   'e2e',
-  'security',
+  'integration/security',
   'faults',
-  'backends',
-  'released',
-  'nest/nestjs-locks',
-  'fencing',
+  'integration/backends',
   'package',
+  'integration',
 ];
 
 /**

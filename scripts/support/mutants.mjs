@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { ROOT } from './run.mjs';
 
 /** Where the wrong versions of this package are: a patch each, below the words that say what is wrong. */
-export const FOLDER = 'test/mutants';
+export const FOLDER = 'test/mutation/patches';
 
 const KILLER = /^Killed by: (\S+) -t (.+)$/m;
 

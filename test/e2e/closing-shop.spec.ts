@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runNode } from '../support/run-node.js';
+import { runNode } from '../support/processes/run-node.js';
 
 it('a shop of the sample that closes while a worker is replaced leaves no process behind', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'closing-shop-'));

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
-import { answerTo } from '../support/command-line.js';
+import { answerTo } from '../support/processes/command-line.js';
 import { some } from '../support/rounds.js';
-import { flashSale as npmStart, RUNNER, SALE_BOUND_MS } from '../support/flash-sale.js';
+import { flashSale as npmStart, RUNNER, SALE_BOUND_MS } from '../support/processes/flash-sale.js';
 
 const SALE = [
   ['a bad number', ['--stock', '-1'], '--stock'],

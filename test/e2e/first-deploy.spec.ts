@@ -1,5 +1,5 @@
-import { runNode } from '../support/run-node.js';
-import { type SqlServer, startPostgres } from '../support/sql-server.js';
+import { runNode } from '../support/processes/run-node.js';
+import { type SqlServer, startPostgres } from '../support/servers/sql-server.js';
 
 const PROCESSES = 3;
 

@@ -2,12 +2,12 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { flashSale, SALE_BOUND_MS } from '../support/flash-sale.js';
-import { startRedis } from '../support/redis-server.js';
-import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
+import { flashSale, SALE_BOUND_MS } from '../support/processes/flash-sale.js';
+import { startRedis } from '../support/servers/redis-server.js';
+import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 import { some } from '../support/rounds.js';
-import { startSqlServer } from '../support/sql-server.js';
-import { ZookeeperServer } from '../support/zookeeper-server.js';
+import { startSqlServer } from '../support/servers/sql-server.js';
+import { ZookeeperServer } from '../support/servers/zookeeper-server.js';
 
 const SMALL = ['--buyers', '300', '--stock', '30', '--workers', '2', '--json'];
 /** Enough for every worker to sell some. */

@@ -8,9 +8,9 @@ import { Test } from '@nestjs/testing';
 import Database from 'libsql';
 import { plainTransaction } from 'nestjs-locked/typeorm';
 import { DataSource, type EntityManager } from 'typeorm';
-import { Order } from '../../sample-app/orders/order.entity.js';
-import { OrdersService } from '../../sample-app/orders/orders.service.js';
-import { StockService } from '../../sample-app/orders/stock.service.js';
+import { Order } from '../../sample-app/app/orders/order.entity.js';
+import { OrdersService } from '../../sample-app/app/orders/orders.service.js';
+import { StockService } from '../../sample-app/app/orders/stock.service.js';
 
 /** The order worker of the sample, without its transport. */
 describe('orders of the sample', () => {
@@ -22,7 +22,7 @@ describe('orders of the sample', () => {
     process.env['DATABASE_URL'] = `sqlite:${join(folder, 'shop.db')}`;
     process.env['LOCK_URL'] = 'memory:';
     // ConfigModule reads the environment while the module is being loaded.
-    const { WorkerModule } = await import('../../sample-app/worker/worker.module.js');
+    const { WorkerModule } = await import('../../sample-app/app/worker/worker.module.js');
     app = await Test.createTestingModule({ imports: [WorkerModule] }).compile();
     await app.get(DataSource).synchronize();
     await app.get(DataSource).runMigrations();

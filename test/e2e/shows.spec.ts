@@ -1,5 +1,5 @@
-import { answerTo } from '../support/command-line.js';
-import { runNode } from '../support/run-node.js';
+import { answerTo } from '../support/processes/command-line.js';
+import { runNode } from '../support/processes/run-node.js';
 
 const help = (...show: string[]): string => answerTo([...show, '--help']).stdout;
 const found = (text: string, what: RegExp): string[] => [...text.matchAll(what)].map(([, name = '']) => name);

@@ -1,6 +1,6 @@
 import { Locker } from '../../lib/core/index.js';
 import { loadBackend } from '../../lib/backends/backend.loader.js';
-import { LEASING_STORES, type LeasingStore } from './contended.store.js';
+import { LEASING_STORES, type LeasingStore } from '../support/stages/contended.store.js';
 
 const HOUR = 3_600_000;
 const LEASE_MS = 20_000;

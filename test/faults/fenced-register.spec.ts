@@ -2,8 +2,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { on, once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fenceTableDdl } from '../../lib/fencing/index.js';
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
-import { signalTree } from '../support/signal-tree.js';
+import { type Engine, SqlStage } from '../support/stages/sql.stage.js';
+import { signalTree } from '../support/processes/signal-tree.js';
 import { rounds } from '../support/rounds.js';
 
 const SECONDS = rounds('fencedSeconds');

@@ -1,10 +1,10 @@
-import { keyHash } from '../../lib/backends/sql/wakes.js';
+import { keyHash } from '../../lib/backends/sql/waiting/wakes.js';
 import type { Lease } from '../../lib/core/index.js';
-import { SqlStage } from '../backends/sql.stage.js';
-import { askUntil } from '../support/ask-until.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
-import { withSql } from '../support/with-sql.js';
-import { RedisStage } from './redis.stage.js';
+import { SqlStage } from '../support/stages/sql.stage.js';
+import { askUntil } from '../support/timing/ask-until.js';
+import type { TcpProxy } from '../support/proxy/tcp-proxy.js';
+import { withSql } from '../support/clients/with-sql.js';
+import { RedisStage } from '../support/stages/redis.stage.js';
 
 const LONG = { lease: '60s', wait: '60s' } as const;
 const FORGED_TOKEN = 9_000_000_000_000_000n;

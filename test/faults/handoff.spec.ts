@@ -1,6 +1,6 @@
-import type { Contender, WorkRun } from '../support/contender.js';
+import type { Contender, WorkRun } from '../support/processes/contender.js';
 import { blackhole } from '../support/proxy/toxics.js';
-import { HANDOFF_BACKENDS, type HandoffStage, startHandoffStage } from './handoff.stage.js';
+import { HANDOFF_BACKENDS, type HandoffStage, startHandoffStage } from '../support/stages/handoff.stage.js';
 
 const WAIT = { wait: '60s' } as const;
 

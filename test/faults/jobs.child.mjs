@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import pg from 'pg';
 import { currentTick, every, lockChannels, Locker, systemClock } from 'nestjs-locked/core';
 import { guard } from 'nestjs-locked/fencing';
-import { openStore } from '../support/open-store.mjs';
+import { openStore } from '../support/processes/open-store.mjs';
 
 const [url, database, ...numbers] = process.argv.slice(2);
 const [period, lease, ahead] = numbers.map(Number);

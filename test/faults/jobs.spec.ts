@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fenceTableDdl } from '../../lib/fencing/index.js';
-import { SqlStage } from '../backends/sql.stage.js';
-import { childPids, watchCpuWait } from '../support/stall-monitor.js';
+import { SqlStage } from '../support/stages/sql.stage.js';
+import { childPids, watchCpuWait } from '../support/timing/stall-monitor.js';
 import { seeded } from '../support/random.js';
 import { boundOfRounds, rounds, SEED, some } from '../support/rounds.js';
-import { CONTENDED_STORES, type ContendedStore } from './contended.store.js';
+import { CONTENDED_STORES, type ContendedStore } from '../support/stages/contended.store.js';
 
 const CHILD = join(process.cwd(), 'test/faults/jobs.child.mjs');
 /** `JOB_TICKS=1000 node scripts/jest.mjs test/faults/jobs` for a long look. */

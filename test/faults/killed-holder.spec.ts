@@ -1,9 +1,9 @@
-import { Contender } from '../support/contender.js';
-import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
+import { Contender } from '../support/processes/contender.js';
+import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 import { boundOfRounds, rounds } from '../support/rounds.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import { childPids, watchCpuWait } from '../support/stall-monitor.js';
-import { LEASING_STORES, type LeasingStore } from './contended.store.js';
+import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
+import { childPids, watchCpuWait } from '../support/timing/stall-monitor.js';
+import { LEASING_STORES, type LeasingStore } from '../support/stages/contended.store.js';
 
 const ROUNDS = rounds('killedHolders');
 const WAIT_MS = 5_000;

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { SHARED_STORE_NAMES, SHARED_STORES, type SharedStore } from '../backends/shared.stores.js';
-import { Contender } from '../support/contender.js';
-import { assertInTime, retryOnStall } from '../support/retry-on-stall.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
+import { SHARED_STORE_NAMES, SHARED_STORES, type SharedStore } from '../integration/backends/shared.stores.js';
+import { Contender } from '../support/processes/contender.js';
+import { assertInTime, retryOnStall } from '../support/timing/retry-on-stall.js';
+import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
 
 const LEASE_MS = 600;
 const WAIT_MS = 20_000;

@@ -1,6 +1,6 @@
 // Stands for a role, and says all the time whether it leads: node leaders.child.mjs <url>. Started by leaders.spec.ts.
 import { Locker } from 'nestjs-locked/core';
-import { openStore } from '../support/open-store.mjs';
+import { openStore } from '../support/processes/open-store.mjs';
 
 /** One clock for all processes of this machine, in ms. */
 const now = () => Number(process.hrtime.bigint()) / 1e6;

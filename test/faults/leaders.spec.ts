@@ -2,8 +2,8 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type OwnStore, STORE_NAMES, STORES } from '../security/stores.js';
-import { askUntil } from '../support/ask-until.js';
+import { type OwnStore, STORE_NAMES, STORES } from '../integration/security/stores.js';
+import { askUntil } from '../support/timing/ask-until.js';
 import { seeded } from '../support/random.js';
 import { boundOfRounds, rounds, SEED, some } from '../support/rounds.js';
 

@@ -2,12 +2,12 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { MemoryBackend } from '../../lib/backends/memory/index.js';
 import { type Hold, isBusy, type Lease, type LockBackend, Locker, type UsingOptions } from '../../lib/core/index.js';
-import { block } from '../../lib/testing/backend-suite.scene.js';
-import { connected } from '../support/connected.js';
-import { QuorumStage } from '../support/quorum-stage.js';
-import { storeOf } from '../support/store-of.js';
+import { block } from '../../lib/testing/conformance/backend-suite.scene.js';
+import { connected } from '../support/clients/connected.js';
+import { QuorumStage } from '../support/stages/quorum-stage.js';
+import { storeOf } from '../support/clients/store-of.js';
 import { gate } from '../unit/core/support/stage.js';
-import { CONTENDED_STORES } from './contended.store.js';
+import { CONTENDED_STORES } from '../support/stages/contended.store.js';
 
 /** Long enough for the SQL queue. ZooKeeper gets a session of the same length. */
 const LEASE_MS = 3_000;

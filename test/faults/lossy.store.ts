@@ -1,8 +1,8 @@
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
+import { type Engine, SqlStage } from '../support/stages/sql.stage.js';
 import type { LostReplies } from '../support/proxy/lost-reply.toxic.js';
-import { asksFor, confirms } from '../support/zookeeper-messages.js';
-import { RedisStage } from './redis.stage.js';
-import { ZookeeperStage } from './zookeeper.stage.js';
+import { asksFor, confirms } from '../support/proxy/zookeeper-messages.js';
+import { RedisStage } from '../support/stages/redis.stage.js';
+import { ZookeeperStage } from '../support/stages/zookeeper.stage.js';
 
 /** Long enough to make a connection anew and renew over it in time, also on a busy machine. */
 const LEASE_MS = 3_000;

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { askUntil } from '../support/ask-until.js';
-import { connected } from '../support/connected.js';
-import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
+import { askUntil } from '../support/timing/ask-until.js';
+import { connected } from '../support/clients/connected.js';
+import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 import { boundOfRounds, rounds } from '../support/rounds.js';
 import { type LossyStore, LOSSY_STORES, OPERATIONS } from './lossy.store.js';
 import { IN_TIME, LossyRound, type Tally } from './lost-reply.rounds.js';

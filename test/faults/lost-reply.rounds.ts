@@ -1,6 +1,6 @@
 import type { Lease, Locker } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
+import { askUntil } from '../support/timing/ask-until.js';
+import type { TcpProxy } from '../support/proxy/tcp-proxy.js';
 import type { LossyStore, Operation } from './lossy.store.js';
 
 /** What comes with less than half its lease left is given back, and the next grant is another. */

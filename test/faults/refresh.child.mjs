@@ -2,7 +2,7 @@
 // when it loads a value, and is told when that has come. Started by refresh.spec.ts.
 import { Redis } from 'ioredis';
 import { lockChannels, Locker } from 'nestjs-locked/core';
-import { openStore } from '../support/open-store.mjs';
+import { openStore } from '../support/processes/open-store.mjs';
 
 const [url, cacheUrl] = process.argv.slice(2);
 const locks = new Locker(await openStore(url));

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { writeDate } from '../../lib/core/refresh/value.date.js';
-import { type RedisServer, startRedis } from '../support/redis-server.js';
-import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
+import { writeDate } from '../../lib/core/recipes/refresh/value.date.js';
+import { type RedisServer, startRedis } from '../support/servers/redis-server.js';
+import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 import { boundOfRounds, rounds, some } from '../support/rounds.js';
-import { LEASING_STORES, type LeasingStore } from './contended.store.js';
+import { LEASING_STORES, type LeasingStore } from '../support/stages/contended.store.js';
 import { type Asked, RefreshFleet } from './refresh.fleet.js';
 
 /** In each of four processes. */

@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { askUntil } from '../support/ask-until.js';
-import { connected } from '../support/connected.js';
+import { askUntil } from '../support/timing/ask-until.js';
+import { connected } from '../support/clients/connected.js';
 import { lost } from '../support/lost.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
-import { RedisStage } from './redis.stage.js';
-import { ZookeeperStage } from './zookeeper.stage.js';
+import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
+import { type Engine, SqlStage } from '../support/stages/sql.stage.js';
+import { RedisStage } from '../support/stages/redis.stage.js';
+import { ZookeeperStage } from '../support/stages/zookeeper.stage.js';
 
 const LEASE_MS = 900;
 /** Bound on one call to a store. */

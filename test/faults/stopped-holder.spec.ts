@@ -1,6 +1,6 @@
-import { Contender } from '../support/contender.js';
+import { Contender } from '../support/processes/contender.js';
 import { boundOfRounds, rounds } from '../support/rounds.js';
-import { CONTENDED_STORES, type ContendedStore } from './contended.store.js';
+import { CONTENDED_STORES, type ContendedStore } from '../support/stages/contended.store.js';
 
 const ROUNDS = rounds('stoppedHolders');
 const LEASE_MS = 150;

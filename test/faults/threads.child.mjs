@@ -1,7 +1,7 @@
 // A thread, or a process, that takes turns at a key, and tells in whose name it asked. Started by threads.spec.ts.
 import { parentPort, workerData } from 'node:worker_threads';
 import { Locker } from 'nestjs-locked/core';
-import { openStore } from '../support/open-store.mjs';
+import { openStore } from '../support/processes/open-store.mjs';
 
 const TURNS = 20;
 const { url } = workerData ?? { url: process.argv[2] };

@@ -2,8 +2,8 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { LockFile } from '../backends/sqlite.lock-file.js';
-import { SQLITE_ENGINES } from '../support/sqlite-engines.js';
+import { LockFile } from '../support/stages/sqlite.lock-file.js';
+import { SQLITE_ENGINES } from '../support/clients/sqlite-engines.js';
 
 const CHILD = join(process.cwd(), 'test/faults/threads.child.mjs');
 const TURNS = 20;

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setImmediate as turn, setTimeout as pause } from 'node:timers/promises';
 import type { Locker } from '../../lib/core/index.js';
-import { RedisStage } from './redis.stage.js';
+import { RedisStage } from '../support/stages/redis.stage.js';
 
 /** Until then the server keeps its answer to itself: the process stands still before it comes. */
 const ANSWER_AFTER_MS = 100;

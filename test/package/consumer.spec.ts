@@ -1,7 +1,7 @@
 import { cp, readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { runNode } from '../support/run-node.js';
+import { runNode } from '../support/processes/run-node.js';
 import { npmIn, pack, type Packed } from './packed.js';
 
 /** How an application of NestJS 11 is compiled; its types come from the tarball, Node's own from us. */

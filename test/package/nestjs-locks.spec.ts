@@ -1,7 +1,7 @@
 import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Project } from '../released/project.js';
-import { runNode } from '../support/run-node.js';
+import { Project } from './released/project.js';
+import { runNode } from '../support/processes/run-node.js';
 import { pack } from './packed.js';
 
 const BOOT = `

@@ -1,6 +1,6 @@
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { runNode } from '../support/run-node.js';
+import { runNode } from '../support/processes/run-node.js';
 import { npmIn, pack, type Packed } from './packed.js';
 
 /** As applications of that time are compiled. */

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build } from '../../scripts/support/build.mjs';
 import { npm } from '../../scripts/support/npm.mjs';
-import { preparedOnce } from '../support/prepared-data.js';
+import { preparedOnce } from '../support/servers/prepared-data.js';
 
 /** Beside the tarball: the paths in it. */
 const CONTENTS = 'contents.json';

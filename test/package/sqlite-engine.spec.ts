@@ -4,8 +4,8 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from '../../scripts/support/build.mjs';
 import { installNode } from '../../scripts/support/other-node.mjs';
-import { nodeSqlite } from '../../lib/backends/sql/sqlite/node-sqlite.engine.js';
-import { runNode } from '../support/run-node.js';
+import { nodeSqlite } from '../../lib/backends/sql/sqlite/engines/node-sqlite.engine.js';
+import { runNode } from '../support/processes/run-node.js';
 
 const HIDER = pathToFileURL(resolve('test/package/hide-packages.mjs')).href;
 

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { runNode } from '../support/run-node.js';
+import { runNode } from '../support/processes/run-node.js';
 import { pack, type Packed } from './packed.js';
 
 interface Manifest {

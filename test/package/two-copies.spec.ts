@@ -1,5 +1,5 @@
 import { build } from '../../scripts/support/build.mjs';
-import { runNode } from '../support/run-node.js';
+import { runNode } from '../support/processes/run-node.js';
 
 describe('two copies of this package in one process', () => {
   let lines: string[];

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import type { SuiteRunner } from '../../lib/testing/backend-suite.js';
+import type { SuiteRunner } from '../../lib/testing/conformance/backend-suite.js';
 
 /** How often tests repeat their work: the first number is for `npm test`, the second one for `npm run test:all`. */
 const ROUNDS = {

@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
-import type { AcquireRequest, Busy, Hold, LockBackend, ReleaseRequest, Wish } from '../../core/backend.js';
-import { checkKnown } from '../../core/check-known.js';
-import { type Clock, systemClock } from '../../core/clock.js';
-import { deadlineOf } from '../../core/deadline.js';
-import { LockOptionsError } from '../../core/errors.js';
-import { YoungMap } from '../../core/young-map.js';
+import type { AcquireRequest, Busy, Hold, LockBackend, ReleaseRequest, Wish } from '../../core/contract/backend.js';
+import { checkKnown } from '../../core/contract/check-known.js';
+import { type Clock, systemClock } from '../../core/util/clock.js';
+import { deadlineOf } from '../../core/contract/deadline.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { YoungMap } from '../../core/util/young-map.js';
 import { MemoryMarks } from './memory.marks.js';
 import { Sharers } from './sharers.js';
 

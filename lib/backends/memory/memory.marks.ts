@@ -1,5 +1,5 @@
-import type { Clock } from '../../core/clock.js';
-import type { MarkStore, ReadMark } from '../../core/marks.js';
+import type { Clock } from '../../core/util/clock.js';
+import type { MarkStore, ReadMark } from '../../core/contract/marks.js';
 
 interface Mark {
   readonly text: string;

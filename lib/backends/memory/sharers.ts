@@ -1,4 +1,4 @@
-import type { Hold } from '../../core/backend.js';
+import type { Hold } from '../../core/contract/backend.js';
 
 interface Sharer {
   /** Monotonic ms. */

@@ -1,4 +1,4 @@
 export { redis } from './redis.factory.js';
 export type { RedisLockOptions } from './redis.options.js';
-export type { RedisTarget } from './redis.target.js';
+export type { RedisTarget } from './client/redis.target.js';
 export { redisQuorum, type RedisQuorumOptions } from './quorum/quorum.factory.js';

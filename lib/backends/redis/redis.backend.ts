@@ -1,16 +1,16 @@
 import { setImmediate } from 'node:timers/promises';
-import type { AcquireRequest, Busy, Hold, LockBackend, Wish } from '../../core/backend.js';
-import { deadlineOf } from '../../core/deadline.js';
-import { isLockError, LockBackendError } from '../../core/errors.js';
-import { YoungMap } from '../../core/young-map.js';
-import { keyNames, type KeyNames } from './key-names.js';
-import { type Claim, LockOperations } from './lock.operations.js';
+import type { AcquireRequest, Busy, Hold, LockBackend, Wish } from '../../core/contract/backend.js';
+import { deadlineOf } from '../../core/contract/deadline.js';
+import { isLockError, LockBackendError } from '../../core/contract/errors.js';
+import { YoungMap } from '../../core/util/young-map.js';
+import { keyNames, type KeyNames } from './protocol/key-names.js';
+import { type Claim, LockOperations } from './protocol/lock.operations.js';
 import { checkUp, PROBE } from './redis.checkup.js';
-import { RedisConnections, type ClientSource } from './redis.connections.js';
-import { redisError } from './redis.errors.js';
+import { RedisConnections, type ClientSource } from './client/redis.connections.js';
+import { redisError } from './client/redis.errors.js';
 import { RedisHold } from './redis.hold.js';
 import { RedisMarks } from './redis.marks.js';
-import { nameOfOwner } from './sharer.js';
+import { nameOfOwner } from './protocol/sharer.js';
 import { WakeChannel, type WakeListener } from './wake-channel.js';
 import { Waiter } from './waiter.js';
 

@@ -1,6 +1,6 @@
 // All of it: a named import of `Redis` fails where ioredis is too old, before anybody could say so.
 import * as ioredis from 'ioredis';
-import type { LockBackend } from '../../core/backend.js';
+import type { LockBackend } from '../../core/contract/backend.js';
 import { openRedis, type RedisLockOptions } from './redis.options.js';
 
 /**

@@ -1,8 +1,8 @@
-import type { Hold, ReleaseRequest } from '../../core/backend.js';
-import { deadlineOf } from '../../core/deadline.js';
-import type { LockValue } from './block.js';
-import type { LockOperations } from './lock.operations.js';
-import type { KeyNames } from './key-names.js';
+import type { Hold, ReleaseRequest } from '../../core/contract/backend.js';
+import { deadlineOf } from '../../core/contract/deadline.js';
+import type { LockValue } from './protocol/block.js';
+import type { LockOperations } from './protocol/lock.operations.js';
+import type { KeyNames } from './protocol/key-names.js';
 
 interface Granted {
   readonly value: LockValue;

@@ -1,6 +1,6 @@
-import type { MarkStore, ReadMark } from '../../core/marks.js';
-import type { KeyNames } from './key-names.js';
-import type { LockOperations } from './lock.operations.js';
+import type { MarkStore, ReadMark } from '../../core/contract/marks.js';
+import type { KeyNames } from './protocol/key-names.js';
+import type { LockOperations } from './protocol/lock.operations.js';
 
 /**
  * A string beside each lock, which nothing but its own time ends. It is on disk when the server's `appendfsync` has

@@ -1,11 +1,11 @@
-import type { LockBackend } from '../../core/backend.js';
-import { checkKnown } from '../../core/check-known.js';
-import { type ConfiguredDuration, parseDuration } from '../../core/duration.js';
-import { LockOptionsError } from '../../core/errors.js';
+import type { LockBackend } from '../../core/contract/backend.js';
+import { checkKnown } from '../../core/contract/check-known.js';
+import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
 import { RedisBackend } from './redis.backend.js';
-import type { Ioredis } from './redis.connections.js';
-import { type RedisTarget, sourceOf, TARGETS } from './redis.target.js';
-import { readShared, SHARED_OPTIONS, type SharedOptions } from './shared.options.js';
+import type { Ioredis } from './client/redis.connections.js';
+import { type RedisTarget, sourceOf, TARGETS } from './client/redis.target.js';
+import { readShared, SHARED_OPTIONS, type SharedOptions } from './client/shared.options.js';
 
 export type RedisLockOptions = RedisTarget &
   SharedOptions & {

@@ -1,8 +1,8 @@
-import type { AcquireRequest, Busy, Hold } from '../../core/backend.js';
-import { deadlineOf } from '../../core/deadline.js';
-import type { KeyNames } from './key-names.js';
-import type { Answer, Claim, LockOperations, Refused } from './lock.operations.js';
-import { LONGEST_ALIVE_MS } from './lock.script.js';
+import type { AcquireRequest, Busy, Hold } from '../../core/contract/backend.js';
+import { deadlineOf } from '../../core/contract/deadline.js';
+import type { KeyNames } from './protocol/key-names.js';
+import type { Answer, Claim, LockOperations, Refused } from './protocol/lock.operations.js';
+import { LONGEST_ALIVE_MS } from './lua/lock.script.js';
 import { RedisHold } from './redis.hold.js';
 import type { WakeChannel } from './wake-channel.js';
 

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
-import { watchdog } from '../../core/watchdog.js';
-import { COUNTED } from './queue.script.js';
-import type { RedisClient } from './redis.client.js';
+import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
+import { watchdog } from '../../core/util/watchdog.js';
+import { COUNTED } from './lua/queue.script.js';
+import type { RedisClient } from './client/redis.client.js';
 
 export interface WakeListener {
   /** Somebody ought to look at its key again, in so many ms. */

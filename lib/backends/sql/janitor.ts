@@ -1,5 +1,5 @@
-import { type ClockTimer, systemClock } from '../../core/clock.js';
-import { jittered } from './back-off.js';
+import { type ClockTimer, systemClock } from '../../core/util/clock.js';
+import { jittered } from '../../sql-common/back-off.js';
 
 const ROUND_EVERY_MS = 60 * 60 * 1000;
 const SLICE_EVERY_MS = 250;

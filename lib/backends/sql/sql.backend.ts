@@ -1,20 +1,20 @@
-import type { AcquireRequest, Busy, Hold, LockBackend, Wish } from '../../core/backend.js';
-import { systemClock } from '../../core/clock.js';
-import { deadlineOf, OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
-import { isLockError, LockBackendError } from '../../core/errors.js';
-import { backOff } from './back-off.js';
-import type { Diagnosis } from './diagnosis.js';
+import type { AcquireRequest, Busy, Hold, LockBackend, Wish } from '../../core/contract/backend.js';
+import { systemClock } from '../../core/util/clock.js';
+import { deadlineOf, OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
+import { isLockError, LockBackendError } from '../../core/contract/errors.js';
+import { backOff } from '../../sql-common/back-off.js';
+import type { Diagnosis } from '../../sql-common/diagnosis.js';
 import { Janitor } from './janitor.js';
-import { type Dialect, isGrant, type LockTable } from './lock-table.js';
-import { GRANT_MS, MAX_TURNS } from './lock-row.js';
+import { type Dialect, isGrant, type LockTable } from './table/lock-table.js';
+import { GRANT_MS, MAX_TURNS } from './table/lock-row.js';
 import { SqlMarks } from './marks/sql.marks.js';
-import { acquireShare } from './shared/acquire-share.js';
-import { leaving } from './shared/share.hold.js';
-import { SharedRows } from './shared/shared-rows.js';
-import { waitForShare } from './shared/wait-for-share.js';
+import { acquireShare } from './shared-locks/acquire-share.js';
+import { leaving } from './shared-locks/share.hold.js';
+import { SharedRows } from './shared-locks/shared-rows.js';
+import { waitForShare } from './shared-locks/wait-for-share.js';
 import { type Operate, type Operation, SqlHold } from './sql.hold.js';
-import { StandBack } from './stand-back.js';
-import { takeBackWord, untilFree, waitAlone } from './until-free.js';
+import { StandBack } from './waiting/stand-back.js';
+import { takeBackWord, untilFree, waitAlone } from './waiting/until-free.js';
 
 /** Shorter than the bound of the caller, who would have to take the outcome for unknown. */
 const OPERATION_MS = 0.9 * OPERATION_TIMEOUT_MS;

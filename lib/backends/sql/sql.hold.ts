@@ -1,9 +1,9 @@
-import type { Hold, ReleaseRequest } from '../../core/backend.js';
-import { systemClock } from '../../core/clock.js';
-import { deadlineOf, renewTimeoutMs } from '../../core/deadline.js';
-import type { Awaitable } from './awaitable.js';
-import type { Grant, LockTable, Sent } from './lock-table.js';
-import type { StandBack } from './stand-back.js';
+import type { Hold, ReleaseRequest } from '../../core/contract/backend.js';
+import { systemClock } from '../../core/util/clock.js';
+import { deadlineOf, renewTimeoutMs } from '../../core/contract/deadline.js';
+import type { Awaitable } from './table/awaitable.js';
+import type { Grant, LockTable, Sent } from './table/lock-table.js';
+import type { StandBack } from './waiting/stand-back.js';
 
 /** `mayBeDone`: an earlier attempt may have been applied, only its answer was lost. */
 export type Operation<T> = (table: LockTable, mayBeDone: boolean) => Awaitable<T>;

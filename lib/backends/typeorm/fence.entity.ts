@@ -1,7 +1,7 @@
 import { EntitySchema } from 'typeorm';
-import { DEFAULT_FENCE_TABLE } from '../../../fencing/fence.options.js';
-import { engineNamed, type SqlEngineName } from '../../../sql/engine.js';
-import { checkedTable } from '../../../sql/table-name.js';
+import { DEFAULT_FENCE_TABLE } from '../../fencing/fence.options.js';
+import { engineNamed, type SqlEngineName } from '../../sql-common/engine.js';
+import { checkedTable } from '../../sql-common/table-name.js';
 
 /** A row of the fence table. */
 export interface FenceRow {

@@ -1,9 +1,9 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
-import { fenceTableDdl } from '../../../fencing/fence.ddl.js';
-import { DEFAULT_FENCE_TABLE } from '../../../fencing/fence.options.js';
-import type { SqlEngineName } from '../../../sql/engine.js';
-import { checkedTable } from '../../../sql/table-name.js';
-import { dataSourceOf } from '../data-source-of.js';
+import { fenceTableDdl } from '../../fencing/fence.ddl.js';
+import { DEFAULT_FENCE_TABLE } from '../../fencing/fence.options.js';
+import type { SqlEngineName } from '../../sql-common/engine.js';
+import { checkedTable } from '../../sql-common/table-name.js';
+import { dataSourceOf } from '../../fencing/typeorm/data-source-of.js';
 
 /**
  * Creates the fence table as one of the application's own migrations: list it in the DataSource's `migrations`. In the

@@ -1,5 +1,5 @@
 export { dataSourceToken } from './data-source-token.js';
-export { lockTableDdl } from '../sql/lock-table.ddl.js';
+export { lockTableDdl } from '../sql/table/lock-table.ddl.js';
 export { markTableDdl } from '../sql/marks/mark-table.ddl.js';
 export { sqlite } from '../sql/sqlite/sqlite.factory.js';
 export type { SqliteOptions } from '../sql/sqlite/sqlite.options.js';
@@ -8,11 +8,15 @@ export type { TypeOrmOptions } from './typeorm.options.js';
 export { lockEntity, type LockRow } from './lock.entity.js';
 export { CreateLocks1767225600000 } from './lock.migration.js';
 export { CreateMarks1767225600002 } from './mark.migration.js';
-export { currentTransaction, findCurrentTransaction, insideTransaction } from './fenced/current-transaction.js';
-export { fenceEntity, type FenceRow } from './fenced/fence.entity.js';
-export { CreateFences1767225600001 } from './fenced/fence.migration.js';
-export type { FencedTransactionOptions } from './fenced/fenced.options.js';
-export { fencedTransaction } from './fenced/fenced.transaction.js';
-export { fencedUpdate, type FencedUpdateOptions } from './fenced/fenced.update.js';
-export { plainTransaction } from './fenced/plain.transaction.js';
-export type { Isolation } from './fenced/transaction.js';
+export {
+  currentTransaction,
+  findCurrentTransaction,
+  insideTransaction,
+} from '../../fencing/typeorm/current-transaction.js';
+export { fenceEntity, type FenceRow } from './fence.entity.js';
+export { CreateFences1767225600001 } from './fence.migration.js';
+export type { FencedTransactionOptions } from '../../fencing/typeorm/fenced.options.js';
+export { fencedTransaction } from '../../fencing/typeorm/fenced.transaction.js';
+export { fencedUpdate, type FencedUpdateOptions } from '../../fencing/typeorm/fenced.update.js';
+export { plainTransaction } from '../../fencing/typeorm/plain.transaction.js';
+export type { Isolation } from '../../fencing/typeorm/transaction.js';

@@ -1,4 +1,4 @@
-import { refuseUnloaded } from '../../core/driver-package.js';
+import { refuseUnloaded } from '../../core/backend/driver-package.js';
 
 /**
  * Loads TypeORM for those who are asked for it by an option. They must not import it statically, nor may what they reach: bundlers

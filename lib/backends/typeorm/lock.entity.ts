@@ -1,6 +1,6 @@
 import { EntitySchema, type EntitySchemaColumnOptions } from 'typeorm';
-import { engineNamed, type SqlEngine, type SqlEngineName } from '../../sql/engine.js';
-import { checkedTable } from '../../sql/table-name.js';
+import { engineNamed, type SqlEngine, type SqlEngineName } from '../../sql-common/engine.js';
+import { checkedTable } from '../../sql-common/table-name.js';
 
 /** A row of the lock table. Times are ms since the epoch by the database's clock. */
 export interface LockRow {

@@ -1,7 +1,7 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
-import { checkedTable } from '../../sql/table-name.js';
-import { lockTableDdl } from '../sql/lock-table.ddl.js';
-import { dataSourceOf } from './data-source-of.js';
+import { checkedTable } from '../../sql-common/table-name.js';
+import { lockTableDdl } from '../sql/table/lock-table.ddl.js';
+import { dataSourceOf } from '../../fencing/typeorm/data-source-of.js';
 
 /** Creates the lock table as one of the application's own migrations: list it in the DataSource's `migrations`. */
 export class CreateLocks1767225600000 implements MigrationInterface {

@@ -1,8 +1,8 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
-import { checkedTable } from '../../sql/table-name.js';
+import { checkedTable } from '../../sql-common/table-name.js';
 import { markTableDdl } from '../sql/marks/mark-table.ddl.js';
 import { markTableName } from '../sql/marks/mark-table.name.js';
-import { dataSourceOf } from './data-source-of.js';
+import { dataSourceOf } from '../../fencing/typeorm/data-source-of.js';
 
 /**
  * A migration that creates the second table, `nestjs_locked_marks`. `once` and the store for `@nestjs/locks` need it, and

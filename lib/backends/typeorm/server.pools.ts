@@ -1,10 +1,10 @@
 import type { DataSourceOptions } from 'typeorm';
 import type { Mysql2Pool } from '../sql/mysql/mysql.pool.js';
 import type { PgPool } from '../sql/postgres/postgres.pool.js';
-import type { DriverOptions } from '../sql/server.js';
-import type { Server } from '../sql/server.options.js';
-import { checkNameIsChecked, checkSqlDriver } from '../sql/sql.drivers.js';
-import type { ReadUrl } from '../sql/sql.url.js';
+import type { DriverOptions } from '../sql/pool/server.js';
+import type { Server } from '../sql/config/server.options.js';
+import { checkNameIsChecked, checkSqlDriver } from '../sql/config/sql.drivers.js';
+import type { ReadUrl } from '../sql/config/sql.url.js';
 import type { DataSourceClass } from './data-source.class.js';
 
 export type ServerOptions = Extract<DataSourceOptions, { type: 'postgres' | 'mysql' | 'mariadb' }>;

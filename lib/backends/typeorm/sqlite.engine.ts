@@ -1,7 +1,7 @@
-import { checkBetterSqlite3 } from '../sql/sqlite/better-sqlite3.engine.js';
-import { type DriverOptions, engineOf } from '../sql/sqlite/driver.engine.js';
-import type { SqliteDriver } from '../sql/sqlite/sqlite.driver.js';
-import type { SqliteEngine } from '../sql/sqlite/sqlite.handle.js';
+import { checkBetterSqlite3 } from '../sql/sqlite/engines/better-sqlite3.engine.js';
+import { type DriverOptions, engineOf } from '../sql/sqlite/engines/driver.engine.js';
+import type { SqliteDriver } from '../sql/sqlite/engines/sqlite.driver.js';
+import type { SqliteEngine } from '../sql/sqlite/engines/sqlite.handle.js';
 import type { DataSourceClass } from './data-source.class.js';
 
 /** What options of a DataSource say about how to open its file. */

@@ -1,5 +1,5 @@
 import { DataSource } from 'typeorm';
-import type { LockBackend } from '../../core/backend.js';
+import type { LockBackend } from '../../core/contract/backend.js';
 import { openTypeOrm, type TypeOrmOptions } from './typeorm.options.js';
 
 /**

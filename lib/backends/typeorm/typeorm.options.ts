@@ -1,11 +1,11 @@
 import type { DataSource } from 'typeorm';
-import type { LockBackend } from '../../core/backend.js';
-import { checkKnown } from '../../core/check-known.js';
-import { LockOptionsError } from '../../core/errors.js';
-import { checkedTable } from '../../sql/table-name.js';
-import { serverDialect, SERVER_SETTINGS, type ServerOwnOptions } from '../sql/server.options.js';
+import type { LockBackend } from '../../core/contract/backend.js';
+import { checkKnown } from '../../core/contract/check-known.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { checkedTable } from '../../sql-common/table-name.js';
+import { serverDialect, SERVER_SETTINGS, type ServerOwnOptions } from '../sql/config/server.options.js';
 import { SqlBackend } from '../sql/sql.backend.js';
-import { readServerUrl, URL_FORMS } from '../sql/sql.url.js';
+import { readServerUrl, URL_FORMS } from '../sql/config/sql.url.js';
 import { checkedFile } from '../sql/sqlite/sqlite.options.js';
 import { openSqliteUrl } from '../sql/sqlite/sqlite.url.js';
 import { SqliteDialect } from '../sql/sqlite/sqlite.dialect.js';

@@ -1,5 +1,5 @@
 import { BlockList, isIP } from 'node:net';
-import type { Server } from './raw-client.js';
+import type { Server } from './client/raw-client.js';
 
 const PRIVATE = new BlockList();
 for (const [network, prefix] of [

@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
-import type { AcquireRequest, Busy, Hold, LockBackend } from '../../core/backend.js';
-import { YoungMap } from '../../core/young-map.js';
-import { type Layout, LockParent } from './parent.js';
-import { Place } from './place.js';
-import type { SessionSettings } from './session.js';
-import { Sessions } from './sessions.js';
-import { MAX_TURNS } from './zookeeper.hold.js';
+import type { AcquireRequest, Busy, Hold, LockBackend } from '../../core/contract/backend.js';
+import { YoungMap } from '../../core/util/young-map.js';
+import { type Layout, LockParent } from './recipe/parent.js';
+import { Place } from './recipe/place.js';
+import type { SessionSettings } from './session/session.js';
+import { Sessions } from './session/sessions.js';
+import { MAX_TURNS } from './recipe/zookeeper.hold.js';
 import { ZookeeperMarks } from './zookeeper.marks.js';
 
 /** Locks of a ZooKeeper ensemble, by Curator's recipe and with Curator's names, in one session of this process. */

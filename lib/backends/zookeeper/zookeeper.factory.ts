@@ -1,5 +1,5 @@
 import client from 'node-zookeeper-client';
-import type { LockBackend } from '../../core/backend.js';
+import type { LockBackend } from '../../core/contract/backend.js';
 import { openZookeeper, type ZookeeperLockOptions } from './zookeeper.options.js';
 
 /**

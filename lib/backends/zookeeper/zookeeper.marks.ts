@@ -1,11 +1,11 @@
-import { OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
-import type { MarkStore, ReadMark } from '../../core/marks.js';
-import type { Connection } from './connection.js';
-import { makePersistent } from './nodes.js';
-import { CODES } from './raw-client.js';
-import { isCut, isRefusal, Refusal } from './refusal.js';
-import type { Sessions } from './sessions.js';
-import { zookeeperError } from './zookeeper.errors.js';
+import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
+import type { MarkStore, ReadMark } from '../../core/contract/marks.js';
+import type { Connection } from './client/connection.js';
+import { makePersistent } from './client/nodes.js';
+import { CODES } from './client/raw-client.js';
+import { isCut, isRefusal, Refusal } from './client/refusal.js';
+import type { Sessions } from './session/sessions.js';
+import { zookeeperError } from './client/zookeeper.errors.js';
 
 /** Holds the marks of the locks beside it, under a name that no key can have. */
 const FOLDER = '%marks';

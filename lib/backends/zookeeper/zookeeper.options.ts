@@ -1,13 +1,13 @@
-import type { LockBackend } from '../../core/backend.js';
-import { checkKnown } from '../../core/check-known.js';
-import { type ConfiguredDuration, parseDuration } from '../../core/duration.js';
-import { checkDriver } from '../../core/driver-package.js';
-import { LockOptionsError } from '../../core/errors.js';
+import type { LockBackend } from '../../core/contract/backend.js';
+import { checkKnown } from '../../core/contract/check-known.js';
+import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
+import { checkDriver } from '../../core/backend/driver-package.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
 import { exposed } from './exposure.js';
-import { type Recipe, RECIPES } from './lock-node.js';
-import { component } from './nodes.js';
-import type { CreateClient } from './raw-client.js';
-import { ANYBODY, CREATOR } from './wire.js';
+import { type Recipe, RECIPES } from './recipe/lock-node.js';
+import { component } from './client/nodes.js';
+import type { CreateClient } from './client/raw-client.js';
+import { ANYBODY, CREATOR } from './client/wire.js';
 import { ZookeeperBackend } from './zookeeper.backend.js';
 import { checkedPath, readUrl } from './zookeeper.url.js';
 

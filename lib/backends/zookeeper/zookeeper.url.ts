@@ -1,6 +1,6 @@
-import { LockOptionsError } from '../../core/errors.js';
-import { decoded, hostAndPort } from '../../core/url-text.js';
-import type { Server } from './raw-client.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { decoded, hostAndPort } from '../../core/backend/url-text.js';
+import type { Server } from './client/raw-client.js';
 
 const FORM =
   /^zookeeper:\/\/(?:(?<user>[^:@/]*):(?<password>[^@/]*)@)?(?<hosts>[^/?#@]+)(?<chroot>\/[^?#]*)?(?:\?(?<query>[^#]*))?$/i;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { LockBackendError, LockOptionsError } from './errors.js';
+import { LockBackendError, LockOptionsError } from '../contract/errors.js';
 
 /** Versions of a driver that a store works with. */
 export type Needed = { readonly least: string } | { readonly exactly: string };

@@ -1,5 +1,5 @@
-import type { AcquireRequest, LockMode, Wish } from './backend.js';
-import type { LazyAbort } from './lazy-abort.js';
+import type { AcquireRequest, LockMode, Wish } from '../contract/backend.js';
+import type { LazyAbort } from '../util/lazy-abort.js';
 
 /** A line's request, whose signal is made only for the stores that look at it. */
 export class LineRequest implements AcquireRequest {

@@ -1,7 +1,7 @@
-import type { AlarmClock } from './alarm-clock.js';
-import type { ClockTimer } from './clock.js';
-import { OPERATION_TIMEOUT_MS } from './deadline.js';
-import { isLockError, LockBackendError, type LockError } from './errors.js';
+import type { AlarmClock } from '../util/alarm-clock.js';
+import type { ClockTimer } from '../util/clock.js';
+import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
+import { isLockError, LockBackendError, type LockError } from '../contract/errors.js';
 
 /** Callbacks in place of a promise: under AsyncLocalStorage, promises are the largest cost of a lock. They must not throw. */
 export interface Outcome<T> {

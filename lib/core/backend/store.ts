@@ -7,12 +7,12 @@ import {
   type LockBackend,
   type ReleaseRequest,
   type Wish,
-} from './backend.js';
-import type { AlarmClock } from './alarm-clock.js';
-import { OPERATION_TIMEOUT_MS } from './deadline.js';
+} from '../contract/backend.js';
+import type { AlarmClock } from '../util/alarm-clock.js';
+import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import type { LineRequest } from './line-request.js';
-import type { MarkStore, ReadMark } from './marks.js';
-import { isLockError, type LockError, LockOptionsError, LockShutdownError } from './errors.js';
+import type { MarkStore, ReadMark } from '../contract/marks.js';
+import { isLockError, type LockError, LockOptionsError, LockShutdownError } from '../contract/errors.js';
 import { type Outcome, StoreCall, storeError } from './store-call.js';
 
 /** Between two attempts to give something back to a store that fails. */

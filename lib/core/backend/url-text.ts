@@ -1,4 +1,4 @@
-import { LockOptionsError } from './errors.js';
+import { LockOptionsError } from '../contract/errors.js';
 
 /* Parts of a store's URL as they are written: what WHATWG's URL cannot read, a list of hosts, is read by hand. */
 

@@ -3,7 +3,7 @@ import { checkKnown } from './check-known.js';
 import { MAX_LEASE_MS, MIN_LEASE_MS } from './deadline.js';
 import { type ConfiguredDuration, type Duration, parseDuration } from './duration.js';
 import { type LockBusyError, LockOptionsError, type LockTimeoutError } from './errors.js';
-import type { HeldLocks } from './lock-order.js';
+import type { HeldLocks } from '../diagnostics/lock-order.js';
 
 /** How often a hold may pass from caller to caller of one process before other processes get their chance. */
 export interface HandOver<D = Duration> {

@@ -1,5 +1,5 @@
 import { channel, type Channel } from 'node:diagnostics_channel';
-import type { LostReason } from './errors.js';
+import type { LostReason } from '../contract/errors.js';
 
 /** What every event says. Labels are templates, never keys: their number is bounded. */
 export interface LockEvent {

@@ -1,6 +1,6 @@
-import type { LockMode } from './backend.js';
+import type { LockMode } from '../contract/backend.js';
 import { CallSite } from './call-site.js';
-import { takenTheOtherWayRound } from './refusals.js';
+import { takenTheOtherWayRound } from '../contract/refusals.js';
 
 /** So many keys of earlier calls are kept in mind. The oldest calls are forgotten first. */
 const MOST_KEYS = 4_000;

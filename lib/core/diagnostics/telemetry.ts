@@ -1,7 +1,7 @@
 import { lockChannels, type LockEvent, type TickEvent } from './channel.js';
-import type { Clock } from './clock.js';
-import { isLockError, type LostReason } from './errors.js';
-import type { Settings } from './options.js';
+import type { Clock } from '../util/clock.js';
+import { isLockError, type LostReason } from '../contract/errors.js';
+import type { Settings } from '../contract/options.js';
 
 /**
  * Publishes what happens in one Locker. An event is built only when its channel has a subscriber, and as one literal:

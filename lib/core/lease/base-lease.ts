@@ -1,10 +1,10 @@
-import type { LockMode } from './backend.js';
+import type { LockMode } from '../contract/backend.js';
 import type { LockerContext } from './context.js';
 import { runsBelow } from './current-lease.js';
-import { LockUsageError, type LostReason } from './errors.js';
+import { LockUsageError, type LostReason } from '../contract/errors.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
 import type { LiveLease } from './live-lease.js';
-import type { Settings } from './options.js';
+import type { Settings } from '../contract/options.js';
 import { Siblings } from './siblings.js';
 
 /** What leases of a turn and leases joined below them have in common: an end, once, after everybody below has ended. */

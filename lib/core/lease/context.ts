@@ -1,7 +1,7 @@
-import type { AlarmClock } from './alarm-clock.js';
-import type { LockOrder } from './lock-order.js';
-import type { Store } from './store.js';
-import type { Telemetry } from './telemetry.js';
+import type { AlarmClock } from '../util/alarm-clock.js';
+import type { LockOrder } from '../diagnostics/lock-order.js';
+import type { Store } from '../backend/store.js';
+import type { Telemetry } from '../diagnostics/telemetry.js';
 
 /** Limits of one process. What is beyond them gets LockQuotaError instead of memory. */
 export interface Quota {

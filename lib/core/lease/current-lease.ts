@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { LockUsageError } from './errors.js';
+import { LockUsageError } from '../contract/errors.js';
 import type { Lease } from './lease.js';
 import type { LiveLease } from './live-lease.js';
 

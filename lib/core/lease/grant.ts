@@ -1,4 +1,4 @@
-import type { Hold } from './backend.js';
+import type { Hold } from '../contract/backend.js';
 
 /** A grant that the backend has confirmed for the full lease. */
 export interface ConfirmedGrant {

@@ -1,7 +1,7 @@
-import type { LockMode } from './backend.js';
+import type { LockMode } from '../contract/backend.js';
 import type { LockerContext } from './context.js';
 import { detached } from './current-lease.js';
-import { type HolderHere, LockLostError, type LockShutdownError, type LostReason } from './errors.js';
+import { type HolderHere, LockLostError, type LockShutdownError, type LostReason } from '../contract/errors.js';
 import type { KeptHold } from './kept-hold.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
 import { BaseLease } from './base-lease.js';

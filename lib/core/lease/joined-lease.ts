@@ -1,9 +1,9 @@
-import type { LockMode } from './backend.js';
-import type { LostReason } from './errors.js';
+import type { LockMode } from '../contract/backend.js';
+import type { LostReason } from '../contract/errors.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
 import { BaseLease } from './base-lease.js';
 import type { LiveLease } from './live-lease.js';
-import type { Settings } from './options.js';
+import type { Settings } from '../contract/options.js';
 
 /** Takes part in `outer`: same token, and one at a time, except for readers. */
 export async function join(outer: LiveLease, key: string, settings: Settings): Promise<LiveLease> {

@@ -1,11 +1,11 @@
-import type { Hold, HoldWatcher } from './backend.js';
-import type { AlarmClock } from './alarm-clock.js';
-import type { ClockTimer } from './clock.js';
-import { driftMs, marginMs, renewEveryMs, renewTimeoutMs } from './deadline.js';
-import type { LostReason } from './errors.js';
+import type { Hold, HoldWatcher } from '../contract/backend.js';
+import type { AlarmClock } from '../util/alarm-clock.js';
+import type { ClockTimer } from '../util/clock.js';
+import { driftMs, marginMs, renewEveryMs, renewTimeoutMs } from '../contract/deadline.js';
+import type { LostReason } from '../contract/errors.js';
 import { type ConfirmedGrant, hasHalfLeft, lengthOf } from './grant.js';
-import type { Settings } from './options.js';
-import type { Store } from './store.js';
+import type { Settings } from '../contract/options.js';
+import type { Store } from '../backend/store.js';
 
 /** Renewals fall on a grid, so that a store can do many in one call: of 5 ms, or of this part of a long lease. */
 const SHORTEST_GRID_MS = 5;

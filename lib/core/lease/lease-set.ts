@@ -1,4 +1,4 @@
-import { LockUsageError } from './errors.js';
+import { LockUsageError } from '../contract/errors.js';
 import type { Lease, ReleaseResult } from './lease.js';
 
 /** Leases on several keys, taken and given back together. There is no token of a set: each key has its own. */

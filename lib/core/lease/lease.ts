@@ -1,5 +1,5 @@
-import type { LockMode } from './backend.js';
-import type { LostReason } from './errors.js';
+import type { LockMode } from '../contract/backend.js';
+import type { LostReason } from '../contract/errors.js';
 import type { LeaseState } from './kept-hold.js';
 
 export type { LeaseState } from './kept-hold.js';

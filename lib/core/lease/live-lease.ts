@@ -1,8 +1,8 @@
-import type { LockMode } from './backend.js';
+import type { LockMode } from '../contract/backend.js';
 import type { LockerContext } from './context.js';
-import type { LostReason } from './errors.js';
+import type { LostReason } from '../contract/errors.js';
 import type { Lease } from './lease.js';
-import type { Settings } from './options.js';
+import type { Settings } from '../contract/options.js';
 import type { Siblings } from './siblings.js';
 
 /** A lease as core sees it: work inside of it may join it. */

@@ -1,5 +1,5 @@
 import type { LockerContext } from './context.js';
-import type { Settings } from './options.js';
+import type { Settings } from '../contract/options.js';
 import { WaitingRoom } from './waiting-room.js';
 
 interface SiblingAtWork {

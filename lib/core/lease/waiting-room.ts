@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
-import { type Busy, isBusy } from './backend.js';
-import type { ClockTimer } from './clock.js';
+import { type Busy, isBusy } from '../contract/backend.js';
+import type { ClockTimer } from '../util/clock.js';
 import type { LockerContext } from './context.js';
 import {
   type HolderHere,
@@ -9,10 +9,10 @@ import {
   LockBusyError,
   LockQuotaError,
   LockTimeoutError,
-} from './errors.js';
-import { Fifo, type FifoEntry } from './fifo.js';
-import { keysOf } from './lock-order.js';
-import type { Settings } from './options.js';
+} from '../contract/errors.js';
+import { Fifo, type FifoEntry } from '../util/fifo.js';
+import { keysOf } from '../diagnostics/lock-order.js';
+import type { Settings } from '../contract/options.js';
 
 /** A last try that began before the deadline may answer so long after it. */
 const GRACE_MS = 50;

@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
-import { type Busy, type Hold, isBusy } from './backend.js';
-import type { LockerContext } from './context.js';
-import { OPERATION_TIMEOUT_MS } from './deadline.js';
-import { LockBackendError } from './errors.js';
-import { type ConfirmedGrant, hasHalfLeft, isProvisional, lengthOf } from './grant.js';
-import { KeptHold, type Stamp } from './kept-hold.js';
-import { LazyAbort } from './lazy-abort.js';
-import { LineRequest } from './line-request.js';
-import type { Settings } from './options.js';
-import type { Turn, WaitingRoom } from './waiting-room.js';
+import { type Busy, type Hold, isBusy } from '../contract/backend.js';
+import type { LockerContext } from '../lease/context.js';
+import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
+import { LockBackendError } from '../contract/errors.js';
+import { type ConfirmedGrant, hasHalfLeft, isProvisional, lengthOf } from '../lease/grant.js';
+import { KeptHold, type Stamp } from '../lease/kept-hold.js';
+import { LazyAbort } from '../util/lazy-abort.js';
+import { LineRequest } from '../backend/line-request.js';
+import type { Settings } from '../contract/options.js';
+import type { Turn, WaitingRoom } from '../lease/waiting-room.js';
 
 /** Pause between two tries where the store cannot tell when a key is free. */
 const POLL_MS = 100;

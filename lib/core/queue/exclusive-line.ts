@@ -1,7 +1,7 @@
-import type { LostReason } from './errors.js';
-import { HeldLease, type LeaseHome } from './held-lease.js';
-import type { HoldListener, KeptHold } from './kept-hold.js';
-import type { ReleaseResult } from './lease.js';
+import type { LostReason } from '../contract/errors.js';
+import { HeldLease, type LeaseHome } from '../lease/held-lease.js';
+import type { HoldListener, KeptHold } from '../lease/kept-hold.js';
+import type { ReleaseResult } from '../lease/lease.js';
 import { Line, RELEASED } from './line.js';
 
 /** The line for a key that one caller at a time holds. */

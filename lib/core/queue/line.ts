@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
-import type { ReleaseRequest } from './backend.js';
+import type { ReleaseRequest } from '../contract/backend.js';
 import { Contention, type ContentionListener } from './contention.js';
-import type { LockerContext } from './context.js';
-import type { LockError, LostReason } from './errors.js';
-import type { HeldLease } from './held-lease.js';
-import type { KeptHold } from './kept-hold.js';
-import type { ReleaseResult } from './lease.js';
-import type { Settings } from './options.js';
-import { WaitingRoom } from './waiting-room.js';
+import type { LockerContext } from '../lease/context.js';
+import type { LockError, LostReason } from '../contract/errors.js';
+import type { HeldLease } from '../lease/held-lease.js';
+import type { KeptHold } from '../lease/kept-hold.js';
+import type { ReleaseResult } from '../lease/lease.js';
+import type { Settings } from '../contract/options.js';
+import { WaitingRoom } from '../lease/waiting-room.js';
 
 /** One for all: a promise per hand-over would be the most expensive part of it. */
 export const RELEASED: Promise<ReleaseResult> = Promise.resolve({ released: true });

@@ -1,7 +1,7 @@
-import type { LostReason } from './errors.js';
-import type { HeldLease, LeaseHome } from './held-lease.js';
-import type { HoldListener, KeptHold } from './kept-hold.js';
-import type { ReleaseResult } from './lease.js';
+import type { LostReason } from '../contract/errors.js';
+import type { HeldLease, LeaseHome } from '../lease/held-lease.js';
+import type { HoldListener, KeptHold } from '../lease/kept-hold.js';
+import type { ReleaseResult } from '../lease/lease.js';
 
 interface SharingLine {
   left(hold: SharedHold, lease: HeldLease, keepMs: number): Promise<ReleaseResult>;

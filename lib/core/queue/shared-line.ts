@@ -1,7 +1,7 @@
-import type { LostReason } from './errors.js';
-import { HeldLease } from './held-lease.js';
-import type { KeptHold } from './kept-hold.js';
-import type { ReleaseResult } from './lease.js';
+import type { LostReason } from '../contract/errors.js';
+import { HeldLease } from '../lease/held-lease.js';
+import type { KeptHold } from '../lease/kept-hold.js';
+import type { ReleaseResult } from '../lease/lease.js';
 import { Line, RELEASED } from './line.js';
 import { SharedHold } from './shared-hold.js';
 

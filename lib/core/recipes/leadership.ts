@@ -1,8 +1,8 @@
-import type { LockerContext } from './context.js';
-import { detached, runHolding } from './current-lease.js';
-import { LockLostError, LockShutdownError } from './errors.js';
-import type { HeldLease } from './held-lease.js';
-import type { Lease } from './lease.js';
+import type { LockerContext } from '../lease/context.js';
+import { detached, runHolding } from '../lease/current-lease.js';
+import { LockLostError, LockShutdownError } from '../contract/errors.js';
+import type { HeldLease } from '../lease/held-lease.js';
+import type { Lease } from '../lease/lease.js';
 import { type Candidacy, LongWait } from './long-wait.js';
 
 /** What a leader does: its term lasts until this has settled. */

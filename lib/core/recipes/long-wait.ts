@@ -1,6 +1,6 @@
-import type { LockerContext } from './context.js';
-import { isLockError } from './errors.js';
-import type { HeldLease } from './held-lease.js';
+import type { LockerContext } from '../lease/context.js';
+import { isLockError } from '../contract/errors.js';
+import type { HeldLease } from '../lease/held-lease.js';
 
 /** Asks for a key, and waits for it until the signal aborts. */
 export type Candidacy = (signal: AbortSignal) => Promise<HeldLease>;

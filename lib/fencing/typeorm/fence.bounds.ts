@@ -1,6 +1,6 @@
 import type { QueryRunner } from 'typeorm';
-import type { Bind, Statement } from '../../../fencing/statement.js';
-import type { SqlEngine } from '../../../sql/engine.js';
+import type { Bind, Statement } from '../statement.js';
+import type { SqlEngine } from '../../sql-common/engine.js';
 
 /**
  * How the server is told to end a transaction whose process was stopped: else its row would stay locked, and everybody

@@ -1,9 +1,9 @@
-import { isLockError, LockBackendError, type LockErrorContext } from '../../../core/errors.js';
-import type { SqlEngine } from '../../../sql/engine.js';
-import { type Diagnosis, driverErrorOf } from '../../sql/diagnosis.js';
-import { diagnoseMysql } from '../../sql/mysql/mysql.diagnosis.js';
-import { diagnosePostgres } from '../../sql/postgres/postgres.diagnosis.js';
-import { diagnoseSqlite } from '../../sql/sqlite/sqlite.diagnosis.js';
+import { isLockError, LockBackendError, type LockErrorContext } from '../../core/contract/errors.js';
+import type { SqlEngine } from '../../sql-common/engine.js';
+import { type Diagnosis, driverErrorOf } from '../../sql-common/diagnosis.js';
+import { diagnoseMysql } from '../../sql-common/mysql.diagnosis.js';
+import { diagnosePostgres } from '../../sql-common/postgres.diagnosis.js';
+import { diagnoseSqlite } from '../../sql-common/sqlite.diagnosis.js';
 
 const DIAGNOSES: Readonly<Record<SqlEngine, (error: unknown) => Diagnosis>> = {
   postgres: diagnosePostgres,

@@ -8,12 +8,12 @@ import {
   type QueryRunner,
   type SelectQueryBuilder,
 } from 'typeorm';
-import { LockUsageError, StaleTokenError } from '../../../core/errors.js';
-import { fencesOf } from '../../../fencing/fences-of.js';
-import type { FencingToken } from '../../../fencing/fencing-token.js';
-import { asBigInt } from '../../../fencing/statement.js';
-import type { SqlEngine } from '../../../sql/engine.js';
-import { dataSourceOf } from '../data-source-of.js';
+import { LockUsageError, StaleTokenError } from '../../core/contract/errors.js';
+import { fencesOf } from '../fences-of.js';
+import type { FencingToken } from '../fencing-token.js';
+import { asBigInt } from '../statement.js';
+import type { SqlEngine } from '../../sql-common/engine.js';
+import { dataSourceOf } from './data-source-of.js';
 
 export interface FencedUpdateOptions {
   /** The entity's property that keeps the token: a nullable `bigint` column. Default `fence`. */

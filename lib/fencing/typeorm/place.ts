@@ -1,6 +1,6 @@
 import type { DataSource, QueryRunner } from 'typeorm';
-import { LockUsageError } from '../../../core/errors.js';
-import type { SqlEngine } from '../../../sql/engine.js';
+import { LockUsageError } from '../../core/contract/errors.js';
+import type { SqlEngine } from '../../sql-common/engine.js';
 import { commitBy } from './commit-by.js';
 import { sqliteGateOf } from './sqlite.gate.js';
 

@@ -1,7 +1,7 @@
 import type { DataSource, EntityManager } from 'typeorm';
-import { systemClock } from '../../../core/clock.js';
+import { systemClock } from '../../core/util/clock.js';
 import { refuseNested, runInside } from './current-transaction.js';
-import { ownDataSource } from '../data-source-of.js';
+import { ownDataSource } from './data-source-of.js';
 import { placeOf } from './place.js';
 import { begin, complete } from './transaction.js';
 

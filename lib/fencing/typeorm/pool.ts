@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { QueryRunner } from 'typeorm';
-import { LockBackendError, type LockErrorContext } from '../../../core/errors.js';
+import { LockBackendError, type LockErrorContext } from '../../core/contract/errors.js';
 
 /** Longer than a pool that is only busy keeps anybody waiting. */
 const PATIENCE_MS = 30_000;

@@ -1,5 +1,5 @@
 import type { DataSource, DataSourceOptions } from 'typeorm';
-import { LockUsageError } from '../../../core/errors.js';
+import { LockUsageError } from '../../core/contract/errors.js';
 
 /** The part of the driver beneath TypeORM's that is used here. */
 export interface TransactionHandle {

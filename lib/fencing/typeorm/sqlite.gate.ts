@@ -1,7 +1,7 @@
 import type { DataSource, QueryRunner } from 'typeorm';
-import { type ClockTimer, systemClock } from '../../../core/clock.js';
-import { backOff } from '../../sql/back-off.js';
-import { diagnoseSqlite } from '../../sql/sqlite/sqlite.diagnosis.js';
+import { type ClockTimer, systemClock } from '../../core/util/clock.js';
+import { backOff } from '../../sql-common/back-off.js';
+import { diagnoseSqlite } from '../../sql-common/sqlite.diagnosis.js';
 import { commitBy } from './commit-by.js';
 import { closeConnection, openBeside, type SqliteConnection } from './sqlite.connection.js';
 

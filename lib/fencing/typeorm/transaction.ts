@@ -1,5 +1,5 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { LockUsageError } from '../../../core/errors.js';
+import { LockUsageError } from '../../core/contract/errors.js';
 import { WorkStatements } from './work.statements.js';
 
 /** Levels that every engine but SQLite knows; SQLite's transactions are serializable whatever is asked for. */

@@ -1,5 +1,5 @@
 import type { QueryRunner } from 'typeorm';
-import { LockUsageError } from '../../../core/errors.js';
+import { LockUsageError } from '../../core/contract/errors.js';
 import { workOn } from './current-transaction.js';
 
 type Query = (...args: unknown[]) => Promise<unknown>;

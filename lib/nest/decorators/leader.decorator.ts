@@ -1,9 +1,9 @@
-import { LockUsageError } from '../../core/errors.js';
-import { storeKeyOf } from '../../core/key.js';
-import type { Lease } from '../../core/lease.js';
-import { type LeadOptions, prepareLead } from '../../core/options.js';
+import { LockUsageError } from '../../core/contract/errors.js';
+import { storeKeyOf } from '../../core/contract/key.js';
+import type { Lease } from '../../core/lease/lease.js';
+import { type LeadOptions, prepareLead } from '../../core/contract/options.js';
 import { DEFAULT_STORE } from '../module/default-store.js';
-import { injectLocks } from './lock.binding.js';
+import { injectLocks } from '../invocation/lock.binding.js';
 import { nameOf } from './lock.metadata.js';
 
 /** Options of {@link Leader}. */

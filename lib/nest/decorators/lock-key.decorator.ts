@@ -1,4 +1,4 @@
-import { LockUsageError } from '../../core/errors.js';
+import { LockUsageError } from '../../core/contract/errors.js';
 
 const MARKS = Symbol('nestjs-locked:marks');
 

@@ -1,6 +1,6 @@
 import type { ExecutionContext } from '@nestjs/common';
-import { LockUsageError } from '../../core/errors.js';
-import type { LockRule } from './lock.rule.js';
+import { LockUsageError } from '../../core/contract/errors.js';
+import type { LockRule } from '../invocation/lock.rule.js';
 
 /** The key, or several, of one request: `(context) => 'order:' + context.switchToHttp().getRequest().params.id` */
 export type ContextKey = (context: ExecutionContext) => string | readonly string[];

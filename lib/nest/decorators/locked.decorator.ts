@@ -1,17 +1,17 @@
 import { UseInterceptors } from '@nestjs/common';
-import { CallerSignalInterceptor } from './caller-signal.js';
-import { LockKeyError, LockUsageError } from '../../core/errors.js';
+import { CallerSignalInterceptor } from '../invocation/caller-signal.js';
+import { LockKeyError, LockUsageError } from '../../core/contract/errors.js';
 import { returnsObservable, returnsPromise } from '../results/declared-result.js';
-import type { JobOptions } from '../../core/options.js';
+import type { JobOptions } from '../../core/contract/options.js';
 import { checkMadeKeys, compileKey, type KeySite } from '../../keys/index.js';
 import { marksOf } from './lock-key.decorator.js';
-import { injectLocks } from './lock.binding.js';
+import { injectLocks } from '../invocation/lock.binding.js';
 import { claimMethod, nameOf } from './lock.metadata.js';
-import { type DecoratorOptions, LockRule, type TickOptions, type TransactionOption } from './lock.rule.js';
-import { callLocked } from './locked.method.js';
+import { type DecoratorOptions, LockRule, type TickOptions, type TransactionOption } from '../invocation/lock.rule.js';
+import { callLocked } from '../invocation/locked.method.js';
 import type { LockedMethod, Method } from './method.description.js';
 import type { BusyAnswer, KeySource, LockedDecorator, NoAnswer } from './locked.types.js';
-import { tellErrors } from './tell-errors.js';
+import { tellErrors } from '../invocation/tell-errors.js';
 
 /** Options of {@link Locked}. */
 export type LockedOptions<

@@ -1,5 +1,5 @@
 import type { Observable } from 'rxjs';
-import type { Taken } from '../../core/options.js';
+import type { Taken } from '../../core/contract/options.js';
 
 /**
  * What is locked: a template such as `order:<id>` or `order:<dto.orderId>`, whose placeholders are parameters of the

@@ -1,4 +1,4 @@
-import type { Held, LockRule } from './lock.rule.js';
+import type { Held, LockRule } from '../invocation/lock.rule.js';
 
 /** Every method that stands under a decorator; its types were checked there. */
 export type Method = (this: unknown, ...args: unknown[]) => unknown;

@@ -1,10 +1,10 @@
 import { type ExecutionContext, UseInterceptors } from '@nestjs/common';
-import type { Taken } from '../../core/options.js';
+import type { Taken } from '../../core/contract/options.js';
 import { decorate, putFirst } from './enhancers.js';
-import { LockInterceptor } from './lock.interceptor.js';
+import { LockInterceptor } from '../invocation/lock.interceptor.js';
 import { claimMethod, type ContextKey, nameOf, setHandlerLock } from './lock.metadata.js';
-import { type DecoratorOptions, LockRule } from './lock.rule.js';
-import { tellErrors } from './tell-errors.js';
+import { type DecoratorOptions, LockRule } from '../invocation/lock.rule.js';
+import { tellErrors } from '../invocation/tell-errors.js';
 
 /** Options of {@link UseLock}; a function in `onBusy` gets the ExecutionContext. */
 export type UseLockOptions = DecoratorOptions<'throw' | 'skip' | ((busy: Taken, context: ExecutionContext) => unknown)>;

@@ -1,6 +1,6 @@
 import type { ArgumentsHost } from '@nestjs/common';
 import { throwError } from 'rxjs';
-import type { LockError } from '../../core/errors.js';
+import type { LockError } from '../../core/contract/errors.js';
 import { logLockError } from './lock-error.log.js';
 import { lockErrorToHttp } from './lock-error-to-http.js';
 

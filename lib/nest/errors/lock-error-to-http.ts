@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http';
 import { HttpException } from '@nestjs/common';
-import { LockBusyError, LockError } from '../../core/errors.js';
+import { LockBusyError, LockError } from '../../core/contract/errors.js';
 
 /** What a client may know of a {@link LockError}: no key, no holder, nothing of the store. */
 export interface HttpLockError {

@@ -1,7 +1,7 @@
 import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
 import { catchError, type Observable, throwError } from 'rxjs';
-import { LockError } from '../../core/errors.js';
-import { rawResponse } from '../decorators/caller-signal.js';
+import { LockError } from '../../core/contract/errors.js';
+import { rawResponse } from '../invocation/caller-signal.js';
 import { logLockError } from './lock-error.log.js';
 import { lockErrorToHttp } from './lock-error-to-http.js';
 import { toMessageError } from './message-error.js';

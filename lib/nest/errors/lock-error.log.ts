@@ -1,5 +1,5 @@
 import { Logger } from '@nestjs/common';
-import type { LockError } from '../../core/errors.js';
+import type { LockError } from '../../core/contract/errors.js';
 
 /** An error passes several interceptors and filters of ours on its way out. */
 const logged = new WeakSet<LockError>();

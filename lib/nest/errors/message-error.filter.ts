@@ -1,5 +1,5 @@
 import { type ArgumentsHost, Catch, type ExceptionFilter } from '@nestjs/common';
-import type { LockError } from '../../core/errors.js';
+import type { LockError } from '../../core/contract/errors.js';
 import { replyWith } from './lock-error-reply.js';
 import { LocalMessageError, MessageError } from './message-error.js';
 

@@ -1,5 +1,5 @@
 import type { Type } from '@nestjs/common';
-import type { LockError } from '../../core/errors.js';
+import type { LockError } from '../../core/contract/errors.js';
 
 /** Lock errors on their way to callers over other transports than HTTP, and whether global filters will get to see them. */
 const errors = new WeakMap<object, { readonly hasGlobalFilters: boolean }>();

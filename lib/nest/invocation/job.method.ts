@@ -1,10 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { LockUsageError } from '../../core/errors.js';
-import { isTickCommitted } from '../../core/once/tick-fence.js';
+import { LockUsageError } from '../../core/contract/errors.js';
+import { isTickCommitted } from '../../core/recipes/once/tick-fence.js';
 import { scheduleOf } from '../schedule/method.schedule.js';
 import { boundLocker } from './lock.binding.js';
 import type { LockRule } from './lock.rule.js';
-import type { Body, LockedMethod, Method } from './method.description.js';
+import type { Body, LockedMethod, Method } from '../decorators/method.description.js';
 
 /** The application starts: what is called now is no timer's call. */
 const starting = new AsyncLocalStorage<true>();

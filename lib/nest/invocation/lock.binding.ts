@@ -1,6 +1,6 @@
 import { Inject } from '@nestjs/common';
 import type { Locker } from '../../core/locker.js';
-import { LockNotBoundError } from '../../core/errors.js';
+import { LockNotBoundError } from '../../core/contract/errors.js';
 import { ANOTHER_COPY, lockerOf, LockService, replacementBy, transactionsOf } from '../module/lock.service.js';
 import type { Transactions } from '../module/lock.transactions.js';
 

@@ -2,11 +2,11 @@ import { type CallHandler, type ExecutionContext, Injectable, type NestIntercept
 import { defaultIfEmpty, finalize, type Observable } from 'rxjs';
 import { checkMadeKeys } from '../../keys/index.js';
 import { signalOfClient } from './caller-signal.js';
-import { isEventStream } from './handler.kind.js';
+import { isEventStream } from '../decorators/handler.kind.js';
 import { type UnderLock, whileSubscribed } from '../results/held-result.js';
-import { handlerLockOf } from './lock.metadata.js';
+import { handlerLockOf } from '../decorators/lock.metadata.js';
 import { lockerOf, LockService, replacementBy } from '../module/lock.service.js';
-import { LockNotBoundError } from '../../core/errors.js';
+import { LockNotBoundError } from '../../core/contract/errors.js';
 import { returnsObservable } from '../results/declared-result.js';
 
 /** Runs the rest of a handler's way under the lock that `@UseLock` asks for. */

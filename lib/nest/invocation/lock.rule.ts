@@ -1,11 +1,11 @@
-import type { LockMode } from '../../core/backend.js';
-import { findOwnLease } from '../../core/current-lease.js';
-import { LockOptionsError } from '../../core/errors.js';
-import { storeKeyOf } from '../../core/key.js';
-import type { Lease } from '../../core/lease.js';
-import type { LeaseSet } from '../../core/lease-set.js';
+import type { LockMode } from '../../core/contract/backend.js';
+import { findOwnLease } from '../../core/lease/current-lease.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { storeKeyOf } from '../../core/contract/key.js';
+import type { Lease } from '../../core/lease/lease.js';
+import type { LeaseSet } from '../../core/lease/lease-set.js';
 import type { Locker } from '../../core/locker.js';
-import { parseDuration, type Duration } from '../../core/duration.js';
+import { parseDuration, type Duration } from '../../core/contract/duration.js';
 import {
   type CallOptions,
   type JobOptions,
@@ -14,7 +14,7 @@ import {
   type Settings,
   type Taken,
   type UsingOptions,
-} from '../../core/options.js';
+} from '../../core/contract/options.js';
 import { DEFAULT_STORE } from '../module/default-store.js';
 
 /** Name of the data source that `transaction: true` means. */

@@ -2,8 +2,8 @@ import { callJob } from './job.method.js';
 import { callerSignal, withoutCallerSignal } from './caller-signal.js';
 import { untilSettled, whileSubscribed, type UnderLock } from '../results/held-result.js';
 import { boundLocker, boundTransactions, isUnderConstruction, noticeOpenTransaction } from './lock.binding.js';
-import { LockUsageError } from '../../core/errors.js';
-import type { Body, LockedMethod, Method } from './method.description.js';
+import { LockUsageError } from '../../core/contract/errors.js';
+import type { Body, LockedMethod, Method } from '../decorators/method.description.js';
 import { isAsyncGenerator, isObservableResult, streamOf } from '../results/result.kind.js';
 import { promiseOrObservable } from '../results/undeclared-result.js';
 

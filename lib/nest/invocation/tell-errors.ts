@@ -1,7 +1,7 @@
 import { UseFilters, UseInterceptors } from '@nestjs/common';
 import { LockErrorInterceptor } from '../errors/lock-error.interceptor.js';
 import { LocalMessageErrorFilter, MessageErrorFilter } from '../errors/message-error.filter.js';
-import { decorate, putFirst } from './enhancers.js';
+import { decorate, putFirst } from '../decorators/enhancers.js';
 
 const interceptor = new LockErrorInterceptor(false);
 const filter = new MessageErrorFilter();

@@ -1,12 +1,12 @@
 import { Injectable, Logger, type OnApplicationBootstrap, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
-import { LockUsageError } from '../../core/errors.js';
-import { callAtStart, unscheduled } from '../decorators/job.method.js';
-import { boundLocks } from '../decorators/lock.binding.js';
+import { LockUsageError } from '../../core/contract/errors.js';
+import { callAtStart, unscheduled } from '../invocation/job.method.js';
+import { boundLocks } from '../invocation/lock.binding.js';
 import { callsReplaced, type LockedMember, lockedMethodsOf } from '../decorators/lock.metadata.js';
 import { scheduleOf, type TimerKind } from '../schedule/method.schedule.js';
 import { instancesOf } from './instances.js';
-import { lockerOf } from './lock.service.js';
+import { lockerOf } from '../module/lock.service.js';
 import { checkStore } from './store.check.js';
 
 /** Token of the options of ScheduleModule, which say what timers it has. */

@@ -1,12 +1,12 @@
 import { Injectable, Logger, type OnApplicationBootstrap } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
-import { LockUsageError } from '../../core/errors.js';
-import type { Lease } from '../../core/lease.js';
-import { boundLocks } from '../decorators/lock.binding.js';
+import { LockUsageError } from '../../core/contract/errors.js';
+import type { Lease } from '../../core/lease/lease.js';
+import { boundLocks } from '../invocation/lock.binding.js';
 import { nameOf } from '../decorators/lock.metadata.js';
 import { type Role, rolesOf } from '../decorators/leader.decorator.js';
 import { instancesOf } from './instances.js';
-import { lockerOf } from './lock.service.js';
+import { lockerOf } from '../module/lock.service.js';
 
 type Leading = Record<string | symbol, (lease: Lease) => unknown>;
 

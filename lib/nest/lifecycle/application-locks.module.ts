@@ -2,7 +2,7 @@ import { Injectable, Logger, Module, type OnApplicationShutdown } from '@nestjs/
 import { ModulesContainer } from '@nestjs/core';
 import type { Locker } from '../../core/locker.js';
 import { FARTHEST, placeModules } from './module-order.js';
-import { SharedLockers } from './shared-lockers.js';
+import { SharedLockers } from '../module/shared-lockers.js';
 
 /** Ends the locks of an application after all its other modules have ended: until then their work may need locks. */
 @Injectable()

@@ -1,7 +1,7 @@
 import { Logger } from '@nestjs/common';
 import type { Locker } from '../../core/locker.js';
 import type { LockedMember } from '../decorators/lock.metadata.js';
-import { replacementBy } from './lock.service.js';
+import { replacementBy } from '../module/lock.service.js';
 import { shortestPause } from '../schedule/method.schedule.js';
 
 /** Runs of a schedule come a little early and late: so much of the pause between two of them is enough. */

@@ -1,7 +1,7 @@
 import { Injectable, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import type { Locker } from '../../core/locker.js';
-import { LockOptionsError, LockUsageError } from '../../core/errors.js';
+import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
 import {
   isEventStream,
   isGraphqlField,
@@ -9,7 +9,7 @@ import {
   takesMessages,
   uninterceptedKind,
 } from '../decorators/handler.kind.js';
-import { bind, boundLocks } from '../decorators/lock.binding.js';
+import { bind, boundLocks } from '../invocation/lock.binding.js';
 import {
   handlerLockOf,
   isPlainMethod,
@@ -18,11 +18,11 @@ import {
   unlockedOverridesOf,
 } from '../decorators/lock.metadata.js';
 import { BootWarnings } from './boot.warnings.js';
-import { tellErrorsOfServices } from '../decorators/tell-errors.js';
+import { tellErrorsOfServices } from '../invocation/tell-errors.js';
 import { returnsPromise } from '../results/declared-result.js';
-import { DEFAULT_STORE } from './default-store.js';
-import { lockerOf, LockService, transactionsOf } from './lock.service.js';
-import { DataSourceTransactions } from './lock.transactions.js';
+import { DEFAULT_STORE } from '../module/default-store.js';
+import { lockerOf, LockService, transactionsOf } from '../module/lock.service.js';
+import { DataSourceTransactions } from '../module/lock.transactions.js';
 
 /** Token of the options of GraphQLModule. */
 const GRAPHQL_OPTIONS = 'GqlModuleOptions';

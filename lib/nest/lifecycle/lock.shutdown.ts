@@ -1,11 +1,11 @@
 import type { BeforeApplicationShutdown, OnApplicationShutdown } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
-import { parseDuration } from '../../core/duration.js';
+import { parseDuration } from '../../core/contract/duration.js';
 import type { Locker } from '../../core/locker.js';
-import { LockOptionsError } from '../../core/errors.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
 import { type ApplicationLocks, ApplicationLocksModule, closed } from './application-locks.module.js';
-import type { ShutdownOptions } from './lock.options.js';
-import type { Lockers } from './lock.service.js';
+import type { ShutdownOptions } from '../module/lock.options.js';
+import type { Lockers } from '../module/lock.service.js';
 import { placeImportsBeside } from './module-order.js';
 
 /** Ends the locks in two steps: first nobody waits long any more; then, when the server is closed, work under locks has some time to end. */

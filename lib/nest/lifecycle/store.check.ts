@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isNativeError } from 'node:util/types';
 import { Logger } from '@nestjs/common';
-import { LockBackendError } from '../../core/errors.js';
+import { LockBackendError } from '../../core/contract/errors.js';
 import type { Locker } from '../../core/locker.js';
 
 const MIGRATED_WITHIN_MS = 10_000;

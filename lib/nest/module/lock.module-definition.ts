@@ -1,15 +1,15 @@
 import { ConfigurableModuleBuilder, type DynamicModule, type Provider } from '@nestjs/common';
 import { APP_FILTER, APP_INTERCEPTOR, DiscoveryModule, ModuleRef, ModulesContainer } from '@nestjs/core';
-import { ApplicationLocks, ApplicationLocksModule } from './application-locks.module.js';
-import { ApplicationWorkModule } from './application-work.module.js';
+import { ApplicationLocks, ApplicationLocksModule } from '../lifecycle/application-locks.module.js';
+import { ApplicationWorkModule } from '../lifecycle/application-work.module.js';
 import { getLocksToken } from './inject-locks.decorator.js';
 import { LockErrorInterceptor } from '../errors/lock-error.interceptor.js';
 import { MessageErrorFilter } from '../errors/message-error.filter.js';
-import { LockExplorer } from './lock.explorer.js';
+import { LockExplorer } from '../lifecycle/lock.explorer.js';
 import type { LockModuleExtras, LockModuleOptions } from './lock.options.js';
 import { DEFAULT_STORE } from './default-store.js';
 import { type Lockers, LockService } from './lock.service.js';
-import { LockShutdown } from './lock.shutdown.js';
+import { LockShutdown } from '../lifecycle/lock.shutdown.js';
 import { LOCKERS, openStores } from './lock.stores.js';
 import { DataSourceTransactions } from './lock.transactions.js';
 

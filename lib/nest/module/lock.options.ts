@@ -1,7 +1,7 @@
-import type { LockBackend } from '../../core/backend.js';
-import type { Quota } from '../../core/context.js';
-import type { ConfiguredDuration } from '../../core/duration.js';
-import type { ConfiguredLockOptions } from '../../core/options.js';
+import type { LockBackend } from '../../core/contract/backend.js';
+import type { Quota } from '../../core/lease/context.js';
+import type { ConfiguredDuration } from '../../core/contract/duration.js';
+import type { ConfiguredLockOptions } from '../../core/contract/options.js';
 
 /**
  * A store: what a factory such as `memory()` or `sqlite({ file })` returns, or a URL: `memory:`, `sqlite:./locks.db`.

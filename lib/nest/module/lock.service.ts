@@ -1,5 +1,5 @@
 import type { Locker } from '../../core/locker.js';
-import { LockOptionsError } from '../../core/errors.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
 import { DEFAULT_STORE } from './default-store.js';
 import type { Transactions } from './lock.transactions.js';
 

@@ -1,12 +1,12 @@
 import { loadBackend } from '../../backends/backend.loader.js';
-import type { LockBackend } from '../../core/backend.js';
-import { LockOptionsError } from '../../core/errors.js';
-import type { ConfiguredLockOptions } from '../../core/options.js';
+import type { LockBackend } from '../../core/contract/backend.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import type { ConfiguredLockOptions } from '../../core/contract/options.js';
 import type { Locker } from '../../core/locker.js';
 import { DEFAULT_STORE } from './default-store.js';
 import type { Lockers } from './lock.service.js';
 import type { BackendSource, LockModuleOptions, StoreOptions } from './lock.options.js';
-import { checkStore } from './store.check.js';
+import { checkStore } from '../lifecycle/store.check.js';
 import { SharedLockers } from './shared-lockers.js';
 
 const OURS = new Set(['backend', 'backends', 'quota', 'shutdown']);

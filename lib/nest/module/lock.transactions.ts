@@ -1,7 +1,7 @@
 import type { ModuleRef } from '@nestjs/core';
-import { LockOptionsError } from '../../core/errors.js';
-import { tickOf } from '../../core/once/current-tick.js';
-import type { Held } from '../decorators/lock.rule.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { tickOf } from '../../core/recipes/once/current-tick.js';
+import type { Held } from '../invocation/lock.rule.js';
 import { OpenTransactions } from './open-transactions.js';
 
 /** Where the methods with `transaction` get theirs. */
@@ -84,7 +84,7 @@ async function loadFenced(): Promise<Fenced> {
   const { loadTypeOrm } = await import('../../backends/typeorm/load-typeorm.js');
   const { DataSource } = await loadTypeOrm('transaction', 'typeorm');
   const { tokenOf } = await import('../../backends/typeorm/token-of.js');
-  const { fencedTransaction } = await import('../../backends/typeorm/fenced/fenced.transaction.js');
-  const { findCurrentTransaction } = await import('../../backends/typeorm/fenced/current-transaction.js');
+  const { fencedTransaction } = await import('../../fencing/typeorm/fenced.transaction.js');
+  const { findCurrentTransaction } = await import('../../fencing/typeorm/current-transaction.js');
   return { tokenOf: (name) => tokenOf(DataSource, name), findCurrentTransaction, fencedTransaction };
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Logger } from '@nestjs/common';
-import type { LockBackend } from '../../core/backend.js';
+import type { LockBackend } from '../../core/contract/backend.js';
 import { Locker } from '../../core/locker.js';
 import type { LockerOptions } from '../../core/locker-options.js';
 import type { BackendSource } from './lock.options.js';

@@ -1,6 +1,6 @@
 import { type FactoryProvider, Inject, Injectable } from '@nestjs/common';
 import { LocksStorage } from '@nestjs/locks';
-import { LockOptionsError, LockShutdownError, LockUsageError } from '../../core/errors.js';
+import { LockOptionsError, LockShutdownError, LockUsageError } from '../../core/contract/errors.js';
 import type { Locker } from '../../core/locker.js';
 import { lockerOf, LockService, replacementBy } from '../module/lock.service.js';
 import { type Acquired, MarkLocks } from './mark-locks.js';

@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { parseDuration } from '../../core/duration.js';
-import { storeKeyOf } from '../../core/key.js';
-import type { MarkStore } from '../../core/marks.js';
+import { parseDuration } from '../../core/contract/duration.js';
+import { storeKeyOf } from '../../core/contract/key.js';
+import type { MarkStore } from '../../core/contract/marks.js';
 
 /** What `@nestjs/locks` is told when it asks for a key. */
 export type Acquired = { readonly acquired: true; readonly fencingToken: number } | { readonly acquired: false };

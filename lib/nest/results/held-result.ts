@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { finished, type Readable } from 'node:stream';
 import { from, Observable, Subject, takeUntil } from 'rxjs';
-import type { Held } from '../decorators/lock.rule.js';
+import type { Held } from '../invocation/lock.rule.js';
 import { isAsyncGenerator, isObservableResult, isReadLater, streamOf } from './result.kind.js';
 
 /** Does `work` under the lock; settles with its result when the lock is given back. */

@@ -1,6 +1,6 @@
 import { Cron, type CronOptions } from 'croner';
-import { LockOptionsError } from '../../core/errors.js';
-import type { Schedule } from '../../core/once/schedule.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import type { Schedule } from '../../core/recipes/once/schedule.js';
 
 /** Names that the timers of `@Cron` know, and this parser does not. */
 const NICKNAMES: Readonly<Record<string, string>> = {

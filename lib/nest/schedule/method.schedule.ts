@@ -1,5 +1,5 @@
-import { LockOptionsError } from '../../core/errors.js';
-import { every, type Schedule } from '../../core/once/schedule.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { every, type Schedule } from '../../core/recipes/once/schedule.js';
 import { type CronZone, cronSchedule } from './cron.schedule.js';
 
 /** Metadata of `@nestjs/schedule`, by its name: the package may not be installed. */

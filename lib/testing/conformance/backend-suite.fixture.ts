@@ -1,4 +1,4 @@
-import type { LockBackend } from '../core/backend.js';
+import type { LockBackend } from '../../core/contract/backend.js';
 
 /** What a spec lends the suite, afresh for each test: a store, and what the suite cannot know about it. */
 export interface BackendFixture {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { LockBackend } from '../core/backend.js';
+import type { LockBackend } from '../../core/contract/backend.js';
 import { type Rules, type Scene, soon } from './backend-suite.scene.js';
 
 /** The rules of `freed`, for the stores that have it. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { getEventListeners } from 'node:events';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { isBusy, type LockBackend } from '../core/backend.js';
+import { isBusy, type LockBackend } from '../../core/contract/backend.js';
 import { ROUNDING_MS, type Rules, type Scene, soon, tokenAfter } from './backend-suite.scene.js';
 
 export const grantRules: Rules = {

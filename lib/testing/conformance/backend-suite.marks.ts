@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type MarkStore, MAX_MARK_LENGTH } from '../core/marks.js';
+import { type MarkStore, MAX_MARK_LENGTH } from '../../core/contract/marks.js';
 import { HOSTILE_KEYS } from './backend-suite.keys.js';
 import { ROUNDING_MS, type Rules, type Scene } from './backend-suite.scene.js';
 

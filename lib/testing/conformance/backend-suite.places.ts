@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type AcquireRequest, type Hold, isBusy } from '../core/backend.js';
+import { type AcquireRequest, type Hold, isBusy } from '../../core/contract/backend.js';
 import { LONG_MS, type Rules, type Scene, soon, tokenAfter } from './backend-suite.scene.js';
 
 /** How long it may take until who waits has its place: a busy machine needs longer. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../core/backend.js';
+import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../../core/contract/backend.js';
 import { LONG_MS, type Rules, type Scene, soon, tokenAfter } from './backend-suite.scene.js';
 
 const RULES: Rules = {

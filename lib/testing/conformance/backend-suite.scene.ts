@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../core/backend.js';
-import { LockBackendError } from '../core/errors.js';
+import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../../core/contract/backend.js';
+import { LockBackendError } from '../../core/contract/errors.js';
 import type { BackendFixture } from './backend-suite.fixture.js';
 
 /** Name of a rule → what shows that it is kept. */

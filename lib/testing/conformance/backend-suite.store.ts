@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Hold } from '../core/backend.js';
+import type { Hold } from '../../core/contract/backend.js';
 import { HOSTILE_KEYS } from './backend-suite.keys.js';
 import { type Rules, type Scene, soon } from './backend-suite.scene.js';
 

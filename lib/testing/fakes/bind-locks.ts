@@ -1,5 +1,5 @@
-import { bind } from '../nest/decorators/lock.binding.js';
-import type { LockService } from '../nest/module/lock.service.js';
+import { bind } from '../../nest/invocation/lock.binding.js';
+import type { LockService } from '../../nest/module/lock.service.js';
 import { FakeLocks } from './fake-locks.js';
 
 /**

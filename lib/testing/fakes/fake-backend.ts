@@ -6,9 +6,9 @@ import {
   isBusy,
   type LockBackend,
   type Wish,
-} from '../core/backend.js';
-import { MAX_LEASE_MS } from '../core/deadline.js';
-import { MemoryBackend } from '../backends/memory/index.js';
+} from '../../core/contract/backend.js';
+import { MAX_LEASE_MS } from '../../core/contract/deadline.js';
+import { MemoryBackend } from '../../backends/memory/index.js';
 
 /** What a test says about keys. */
 export interface FakeKeys {

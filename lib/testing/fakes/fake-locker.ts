@@ -1,10 +1,10 @@
-import { LockBusyError, LockTimeoutError } from '../core/errors.js';
-import { storeKeyOf } from '../core/key.js';
-import type { Lease } from '../core/lease.js';
-import type { LeaseSet } from '../core/lease-set.js';
-import { Locker } from '../core/locker.js';
-import type { CallOptions, Settings, Taken } from '../core/options.js';
-import { answerBusy } from '../core/after-work.js';
+import { LockBusyError, LockTimeoutError } from '../../core/contract/errors.js';
+import { storeKeyOf } from '../../core/contract/key.js';
+import type { Lease } from '../../core/lease/lease.js';
+import type { LeaseSet } from '../../core/lease/lease-set.js';
+import { Locker } from '../../core/locker.js';
+import type { CallOptions, Settings, Taken } from '../../core/contract/options.js';
+import { answerBusy } from '../../core/after-work.js';
 import type { FakeBackend, FakeKeys } from './fake-backend.js';
 
 type Keys = string | readonly string[];

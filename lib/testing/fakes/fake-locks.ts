@@ -1,10 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Provider } from '@nestjs/common';
-import { LockUsageError } from '../core/errors.js';
-import { getLocksToken } from '../nest/module/inject-locks.decorator.js';
-import { DEFAULT_STORE } from '../nest/module/default-store.js';
-import { LockService } from '../nest/module/lock.service.js';
-import type { Transactions } from '../nest/module/lock.transactions.js';
+import { LockUsageError } from '../../core/contract/errors.js';
+import { getLocksToken } from '../../nest/module/inject-locks.decorator.js';
+import { DEFAULT_STORE } from '../../nest/module/default-store.js';
+import { LockService } from '../../nest/module/lock.service.js';
+import type { Transactions } from '../../nest/module/lock.transactions.js';
 import { FakeBackend } from './fake-backend.js';
 import { FakeLocker } from './fake-locker.js';
 

@@ -1,8 +1,8 @@
 import { EventEmitter, once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { setTimeout } from 'node:timers/promises';
-import type { Rates } from '../rates/bank.client.js';
-import { StandIn } from '../show/stand-in.js';
+import type { Rates } from '../../app/rates/bank.client.js';
+import { StandIn } from '../harness/stand-in.js';
 
 /** How long the bank takes to answer. */
 const WORK_MS = 300;

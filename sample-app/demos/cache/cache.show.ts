@@ -1,4 +1,4 @@
-import { requestsShow } from '../show/requests.show.js';
+import { requestsShow } from '../harness/requests.show.js';
 import { CACHE_REPORT } from './report.js';
 
 export const cacheShow = requestsShow({

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import { RatesModule } from '../rates/rates.module.js';
-import { openOffice } from '../show/office.js';
-import type { Way } from '../show/report.js';
-import { showRequests, warmUp } from '../show/requests.js';
-import { say } from '../show/say.js';
-import { pathOf, withWebPrograms } from '../show/web-program.js';
+import { RatesModule } from '../../app/rates/rates.module.js';
+import { openOffice } from '../harness/office.js';
+import type { Way } from '../harness/report.js';
+import { showRequests, warmUp } from '../harness/requests.js';
+import { say } from '../harness/say.js';
+import { pathOf, withWebPrograms } from '../harness/web-program.js';
 import { Bank } from './bank.js';
 import { type CacheRun, FRESH_MS, TITLES } from './report.js';
 

@@ -1,6 +1,6 @@
-import type { Report, Way } from '../show/report.js';
-import type { Timing } from '../show/requests.js';
-import { count } from '../show/table.js';
+import type { Report, Way } from '../harness/report.js';
+import type { Timing } from '../harness/requests.js';
+import { count } from '../harness/table.js';
 
 /** How long the rates are fresh, as both services say. */
 export const FRESH_MS = 5_000;

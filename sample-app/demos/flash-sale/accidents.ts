@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import type { StaleWrite } from '../shop/parent.js';
-import { LEASE_MS } from '../shop/shop.module.js';
+import type { StaleWrite } from '../../app/shop/parent.js';
+import { LEASE_MS } from '../../app/shop/shop.module.js';
 import type { Course } from './course.js';
 import type { SaleOptions } from './options.js';
 import type { Shop } from './shop.js';

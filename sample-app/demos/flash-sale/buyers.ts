@@ -1,5 +1,5 @@
-import type { Mode } from '../orders/place-order.message.js';
-import { sendRequests, type Timing } from '../show/requests.js';
+import type { Mode } from '../../app/orders/place-order.message.js';
+import { sendRequests, type Timing } from '../harness/requests.js';
 
 /** Every buyer sends its order twice, as people do who see no answer at once: the second must be refused. */
 export const ORDERS_PER_BUYER = 2;

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { Module } from '@nestjs/common';
-import { OrdersModule } from '../orders/orders.module.js';
-import type { Mode } from '../orders/place-order.message.js';
-import { StockService } from '../orders/stock.service.js';
-import { ShopModule } from '../shop/shop.module.js';
-import { openOffice } from '../show/office.js';
+import { OrdersModule } from '../../app/orders/orders.module.js';
+import type { Mode } from '../../app/orders/place-order.message.js';
+import { StockService } from '../../app/orders/stock.service.js';
+import { ShopModule } from '../../app/shop/shop.module.js';
+import { openOffice } from '../harness/office.js';
 import { type Accidents, beginAccidents } from './accidents.js';
 import { type BuyersReport, ORDERS_PER_BUYER, sendBuyers } from './buyers.js';
 import { Course } from './course.js';

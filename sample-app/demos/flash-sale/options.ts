@@ -1,4 +1,4 @@
-import type { Mode } from '../orders/place-order.message.js';
+import type { Mode } from '../../app/orders/place-order.message.js';
 import { InvalidArgumentError, Option } from 'commander';
 import {
   between,
@@ -8,7 +8,7 @@ import {
   databaseOption,
   jsonOption,
   lockOption,
-} from '../show/command-line.js';
+} from '../harness/command-line.js';
 
 export interface SaleOptions {
   readonly buyers: number;

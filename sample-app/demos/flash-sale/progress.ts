@@ -1,5 +1,5 @@
-import type { Books } from '../orders/stock.service.js';
-import { type Figures, type Progress, showProgress } from '../show/progress.js';
+import type { Books } from '../../app/orders/stock.service.js';
+import { type Figures, type Progress, showProgress } from '../harness/progress.js';
 
 export interface SaleProgress extends Progress {
   answered(orders: number): void;

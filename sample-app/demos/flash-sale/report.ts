@@ -1,6 +1,6 @@
-import type { Mode } from '../orders/place-order.message.js';
-import { type Report, tableOfRuns, TITLES, verdictOn } from '../show/report.js';
-import { count } from '../show/table.js';
+import type { Mode } from '../../app/orders/place-order.message.js';
+import { type Report, tableOfRuns, TITLES, verdictOn } from '../harness/report.js';
+import { count } from '../harness/table.js';
 import type { SaleOptions } from './options.js';
 import type { Run } from './run.js';
 

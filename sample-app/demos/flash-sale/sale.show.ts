@@ -1,4 +1,4 @@
-import type { Show } from '../show/show.js';
+import type { Show } from '../harness/show.js';
 import { readOptions } from './options.js';
 import { brokenPromises, json, table, verdict } from './report.js';
 

@@ -1,4 +1,4 @@
-import { StoppableProgram } from '../show/stoppable-program.js';
+import { StoppableProgram } from '../harness/stoppable-program.js';
 
 type Role = 'gateway' | 'worker';
 

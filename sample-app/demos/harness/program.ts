@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import type { Told } from '../shop/parent.js';
+import type { Told } from '../../app/shop/parent.js';
 
 /** How long a process may take to end by itself. */
 const GOODBYE_MS = 10_000;
@@ -14,7 +14,7 @@ export class Program<Role extends string> {
     protected readonly role: Role,
     env: Record<string, string>,
   ) {
-    this.child = fork(new URL(`../${role}/main.js`, import.meta.url), {
+    this.child = fork(new URL(`../../app/${role}/main.js`, import.meta.url), {
       env: { ...process.env, ...env },
       stdio: ['ignore', 2, 2, 'ipc'],
     });

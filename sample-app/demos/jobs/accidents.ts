@@ -1,9 +1,9 @@
-import type { TickNews } from '../reports/tick.news.js';
-import { LEASE_MS } from '../shop/shop.module.js';
+import type { TickNews } from '../../app/reports/tick.news.js';
+import { LEASE_MS } from '../../app/shop/shop.module.js';
 import type { Fleet } from './fleet.js';
 import type { Instance } from './instance.js';
 import { nameOf } from './report.js';
-import { say, timeOf } from '../show/say.js';
+import { say, timeOf } from '../harness/say.js';
 
 /** Beyond the lease that it had, and over before the next tick. */
 const PAUSE_MS = 1.5 * LEASE_MS;

@@ -1,8 +1,8 @@
-import type { TickNews } from '../reports/tick.news.js';
-import { PERIOD_MS } from '../reports/tick-by-clock.js';
+import type { TickNews } from '../../app/reports/tick.news.js';
+import { PERIOD_MS } from '../../app/reports/tick-by-clock.js';
 import type { Accidents } from './accidents.js';
 import type { Instance } from './instance.js';
-import { say, timeOf } from '../show/say.js';
+import { say, timeOf } from '../harness/say.js';
 
 /** The ticks that count: tells what happens at them, and has the accidents happen. */
 export class Course {

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import type { TickNews } from '../reports/tick.news.js';
-import { Program } from '../show/program.js';
+import type { TickNews } from '../../app/reports/tick.news.js';
+import { Program } from '../harness/program.js';
 
 /** A process of the service that has the jobs. */
 export class Instance extends Program<'reports'> {

@@ -1,4 +1,4 @@
-import type { Show } from '../show/show.js';
+import type { Show } from '../harness/show.js';
 import { readOptions } from './options.js';
 import { json, table, verdict } from './report.js';
 import { isDoneOnce } from './result.js';

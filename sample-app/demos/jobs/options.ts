@@ -1,4 +1,4 @@
-import { between, checkLock, commandLine, jsonOption, lockOption } from '../show/command-line.js';
+import { between, checkLock, commandLine, jsonOption, lockOption } from '../harness/command-line.js';
 
 export interface JobsOptions {
   readonly ticks: number;

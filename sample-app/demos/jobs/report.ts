@@ -1,5 +1,5 @@
-import type { Way } from '../reports/report.entity.js';
-import { tableOf } from '../show/table.js';
+import type { Way } from '../../app/reports/report.entity.js';
+import { tableOf } from '../harness/table.js';
 import { isDoneOnce, type Results } from './result.js';
 
 const NAMES: Readonly<Record<Way, string>> = {

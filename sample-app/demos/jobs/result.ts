@@ -1,4 +1,4 @@
-import type { Way } from '../reports/report.entity.js';
+import type { Way } from '../../app/reports/report.entity.js';
 
 /** What became of the ticks of one way. */
 export interface Result {

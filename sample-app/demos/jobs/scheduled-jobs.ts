@@ -1,14 +1,14 @@
 import { setTimeout } from 'node:timers/promises';
-import { ReportsModule } from '../reports/reports.module.js';
-import { ReportsService } from '../reports/reports.service.js';
-import { PERIOD_MS } from '../reports/tick-by-clock.js';
-import { openOffice } from '../show/office.js';
+import { ReportsModule } from '../../app/reports/reports.module.js';
+import { ReportsService } from '../../app/reports/reports.service.js';
+import { PERIOD_MS } from '../../app/reports/tick-by-clock.js';
+import { openOffice } from '../harness/office.js';
 import { Accidents } from './accidents.js';
 import { Course } from './course.js';
 import { Fleet } from './fleet.js';
 import type { JobsOptions } from './options.js';
 import { type Results, resultOf } from './result.js';
-import { say } from '../show/say.js';
+import { say } from '../harness/say.js';
 
 /** The first tick that counts is at least so far away: the clock of one instance is ahead. */
 const HEADSTART_MS = 1_000;

@@ -1,8 +1,8 @@
-import { QuotesModule } from '../quotes/quotes.module.js';
-import { openLocks } from '../show/office.js';
-import { TITLES, type Way } from '../show/report.js';
-import { showRequests, warmUp } from '../show/requests.js';
-import { pathOf, withWebPrograms } from '../show/web-program.js';
+import { QuotesModule } from '../../app/quotes/quotes.module.js';
+import { openLocks } from '../harness/office.js';
+import { TITLES, type Way } from '../harness/report.js';
+import { showRequests, warmUp } from '../harness/requests.js';
+import { pathOf, withWebPrograms } from '../harness/web-program.js';
 import { PartnerApi } from './partner.api.js';
 import type { LimitRun } from './report.js';
 

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { setTimeout } from 'node:timers/promises';
-import type { Quote } from '../quotes/partner.client.js';
-import { StandIn } from '../show/stand-in.js';
+import type { Quote } from '../../app/quotes/partner.client.js';
+import { StandIn } from '../harness/stand-in.js';
 
 /** How many requests of one account it answers at once. */
 export const LIMIT = 5;

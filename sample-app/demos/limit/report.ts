@@ -1,6 +1,6 @@
-import { type Report, TITLES, type Way } from '../show/report.js';
-import type { Timing } from '../show/requests.js';
-import { count } from '../show/table.js';
+import { type Report, TITLES, type Way } from '../harness/report.js';
+import type { Timing } from '../harness/requests.js';
+import { count } from '../harness/table.js';
 import { LIMIT } from './partner.api.js';
 
 /** What came of one run. */

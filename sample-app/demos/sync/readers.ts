@@ -1,4 +1,4 @@
-import type { Catalog } from '../catalog/products.service.js';
+import type { Catalog } from '../../app/catalog/products.service.js';
 
 /** All who read the catalog in one run. */
 export class Readers {

@@ -1,8 +1,8 @@
-import { CatalogModule } from '../catalog/catalog.module.js';
-import { openOffice } from '../show/office.js';
-import { TITLES, type Way } from '../show/report.js';
-import { showRequests, warmUp } from '../show/requests.js';
-import { pathOf, withWebPrograms } from '../show/web-program.js';
+import { CatalogModule } from '../../app/catalog/catalog.module.js';
+import { openOffice } from '../harness/office.js';
+import { TITLES, type Way } from '../harness/report.js';
+import { showRequests, warmUp } from '../harness/requests.js';
+import { pathOf, withWebPrograms } from '../harness/web-program.js';
 import { Readers } from './readers.js';
 import { Rebuilds } from './rebuilds.js';
 import type { SyncRun } from './report.js';

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
-import type { Transfer } from '../accounts/transfer.message.js';
-import type { StaleWrite } from '../shop/parent.js';
-import { LEASE_MS } from '../shop/shop.module.js';
+import type { Transfer } from '../../app/accounts/transfer.message.js';
+import type { StaleWrite } from '../../app/shop/parent.js';
+import { LEASE_MS } from '../../app/shop/shop.module.js';
 import { type Ended, Instance } from './instance.js';
 
 /** How many transfers each instance makes at the same time. */

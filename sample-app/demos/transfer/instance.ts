@@ -1,6 +1,6 @@
-import type { Answer, Transfer } from '../accounts/transfer.message.js';
-import type { StaleWrite } from '../shop/parent.js';
-import { StoppableProgram } from '../show/stoppable-program.js';
+import type { Answer, Transfer } from '../../app/accounts/transfer.message.js';
+import type { StaleWrite } from '../../app/shop/parent.js';
+import { StoppableProgram } from '../harness/stoppable-program.js';
 
 export type Ended = Omit<Answer, 'number'>;
 

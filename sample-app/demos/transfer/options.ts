@@ -6,7 +6,7 @@ import {
   databaseOption,
   jsonOption,
   lockOption,
-} from '../show/command-line.js';
+} from '../harness/command-line.js';
 
 export interface TransferOptions {
   readonly transfers: number;

@@ -1,5 +1,5 @@
-import { type Report, TITLES } from '../show/report.js';
-import { count } from '../show/table.js';
+import { type Report, TITLES } from '../harness/report.js';
+import { count } from '../harness/table.js';
 import type { Run } from './run.js';
 
 /** As people write it: 10,000.00. */

@@ -1,5 +1,5 @@
-import type { Way } from '../accounts/transfer.message.js';
-import type { StaleWrite } from '../shop/parent.js';
+import type { Way } from '../../app/accounts/transfer.message.js';
+import type { StaleWrite } from '../../app/shop/parent.js';
 
 /** What came of all transfers of one way, and what the database says afterwards. */
 export interface Run {

@@ -1,5 +1,5 @@
-import { outcomeOf } from '../show/report.js';
-import type { Show } from '../show/show.js';
+import { outcomeOf } from '../harness/report.js';
+import type { Show } from '../harness/show.js';
 import { readOptions } from './options.js';
 import { TRANSFER_REPORT } from './report.js';
 

@@ -1,11 +1,11 @@
 import { randomInt, randomUUID } from 'node:crypto';
-import { AccountsModule } from '../accounts/accounts.module.js';
-import { AccountsService } from '../accounts/accounts.service.js';
-import type { Transfer, Way } from '../accounts/transfer.message.js';
-import { openOffice } from '../show/office.js';
-import { showProgress } from '../show/progress.js';
-import { TITLES } from '../show/report.js';
-import { withPrograms } from '../show/with-programs.js';
+import { AccountsModule } from '../../app/accounts/accounts.module.js';
+import { AccountsService } from '../../app/accounts/accounts.service.js';
+import type { Transfer, Way } from '../../app/accounts/transfer.message.js';
+import { openOffice } from '../harness/office.js';
+import { showProgress } from '../harness/progress.js';
+import { TITLES } from '../harness/report.js';
+import { withPrograms } from '../harness/with-programs.js';
 import { Bank } from './bank.js';
 import type { TransferOptions } from './options.js';
 import { money } from './report.js';

@@ -43,30 +43,38 @@ export const ELSEWHERE: readonly Elsewhere[] = [
   {
     id: 'F43',
     what: 'failover to a lagging replica',
-    specs: { redis: 'test/faults/redis-lagging-replica.spec.ts' },
+    specs: { redis: 'test/faults/redis/redis-lagging-replica.spec.ts' },
   },
-  { id: 'F48', what: 'the disk is full', specs: { sqlite: 'test/faults/sqlite-full.spec.ts' } },
+  { id: 'F48', what: 'the disk is full', specs: { sqlite: 'test/faults/sqlite/sqlite-full.spec.ts' } },
   {
     id: 'F50',
     what: 'the server is configured to evict keys',
-    specs: { redis: 'test/backends/redis-check-up.spec.ts' },
+    specs: { redis: 'test/integration/backends/redis/redis-check-up.spec.ts' },
   },
-  { id: 'F52', specs: { sqlite: 'test/faults/sqlite-busy.spec.ts' } },
+  { id: 'F52', specs: { sqlite: 'test/faults/sqlite/sqlite-busy.spec.ts' } },
   {
     id: 'F60',
     what: 'thousands of waiters on one key give up',
     specs: {
       memory: 'test/unit/core/waiting.spec.ts',
-      redis: 'test/faults/redis-dead-waiters.spec.ts',
-      zookeeper: 'test/faults/zookeeper-crowd.spec.ts',
+      redis: 'test/faults/redis/redis-dead-waiters.spec.ts',
+      zookeeper: 'test/faults/zookeeper/zookeeper-crowd.spec.ts',
     },
   },
-  { id: 'F61', what: 'thousands of keys are locked in sequence', specs: onAll('test/security/leaks.spec.ts') },
-  { id: 'F62', what: 'a process exceeds its limit of held keys', specs: { memory: 'test/security/quotas.spec.ts' } },
-  { id: 'F63', what: 'hostile keys', specs: onAll('test/security/hostile-keys.spec.ts') },
-  { id: 'F64', what: 'hostile options', specs: onAll('test/security/hostile-options.spec.ts') },
+  {
+    id: 'F61',
+    what: 'thousands of keys are locked in sequence',
+    specs: onAll('test/integration/security/leaks.spec.ts'),
+  },
+  {
+    id: 'F62',
+    what: 'a process exceeds its limit of held keys',
+    specs: { memory: 'test/integration/security/quotas.spec.ts' },
+  },
+  { id: 'F63', what: 'hostile keys', specs: onAll('test/integration/security/hostile-keys.spec.ts') },
+  { id: 'F64', what: 'hostile options', specs: onAll('test/integration/security/hostile-options.spec.ts') },
   inMemory('F65', 'hand-over'),
-  { id: 'F66', what: 'HTTP clients disconnect', specs: { memory: 'test/nest/http.spec.ts' } },
+  { id: 'F66', what: 'HTTP clients disconnect', specs: { memory: 'test/integration/nest/http.spec.ts' } },
 ];
 
 /** Every row of the matrix, with what is wrong. */

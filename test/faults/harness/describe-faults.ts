@@ -1,5 +1,5 @@
-import { recordStall } from '../support/retry-on-stall.js';
-import { boundOfRounds, rounds } from '../support/rounds.js';
+import { recordStall } from '../../support/timing/retry-on-stall.js';
+import { boundOfRounds, rounds } from '../../support/rounds.js';
 import type { Fault } from './faults/fault.js';
 import { runFault, type RunOptions } from './laboratory.js';
 import { describe as describeRun, replayOf } from './report/describe.js';

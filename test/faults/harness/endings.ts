@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import type { Violation } from './checker/rule.js';
 import type { Store } from './stores/store-kind.js';
 import type { Team } from './workload/team.js';

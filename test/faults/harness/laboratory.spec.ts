@@ -1,4 +1,4 @@
-import { cellsOf } from '../support/rounds.js';
+import { cellsOf } from '../../support/rounds.js';
 import { describeFaults } from './describe-faults.js';
 import { FAULTS } from './faults/index.js';
 import { STORES } from './stores/index.js';

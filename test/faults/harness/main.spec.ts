@@ -1,7 +1,7 @@
-import { runNode } from '../support/run-node.js';
+import { runNode } from '../../support/processes/run-node.js';
 
 const laboratory = (...options: string[]): ReturnType<typeof runNode> =>
-  runNode(['dist/test/laboratory/main.js', ...options]);
+  runNode(['dist/test/faults/harness/main.js', ...options]);
 
 describe('npm run faults', () => {
   it.each([

@@ -1,4 +1,4 @@
-import { rounds } from '../support/rounds.js';
+import { rounds } from '../../support/rounds.js';
 import { describeFaults } from './describe-faults.js';
 import { queueFaults } from './faults/queue.faults.js';
 import { redisStore } from './stores/redis.store.js';

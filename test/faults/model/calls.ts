@@ -1,5 +1,5 @@
-import type { Clock } from '../../lib/core/clock.js';
-import { isLockError, OPERATION_TIMEOUT_MS } from '../../lib/core/index.js';
+import type { Clock } from '../../../lib/core/util/clock.js';
+import { isLockError, OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
 import type { Wish } from './commands.js';
 import type { Actor } from './play.js';
 import { LONGEST_HOP_MS } from './network.js';

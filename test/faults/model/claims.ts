@@ -1,6 +1,6 @@
-import type { Clock } from '../../lib/core/clock.js';
-import { isLockError, type Lease, LockLostError, type LostReason } from '../../lib/core/index.js';
-import type { Grant } from '../unit/core/support/faulty-store.js';
+import type { Clock } from '../../../lib/core/util/clock.js';
+import { isLockError, type Lease, LockLostError, type LostReason } from '../../../lib/core/index.js';
+import type { Grant } from '../../unit/core/support/faulty-store.js';
 import type { Wish } from './commands.js';
 import type { Member } from './member.js';
 import { LONGEST_HOP_MS } from './network.js';

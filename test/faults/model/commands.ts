@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { Operation } from '../unit/core/support/faulty-store.js';
+import type { Operation } from '../../unit/core/support/faulty-store.js';
 
 /** How a caller asks for a key; in ms. */
 export interface Wish {

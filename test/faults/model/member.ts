@@ -1,8 +1,8 @@
-import type { LockBackend } from '../../lib/core/backend.js';
-import { Locker } from '../../lib/core/index.js';
-import type { FakeClock } from '../../lib/testing/fake-clock.js';
-import { FaultyStore, type Operation } from '../unit/core/support/faulty-store.js';
-import { QueueingStore } from '../unit/core/support/queueing-store.js';
+import type { LockBackend } from '../../../lib/core/contract/backend.js';
+import { Locker } from '../../../lib/core/index.js';
+import type { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
+import { FaultyStore, type Operation } from '../../unit/core/support/faulty-store.js';
+import { QueueingStore } from '../../unit/core/support/queueing-store.js';
 import type { CommandOf } from './commands.js';
 import { Network, type Witness } from './network.js';
 import type { Actor } from './play.js';

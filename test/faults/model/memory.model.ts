@@ -1,8 +1,8 @@
-import type { LockBackend } from '../../lib/core/backend.js';
-import { Locker, OPERATION_TIMEOUT_MS } from '../../lib/core/index.js';
-import { MemoryBackend } from '../../lib/backends/memory/index.js';
-import { FakeClock } from '../../lib/testing/fake-clock.js';
-import { seeded } from '../support/random.js';
+import type { LockBackend } from '../../../lib/core/contract/backend.js';
+import { Locker, OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
+import { seeded } from '../../support/random.js';
 import { Calls } from './calls.js';
 import { type Claim, Claims } from './claims.js';
 import type { Command, Scales } from './commands.js';

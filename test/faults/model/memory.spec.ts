@@ -1,16 +1,16 @@
 import fc from 'fast-check';
-import { MemoryBackend } from '../../lib/backends/memory/index.js';
-import { seeded } from '../support/random.js';
-import { grantFaults } from '../unit/testing/grant-faults.js';
-import { holdFaults } from '../unit/testing/hold-faults.js';
+import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { seeded } from '../../support/random.js';
+import { grantFaults } from '../../unit/testing/grant-faults.js';
+import { holdFaults } from '../../unit/testing/hold-faults.js';
 import { type Command, commands } from './commands.js';
 import { FOUND } from './found.js';
 import { POLLED, QUEUED } from './member.js';
 import { type MakeStore, MemoryModel, SCALES } from './memory.model.js';
 import { assertPassed, runsOf } from './replay.js';
-import { rounds } from '../support/rounds.js';
+import { rounds } from '../../support/rounds.js';
 
-const SPEC = 'test/model/memory.spec.ts';
+const SPEC = 'test/faults/model/memory.spec.ts';
 const LENGTH = { minLength: 5, maxLength: 25 };
 const KINDS = { polled: POLLED, queued: QUEUED } as const;
 type Kind = keyof typeof KINDS;

@@ -1,4 +1,4 @@
-import { isLockError, type Lease, type Locker, LockLostError, type LostReason } from '../../lib/core/index.js';
+import { isLockError, type Lease, type Locker, LockLostError, type LostReason } from '../../../lib/core/index.js';
 import type { Call, Calls } from './calls.js';
 import type { Command, CommandName, CommandOf, Wish } from './commands.js';
 import type { ProcessClock } from './process-clock.js';

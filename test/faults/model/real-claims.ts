@@ -1,4 +1,4 @@
-import { isLockError, type Lease, LockLostError, type LostReason } from '../../lib/core/index.js';
+import { isLockError, type Lease, LockLostError, type LostReason } from '../../../lib/core/index.js';
 import type { Wish } from './commands.js';
 import type { ClaimBook, Claimed } from './play.js';
 import type { RealMember } from './real-member.js';

@@ -1,8 +1,8 @@
-import type { LockBackend } from '../../lib/core/backend.js';
-import { systemClock } from '../../lib/core/clock.js';
-import { Locker } from '../../lib/core/index.js';
-import { latency } from '../support/proxy/toxics.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
+import type { LockBackend } from '../../../lib/core/contract/backend.js';
+import { systemClock } from '../../../lib/core/util/clock.js';
+import { Locker } from '../../../lib/core/index.js';
+import { latency } from '../../support/proxy/toxics.js';
+import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import type { CommandOf } from './commands.js';
 import type { Actor } from './play.js';
 import { ProcessClock } from './process-clock.js';

@@ -1,8 +1,8 @@
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { systemClock } from '../../lib/core/clock.js';
-import type { LockBackend } from '../../lib/core/index.js';
-import { Locker } from '../../lib/core/index.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
+import { systemClock } from '../../../lib/core/util/clock.js';
+import type { LockBackend } from '../../../lib/core/index.js';
+import { Locker } from '../../../lib/core/index.js';
+import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { Calls } from './calls.js';
 import type { Command, Scales } from './commands.js';
 import { Play } from './play.js';

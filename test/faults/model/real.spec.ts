@@ -1,12 +1,12 @@
 import fc from 'fast-check';
-import { askUntil } from '../support/ask-until.js';
+import { askUntil } from '../../support/timing/ask-until.js';
 import { commands } from './commands.js';
 import { RealModel, REAL_SCALES, type RealStore } from './real.model.js';
 import { REAL_STORES } from './real.stores.js';
 import { assertPassed, runsOf } from './replay.js';
-import { rounds } from '../support/rounds.js';
+import { rounds } from '../../support/rounds.js';
 
-const SPEC = 'test/model/real.spec.ts';
+const SPEC = 'test/faults/model/real.spec.ts';
 const LENGTH = { minLength: 5, maxLength: 15 };
 const USUAL_RUNS = rounds('realHistories');
 /** So many go on at once: nearly all they do is wait. */

@@ -1,10 +1,10 @@
-import { redis } from '../../lib/backends/redis/index.js';
-import { typeorm } from '../../lib/backends/typeorm/index.js';
-import { zookeeper } from '../../lib/backends/zookeeper/index.js';
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
-import { LockFile } from '../backends/sqlite.lock-file.js';
-import { RedisStage } from '../faults/redis.stage.js';
-import { ZookeeperStage } from '../faults/zookeeper.stage.js';
+import { redis } from '../../../lib/backends/redis/index.js';
+import { typeorm } from '../../../lib/backends/typeorm/index.js';
+import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
+import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
+import { LockFile } from '../../support/stages/sqlite.lock-file.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
+import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
 import type { RealStore } from './real.model.js';
 
 const SESSION_MS = 1_000;

@@ -1,5 +1,5 @@
 import type fc from 'fast-check';
-import { SEED } from '../support/rounds.js';
+import { SEED } from '../../support/rounds.js';
 
 /** How many runs, and which: by the environment, so that one command repeats what failed. */
 export function runsOf(env: NodeJS.ProcessEnv, usual: number): { numRuns: number; seed: number; path?: string } {

@@ -1,7 +1,7 @@
-import { isBusy } from '../../lib/core/backend.js';
-import type { Clock } from '../../lib/core/clock.js';
-import { OPERATION_TIMEOUT_MS } from '../../lib/core/index.js';
-import type { Call } from '../unit/core/support/faulty-store.js';
+import { isBusy } from '../../../lib/core/contract/backend.js';
+import type { Clock } from '../../../lib/core/util/clock.js';
+import { OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
+import type { Call } from '../../unit/core/support/faulty-store.js';
 import type { Witness } from './network.js';
 import type { Verdicts } from './verdicts.js';
 import { Worlds } from './worlds.js';

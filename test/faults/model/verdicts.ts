@@ -1,4 +1,4 @@
-import type { Clock } from '../../lib/core/clock.js';
+import type { Clock } from '../../../lib/core/util/clock.js';
 
 /** What a run has shown: rules that were broken, and how often what happened. */
 export class Verdicts {

@@ -1,5 +1,5 @@
-import { isBusy } from '../../lib/core/backend.js';
-import type { Call } from '../unit/core/support/faulty-store.js';
+import { isBusy } from '../../../lib/core/contract/backend.js';
+import type { Call } from '../../unit/core/support/faulty-store.js';
 
 /** More than these, and nothing is known any more. */
 const MOST_WORLDS = 16;

@@ -1,6 +1,6 @@
-import { LONGEST_ALIVE_MS } from '../../lib/backends/redis/lock.script.js';
-import type { RedisLockOptions } from '../../lib/backends/redis/index.js';
-import { RedisStage } from './redis.stage.js';
+import { LONGEST_ALIVE_MS } from '../../../lib/backends/redis/lua/lock.script.js';
+import type { RedisLockOptions } from '../../../lib/backends/redis/index.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
 
 const HOUR = 3_600_000;
 const WAITERS = 'nestjs-locked:waiters{lock:order}';

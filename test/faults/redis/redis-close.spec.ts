@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { RedisBackend } from '../../lib/backends/redis/redis.backend.js';
-import { request } from '../backends/sqlite.lock-file.js';
-import { askUntil } from '../support/ask-until.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import { runNode } from '../support/run-node.js';
-import { RedisStage } from './redis.stage.js';
+import { RedisBackend } from '../../../lib/backends/redis/redis.backend.js';
+import { request } from '../../support/stages/sqlite.lock-file.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { runNode } from '../../support/processes/run-node.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
 
 /** Half of what core gives to closing. */
 const CLOSED_WITHIN_MS = 1_000;

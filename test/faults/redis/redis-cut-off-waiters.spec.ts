@@ -1,5 +1,5 @@
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import { RedisStage } from './redis.stage.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
 
 const DEAD = 2;
 /** Whoever waits is taken for alive for as long as the lease that it wants. */

@@ -1,6 +1,6 @@
-import { askUntil } from '../support/ask-until.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import { RedisStage } from './redis.stage.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
 
 /** The lease is one that a busy machine renews in time for a thousand waiters: who is lost before the kill spoils the count. */
 const OPTIONS = { lease: 3_000, wait: 60_000 };

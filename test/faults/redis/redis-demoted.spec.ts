@@ -1,5 +1,5 @@
-import { askUntil } from '../support/ask-until.js';
-import { RedisStage } from './redis.stage.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
 
 /** F43, behind one address: the socket stays, and whoever answers on it has become a replica. */
 describe('redis: the server is demoted', () => {

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Locker } from '../../lib/core/index.js';
-import { RedisStage } from './redis.stage.js';
+import type { Locker } from '../../../lib/core/index.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
 
 const OPTIONS = { lease: 10_000, wait: 60_000 };
 /** Two windows, each longer than the pause between two looks. */

@@ -1,8 +1,8 @@
-import { Locker } from '../../lib/core/index.js';
-import { redis } from '../../lib/backends/redis/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { ADMIN, type RedisServer, startRedis } from '../support/redis-server.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
+import { Locker } from '../../../lib/core/index.js';
+import { redis } from '../../../lib/backends/redis/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { ADMIN, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
+import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
 /** The master's last writes have not reached the replica that takes its place. */
 describe('redis: fail-over to a replica that lags', () => {

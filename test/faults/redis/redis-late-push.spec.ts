@@ -1,5 +1,5 @@
 import { Redis, type RedisOptions } from 'ioredis';
-import { RedisStage } from './redis.stage.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
 
 const OPTIONS = { lease: 10_000, wait: 20_000, handOver: false } as const;
 

@@ -1,12 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { randomUUID } from 'node:crypto';
 import { Redis } from 'ioredis';
-import { redis } from '../../lib/backends/redis/index.js';
-import { type Lease, LockBackendError, type Locker } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
-import { RedisStage } from './redis.stage.js';
-import { connected } from '../support/connected.js';
+import { redis } from '../../../lib/backends/redis/index.js';
+import { type Lease, LockBackendError, type Locker } from '../../../lib/core/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
+import { connected } from '../../support/clients/connected.js';
 
 const OPTIONS = { lease: 3_000, wait: 5_000 };
 

@@ -1,8 +1,8 @@
-import type { Locker } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
-import { RedisStage } from './redis.stage.js';
+import type { Locker } from '../../../lib/core/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
 
 const LEASE_MS = 1_500;
 /** A waiter looks every third of its lease, whatever it hears. */

@@ -1,5 +1,5 @@
-import type { Locker } from '../../lib/core/index.js';
-import { RedisStage } from './redis.stage.js';
+import type { Locker } from '../../../lib/core/index.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
 
 const WAITERS = 'nestjs-locked:waiters{lock:order}';
 /** Of the waiters: so long each is taken for alive after it has looked. */

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { redis, redisQuorum } from '../../lib/backends/redis/index.js';
-import { type Lease, Locker } from '../../lib/core/index.js';
-import type { LockBackend } from '../../lib/core/backend.js';
-import { askUntil } from '../support/ask-until.js';
-import { leftovers } from '../support/leftovers.js';
-import { QuorumStage } from '../support/quorum-stage.js';
-import { LOCKER } from '../support/redis-server.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
+import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
+import { type Lease, Locker } from '../../../lib/core/index.js';
+import type { LockBackend } from '../../../lib/core/contract/backend.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { leftovers } from '../../support/clients/leftovers.js';
+import { QuorumStage } from '../../support/stages/quorum-stage.js';
+import { LOCKER } from '../../support/servers/redis-server.js';
+import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
 type ServerNumber = 1 | 2 | 3;
 

@@ -1,10 +1,10 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { askUntil } from '../support/ask-until.js';
-import { QuorumStage } from '../support/quorum-stage.js';
-import { LOCKER, type RedisServer } from '../support/redis-server.js';
-import { runNode } from '../support/run-node.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { QuorumStage } from '../../support/stages/quorum-stage.js';
+import { LOCKER, type RedisServer } from '../../support/servers/redis-server.js';
+import { runNode } from '../../support/processes/run-node.js';
 
 const PROCESSES = 4;
 
@@ -28,7 +28,7 @@ describe('a quorum of three Redis servers, used by several processes', () => {
       const args = [counter, stop, ...stage.servers.map(({ url }) => url)];
       let failed: string | undefined;
       const children = Array.from({ length: PROCESSES }, async () => {
-        const ended = await runNode([join(process.cwd(), 'test/faults/redis-quorum.child.mjs'), ...args]);
+        const ended = await runNode([join(process.cwd(), 'test/faults/redis/redis-quorum.child.mjs'), ...args]);
         if (ended.code !== 0) failed ??= `A process ended with code ${String(ended.code)} and said: ${ended.output}`;
         return ended.output;
       });

@@ -1,7 +1,7 @@
 import { Redis } from 'ioredis';
-import { keyNames } from '../../lib/backends/redis/key-names.js';
-import { LockOperations } from '../../lib/backends/redis/lock.operations.js';
-import { QuorumStage } from '../support/quorum-stage.js';
+import { keyNames } from '../../../lib/backends/redis/protocol/key-names.js';
+import { LockOperations } from '../../../lib/backends/redis/protocol/lock.operations.js';
+import { QuorumStage } from '../../support/stages/quorum-stage.js';
 
 const MINUTES = 60_000;
 

@@ -2,12 +2,12 @@ import { inspect } from 'node:util';
 import { setImmediate } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
 import { redisQuorum } from 'nestjs-locked/redis';
-import { isBusy } from '../../lib/core/backend.js';
-import { LockBackendError } from '../../lib/core/errors.js';
-import { askUntil } from '../support/ask-until.js';
-import { QuorumStage } from '../support/quorum-stage.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import { ADMIN, LOCKER, type RedisServer } from '../support/redis-server.js';
+import { isBusy } from '../../../lib/core/contract/backend.js';
+import { LockBackendError } from '../../../lib/core/contract/errors.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { QuorumStage } from '../../support/stages/quorum-stage.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { ADMIN, LOCKER, type RedisServer } from '../../support/servers/redis-server.js';
 
 const OUTAGES: readonly [string, (server: RedisServer) => Promise<void>][] = [
   ['is down', (server) => server.kill()],

@@ -1,7 +1,7 @@
-import { redis } from '../../lib/backends/redis/index.js';
-import { type Lease, type LockBackend, Locker } from '../../lib/core/index.js';
-import { RedisCluster } from '../support/redis-cluster.js';
-import type { RedisServer } from '../support/redis-server.js';
+import { redis } from '../../../lib/backends/redis/index.js';
+import { type Lease, type LockBackend, Locker } from '../../../lib/core/index.js';
+import { RedisCluster } from '../../support/servers/redis-cluster.js';
+import type { RedisServer } from '../../support/servers/redis-server.js';
 
 const LEASE_MS = 3_000;
 const OPTIONS = { lease: LEASE_MS, wait: 20_000, handOver: false } as const;

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import type { Lease } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
-import { RedisStage } from './redis.stage.js';
+import type { Lease } from '../../../lib/core/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
 
 /** A number that is none any more: the answer is as long as before, and says who it is for. */
 const spoil = (chunk: Buffer): Buffer => Buffer.from(chunk.toString('latin1').replace(/1 (\d+)\./, '1 $1:'), 'latin1');

@@ -1,7 +1,7 @@
-import type { Contender } from '../support/contender.js';
-import { RedisStage } from './redis.stage.js';
-import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
-import { boundOfRounds, rounds } from '../support/rounds.js';
+import type { Contender } from '../../support/processes/contender.js';
+import { RedisStage } from '../../support/stages/redis.stage.js';
+import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
+import { boundOfRounds, rounds } from '../../support/rounds.js';
 
 const ROUNDS = rounds('stalePushes');
 /** Those who wait keep their places as long as a lease, also on a machine that stands still for a moment. */

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SqlStage } from '../backends/sql.stage.js';
-import { isLockError } from '../../lib/core/errors.js';
-import { askUntil } from '../support/ask-until.js';
-import { boundOfRounds, rounds } from '../support/rounds.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
+import { SqlStage } from '../../support/stages/sql.stage.js';
+import { isLockError } from '../../../lib/core/contract/errors.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 
 const WITHIN_MS = 5_000;
 const KEYS = ['a', 'b', 'c', 'd'];

@@ -1,4 +1,4 @@
-import { SqlStage } from '../backends/sql.stage.js';
+import { SqlStage } from '../../support/stages/sql.stage.js';
 
 describe('mariadb: farewells', () => {
   let stage: SqlStage;

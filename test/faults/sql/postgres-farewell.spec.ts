@@ -1,5 +1,5 @@
-import { SqlStage } from '../backends/sql.stage.js';
-import { fatalError } from '../support/postgres-error.js';
+import { SqlStage } from '../../support/stages/sql.stage.js';
+import { fatalError } from '../../support/proxy/postgres-error.js';
 
 /** ReadyForQuery, idle. */
 const READY = Buffer.from('5a0000000549', 'hex');

@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client } from 'pg';
-import type { PgClient } from '../../lib/backends/sql/postgres/postgres.pool.js';
-import { WakeChannel } from '../../lib/backends/sql/postgres/wake-channel.js';
-import { keyHash } from '../../lib/backends/sql/wakes.js';
-import { SqlStage } from '../backends/sql.stage.js';
-import { askUntil } from '../support/ask-until.js';
-import { startPgBouncer } from '../support/pg-bouncer.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
+import type { PgClient } from '../../../lib/backends/sql/postgres/postgres.pool.js';
+import { WakeChannel } from '../../../lib/backends/sql/postgres/wake-channel.js';
+import { keyHash } from '../../../lib/backends/sql/waiting/wakes.js';
+import { SqlStage } from '../../support/stages/sql.stage.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { startPgBouncer } from '../../support/servers/pg-bouncer.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 
 const OPTIONS = { lease: 30_000, wait: 20_000 };
 /** A waiter that hears looks by itself no sooner than this. */

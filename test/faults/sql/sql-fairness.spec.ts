@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { Locker, type UsingOptions } from '../../lib/core/index.js';
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
-import { askUntil } from '../support/ask-until.js';
-import { connected } from '../support/connected.js';
-import { latency } from '../support/proxy/toxics.js';
-import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
-import { storeOf } from '../support/store-of.js';
+import { Locker, type UsingOptions } from '../../../lib/core/index.js';
+import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { connected } from '../../support/clients/connected.js';
+import { latency } from '../../support/proxy/toxics.js';
+import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
+import { storeOf } from '../../support/clients/store-of.js';
 
 /** Waiters that fit into the row of a key, beside its holder. */
 const CAPACITY = { postgres: 54, mariadb: 4 };

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import type { Locker } from '../../lib/core/index.js';
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
-import { askUntil } from '../support/ask-until.js';
-import { runNode } from '../support/run-node.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
+import type { Locker } from '../../../lib/core/index.js';
+import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { runNode } from '../../support/processes/run-node.js';
+import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
 const OPTIONS = { lease: 10_000, wait: 0 };
 
@@ -75,7 +75,10 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: frozen connections', (engine
   });
 
   it.concurrent('a process that has closed its locks ends by itself', async () => {
-    const { code, output } = await runNode([join(process.cwd(), 'test/faults/sql-frozen.child.mjs'), stage.server.url]);
+    const { code, output } = await runNode([
+      join(process.cwd(), 'test/faults/sql/sql-frozen.child.mjs'),
+      stage.server.url,
+    ]);
     expect({ code, output }).toEqual({ code: 0, output: 'closed' });
   });
 });

@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Locker } from '../../lib/core/index.js';
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
-import { askUntil } from '../support/ask-until.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
-import { rounds } from '../support/rounds.js';
-import { connected } from '../support/connected.js';
+import type { Locker } from '../../../lib/core/index.js';
+import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { rounds } from '../../support/rounds.js';
+import { connected } from '../../support/clients/connected.js';
 
 const OPTIONS = { lease: 3_000, wait: 5_000 };
 const ROUNDS = rounds('lostSqlReplies');

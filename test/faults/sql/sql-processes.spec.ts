@@ -1,6 +1,6 @@
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
-import { COUNTER, countTogether, expectTurnsForAll } from '../support/count-together.js';
-import { boundOfRounds, oneEach, rounds } from '../support/rounds.js';
+import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
+import { COUNTER, countTogether, expectTurnsForAll } from '../../support/processes/count-together.js';
+import { boundOfRounds, oneEach, rounds } from '../../support/rounds.js';
 
 const PROCESSES = 4;
 

@@ -1,6 +1,6 @@
-import { OPERATION_TIMEOUT_MS } from '../../lib/core/deadline.js';
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
-import { askUntil } from '../support/ask-until.js';
+import { OPERATION_TIMEOUT_MS } from '../../../lib/core/contract/deadline.js';
+import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
+import { askUntil } from '../../support/timing/ask-until.js';
 
 /** F40: the server dies as in a power cut, and comes back with its data. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: kill -9 of the server and a restart', (engine) => {

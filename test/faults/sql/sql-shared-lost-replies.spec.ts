@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Lease, Locker } from '../../lib/core/index.js';
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
-import { connected } from '../support/connected.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
+import type { Lease, Locker } from '../../../lib/core/index.js';
+import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
+import { connected } from '../../support/clients/connected.js';
+import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
 const PERMIT = { permits: 2, lease: 3_000, wait: 5_000 };
 /** A change of who shares a key takes two or three: to look, and to put the new text in the place of the old one. */

@@ -1,6 +1,6 @@
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
-import { latency } from '../support/proxy/toxics.js';
-import { isGrant } from '../../lib/backends/sql/lock-table.js';
+import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
+import { latency } from '../../support/proxy/toxics.js';
+import { isGrant } from '../../../lib/backends/sql/table/lock-table.js';
 
 const LATENCY_MS = 100;
 /** More at once than there are connections yet. */

@@ -1,6 +1,6 @@
-import { typeorm } from '../../lib/backends/typeorm/index.js';
-import { SqlStage } from '../backends/sql.stage.js';
-import { SupavisorStandIn } from '../support/supavisor-stand-in.js';
+import { typeorm } from '../../../lib/backends/typeorm/index.js';
+import { SqlStage } from '../../support/stages/sql.stage.js';
+import { SupavisorStandIn } from '../../support/servers/supavisor-stand-in.js';
 
 const PASSING = [
   '(EMAXCONN) max client connections reached, limit: 200',

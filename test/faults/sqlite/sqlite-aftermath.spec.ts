@@ -1,5 +1,5 @@
-import { LockFile } from '../backends/sqlite.lock-file.js';
-import { SQLITE_ENGINES } from '../support/sqlite-engines.js';
+import { LockFile } from '../../support/stages/sqlite.lock-file.js';
+import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: what found the file busy', (engine) => {
   it('leaves nothing behind: what is granted after it is in the file', async () => {

@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LockFile, granted, request } from '../backends/sqlite.lock-file.js';
-import { assertInTime, retryOnStall } from '../support/retry-on-stall.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import { SQLITE_ENGINES } from '../support/sqlite-engines.js';
+import { LockFile, granted, request } from '../../support/stages/sqlite.lock-file.js';
+import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 
 const HOLD_MS = 300;
 

@@ -1,5 +1,5 @@
 // Takes new keys until the store refuses, and says how many were granted. Its files may not grow: the disk is full for it.
-import { openStore } from '../support/open-store.mjs';
+import { openStore } from '../../support/processes/open-store.mjs';
 
 const backend = await openStore(process.argv[2]);
 const { signal } = new AbortController();

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { LockFile } from '../backends/sqlite.lock-file.js';
-import { SQLITE_ENGINES } from '../support/sqlite-engines.js';
+import { LockFile } from '../../support/stages/sqlite.lock-file.js';
+import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 
 const execute = promisify(execFile);
 
@@ -10,7 +10,7 @@ describe.each(SQLITE_ENGINES)('F48: sqlite on %s: nothing can be written any mor
   it('is trouble, not a grant: every grant that was told is in the file', async () => {
     const file = await LockFile.make({ engine });
     const limited = `trap '' XFSZ; ulimit -f 200; exec "$0" "$@"`;
-    const child = ['test/faults/sqlite-full.child.mjs', file.url];
+    const child = ['test/faults/sqlite/sqlite-full.child.mjs', file.url];
     const { stdout } = await execute('/bin/sh', ['-c', limited, process.execPath, ...child], { env: {} });
     const { granted, error } = JSON.parse(stdout) as { granted: string[]; error: unknown };
 

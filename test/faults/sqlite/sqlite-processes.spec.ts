@@ -1,6 +1,6 @@
-import { LockFile } from '../backends/sqlite.lock-file.js';
-import { COUNTER, countTogether, expectTurnsForAll } from '../support/count-together.js';
-import { boundOfRounds, rounds, some } from '../support/rounds.js';
+import { LockFile } from '../../support/stages/sqlite.lock-file.js';
+import { COUNTER, countTogether, expectTurnsForAll } from '../../support/processes/count-together.js';
+import { boundOfRounds, rounds, some } from '../../support/rounds.js';
 
 const PROCESSES = [COUNTER, COUNTER, COUNTER, COUNTER];
 

@@ -1,9 +1,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { isLockError } from '../../lib/core/errors.js';
-import { askUntil } from '../support/ask-until.js';
-import { ZookeeperStage } from './zookeeper.stage.js';
-import { boundOfRounds, rounds } from '../support/rounds.js';
+import { isLockError } from '../../../lib/core/contract/errors.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
+import { boundOfRounds, rounds } from '../../support/rounds.js';
 
 const SESSION_MS = 6_000;
 const KEYS = Array.from({ length: rounds('crowdedKeys') }, (_, n) => `order-${String(n)}`);

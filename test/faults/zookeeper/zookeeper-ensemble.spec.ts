@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import type { Locker } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { connected } from '../support/connected.js';
-import type { Contender } from '../support/contender.js';
-import { assertInTime, retryOnStall } from '../support/retry-on-stall.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import type { ZookeeperServer } from '../support/zookeeper-server.js';
-import { EnsembleStage } from './zookeeper-ensemble.stage.js';
+import type { Locker } from '../../../lib/core/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { connected } from '../../support/clients/connected.js';
+import type { Contender } from '../../support/processes/contender.js';
+import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import type { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
+import { EnsembleStage } from '../../support/stages/zookeeper-ensemble.stage.js';
 
 const SESSION_MS = 6_000;
 const PROCESSES = 3;

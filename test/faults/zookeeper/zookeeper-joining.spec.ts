@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
-import { zookeeper } from '../../lib/backends/zookeeper/index.js';
-import { withHighestSequence } from '../../lib/backends/zookeeper/zookeeper.factory.js';
-import { type Busy, type Hold, isBusy, type LockBackend, type LockMode } from '../../lib/core/backend.js';
-import { ZookeeperAdmin } from '../support/zookeeper-admin.js';
-import { ZookeeperEnsemble } from '../support/zookeeper-ensemble.js';
-import type { ZookeeperServer } from '../support/zookeeper-server.js';
+import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
+import { withHighestSequence } from '../../../lib/backends/zookeeper/zookeeper.factory.js';
+import { type Busy, type Hold, isBusy, type LockBackend, type LockMode } from '../../../lib/core/contract/backend.js';
+import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
+import { ZookeeperEnsemble } from '../../support/servers/zookeeper-ensemble.js';
+import type { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 
 /** By how much a server is behind the others. */
 const LAG_MS = 400;

@@ -1,10 +1,10 @@
-import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
+import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { randomUUID } from 'node:crypto';
-import { TICK_MS } from '../support/zookeeper-kind.js';
-import type { Contender } from '../support/contender.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import { ZookeeperStage } from './zookeeper.stage.js';
-import { boundOfRounds, rounds } from '../support/rounds.js';
+import { TICK_MS } from '../../support/servers/zookeeper-kind.js';
+import type { Contender } from '../../support/processes/contender.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
+import { boundOfRounds, rounds } from '../../support/rounds.js';
 
 const SESSION_MS = 1_500;
 /** A holder relies on its session for two thirds of the timeout after a heartbeat, so it survives a shorter pause. */

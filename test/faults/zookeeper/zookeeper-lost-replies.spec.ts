@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
-import { type Locker } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { connected } from '../support/connected.js';
-import type { Direction } from '../support/proxy/toxic.js';
-import { cutAtByte } from '../support/proxy/toxics.js';
-import { boundOfRounds, rounds } from '../support/rounds.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
-import { asksFor } from '../support/zookeeper-messages.js';
-import { ZookeeperStage } from './zookeeper.stage.js';
+import { type Locker } from '../../../lib/core/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { connected } from '../../support/clients/connected.js';
+import type { Direction } from '../../support/proxy/toxic.js';
+import { cutAtByte } from '../../support/proxy/toxics.js';
+import { boundOfRounds, rounds } from '../../support/rounds.js';
+import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { asksFor } from '../../support/proxy/zookeeper-messages.js';
+import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
 
 const BYTES_APART = rounds('bytesBetweenCuts');
 

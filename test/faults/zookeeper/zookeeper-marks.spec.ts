@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { CODES } from '../../lib/backends/zookeeper/raw-client.js';
-import type { LockBackend } from '../../lib/core/index.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
-import { answerWith, asksFor, confirms } from '../support/zookeeper-messages.js';
-import { ZookeeperStage } from './zookeeper.stage.js';
+import { CODES } from '../../../lib/backends/zookeeper/client/raw-client.js';
+import type { LockBackend } from '../../../lib/core/index.js';
+import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { answerWith, asksFor, confirms } from '../../support/proxy/zookeeper-messages.js';
+import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
 
 describe('zookeeper: the mark of a key', () => {
   let stage: ZookeeperStage;

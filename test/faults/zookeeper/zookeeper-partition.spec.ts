@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { askUntil } from '../support/ask-until.js';
-import { EnsembleStage } from './zookeeper-ensemble.stage.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { EnsembleStage } from '../../support/stages/zookeeper-ensemble.stage.js';
 
 const SESSION_MS = 3_000;
 /** Of who goes on elsewhere: an election takes a while, too. */

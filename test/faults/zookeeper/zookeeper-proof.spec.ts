@@ -1,15 +1,22 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type AcquireRequest, isBusy } from '../../lib/core/backend.js';
-import { Locker } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { lost } from '../support/lost.js';
-import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
-import { answerTo, asksFor, countOf, handshakesOf, messagesOf, welcomeWith } from '../support/zookeeper-messages.js';
-import { ZookeeperStage } from './zookeeper.stage.js';
+import { type AcquireRequest, isBusy } from '../../../lib/core/contract/backend.js';
+import { Locker } from '../../../lib/core/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { lost } from '../../support/lost.js';
+import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import {
+  answerTo,
+  asksFor,
+  countOf,
+  handshakesOf,
+  messagesOf,
+  welcomeWith,
+} from '../../support/proxy/zookeeper-messages.js';
+import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
 
 const SESSION_MS = 3_000;
 /** Of the server. */

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import { isBusy } from '../../lib/core/backend.js';
-import type { Locker } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { lost } from '../support/lost.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
-import { answerWith, asksFor, refusing } from '../support/zookeeper-messages.js';
-import { ZookeeperStage } from './zookeeper.stage.js';
+import { isBusy } from '../../../lib/core/contract/backend.js';
+import type { Locker } from '../../../lib/core/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { lost } from '../../support/lost.js';
+import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { answerWith, asksFor, refusing } from '../../support/proxy/zookeeper-messages.js';
+import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
 
 const SESSION_MS = 2_000;
 const SYSTEM_ERROR = -1;

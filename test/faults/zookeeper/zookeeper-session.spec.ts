@@ -3,15 +3,15 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { type Locker, lockChannels } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { hear } from '../support/hear.js';
-import { lost } from '../support/lost.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import { latency } from '../support/proxy/toxics.js';
-import type { TcpProxy } from '../support/tcp-proxy.js';
-import { asksFor, handshakesOf } from '../support/zookeeper-messages.js';
-import { ZookeeperStage } from './zookeeper.stage.js';
+import { type Locker, lockChannels } from '../../../lib/core/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { hear } from '../../support/hear.js';
+import { lost } from '../../support/lost.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { latency } from '../../support/proxy/toxics.js';
+import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { asksFor, handshakesOf } from '../../support/proxy/zookeeper-messages.js';
+import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
 
 const SESSION_MS = 1_500;
 

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { askUntil } from '../support/ask-until.js';
-import { withSchedulerDelay } from '../support/scheduler-delay.js';
-import { TICK_MS } from '../support/zookeeper-kind.js';
-import { asksFor, confirms } from '../support/zookeeper-messages.js';
-import { ZookeeperStage } from './zookeeper.stage.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { TICK_MS } from '../../support/servers/zookeeper-kind.js';
+import { asksFor, confirms } from '../../support/proxy/zookeeper-messages.js';
+import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
 
 const SESSION_MS = 1_500;
 const PATIENT = { lease: 10_000, wait: 30_000 };

@@ -1,5 +1,5 @@
-import { MemoryBackend } from '../../lib/backends/memory/index.js';
-import { describeLockBackend } from '../../lib/testing/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { describeLockBackend } from '../../../lib/testing/index.js';
 
 describeLockBackend('memory', () => {
   const store = new MemoryBackend();

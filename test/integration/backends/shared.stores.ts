@@ -1,8 +1,8 @@
-import type { LockTable } from '../../lib/backends/sql/lock-table.js';
-import { typeorm } from '../../lib/backends/typeorm/index.js';
-import type { LockBackend } from '../../lib/core/backend.js';
-import { LockFile } from './sqlite.lock-file.js';
-import { type Engine, SqlStage } from './sql.stage.js';
+import type { LockTable } from '../../../lib/backends/sql/table/lock-table.js';
+import { typeorm } from '../../../lib/backends/typeorm/index.js';
+import type { LockBackend } from '../../../lib/core/contract/backend.js';
+import { LockFile } from '../../support/stages/sqlite.lock-file.js';
+import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
 
 /** A SQL store, and a look below its policy. */
 export interface SharedStore {

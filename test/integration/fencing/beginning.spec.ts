@@ -1,5 +1,5 @@
 import type { DataSource, QueryRunner } from 'typeorm';
-import { begin, complete } from '../../lib/backends/typeorm/fenced/transaction.js';
+import { begin, complete } from '../../../lib/fencing/typeorm/transaction.js';
 
 /** A runner that only notes what it is asked, and cannot do some of it. */
 function stub(failing: Partial<QueryRunner> = {}): { source: DataSource; asked: string[] } {

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import type { DataSource, Logger } from 'typeorm';
-import { fencedTransaction } from '../../lib/backends/typeorm/index.js';
-import { guard } from '../../lib/fencing/index.js';
-import { rounds } from '../support/rounds.js';
+import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
+import { guard } from '../../../lib/fencing/index.js';
+import { rounds } from '../../support/rounds.js';
 import { FencedStage, newLocker, rivals, sell, sold, someStock } from './fenced.stage.js';
 
 const silent: Logger = {

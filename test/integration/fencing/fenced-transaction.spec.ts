@@ -1,5 +1,5 @@
-import { LockBackendError, LockLostError, LockUsageError, StaleTokenError } from '../../lib/core/index.js';
-import { fencedTransaction, type Isolation } from '../../lib/backends/typeorm/index.js';
+import { LockBackendError, LockLostError, LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
+import { fencedTransaction, type Isolation } from '../../../lib/backends/typeorm/index.js';
 import type { DataSource } from 'typeorm';
 import { FencedStage, fences, newLocker, rivals, sell, sold, someStock, STAGE_ENGINES } from './fenced.stage.js';
 

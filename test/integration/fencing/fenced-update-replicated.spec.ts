@@ -1,6 +1,6 @@
 import { DataSource } from 'typeorm';
-import { fencedUpdate } from '../../lib/backends/typeorm/index.js';
-import { StaleTokenError } from '../../lib/core/index.js';
+import { fencedUpdate } from '../../../lib/backends/typeorm/index.js';
+import { StaleTokenError } from '../../../lib/core/index.js';
 import { FencedStage, rivals, Stock } from './fenced.stage.js';
 
 /** Two servers of which nothing reaches the second: as a replica that lags. */

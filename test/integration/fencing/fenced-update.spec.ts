@@ -1,6 +1,6 @@
 import { type DataSource, In, MoreThan } from 'typeorm';
-import { fencedUpdate, plainTransaction } from '../../lib/backends/typeorm/index.js';
-import { LockUsageError, StaleTokenError } from '../../lib/core/index.js';
+import { fencedUpdate, plainTransaction } from '../../../lib/backends/typeorm/index.js';
+import { LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
 import { FencedStage, newLocker, rivals, sold, someStock, STAGE_ENGINES, Stock } from './fenced.stage.js';
 
 describe.each(STAGE_ENGINES)('fencedUpdate on %s', (engine) => {

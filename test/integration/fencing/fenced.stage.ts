@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DataSource, EntitySchema, type DataSourceOptions, type EntityManager } from 'typeorm';
-import { memory } from '../../lib/backends/memory/index.js';
-import { Locker, type Lease } from '../../lib/core/index.js';
-import { fenceTableDdl } from '../../lib/fencing/index.js';
-import { startSqlServer, type SqlServer } from '../support/sql-server.js';
-import { SQLITE_DRIVERS, type SqliteDriverName } from '../support/sqlite-engines.js';
+import { memory } from '../../../lib/backends/memory/index.js';
+import { Locker, type Lease } from '../../../lib/core/index.js';
+import { fenceTableDdl } from '../../../lib/fencing/index.js';
+import { startSqlServer, type SqlServer } from '../../support/servers/sql-server.js';
+import { SQLITE_DRIVERS, type SqliteDriverName } from '../../support/clients/sqlite-engines.js';
 
 export interface Stock {
   id: number;

@@ -5,8 +5,8 @@ import {
   fencedTransaction,
   findCurrentTransaction,
   plainTransaction,
-} from '../../lib/backends/typeorm/index.js';
-import { type Lease, LockUsageError } from '../../lib/core/index.js';
+} from '../../../lib/backends/typeorm/index.js';
+import { type Lease, LockUsageError } from '../../../lib/core/index.js';
 import { FencedStage, newLocker, sell, sold, someStock, STAGE_ENGINES } from './fenced.stage.js';
 
 describe.each(STAGE_ENGINES)('a transaction in another on %s', (engine) => {

@@ -4,11 +4,11 @@ import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import knex, { type Knex } from 'knex';
 import { Pool } from 'pg';
-import { StaleTokenError, type Lease } from '../../lib/core/index.js';
-import { guard } from '../../lib/fencing/index.js';
-import { npmIn, pack } from '../package/packed.js';
-import { isWhole } from '../support/rounds.js';
-import { runNode } from '../support/run-node.js';
+import { StaleTokenError, type Lease } from '../../../lib/core/index.js';
+import { guard } from '../../../lib/fencing/index.js';
+import { npmIn, pack } from '../../package/packed.js';
+import { isWhole } from '../../support/rounds.js';
+import { runNode } from '../../support/processes/run-node.js';
 import { FencedStage, rivals } from './fenced.stage.js';
 
 /** An application that reaches its database by another library than TypeORM. */
@@ -126,7 +126,7 @@ if (isWhole) {
     };
     try {
       await (await stage.open()).query('INSERT INTO stock (id, sold) VALUES (1, 0)');
-      await cp('test/fencing/prisma', packed.folder, { recursive: true });
+      await cp('test/integration/fencing/prisma', packed.folder, { recursive: true });
       const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts', '--loglevel=error'];
       await npmIn(packed.folder, 'install', packed.tarball, ...quiet);
       await run('node_modules/prisma/build/index.js', 'generate', '--schema=schema.prisma');

@@ -1,5 +1,5 @@
 import type { DataSource } from 'typeorm';
-import { fencedTransaction } from '../../lib/backends/typeorm/index.js';
+import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { Gate } from '../nest/gate.js';
 import { FencedStage, newLocker, someStock } from './fenced.stage.js';
 

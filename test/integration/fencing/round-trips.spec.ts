@@ -1,5 +1,5 @@
 import type { DataSource, Logger } from 'typeorm';
-import { fencedTransaction, plainTransaction } from '../../lib/backends/typeorm/index.js';
+import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeorm/index.js';
 import { FencedStage, newLocker, sell, someStock, STAGE_ENGINES } from './fenced.stage.js';
 
 /** Counts what is sent to the driver through TypeORM, which is all that a transaction waits for. */

@@ -4,7 +4,7 @@ import {
   fenceEntity,
   type FenceRow,
   fencedTransaction,
-} from '../../lib/backends/typeorm/index.js';
+} from '../../../lib/backends/typeorm/index.js';
 import { FencedStage, newLocker, STAGE_ENGINES } from './fenced.stage.js';
 
 class OtherName1767225600002 extends CreateFences1767225600001 {

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DataSource, EntityManager } from 'typeorm';
-import { LockUsageError, StaleTokenError, type Lease } from '../../lib/core/index.js';
-import { fencedTransaction, plainTransaction } from '../../lib/backends/typeorm/index.js';
-import { fenceTableDdl } from '../../lib/fencing/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { assertInTime, retryOnStall } from '../support/retry-on-stall.js';
-import { SQLITE_DRIVER_NAMES } from '../support/sqlite-engines.js';
+import { LockUsageError, StaleTokenError, type Lease } from '../../../lib/core/index.js';
+import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeorm/index.js';
+import { fenceTableDdl } from '../../../lib/fencing/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
+import { SQLITE_DRIVER_NAMES } from '../../support/clients/sqlite-engines.js';
 import { FencedStage, newLocker, rivals, sell, sold, someStock, Stock } from './fenced.stage.js';
 
 const RUNS = 1_000;

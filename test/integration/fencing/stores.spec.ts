@@ -2,12 +2,12 @@ import { join } from 'node:path';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import type { DataSource } from 'typeorm';
-import { memory } from '../../lib/backends/memory/index.js';
-import { redis } from '../../lib/backends/redis/index.js';
-import { fencedTransaction, sqlite } from '../../lib/backends/typeorm/index.js';
-import { Locker, LockUsageError, StaleTokenError } from '../../lib/core/index.js';
-import { type FenceExecutor, guard, parseFencingToken, resetFence } from '../../lib/fencing/index.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { memory } from '../../../lib/backends/memory/index.js';
+import { redis } from '../../../lib/backends/redis/index.js';
+import { fencedTransaction, sqlite } from '../../../lib/backends/typeorm/index.js';
+import { Locker, LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
+import { type FenceExecutor, guard, parseFencingToken, resetFence } from '../../../lib/fencing/index.js';
+import { startRedis, type RedisServer } from '../../support/servers/redis-server.js';
 import { FencedStage, sell, sold, someStock, STAGE_ENGINES } from './fenced.stage.js';
 
 describe('a fence, whichever store gave the lock', () => {

@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { MemoryBackend } from '../../lib/backends/memory/index.js';
-import { fencedTransaction } from '../../lib/backends/typeorm/index.js';
-import { Locker } from '../../lib/core/index.js';
-import { FakeClock } from '../../lib/testing/fake-clock.js';
-import { startHandoffStage } from '../faults/handoff.stage.js';
-import { storeOf } from '../support/store-of.js';
+import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
+import { Locker } from '../../../lib/core/index.js';
+import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
+import { startHandoffStage } from '../../support/stages/handoff.stage.js';
+import { storeOf } from '../../support/clients/store-of.js';
 import { FencedStage, sell, sold, someStock } from './fenced.stage.js';
 
 const LONG = { lease: '60s', wait: '60s' } as const;

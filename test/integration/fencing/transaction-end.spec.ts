@@ -1,9 +1,9 @@
 import { jest } from '@jest/globals';
 import type { DataSource, EntityManager } from 'typeorm';
-import { memory } from '../../lib/backends/memory/index.js';
-import { fencedTransaction, plainTransaction } from '../../lib/backends/typeorm/index.js';
-import { systemClock } from '../../lib/core/clock.js';
-import { Locker } from '../../lib/core/index.js';
+import { memory } from '../../../lib/backends/memory/index.js';
+import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeorm/index.js';
+import { systemClock } from '../../../lib/core/util/clock.js';
+import { Locker } from '../../../lib/core/index.js';
 import { Gate } from '../nest/gate.js';
 import { FencedStage, newLocker, sell, sold, someStock, STAGE_ENGINES } from './fenced.stage.js';
 

@@ -3,8 +3,8 @@ import { type DynamicModule, Injectable } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { Queue } from 'bullmq';
 import { Locked, LockModule } from 'nestjs-locked';
-import { boundOfRounds, rounds } from '../support/rounds.js';
-import { type Server, startServer } from '../support/start-server.js';
+import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { type Server, startServer } from '../../support/servers/start-server.js';
 import { Gate } from './gate.js';
 
 const JOBS = 491;

@@ -14,7 +14,7 @@ import {
   LockUsageError,
   memory,
 } from 'nestjs-locked';
-import { askUntil } from '../support/ask-until.js';
+import { askUntil } from '../../support/timing/ask-until.js';
 
 @Module({})
 class Root {}

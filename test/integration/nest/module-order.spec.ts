@@ -11,7 +11,7 @@ import {
 import { NestFactory } from '@nestjs/core';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { Leader, type Lease, Locked, LockModule, LockService, memory } from 'nestjs-locked';
-import { askUntil } from '../support/ask-until.js';
+import { askUntil } from '../../support/timing/ask-until.js';
 
 const heard: string[] = [];
 

@@ -6,8 +6,8 @@ import { type INestApplicationContext, Injectable } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { DataSource } from 'typeorm';
 import { Locked } from 'nestjs-locked';
-import type { Lockers } from '../../lib/nest/module/lock.service.js';
-import { LOCKERS } from '../../lib/nest/module/lock.stores.js';
+import type { Lockers } from '../../../lib/nest/module/lock.service.js';
+import { LOCKERS } from '../../../lib/nest/module/lock.stores.js';
 import { Gate } from './gate.js';
 import { boot, outcome, until } from './support.js';
 

@@ -1,5 +1,5 @@
 import { lockChannels } from 'nestjs-locked';
-import { hear } from '../support/hear.js';
+import { hear } from '../../support/hear.js';
 
 /** Code of the next error with which a caller is sent away. */
 export function nextRefusal(): Promise<string> {

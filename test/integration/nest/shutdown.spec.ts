@@ -16,7 +16,7 @@ describe('shutdown of an application', () => {
     folder = await mkdtemp(join(tmpdir(), 'shutdown-'));
     said = [];
     // Of the built package: a child process has no Jest to compile TypeScript for it.
-    const program = join(process.cwd(), 'test/nest/shutdown.child.mjs');
+    const program = join(process.cwd(), 'test/integration/nest/shutdown.child.mjs');
     child = fork(program, [join(folder, 'locks.db')], { execArgv: [] });
     child.on('message', (what: string) => said.push(what));
   });

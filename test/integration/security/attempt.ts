@@ -3,8 +3,8 @@ import { Controller, Get, type INestApplication, type LoggerService } from '@nes
 import { Test } from '@nestjs/testing';
 import request from 'supertest';
 import { Locked, LockModule, type BackendSource, LockService } from 'nestjs-locked';
-import { loadBackend } from '../../lib/backends/backend.loader.js';
-import { type LockBackend, Locker } from '../../lib/core/index.js';
+import { loadBackend } from '../../../lib/backends/backend.loader.js';
+import { type LockBackend, Locker } from '../../../lib/core/index.js';
 import { spills } from './canary.js';
 
 /** All that somebody gets to see who tries to use a store that is not to be had. */

@@ -1,10 +1,10 @@
 import { Cluster, Redis } from 'ioredis';
 import { DataSource } from 'typeorm';
-import { redis, redisQuorum } from '../../lib/backends/redis/index.js';
-import { sqlite, typeorm } from '../../lib/backends/typeorm/index.js';
-import { isLockError } from '../../lib/core/errors.js';
-import type { LockBackend } from '../../lib/core/index.js';
-import { freePorts } from '../../sample-app/sale/free-ports.js';
+import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
+import { sqlite, typeorm } from '../../../lib/backends/typeorm/index.js';
+import { isLockError } from '../../../lib/core/contract/errors.js';
+import type { LockBackend } from '../../../lib/core/index.js';
+import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { attempt, leaksOf, type Tried } from './attempt.js';
 import { SECRETS, spills } from './canary.js';
 import { LogRecorder } from './log.recorder.js';

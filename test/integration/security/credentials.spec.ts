@@ -1,13 +1,13 @@
 // Loaded beforehand: Jest fails where several imports at once have a module in common.
-import '../../lib/backends/sql/mysql/index.js';
-import '../../lib/backends/sql/postgres/index.js';
-import { freePorts } from '../../sample-app/sale/free-ports.js';
-import { lockChannels } from '../../lib/core/index.js';
-import { isLockError } from '../../lib/core/errors.js';
-import { hear } from '../support/hear.js';
-import { startRedis } from '../support/redis-server.js';
-import { startMariadb, startPostgres } from '../support/sql-server.js';
-import { stopAll, startTogether } from '../support/start-together.js';
+import '../../../lib/backends/sql/mysql/index.js';
+import '../../../lib/backends/sql/postgres/index.js';
+import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { lockChannels } from '../../../lib/core/index.js';
+import { isLockError } from '../../../lib/core/contract/errors.js';
+import { hear } from '../../support/hear.js';
+import { startRedis } from '../../support/servers/redis-server.js';
+import { startMariadb, startPostgres } from '../../support/servers/sql-server.js';
+import { stopAll, startTogether } from '../../support/servers/start-together.js';
 import { attempt, leaksOf, type Tried } from './attempt.js';
 import { spills } from './canary.js';
 import { MALFORMED, type Ports, WELL_FORMED } from './credential-shapes.js';

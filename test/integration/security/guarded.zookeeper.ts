@@ -1,5 +1,5 @@
-import { ZookeeperAdmin } from '../support/zookeeper-admin.js';
-import { ZookeeperServer } from '../support/zookeeper-server.js';
+import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
+import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 
 /** A ZooKeeper whose nodes nobody but its administrator may touch. */
 export async function startGuardedZookeeper(): Promise<ZookeeperServer> {

@@ -1,11 +1,11 @@
-import { loadBackend } from '../../lib/backends/backend.loader.js';
-import { type Lease, Locker, LockKeyError, type LockBackend } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { connected } from '../support/connected.js';
-import { failure } from '../unit/core/support/stage.js';
+import { loadBackend } from '../../../lib/backends/backend.loader.js';
+import { type Lease, Locker, LockKeyError, type LockBackend } from '../../../lib/core/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { connected } from '../../support/clients/connected.js';
+import { failure } from '../../unit/core/support/stage.js';
 import { families, pairsIn, UNFIT } from './hostile-keys.js';
 import { type OwnStore, STORE_NAMES, STORES } from './stores.js';
-import { boundOfRounds, rounds } from '../support/rounds.js';
+import { boundOfRounds, rounds } from '../../support/rounds.js';
 
 const SEED = 20_260;
 const LEASE = { lease: '1m' } as const;

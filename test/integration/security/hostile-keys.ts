@@ -1,4 +1,4 @@
-import { seeded } from '../support/random.js';
+import { seeded } from '../../support/random.js';
 
 /** What bases are made of: letters that somebody folds, separators, encodings, languages of stores. */
 const FRAGMENTS = [

@@ -1,14 +1,14 @@
 import { ModulesContainer } from '@nestjs/core';
 import fc from 'fast-check';
-import { memory } from '../../lib/backends/memory/index.js';
-import { redis, redisQuorum } from '../../lib/backends/redis/index.js';
-import { sqlite, typeorm } from '../../lib/backends/typeorm/index.js';
-import { zookeeper } from '../../lib/backends/zookeeper/index.js';
-import { loadBackend } from '../../lib/backends/backend.loader.js';
-import { Locker, LockOptionsError } from '../../lib/core/index.js';
-import { openStores } from '../../lib/nest/module/lock.stores.js';
-import { LockShutdown } from '../../lib/nest/module/lock.shutdown.js';
-import { casesOf } from '../support/rounds.js';
+import { memory } from '../../../lib/backends/memory/index.js';
+import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
+import { sqlite, typeorm } from '../../../lib/backends/typeorm/index.js';
+import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
+import { loadBackend } from '../../../lib/backends/backend.loader.js';
+import { Locker, LockOptionsError } from '../../../lib/core/index.js';
+import { openStores } from '../../../lib/nest/module/lock.stores.js';
+import { LockShutdown } from '../../../lib/nest/lifecycle/lock.shutdown.js';
+import { casesOf } from '../../support/rounds.js';
 
 /** What hides in a prototype is no option; what a payload calls so must not become one. */
 const POLLUTION = [

@@ -1,8 +1,8 @@
-import { fenceTableDdl } from '../../lib/fencing/index.js';
-import { lockTableDdl, sqlite, typeorm } from '../../lib/backends/typeorm/index.js';
-import { zookeeper } from '../../lib/backends/zookeeper/index.js';
-import { Locker, LockOptionsError } from '../../lib/core/index.js';
-import { memory } from '../../lib/backends/memory/index.js';
+import { fenceTableDdl } from '../../../lib/fencing/index.js';
+import { lockTableDdl, sqlite, typeorm } from '../../../lib/backends/typeorm/index.js';
+import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
+import { Locker, LockOptionsError } from '../../../lib/core/index.js';
+import { memory } from '../../../lib/backends/memory/index.js';
 
 /** Ways out of a name, and what is done once outside. */
 const EXITS = ["'", '"', '`', '\\', "''", '\0', '\n', ' ', ')', ']', '"."', '`.`', '/*', '\u02bc', '%27', "\\'", ';'];

@@ -3,7 +3,7 @@
 import { getEventListeners } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
-import { loadBackend } from '../../dist/lib/backends/backend.loader.js';
+import { loadBackend } from '../../../dist/lib/backends/backend.loader.js';
 
 const [url, cycles, mostBytesPerCycle] = process.argv.slice(2);
 const WINDOWS = 10;

@@ -1,9 +1,9 @@
-import { runNode } from '../support/run-node.js';
-import { askUntil } from '../support/ask-until.js';
+import { runNode } from '../../support/processes/run-node.js';
+import { askUntil } from '../../support/timing/ask-until.js';
 import { type OwnStore, STORE_NAMES, STORES } from './stores.js';
-import { rounds } from '../support/rounds.js';
+import { rounds } from '../../support/rounds.js';
 
-/** `LOCKED_LEAK_CYCLES=100000 node scripts/jest.mjs test/security/leaks` for a long look. */
+/** `LOCKED_LEAK_CYCLES=100000 node scripts/jest.mjs test/integration/security/leaks` for a long look. */
 const CYCLES = Number(process.env['LOCKED_LEAK_CYCLES'] ?? rounds('leakCycles'));
 /** 1 MB in 100,000 cycles. */
 const MOST_BYTES_PER_CYCLE = 1024 ** 2 / 100_000;
@@ -29,7 +29,7 @@ interface Report {
 
 async function cyclesOn(url: string): Promise<Report> {
   const bounds = [String(CYCLES), String(MOST_BYTES_PER_CYCLE)];
-  const { code, output } = await runNode([...STEADY_HEAP, 'test/security/leaks.child.mjs', url, ...bounds]);
+  const { code, output } = await runNode([...STEADY_HEAP, 'test/integration/security/leaks.child.mjs', url, ...bounds]);
   if (code !== 0) throw new Error(`The process ended with ${code}. It said:\n${output}`);
   return JSON.parse(output.trim().split('\n').at(-1) ?? '') as Report;
 }

@@ -1,10 +1,10 @@
-import { loadBackend } from '../../lib/backends/backend.loader.js';
-import { isLockError, type Lease, Locker } from '../../lib/core/index.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
-import { connected } from '../support/connected.js';
-import { boundOfRounds, rounds } from '../support/rounds.js';
-import { seeded } from '../support/random.js';
-import { askUntil } from '../support/ask-until.js';
+import { loadBackend } from '../../../lib/backends/backend.loader.js';
+import { isLockError, type Lease, Locker } from '../../../lib/core/index.js';
+import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { connected } from '../../support/clients/connected.js';
+import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { seeded } from '../../support/random.js';
+import { askUntil } from '../../support/timing/ask-until.js';
 import { type OwnStore, STORES } from './stores.js';
 
 /** For each store, of every kind; `LOCKED_FLIPS=5000` for a long look. */

@@ -1,9 +1,9 @@
 import { inspect } from 'node:util';
-import { loadBackend } from '../../lib/backends/backend.loader.js';
-import { type AcquireRequest, type LockBackend, lockChannels, Locker } from '../../lib/core/index.js';
-import { hear } from '../support/hear.js';
-import { startRedis } from '../support/redis-server.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
+import { loadBackend } from '../../../lib/backends/backend.loader.js';
+import { type AcquireRequest, type LockBackend, lockChannels, Locker } from '../../../lib/core/index.js';
+import { hear } from '../../support/hear.js';
+import { startRedis } from '../../support/servers/redis-server.js';
+import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { spills } from './canary.js';
 import { STORE_NAMES, STORES } from './stores.js';
 

@@ -1,9 +1,9 @@
 import { Controller, Get } from '@nestjs/common';
 import request from 'supertest';
 import { Locked, LockService } from 'nestjs-locked';
-import { memory } from '../../lib/backends/memory/index.js';
-import { type Lease, Locker, LockQuotaError } from '../../lib/core/index.js';
-import { failure } from '../unit/core/support/stage.js';
+import { memory } from '../../../lib/backends/memory/index.js';
+import { type Lease, Locker, LockQuotaError } from '../../../lib/core/index.js';
+import { failure } from '../../unit/core/support/stage.js';
 import { serve } from '../nest/support.js';
 
 /** Without any `quota` of the user's. */

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { SOURCE } from '../../lib/backends/redis/lock.script.js';
+import { SOURCE } from '../../../lib/backends/redis/lua/lock.script.js';
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
@@ -10,7 +10,7 @@ const WITHOUT_KEYS = new Set(['TIME', 'PUBLISH']);
 describe('R22: what runs inside of Redis', () => {
   it('is one text, made when the module is loaded, with two constants of ours in it and nothing else', async () => {
     const insideOf = async (file: string): Promise<(string | undefined)[]> => {
-      const text = await readFile(`lib/backends/redis/${file}`, 'utf8');
+      const text = await readFile(`lib/backends/redis/lua/${file}`, 'utf8');
       return [...text.matchAll(/\$\{(.*?)\}/g)].map(([, inside]) => inside);
     };
     expect(await insideOf('lock.script.ts')).toEqual([
@@ -31,12 +31,12 @@ describe('R22: what runs inside of Redis', () => {
   it('is the only script: the others pass it on', async () => {
     const { stdout } = await promisify(execFile)('grep', ['-roE', '\\.(eval|evalsha|script)\\([^,)]*', 'lib/']);
     expect([...new Set(stdout.trim().split('\n'))].sort()).toEqual([
-      'lib/backends/redis/ready.client.ts:.eval(...args',
-      'lib/backends/redis/ready.client.ts:.evalsha(...args',
-      'lib/backends/redis/replicated.client.ts:.eval(...args',
-      'lib/backends/redis/replicated.client.ts:.evalsha(...args',
-      'lib/backends/redis/run-script.ts:.eval(SOURCE',
-      'lib/backends/redis/run-script.ts:.evalsha(SHA',
+      'lib/backends/redis/client/ready.client.ts:.eval(...args',
+      'lib/backends/redis/client/ready.client.ts:.evalsha(...args',
+      'lib/backends/redis/client/replicated.client.ts:.eval(...args',
+      'lib/backends/redis/client/replicated.client.ts:.evalsha(...args',
+      'lib/backends/redis/protocol/run-script.ts:.eval(SOURCE',
+      'lib/backends/redis/protocol/run-script.ts:.evalsha(SHA',
     ]);
   });
 });

@@ -1,12 +1,12 @@
-import { SERVER_DATA } from '../support/in-memory.js';
-import { leftovers } from '../support/leftovers.js';
-import { startRedis } from '../support/redis-server.js';
-import { LOCKER } from '../support/sql-accounts.js';
-import { ZookeeperAdmin } from '../support/zookeeper-admin.js';
-import { fourLetters } from '../support/zookeeper-kind.js';
-import { ZookeeperServer } from '../support/zookeeper-server.js';
-import { LockFile } from '../backends/sqlite.lock-file.js';
-import { SqlStage } from '../backends/sql.stage.js';
+import { SERVER_DATA } from '../../support/servers/in-memory.js';
+import { leftovers } from '../../support/clients/leftovers.js';
+import { startRedis } from '../../support/servers/redis-server.js';
+import { LOCKER } from '../../support/servers/sql-accounts.js';
+import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
+import { fourLetters } from '../../support/servers/zookeeper-kind.js';
+import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
+import { LockFile } from '../../support/stages/sqlite.lock-file.js';
+import { SqlStage } from '../../support/stages/sql.stage.js';
 
 /** A store of one spec's own under its URL, and what it says of itself behind the backends' back. */
 export interface OwnStore {

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { piecesOf, readMutants } from '../../scripts/support/mutants.mjs';
+import { piecesOf, readMutants } from '../../../scripts/support/mutants.mjs';
 
 const run = promisify(execFile);
 
@@ -13,7 +13,7 @@ const TUTORIALS = Array.from({ length: 9 }, (_, i) => `T${i + 1}`);
 const MUTANTS = readMutants();
 
 /** The rules that every store keeps have their names in the suite. */
-const SUITE = 'lib/testing';
+const SUITE = 'lib/testing/conformance';
 const RULES = readdirSync(SUITE).map((file) => readFileSync(`${SUITE}/${file}`, 'utf8'));
 
 describe('the catalogue of mutants', () => {

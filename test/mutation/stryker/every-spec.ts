@@ -8,7 +8,7 @@ import { readdirSync } from 'node:fs';
 const IS_SAME_EACH_TIME = /^(?!.*\.(property|fuzz)\.).*\.spec\.ts$/;
 
 for (const folder of ['core', 'keys']) {
-  const home = new URL(`../unit/${folder}/`, import.meta.url);
+  const home = new URL(`../../unit/${folder}/`, import.meta.url);
   for (const file of readdirSync(home).sort()) {
     if (IS_SAME_EACH_TIME.test(file)) await import(new URL(file, home).href);
   }

@@ -5,8 +5,8 @@ import type { Snippet } from './snippet.js';
 
 /** Where the programs of the snippets are written; git and the checks leave it out. */
 export const HOME = resolve('.tmp/docs');
-const CONTEXTS = resolve('test/docs/contexts');
-export const STAND_INS = resolve('test/docs/stand-ins');
+const CONTEXTS = resolve('test/package/docs/contexts');
+export const STAND_INS = resolve('test/package/docs/stand-ins');
 
 /** A snippet as a module that compiles by itself. */
 export interface Program {

@@ -1,6 +1,6 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
-import { runNode } from '../support/run-node.js';
+import { runNode } from '../../support/processes/run-node.js';
 import { HOME, moduleOf, type Program, STAND_INS } from './program.js';
 
 /** Has an error that must be found. Without it a check that does nothing would pass. */

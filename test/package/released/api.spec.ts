@@ -1,4 +1,4 @@
-import { pack } from '../package/packed.js';
+import { pack } from '../packed.js';
 import { type Export, exportsOf } from './exports.js';
 import { expectToWork } from './program.js';
 import { Project } from './project.js';

@@ -1,11 +1,11 @@
 // Two processes of release 3d77914 and two of the present package share one backend, as in a rolling deployment.
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { build } from '../../scripts/support/build.mjs';
-import { type OwnStore, STORE_NAMES, STORES } from '../security/stores.js';
-import { askUntil } from '../support/ask-until.js';
-import { boundOfRounds, rounds } from '../support/rounds.js';
-import { stopAll } from '../support/start-together.js';
+import { build } from '../../../scripts/support/build.mjs';
+import { type OwnStore, STORE_NAMES, STORES } from '../../integration/security/stores.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { stopAll } from '../../support/servers/start-together.js';
 import { contend, type Contention, findStaleToken } from './fleet/contention.js';
 import { type Caller, TICK_MS, Worker, WORKER_SCRIPT } from './fleet/worker.js';
 import { Project } from './project.js';
@@ -35,7 +35,7 @@ beforeAll(async () => {
   await build();
   released = await Project.ofRelease(tarballOf('3d77914'));
   await released.copy(WORKER_SCRIPT);
-  await released.copy('test/support/open-store.mjs');
+  await released.copy('test/support/processes/open-store.mjs');
 }, 300_000);
 afterAll(() => released.remove());
 

@@ -1,7 +1,7 @@
 import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { runNode } from '../support/run-node.js';
+import { runNode } from '../../support/processes/run-node.js';
 import type { Project } from './project.js';
 import { programOf, type Release } from './releases.js';
 

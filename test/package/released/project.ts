@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { build } from '../../scripts/support/build.mjs';
+import { build } from '../../../scripts/support/build.mjs';
 
 /** A value in the `exports` of package.json, without or with conditions. */
 type ExportTarget = { readonly types: string } | { readonly default: { readonly types: string } };

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { STORE_NAMES, STORES } from '../security/stores.js';
-import { COUNTER, countTogether, expectTurnsForAll } from '../support/count-together.js';
-import { everySecond, rounds } from '../support/rounds.js';
+import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
+import { COUNTER, countTogether, expectTurnsForAll } from '../../support/processes/count-together.js';
+import { everySecond, rounds } from '../../support/rounds.js';
 import { Project } from './project.js';
 import { tarballOf } from './releases.js';
 

@@ -5,10 +5,10 @@ export type Release = (typeof RELEASES)[number];
 
 /** The output of `npm pack` at the release's commit. */
 export function tarballOf(release: Release): string {
-  return `test/released/nestjs-locked-${release}.tgz`;
+  return `test/package/released/nestjs-locked-${release}.tgz`;
 }
 
 /** The folder of a program that uses the API added in the release. */
 export function programOf(release: Release): string {
-  return `test/released/program-${release}`;
+  return `test/package/released/program-${release}`;
 }

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import { STORE_NAMES, STORES } from '../security/stores.js';
-import { COUNTER, countAndRead, expectTurnsForAll } from '../support/count-together.js';
-import { everySecond, rounds } from '../support/rounds.js';
+import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
+import { COUNTER, countAndRead, expectTurnsForAll } from '../../support/processes/count-together.js';
+import { everySecond, rounds } from '../../support/rounds.js';
 import { Project } from './project.js';
 import { tarballOf } from './releases.js';
 
-const READER = 'test/support/reading-counter.child.mjs';
+const READER = 'test/support/processes/reading-counter.child.mjs';
 
 describe('a mixed fleet with release ad8d57a, which has no shared locks', () => {
   let released: Project;

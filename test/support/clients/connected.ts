@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import type { Locker } from '../../lib/core/index.js';
-import { askUntil } from './ask-until.js';
+import type { Locker } from '../../../lib/core/index.js';
+import { askUntil } from '../timing/ask-until.js';
 
 /**
  * Connects a client to its store before the test begins. On a busy machine the first connection can take longer than one call

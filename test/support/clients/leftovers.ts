@@ -1,4 +1,4 @@
-import type { RedisServer } from './redis-server.js';
+import type { RedisServer } from '../servers/redis-server.js';
 
 /** All that a server stores but the token floors, which are kept on purpose. */
 export function leftovers(server: RedisServer): Promise<string[]> {

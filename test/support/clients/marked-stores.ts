@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { loadBackend } from '../../lib/backends/backend.loader.js';
-import type { LockBackend } from '../../lib/core/backend.js';
-import type { MarkStore } from '../../lib/core/marks.js';
-import { memory } from '../../lib/index.js';
-import { serveMarks } from './marks-server.js';
-import { STORE_NAMES, STORES, type StoreName } from '../security/stores.js';
+import { loadBackend } from '../../../lib/backends/backend.loader.js';
+import type { LockBackend } from '../../../lib/core/contract/backend.js';
+import type { MarkStore } from '../../../lib/core/contract/marks.js';
+import { memory } from '../../../lib/index.js';
+import { serveMarks } from '../processes/marks-server.js';
+import { STORE_NAMES, STORES, type StoreName } from '../../integration/security/stores.js';
 
 const LONGEST_WAY_MS = 5;
 

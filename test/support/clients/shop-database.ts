@@ -1,7 +1,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
-import type { SqlServer } from './sql-server.js';
+import type { SqlServer } from '../servers/sql-server.js';
 
 /** What the database of a sale of one item says, read past the sample. */
 export interface Books {

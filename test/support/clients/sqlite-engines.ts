@@ -1,8 +1,8 @@
 import BetterSqlite3 from 'better-sqlite3';
 import Libsql from 'libsql';
-import type { SqliteEngine } from '../../lib/backends/sql/sqlite/sqlite.handle.js';
-import { engineOf } from '../../lib/backends/sql/sqlite/driver.engine.js';
-import { nodeSqlite } from '../../lib/backends/sql/sqlite/node-sqlite.engine.js';
+import type { SqliteEngine } from '../../../lib/backends/sql/sqlite/engines/sqlite.handle.js';
+import { engineOf } from '../../../lib/backends/sql/sqlite/engines/driver.engine.js';
+import { nodeSqlite } from '../../../lib/backends/sql/sqlite/engines/node-sqlite.engine.js';
 
 export type SqliteDriverName = 'better-sqlite3' | 'libsql';
 export type SqliteEngineName = SqliteDriverName | 'node:sqlite';
@@ -16,7 +16,7 @@ export const SQLITE_DRIVERS: Readonly<Record<SqliteDriverName, typeof BetterSqli
 
 export const SQLITE_DRIVER_NAMES = Object.keys(SQLITE_DRIVERS) as SqliteDriverName[];
 
-/** Node 20 has none of its own; `test/backends/sqlite-of-node.spec.ts` runs what is missing here. */
+/** Node 20 has none of its own; `test/integration/backends/sqlite/sqlite-of-node.spec.ts` runs what is missing here. */
 export const SQLITE_ENGINES: readonly SqliteEngineName[] = nodeSqlite()
   ? [...SQLITE_DRIVER_NAMES, 'node:sqlite']
   : SQLITE_DRIVER_NAMES;

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis';
-import { askUntil } from './ask-until.js';
+import { askUntil } from '../timing/ask-until.js';
 
 /**
  * Settles when all who wait for the lock hear of their grants. Before that they ask again and again, and Redis cannot tell

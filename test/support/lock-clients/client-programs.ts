@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { JAVA_OPTIONS } from '../java-options.js';
-import { provide } from '../programs.js';
+import { JAVA_OPTIONS } from '../servers/java-options.js';
+import { provide } from '../servers/programs.js';
 import { pythonWith } from './python-with.js';
 
 const FOLDER = join(process.cwd(), 'test/support/lock-clients');

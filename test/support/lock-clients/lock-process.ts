@@ -2,7 +2,7 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
-import { startTogether } from '../start-together.js';
+import { startTogether } from '../servers/start-together.js';
 import { CLIENT_PROGRAMS } from './client-programs.js';
 
 export interface ClientSettings {

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { installPackages, locate } from '../programs.js';
+import { installPackages, locate } from '../servers/programs.js';
 
 /** The distribution's own comes first: another one on the PATH may lack the package that was installed. */
 const CANDIDATES = ['/usr/bin/python3', 'python3'] as const;

@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { readShow } from '../../sample-app/shows.js';
+import { readShow } from '../../../sample-app/demos/shows.js';
 
 /** Stands for the end of the process. */
 class Exit extends Error {

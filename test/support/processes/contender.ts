@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import type { LockOptions, UsingOptions } from '../../lib/core/index.js';
+import type { LockOptions, UsingOptions } from '../../../lib/core/index.js';
 import { signalTree } from './signal-tree.js';
 
 export interface Granted {
@@ -52,7 +52,7 @@ export class Contender {
 
   static async start(url: string): Promise<Contender> {
     // Of the built package: a child process has no Jest to compile TypeScript for it.
-    const child = fork(join(process.cwd(), 'test/support/contender.child.mjs'), [url], { execArgv: [] });
+    const child = fork(join(process.cwd(), 'test/support/processes/contender.child.mjs'), [url], { execArgv: [] });
     await once(child, 'message');
     return new Contender(child);
   }

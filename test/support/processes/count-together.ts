@@ -5,10 +5,10 @@ import { expect } from '@jest/globals';
 import { runNode } from './run-node.js';
 
 /** A process that counts. */
-export const COUNTER = 'test/support/counter.child.mjs';
+export const COUNTER = 'test/support/processes/counter.child.mjs';
 
 /** A process that reads the counter, together with others of its kind. */
-export const READER = 'test/support/reader.child.mjs';
+export const READER = 'test/support/processes/reader.child.mjs';
 
 /** Grants that each process had while all of them were asking. */
 export type Shares = readonly number[];

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 /** The program behind `npm start`. */
-export const RUNNER = fileURLToPath(new URL('../../dist/sample-app/main.js', import.meta.url));
+export const RUNNER = fileURLToPath(new URL('../../../dist/sample-app/main.js', import.meta.url));
 
 /** A sale of some hundred buyers takes ten seconds; one that takes so long hangs. */
 export const SALE_BOUND_MS = 150_000;

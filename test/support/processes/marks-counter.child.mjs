@@ -1,7 +1,7 @@
 // The same as counter.child.mjs, under the locks that `@nestjs/locks` gets from this package. Started by count-together.ts.
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { MarkLocks } from '../../dist/lib/nest/nestjs-locks/mark-locks.js';
+import { MarkLocks } from '../../../dist/lib/nest/nestjs-locks/mark-locks.js';
 import { countInFile } from './count-in-file.mjs';
 import { openStore } from './open-store.mjs';
 

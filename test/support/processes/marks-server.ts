@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import type { MarkStore } from '../../lib/core/marks.js';
+import type { MarkStore } from '../../../lib/core/contract/marks.js';
 
 export interface MarksServer {
   readonly url: string;

@@ -9,10 +9,10 @@ export async function openStore(url) {
     }
     // The SQLite store on the engine in Node, also where another one is installed.
     case 'node-sqlite:': {
-      const store = '../../dist/lib/backends/sql';
+      const store = '../../../dist/lib/backends/sql';
       const { SqlBackend } = await import(`${store}/sql.backend.js`);
       const { SqliteDialect } = await import(`${store}/sqlite/sqlite.dialect.js`);
-      const { nodeSqlite: engine } = await import(`${store}/sqlite/node-sqlite.engine.js`);
+      const { nodeSqlite: engine } = await import(`${store}/sqlite/engines/node-sqlite.engine.js`);
       const file = url.slice('node-sqlite:'.length);
       return new SqlBackend(new SqliteDialect({ file, table: 'nestjs_locked', synchronous: 'normal', engine }));
     }

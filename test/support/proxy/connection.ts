@@ -1,5 +1,5 @@
 import { createConnection, type Socket } from 'node:net';
-import { reset } from '../reset-socket.js';
+import { reset } from './reset-socket.js';
 import { type Filter, filtered } from './filter.js';
 import { ProxyLane } from './lane.js';
 import type { Arrival, Direction, Toxic } from './toxic.js';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createConnection, type Socket } from 'node:net';
-import { TcpProxy } from '../tcp-proxy.js';
+import { TcpProxy } from './tcp-proxy.js';
 import { Echo } from './echo.js';
 
 /** An echo, a proxy before it, and clients of the proxy. */

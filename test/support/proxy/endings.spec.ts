@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { askUntil } from '../ask-until.js';
+import { askUntil } from '../timing/ask-until.js';
 import { EchoStage, failure, OVER, overhear, say } from './echo.stage.js';
 import { cutAtByte, halfOpen, limitData, resetPeer, timeout, withToxicity } from './toxics.js';
 

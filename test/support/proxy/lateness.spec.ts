@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { seeded } from '../random.js';
-import { askUntil } from '../ask-until.js';
+import { askUntil } from '../timing/ask-until.js';
 import { EchoStage, overhear, say } from './echo.stage.js';
 import { bandwidth, latency, packetLoss, slicer, slowClose } from './toxics.js';
 

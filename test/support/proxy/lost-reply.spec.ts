@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { seeded } from '../random.js';
-import { askUntil } from '../ask-until.js';
+import { askUntil } from '../timing/ask-until.js';
 import { EchoStage, failure, OVER, overhear, say } from './echo.stage.js';
 import { lostReplies } from './toxics.js';
 

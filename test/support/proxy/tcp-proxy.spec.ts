@@ -1,8 +1,8 @@
 import { once } from 'node:events';
-import { askUntil } from './ask-until.js';
-import { Echo } from './proxy/echo.js';
-import { EchoStage, failure, hear, say } from './proxy/echo.stage.js';
-import { latency, timeout } from './proxy/toxics.js';
+import { askUntil } from '../timing/ask-until.js';
+import { Echo } from './echo.js';
+import { EchoStage, failure, hear, say } from './echo.stage.js';
+import { latency, timeout } from './toxics.js';
 
 describe('TcpProxy', () => {
   let stage: EchoStage;

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
-import { freePorts } from '../../sample-app/sale/free-ports.js';
-import { type Dose, ProxyConnection } from './proxy/connection.js';
-import type { Filter } from './proxy/filter.js';
-import { blackhole } from './proxy/hole.toxic.js';
-import { type LostReplies, lostReplies } from './proxy/lost-reply.toxic.js';
-import type { Direction, Toxic } from './proxy/toxic.js';
+import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { type Dose, ProxyConnection } from './connection.js';
+import type { Filter } from './filter.js';
+import { blackhole } from './hole.toxic.js';
+import { type LostReplies, lostReplies } from './lost-reply.toxic.js';
+import type { Direction, Toxic } from './toxic.js';
 
 export interface AddedToxic {
   /** What it has held back passes; what it has lost, and who believes otherwise, is told by the connection's end. */

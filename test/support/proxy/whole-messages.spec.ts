@@ -1,4 +1,4 @@
-import { answerTo, messagesOf } from '../zookeeper-messages.js';
+import { answerTo, messagesOf } from './zookeeper-messages.js';
 import { EchoStage, hear } from './echo.stage.js';
 import { WholeMessages } from './whole-messages.js';
 

@@ -1,5 +1,5 @@
-import { OPCODES as REQUESTS } from '../../lib/backends/zookeeper/wire.js';
-import type { Direction } from './proxy/toxic.js';
+import { OPCODES as REQUESTS } from '../../../lib/backends/zookeeper/client/wire.js';
+import type { Direction } from './toxic.js';
 import type { TcpProxy } from './tcp-proxy.js';
 
 const OPCODES = { ...REQUESTS, getACL: 6 } as const;

@@ -1,6 +1,6 @@
 import { startPgBouncer, type PgBouncer } from './pg-bouncer.js';
 import { startPostgres, type SqlServer } from './sql-server.js';
-import { withSql, type Query } from './with-sql.js';
+import { withSql, type Query } from '../clients/with-sql.js';
 
 describe('startPgBouncer', () => {
   let server: SqlServer;

@@ -2,7 +2,7 @@ import { Cluster } from 'ioredis';
 import type { HalfMoved } from './move-slot.js';
 import { RedisCluster } from './redis-cluster.js';
 import { LOCKER, type RedisServer } from './redis-server.js';
-import { withRedis } from './with-redis.js';
+import { withRedis } from '../clients/with-redis.js';
 
 describe('RedisCluster', () => {
   let cluster: RedisCluster;

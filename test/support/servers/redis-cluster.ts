@@ -1,5 +1,5 @@
-import { freePorts } from '../../sample-app/sale/free-ports.js';
-import { askUntil } from './ask-until.js';
+import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { askUntil } from '../timing/ask-until.js';
 import { moveSlot, type HalfMoved } from './move-slot.js';
 import { ADMIN, LOCKER, type RedisConfig, startRedis, type RedisServer } from './redis-server.js';
 import { orStop, startTogether, stopAll } from './start-together.js';

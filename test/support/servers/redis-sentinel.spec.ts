@@ -1,7 +1,7 @@
 import { Redis } from 'ioredis';
 import { LOCKER, type RedisServer } from './redis-server.js';
 import { RedisSentinel } from './redis-sentinel.js';
-import { withRedis } from './with-redis.js';
+import { withRedis } from '../clients/with-redis.js';
 
 describe('RedisSentinel', () => {
   let sentinel: RedisSentinel;

@@ -1,4 +1,4 @@
-import { askUntil } from './ask-until.js';
+import { askUntil } from '../timing/ask-until.js';
 import { ADMIN, LOCKER, startRedis, type RedisServer } from './redis-server.js';
 import { SentinelServer } from './sentinel-server.js';
 import { orStop, startTogether, stopAll } from './start-together.js';

@@ -1,6 +1,6 @@
 import { Redis } from 'ioredis';
 import { startRedis, type RedisServer } from './redis-server.js';
-import { withRedis } from './with-redis.js';
+import { withRedis } from '../clients/with-redis.js';
 
 describe('startRedis', () => {
   let server: RedisServer;

@@ -3,7 +3,7 @@ import { LEAST_RIGHTS } from './least-rights.js';
 import { OwnServer } from './own-server.js';
 import type { ServerKind } from './server-kind.js';
 import { SERVER_KINDS } from './server-kinds.js';
-import { withRedis } from './with-redis.js';
+import { withRedis } from '../clients/with-redis.js';
 
 /** Nobody gets in without a password: who forgets the credentials of `locker` must not be an administrator unnoticed. */
 export const ADMIN = { username: 'default', password: 'password-of-admin' } as const;

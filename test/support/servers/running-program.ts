@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn, type ChildProcessWithoutNullStreams as Child } from 'node:child_process';
-import { signalTree } from './signal-tree.js';
+import { signalTree } from '../processes/signal-tree.js';
 
 /** A program of this machine at work as a child process, with the processes that it starts. */
 export interface RunningProgram {

@@ -6,7 +6,7 @@ import { ADMIN, type RedisServer } from './redis-server.js';
 import type { ServerKind } from './server-kind.js';
 import { SERVER_KINDS } from './server-kinds.js';
 import type { ServerProgram } from './server-program.js';
-import { withRedis } from './with-redis.js';
+import { withRedis } from '../clients/with-redis.js';
 
 const QUORUM = 2;
 

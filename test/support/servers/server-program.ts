@@ -1,6 +1,6 @@
 import { chown, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { freePorts } from '../../sample-app/sale/free-ports.js';
+import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { SERVER_DATA } from './in-memory.js';
 import { runProgram, runToEnd, type Account, type RunningProgram } from './running-program.js';
 import type { ProgramKind } from './server-kind.js';

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { askUntil } from './ask-until.js';
+import { askUntil } from '../timing/ask-until.js';
 import { startMariadb, startPostgres, startSqlServer, type SqlServer } from './sql-server.js';
 import { orStop } from './start-together.js';
-import { withSql, type Query } from './with-sql.js';
+import { withSql, type Query } from '../clients/with-sql.js';
 
 const DENIED = /denied|must be owner/;
 const WRONG_PASSWORD = /password authentication failed|client password must be|Access denied .*using password/;

@@ -3,7 +3,7 @@ import type { ServerProgram } from './server-program.js';
 import { ADMIN, LOCKER, sqlUrl } from './sql-accounts.js';
 import { ENGINES, kindWith, type SqlEngine, type SqlOptions } from './sql-engines.js';
 import { orStop } from './start-together.js';
-import { withSql, type Query } from './with-sql.js';
+import { withSql, type Query } from '../clients/with-sql.js';
 
 /** A PostgreSQL or MariaDB of one spec's own, which the spec may treat as it likes. */
 export class SqlServer extends OwnServer {

@@ -2,7 +2,7 @@ import { createConnection } from 'node:net';
 import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { startServer, type Server } from './start-server.js';
-import { withSql } from './with-sql.js';
+import { withSql } from '../clients/with-sql.js';
 
 describe('startServer', () => {
   let server: Server;

@@ -1,5 +1,5 @@
-import { fatalError } from './postgres-error.js';
-import { TcpProxy } from './tcp-proxy.js';
+import { fatalError } from '../proxy/postgres-error.js';
+import { TcpProxy } from '../proxy/tcp-proxy.js';
 
 /** AuthenticationSASL: a PostgreSQL's first words to a client. */
 const WHO_ARE_YOU = Buffer.from('R\0\0\0\x17\0\0\0\x0a', 'latin1');

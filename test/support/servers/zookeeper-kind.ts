@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { askUntil } from './ask-until.js';
+import { askUntil } from '../timing/ask-until.js';
 import { JAVA_OPTIONS } from './java-options.js';
 import type { Place, ServerKind } from './server-kind.js';
 

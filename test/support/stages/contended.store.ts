@@ -1,6 +1,6 @@
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
-import { LockFile } from '../backends/sqlite.lock-file.js';
-import { askUntil } from '../support/ask-until.js';
+import { type Engine, SqlStage } from './sql.stage.js';
+import { LockFile } from './sqlite.lock-file.js';
+import { askUntil } from '../timing/ask-until.js';
 import { RedisStage } from './redis.stage.js';
 import { ZookeeperStage } from './zookeeper.stage.js';
 

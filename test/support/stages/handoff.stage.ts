@@ -1,6 +1,6 @@
-import { type Engine, SqlStage } from '../backends/sql.stage.js';
-import { askUntil } from '../support/ask-until.js';
-import type { Stage } from '../support/stage.js';
+import { type Engine, SqlStage } from './sql.stage.js';
+import { askUntil } from '../timing/ask-until.js';
+import type { Stage } from './stage.js';
 import { RedisStage } from './redis.stage.js';
 
 /** A backend whose release hands the key to the next waiter with a provisional grant. */

@@ -1,10 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { redisQuorum } from 'nestjs-locked/redis';
-import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../../lib/core/backend.js';
-import { isLockError } from '../../lib/core/errors.js';
-import { askUntil } from './ask-until.js';
-import { type RedisServer, startRedis } from './redis-server.js';
-import { startTogether, stopAll } from './start-together.js';
+import {
+  type AcquireRequest,
+  type Busy,
+  type Hold,
+  isBusy,
+  type LockBackend,
+} from '../../../lib/core/contract/backend.js';
+import { isLockError } from '../../../lib/core/contract/errors.js';
+import { askUntil } from '../timing/ask-until.js';
+import { type RedisServer, startRedis } from '../servers/redis-server.js';
+import { startTogether, stopAll } from '../servers/start-together.js';
 
 /** Three independent servers of one test, and the processes' clients of all of them. */
 export class QuorumStage {

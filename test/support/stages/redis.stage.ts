@@ -1,11 +1,11 @@
 import { Redis } from 'ioredis';
-import { redis, type RedisLockOptions } from '../../lib/backends/redis/index.js';
-import type { Locker } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { leftovers } from '../support/leftovers.js';
-import { type RedisConfig, type RedisServer, startRedis } from '../support/redis-server.js';
-import { Stage } from '../support/stage.js';
-import { untilHeard } from '../support/until-heard.js';
+import { redis, type RedisLockOptions } from '../../../lib/backends/redis/index.js';
+import type { Locker } from '../../../lib/core/index.js';
+import { askUntil } from '../timing/ask-until.js';
+import { leftovers } from '../clients/leftovers.js';
+import { type RedisConfig, type RedisServer, startRedis } from '../servers/redis-server.js';
+import { Stage } from './stage.js';
+import { untilHeard } from '../clients/until-heard.js';
 
 /** A Redis, those who contend for its locks as the user with the least rights, and a look behind their backs. */
 export class RedisStage extends Stage {

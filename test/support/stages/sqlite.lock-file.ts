@@ -2,13 +2,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { AcquireRequest, Hold, LockBackend } from '../../lib/core/backend.js';
-import { isBusy } from '../../lib/core/backend.js';
-import type { LockTable } from '../../lib/backends/sql/lock-table.js';
-import { SqlBackend } from '../../lib/backends/sql/sql.backend.js';
-import { SqliteDialect } from '../../lib/backends/sql/sqlite/sqlite.dialect.js';
-import type { SqliteHandle, SqliteValue } from '../../lib/backends/sql/sqlite/sqlite.handle.js';
-import { type SqliteEngineName, sqliteEngine } from '../support/sqlite-engines.js';
+import type { AcquireRequest, Hold, LockBackend } from '../../../lib/core/contract/backend.js';
+import { isBusy } from '../../../lib/core/contract/backend.js';
+import type { LockTable } from '../../../lib/backends/sql/table/lock-table.js';
+import { SqlBackend } from '../../../lib/backends/sql/sql.backend.js';
+import { SqliteDialect } from '../../../lib/backends/sql/sqlite/sqlite.dialect.js';
+import type { SqliteHandle, SqliteValue } from '../../../lib/backends/sql/sqlite/engines/sqlite.handle.js';
+import { type SqliteEngineName, sqliteEngine } from '../clients/sqlite-engines.js';
 
 interface Wish {
   readonly engine?: SqliteEngineName;

@@ -1,7 +1,7 @@
-import type { LockBackend } from '../../lib/core/index.js';
-import { Locker } from '../../lib/core/index.js';
-import { Contender } from './contender.js';
-import { TcpProxy } from './tcp-proxy.js';
+import type { LockBackend } from '../../../lib/core/index.js';
+import { Locker } from '../../../lib/core/index.js';
+import { Contender } from '../processes/contender.js';
+import { TcpProxy } from '../proxy/tcp-proxy.js';
 
 /** A store of one spec's own, and those who contend for its locks: last come, first gone. */
 export abstract class Stage {

@@ -1,9 +1,9 @@
-import { zookeeper } from '../../lib/backends/zookeeper/index.js';
-import type { Locker } from '../../lib/core/index.js';
-import { Stage } from '../support/stage.js';
-import { ZookeeperAdmin } from '../support/zookeeper-admin.js';
-import { ZookeeperEnsemble } from '../support/zookeeper-ensemble.js';
-import type { ZookeeperServer } from '../support/zookeeper-server.js';
+import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
+import type { Locker } from '../../../lib/core/index.js';
+import { Stage } from './stage.js';
+import { ZookeeperAdmin } from '../clients/zookeeper-admin.js';
+import { ZookeeperEnsemble } from '../servers/zookeeper-ensemble.js';
+import type { ZookeeperServer } from '../servers/zookeeper-server.js';
 
 /** Three servers, those who contend for their locks, and a look behind their backs. */
 export class EnsembleStage extends Stage {

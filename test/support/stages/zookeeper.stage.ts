@@ -1,10 +1,10 @@
-import { zookeeper, type ZookeeperLockOptions } from '../../lib/backends/zookeeper/index.js';
-import type { LockBackend, Locker } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { Stage } from '../support/stage.js';
-import { ZookeeperAdmin } from '../support/zookeeper-admin.js';
-import { fourLetters, type ZookeeperConfig } from '../support/zookeeper-kind.js';
-import { ZookeeperServer } from '../support/zookeeper-server.js';
+import { zookeeper, type ZookeeperLockOptions } from '../../../lib/backends/zookeeper/index.js';
+import type { LockBackend, Locker } from '../../../lib/core/index.js';
+import { askUntil } from '../timing/ask-until.js';
+import { Stage } from './stage.js';
+import { ZookeeperAdmin } from '../clients/zookeeper-admin.js';
+import { fourLetters, type ZookeeperConfig } from '../servers/zookeeper-kind.js';
+import { ZookeeperServer } from '../servers/zookeeper-server.js';
 
 /** A ZooKeeper, those who contend for its locks, and a look behind their backs. */
 export class ZookeeperStage extends Stage {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { memory, MemoryBackend } from '../../../lib/backends/memory/index.js';
-import { type Hold, isBusy, type LockBackend } from '../../../lib/core/backend.js';
-import { LockOptionsError } from '../../../lib/core/errors.js';
+import { type Hold, isBusy, type LockBackend } from '../../../lib/core/contract/backend.js';
+import { LockOptionsError } from '../../../lib/core/contract/errors.js';
 import { FakeClock } from '../../../lib/testing/index.js';
 
 const signal = new AbortController().signal;

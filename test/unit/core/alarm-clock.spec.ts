@@ -1,6 +1,6 @@
-import { AlarmClock } from '../../../lib/core/alarm-clock.js';
+import { AlarmClock } from '../../../lib/core/util/alarm-clock.js';
 import type { Clock, ClockTimer } from '../../../lib/core/index.js';
-import { FakeClock } from '../../../lib/testing/fake-clock.js';
+import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 
 describe('AlarmClock', () => {
   test('rings in order of time, each once, at its own moment, on one timer of the machine', async () => {

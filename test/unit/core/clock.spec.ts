@@ -1,8 +1,8 @@
 import { stat } from 'node:fs';
 import { setImmediate, setTimeout as pause } from 'node:timers/promises';
 import { Locker, systemClock } from '../../../lib/core/index.js';
-import { watchdog } from '../../../lib/core/watchdog.js';
-import { block } from '../../../lib/testing/backend-suite.scene.js';
+import { watchdog } from '../../../lib/core/util/watchdog.js';
+import { block } from '../../../lib/testing/conformance/backend-suite.scene.js';
 import { FaultyStore } from './support/faulty-store.js';
 import { gate, listenForWarnings, Stage } from './support/stage.js';
 

@@ -1,4 +1,4 @@
-import { checkDriver, refuseUnloaded } from '../../../lib/core/driver-package.js';
+import { checkDriver, refuseUnloaded } from '../../../lib/core/backend/driver-package.js';
 
 // `ms` stands for any driver: the version that is installed is 2.1.3.
 describe('checkDriver', () => {

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { Fifo, type FifoEntry } from '../../../lib/core/fifo.js';
+import { Fifo, type FifoEntry } from '../../../lib/core/util/fifo.js';
 import { SEED } from '../../support/rounds.js';
 
 class Entry implements FifoEntry<Entry> {

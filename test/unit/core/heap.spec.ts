@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { Heap, type HeapEntry } from '../../../lib/core/heap.js';
+import { Heap, type HeapEntry } from '../../../lib/core/util/heap.js';
 import { SEED } from '../../support/rounds.js';
 
 interface Entry extends HeapEntry {

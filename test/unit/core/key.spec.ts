@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { LockKeyError, MAX_KEY_BYTES } from '../../../lib/core/index.js';
-import { inLockingOrder, storeKeyOf } from '../../../lib/core/key.js';
+import { inLockingOrder, storeKeyOf } from '../../../lib/core/contract/key.js';
 import { casesOf } from '../../support/rounds.js';
 
 describe('keys', () => {

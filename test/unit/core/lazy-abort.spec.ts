@@ -1,4 +1,4 @@
-import { LazyAbort } from '../../../lib/core/lazy-abort.js';
+import { LazyAbort } from '../../../lib/core/util/lazy-abort.js';
 
 describe('LazyAbort', () => {
   test('a signal that is asked for before and one asked for after the abort are the same, and aborted', () => {

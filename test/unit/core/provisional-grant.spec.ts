@@ -1,4 +1,4 @@
-import type { AcquireRequest, Hold } from '../../../lib/core/backend.js';
+import type { AcquireRequest, Hold } from '../../../lib/core/contract/backend.js';
 import { Locker } from '../../../lib/core/index.js';
 import { answeredAfter, blackhole, fails, FaultyStore } from './support/faulty-store.js';
 import { LEASE, Stage, watch } from './support/stage.js';

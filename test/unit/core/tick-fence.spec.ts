@@ -1,4 +1,4 @@
-import { fencesOfTick, isTickCommitted } from '../../../lib/core/once/tick-fence.js';
+import { fencesOfTick, isTickCommitted } from '../../../lib/core/recipes/once/tick-fence.js';
 import { StaleTokenError } from '../../../lib/core/index.js';
 
 describe('the fence of a job', () => {

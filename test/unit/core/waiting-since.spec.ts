@@ -1,6 +1,6 @@
 import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { Locker } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/ask-until.js';
+import { askUntil } from '../../support/timing/ask-until.js';
 
 /** By it a store without a queue knows who has waited longest. */
 it('a store is told since when somebody waits, the same in every part of the wait', async () => {

@@ -1,5 +1,5 @@
-import { YoungMap } from '../../../lib/core/young-map.js';
-import { runNode } from '../../support/run-node.js';
+import { YoungMap } from '../../../lib/core/util/young-map.js';
+import { runNode } from '../../support/processes/run-node.js';
 
 describe('YoungMap', () => {
   it('keeps its entries and their order while many others come and go', () => {

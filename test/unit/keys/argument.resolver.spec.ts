@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { LockKeyError } from '../../../lib/core/errors.js';
+import { LockKeyError } from '../../../lib/core/contract/errors.js';
 import { compileKey, type KeySite } from '../../../lib/keys/index.js';
 import { classFrom, evaluate, type Method } from './evaluate.js';
 

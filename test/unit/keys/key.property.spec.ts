@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { LockKeyError, LockUsageError } from '../../../lib/core/errors.js';
+import { LockKeyError, LockUsageError } from '../../../lib/core/contract/errors.js';
 import { compileKey, type CompiledKey, type KeySite } from '../../../lib/keys/index.js';
 import { casesOf } from '../../support/rounds.js';
 

@@ -1,4 +1,4 @@
-import { LockKeyError } from '../../../lib/core/errors.js';
+import { LockKeyError } from '../../../lib/core/contract/errors.js';
 import { checkMadeKeys } from '../../../lib/keys/index.js';
 
 describe('checkMadeKeys', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { LockKeyError, LockUsageError } from '../../../lib/core/errors.js';
+import { LockKeyError, LockUsageError } from '../../../lib/core/contract/errors.js';
 import { readPart } from '../../../lib/keys/part.reader.js';
 
 const read = (args: readonly unknown[], path: readonly string[] = [], rest = false): string =>

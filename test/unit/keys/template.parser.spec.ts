@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { LockKeyError } from '../../../lib/core/errors.js';
+import { LockKeyError } from '../../../lib/core/contract/errors.js';
 import { parseTemplate } from '../../../lib/keys/template.parser.js';
 
 const refuse = (fault: string): LockKeyError => new LockKeyError(fault);

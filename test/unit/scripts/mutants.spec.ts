@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { judge, readMutants } from '../../scripts/support/mutants.mjs';
+import { judge, readMutants } from '../../../scripts/support/mutants.mjs';
 
 const MUTANT = { spec: 'test/x.spec.ts', pattern: 'R01 (it counts) … two' };
 

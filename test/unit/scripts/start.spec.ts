@@ -1,6 +1,6 @@
-import { complaintAbout } from '../../scripts/support/node-version.mjs';
-import { innerEnvironment } from '../../scripts/support/npm.mjs';
-import { runNode } from '../support/run-node.js';
+import { complaintAbout } from '../../../scripts/support/node-version.mjs';
+import { innerEnvironment } from '../../../scripts/support/npm.mjs';
+import { runNode } from '../../support/processes/run-node.js';
 
 describe('npm start', () => {
   it('says in one line that npm has swallowed an option', async () => {

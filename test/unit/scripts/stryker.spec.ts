@@ -1,12 +1,12 @@
-import { scores } from '../../scripts/support/stryker.mjs';
+import { scores } from '../../../scripts/support/stryker.mjs';
 
 const file = (...statuses: string[]) => ({ mutants: statuses.map((status) => ({ status })) });
 
 describe('the score of Stryker', () => {
   it('counts per folder what was noticed among what could run', () => {
     const files = {
-      'lib/core/line.ts': file('Killed', 'Timeout', 'Survived'),
-      'lib/core/store.ts': file('NoCoverage', 'RuntimeError', 'CompileError', 'Ignored'),
+      'lib/core/queue/line.ts': file('Killed', 'Timeout', 'Survived'),
+      'lib/core/backend/store.ts': file('NoCoverage', 'RuntimeError', 'CompileError', 'Ignored'),
       'lib/keys/index.ts': file('Killed'),
     };
     expect(scores({ files })).toEqual([
@@ -16,6 +16,6 @@ describe('the score of Stryker', () => {
   });
 
   it('leaves out a folder in which nothing could be changed', () => {
-    expect(scores({ files: { 'lib/core/backend.ts': file('Ignored') } })).toEqual([]);
+    expect(scores({ files: { 'lib/core/contract/backend.ts': file('Ignored') } })).toEqual([]);
   });
 });

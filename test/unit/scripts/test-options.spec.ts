@@ -1,4 +1,4 @@
-import { readTestOptions } from '../../scripts/support/test-options.mjs';
+import { readTestOptions } from '../../../scripts/support/test-options.mjs';
 
 describe('the arguments of npm test', () => {
   it.each([

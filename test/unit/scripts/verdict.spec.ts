@@ -1,4 +1,4 @@
-import { verdict } from '../../scripts/support/verdict.mjs';
+import { verdict } from '../../../scripts/support/verdict.mjs';
 
 const results = (counts: Record<string, number>) => ({
   numPassedTests: 0,

@@ -1,5 +1,5 @@
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
-import type { LockBackend } from '../../../lib/core/backend.js';
+import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import { describeLockBackend } from '../../../lib/testing/index.js';
 import type { Fault } from './fault.js';
 import { FifoStore } from './fifo-store.js';

@@ -1,4 +1,4 @@
-import { type AcquireRequest, type Hold, isBusy, type LockBackend } from '../../../lib/core/backend.js';
+import { type AcquireRequest, type Hold, isBusy, type LockBackend } from '../../../lib/core/contract/backend.js';
 
 /** Turns a sound store into what opens clients of a faulty one. */
 export type Fault = (sound: LockBackend) => () => LockBackend;

@@ -5,7 +5,7 @@ import {
   isBusy,
   type LockBackend,
   type Wish,
-} from '../../../lib/core/backend.js';
+} from '../../../lib/core/contract/backend.js';
 import { freed } from './fault.js';
 
 interface Place {

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import { type Hold, isBusy } from '../../../lib/core/backend.js';
+import { type Hold, isBusy } from '../../../lib/core/contract/backend.js';
 import { memory } from '../../../lib/backends/memory/index.js';
 import { clients, type Faults, granting, holds } from './fault.js';
 

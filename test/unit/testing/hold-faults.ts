@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Hold, isBusy } from '../../../lib/core/backend.js';
-import { deadlineOf } from '../../../lib/core/deadline.js';
+import { type Hold, isBusy } from '../../../lib/core/contract/backend.js';
+import { deadlineOf } from '../../../lib/core/contract/deadline.js';
 import { clients, type Faults, granting, holds, renew } from './fault.js';
 
 export const holdFaults: Faults = {

@@ -1,5 +1,5 @@
-import type { LockBackend } from '../../../lib/core/backend.js';
-import type { MarkStore } from '../../../lib/core/marks.js';
+import type { LockBackend } from '../../../lib/core/contract/backend.js';
+import type { MarkStore } from '../../../lib/core/contract/marks.js';
 import { clients, type Fault, type Faults } from './fault.js';
 
 /** Clients whose marks are sound but for what changes. */

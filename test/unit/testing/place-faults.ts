@@ -1,4 +1,4 @@
-import type { LockBackend } from '../../../lib/core/backend.js';
+import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import { clients, type Fault, type Faults, granting } from './fault.js';
 import { PlaceStore } from './place-store.js';
 

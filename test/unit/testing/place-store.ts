@@ -7,7 +7,7 @@ import {
   type LockBackend,
   type ReleaseRequest,
   type Wish,
-} from '../../../lib/core/backend.js';
+} from '../../../lib/core/contract/backend.js';
 import { freed } from './fault.js';
 
 /** A store that does not wait, with places for those who do: a release grants the key to the next one. */

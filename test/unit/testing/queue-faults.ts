@@ -1,7 +1,13 @@
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../../../lib/core/backend.js';
-import { deadlineOf } from '../../../lib/core/deadline.js';
+import {
+  type AcquireRequest,
+  type Busy,
+  type Hold,
+  isBusy,
+  type LockBackend,
+} from '../../../lib/core/contract/backend.js';
+import { deadlineOf } from '../../../lib/core/contract/deadline.js';
 import { clients, type Fault, type Faults, granting, holds, renew } from './fault.js';
 import { FifoStore } from './fifo-store.js';
 

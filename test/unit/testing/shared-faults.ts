@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { AcquireRequest, Hold, LockBackend } from '../../../lib/core/backend.js';
+import type { AcquireRequest, Hold, LockBackend } from '../../../lib/core/contract/backend.js';
 import { clients, type Fault, type Faults, freed, granting, never, renew } from './fault.js';
 
 /** Clients that share keys soundly but for what changes. */

@@ -1,6 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Hold, LockBackend } from '../../../lib/core/backend.js';
+import type { Hold, LockBackend } from '../../../lib/core/contract/backend.js';
 import { clients, type Fault, type Faults, freed, granting, never } from './fault.js';
 
 /** A store that takes some keys for each other. */

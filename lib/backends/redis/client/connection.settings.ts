@@ -1,5 +1,5 @@
 import type { ClusterOptions, RedisOptions } from 'ioredis';
-import { OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
+import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 
 /**
  * For the connections that we open. Commands fail rather than queue while the server is away: a lock that is granted

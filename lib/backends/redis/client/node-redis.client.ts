@@ -1,4 +1,4 @@
-import { OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
+import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { reconnectIn } from './connection.settings.js';
 import type { RedisClient } from './redis.client.js';
 

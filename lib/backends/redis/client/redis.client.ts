@@ -1,4 +1,4 @@
-import type { ScriptClient } from './run-script.js';
+import type { ScriptClient } from '../protocol/run-script.js';
 
 /** Takes whatever the event comes with: only types of methods let a listener say what that is. */
 type Listener = { hear(...args: unknown[]): void }['hear'];

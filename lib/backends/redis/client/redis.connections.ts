@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
-import type { Lane } from './lock.operations.js';
+import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
+import type { Lane } from '../protocol/lock.operations.js';
 import { ReadyClient } from './ready.client.js';
 import type { RedisClient } from './redis.client.js';
 import { ReplicatedClient } from './replicated.client.js';

@@ -1,5 +1,5 @@
 import { isNativeError } from 'node:util/types';
-import { LockBackendError } from '../../core/errors.js';
+import { LockBackendError } from '../../../core/contract/errors.js';
 
 /** Replies of a server that may well do the same a moment later: it loads, fails over, migrates a slot. */
 const PASSING = /^(LOADING|READONLY|MASTERDOWN|NOREPLICAS|CLUSTERDOWN|TRYAGAIN|MOVED|ASK|BUSY) /;

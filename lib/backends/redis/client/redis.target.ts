@@ -1,7 +1,7 @@
 import type { Cluster, Redis, RedisOptions } from 'ioredis';
-import { OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
-import { checkDriver } from '../../core/driver-package.js';
-import { LockOptionsError } from '../../core/errors.js';
+import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
+import { checkDriver } from '../../../core/backend/driver-package.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
 import { CONNECTION_SETTINGS } from './connection.settings.js';
 import { mended } from './driver.faults.js';
 import { isNodeRedis, type NodeRedis, NodeRedisClient } from './node-redis.client.js';

@@ -1,6 +1,6 @@
 import type { RedisOptions } from 'ioredis';
-import { LockOptionsError } from '../../core/errors.js';
-import { decoded, hostAndPort } from '../../core/url-text.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
+import { decoded, hostAndPort } from '../../../core/backend/url-text.js';
 import { CLUSTER_SETTINGS, CONNECTION_SETTINGS } from './connection.settings.js';
 import { mended } from './driver.faults.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';

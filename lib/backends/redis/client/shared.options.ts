@@ -1,4 +1,4 @@
-import { LockOptionsError } from '../../core/errors.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
 
 /** What holds for one server as well as for several. */
 export interface SharedOptions {

@@ -1,9 +1,9 @@
-import { AlarmClock } from '../../core/alarm-clock.js';
-import { systemClock } from '../../core/clock.js';
-import { OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
-import { Fifo, type FifoEntry } from '../../core/fifo.js';
-import { YoungMap } from '../../core/young-map.js';
-import { isRefusal } from './redis.errors.js';
+import { AlarmClock } from '../../../core/util/alarm-clock.js';
+import { systemClock } from '../../../core/util/clock.js';
+import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
+import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';
+import { YoungMap } from '../../../core/util/young-map.js';
+import { isRefusal } from '../client/redis.errors.js';
 import { type Reply, runScript, type ScriptClient } from './run-script.js';
 
 /** One operation of the script: its name and arguments, and the keys it needs. */

@@ -1,4 +1,4 @@
-import { LockKeyError } from '../../core/errors.js';
+import { LockKeyError } from '../../../core/contract/errors.js';
 
 /** Where the parts of one lock are. */
 export interface KeyNames {

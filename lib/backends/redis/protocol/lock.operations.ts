@@ -1,9 +1,9 @@
-import type { AcquireRequest, ReleaseRequest } from '../../core/backend.js';
+import type { AcquireRequest, ReleaseRequest } from '../../../core/contract/backend.js';
 import { Batcher, type Operation } from './batcher.js';
 import { type Block, type LockValue, readLockValue } from './block.js';
 import type { KeyNames } from './key-names.js';
 import type { Reply, ScriptClient } from './run-script.js';
-import { isCrossSlot, isUnstable, redisError } from './redis.errors.js';
+import { isCrossSlot, isUnstable, redisError } from '../client/redis.errors.js';
 import { isSharer } from './sharer.js';
 
 export interface Refused {

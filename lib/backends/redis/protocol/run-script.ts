@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { SOURCE } from './lock.script.js';
+import { SOURCE } from '../lua/lock.script.js';
 
 /** Of one operation: `1` done, `0` not, `-` the server refused a command; then a space and what there is to say. */
 export type Reply = string;

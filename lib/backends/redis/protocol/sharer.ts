@@ -1,4 +1,4 @@
-import type { AcquireRequest } from '../../core/backend.js';
+import type { AcquireRequest } from '../../../core/contract/backend.js';
 
 /**
  * The name under which a request is known to Redis. One that shares the key says so in it, with the number of permits that it names:

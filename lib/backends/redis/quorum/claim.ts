@@ -1,7 +1,7 @@
-import { type AcquireRequest, type Busy, isBusy } from '../../../core/backend.js';
-import { deadlineOf, driftMs } from '../../../core/deadline.js';
-import { LockBackendError } from '../../../core/errors.js';
-import type { Block } from '../block.js';
+import { type AcquireRequest, type Busy, isBusy } from '../../../core/contract/backend.js';
+import { deadlineOf, driftMs } from '../../../core/contract/deadline.js';
+import { LockBackendError } from '../../../core/contract/errors.js';
+import type { Block } from '../protocol/block.js';
 import { Member } from './member.js';
 import { QuorumHold } from './quorum.hold.js';
 import { collided, LONGEST_ROUND_MS, type Quorum } from './quorum.js';

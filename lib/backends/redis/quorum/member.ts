@@ -1,6 +1,6 @@
-import type { AcquireRequest, ReleaseRequest } from '../../../core/backend.js';
-import type { Block } from '../block.js';
-import type { Answer } from '../lock.operations.js';
+import type { AcquireRequest, ReleaseRequest } from '../../../core/contract/backend.js';
+import type { Block } from '../protocol/block.js';
+import type { Answer } from '../protocol/lock.operations.js';
 import type { QuorumNode } from './quorum.node.js';
 
 /**

@@ -1,4 +1,4 @@
-import { watchdog } from '../../../core/watchdog.js';
+import { watchdog } from '../../../core/util/watchdog.js';
 
 /** What one of those that were asked has said so far; `undefined`: nothing. */
 export type Vote<T> = { readonly answer: T } | { readonly failure: unknown } | undefined;

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import type { AcquireRequest, Busy, Hold, LockBackend } from '../../../core/backend.js';
+import type { AcquireRequest, Busy, Hold, LockBackend } from '../../../core/contract/backend.js';
 import { claim } from './claim.js';
 import { Quorum } from './quorum.js';
 import type { QuorumNode } from './quorum.node.js';

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { isLockError, LockBackendError } from '../../../core/errors.js';
+import { isLockError, LockBackendError } from '../../../core/contract/errors.js';
 
 const { isNativeError } = types;
 

@@ -1,9 +1,9 @@
 import * as ioredis from 'ioredis';
-import type { LockBackend } from '../../../core/backend.js';
-import { checkKnown } from '../../../core/check-known.js';
-import { LockOptionsError } from '../../../core/errors.js';
-import { type RedisTarget, sourceOf, TARGETS } from '../redis.target.js';
-import { readShared, SHARED_OPTIONS, type SharedOptions } from '../shared.options.js';
+import type { LockBackend } from '../../../core/contract/backend.js';
+import { checkKnown } from '../../../core/contract/check-known.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
+import { type RedisTarget, sourceOf, TARGETS } from '../client/redis.target.js';
+import { readShared, SHARED_OPTIONS, type SharedOptions } from '../client/shared.options.js';
 import { QuorumBackend } from './quorum.backend.js';
 import { QuorumNode } from './quorum.node.js';
 

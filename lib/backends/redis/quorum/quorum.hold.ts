@@ -1,6 +1,6 @@
-import type { Hold, ReleaseRequest } from '../../../core/backend.js';
-import { deadlineOf } from '../../../core/deadline.js';
-import type { Block } from '../block.js';
+import type { Hold, ReleaseRequest } from '../../../core/contract/backend.js';
+import { deadlineOf } from '../../../core/contract/deadline.js';
+import type { Block } from '../protocol/block.js';
 import type { Member } from './member.js';
 import type { Quorum } from './quorum.js';
 import type { StandBack } from './stand-back.js';

@@ -1,12 +1,12 @@
-import type { AcquireRequest, ReleaseRequest } from '../../../core/backend.js';
-import { isLockError } from '../../../core/errors.js';
-import type { Block } from '../block.js';
-import { keyNames, type KeyNames } from '../key-names.js';
-import { type Answer, LockOperations } from '../lock.operations.js';
+import type { AcquireRequest, ReleaseRequest } from '../../../core/contract/backend.js';
+import { isLockError } from '../../../core/contract/errors.js';
+import type { Block } from '../protocol/block.js';
+import { keyNames, type KeyNames } from '../protocol/key-names.js';
+import { type Answer, LockOperations } from '../protocol/lock.operations.js';
 import { checkUp, PROBE } from '../redis.checkup.js';
-import type { RedisClient } from '../redis.client.js';
-import { type ClientSource, RedisConnections } from '../redis.connections.js';
-import { redisError } from '../redis.errors.js';
+import type { RedisClient } from '../client/redis.client.js';
+import { type ClientSource, RedisConnections } from '../client/redis.connections.js';
+import { redisError } from '../client/redis.errors.js';
 import { NodeFailure } from './quorum.errors.js';
 import { Unsettled } from './unsettled.js';
 

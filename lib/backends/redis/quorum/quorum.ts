@@ -1,6 +1,6 @@
-import type { Busy } from '../../../core/backend.js';
-import { OPERATION_TIMEOUT_MS } from '../../../core/deadline.js';
-import type { Answer } from '../lock.operations.js';
+import type { Busy } from '../../../core/contract/backend.js';
+import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
+import type { Answer } from '../protocol/lock.operations.js';
 import { answered, failed, poll, type Vote } from './poll.js';
 import { tooFewAnswers } from './quorum.errors.js';
 import type { QuorumNode } from './quorum.node.js';

@@ -1,4 +1,4 @@
-import { systemClock } from '../../../core/clock.js';
+import { systemClock } from '../../../core/util/clock.js';
 
 /** How long a process may go on taking a key before others, who look only now and then, have a chance. */
 const TENURE_MS = 25;

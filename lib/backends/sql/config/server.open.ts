@@ -1,7 +1,7 @@
-import type { LockBackend } from '../../core/backend.js';
-import { checkKnown } from '../../core/check-known.js';
-import { LockOptionsError } from '../../core/errors.js';
-import type { DriverOptions } from './server.js';
+import type { LockBackend } from '../../../core/contract/backend.js';
+import { checkKnown } from '../../../core/contract/check-known.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
+import type { DriverOptions } from '../pool/server.js';
 import {
   type Server,
   SERVER_SETTINGS,
@@ -9,7 +9,7 @@ import {
   type ServerEngine,
   type ServerOwnOptions,
 } from './server.options.js';
-import { SqlBackend } from './sql.backend.js';
+import { SqlBackend } from '../sql.backend.js';
 import { type ReadUrl, readServerUrl } from './sql.url.js';
 
 /** Options of a store that its driver itself opens: one of `url` and `pool`, and our own. */

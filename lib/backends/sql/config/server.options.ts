@@ -1,11 +1,11 @@
-import { LockOptionsError } from '../../core/errors.js';
-import { checkedTable } from '../../sql/table-name.js';
-import type { Dialect } from './lock-table.js';
-import { MysqlDialect } from './mysql/mysql.dialect.js';
-import type { Mysql2Pool } from './mysql/mysql.pool.js';
-import { PostgresDialect } from './postgres/postgres.dialect.js';
-import type { PgPool } from './postgres/postgres.pool.js';
-import type { OpenPool } from './server.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
+import { checkedTable } from '../../../sql-common/table-name.js';
+import type { Dialect } from '../table/lock-table.js';
+import { MysqlDialect } from '../mysql/mysql.dialect.js';
+import type { Mysql2Pool } from '../mysql/mysql.pool.js';
+import { PostgresDialect } from '../postgres/postgres.dialect.js';
+import type { PgPool } from '../postgres/postgres.pool.js';
+import type { OpenPool } from '../pool/server.js';
 
 /** MariaDB is a MySQL here. */
 export type ServerEngine = 'postgres' | 'mysql';

@@ -1,4 +1,4 @@
-import { checkDriver, type Needed } from '../../core/driver-package.js';
+import { checkDriver, type Needed } from '../../../core/backend/driver-package.js';
 
 const TYPEORM = { least: '0.3.0' };
 

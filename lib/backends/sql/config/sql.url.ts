@@ -1,7 +1,7 @@
-import { checkKnown } from '../../core/check-known.js';
-import { LockOptionsError } from '../../core/errors.js';
-import { decoded } from '../../core/url-text.js';
-import type { DriverOptions } from './server.js';
+import { checkKnown } from '../../../core/contract/check-known.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
+import { decoded } from '../../../core/backend/url-text.js';
+import type { DriverOptions } from '../pool/server.js';
 import { SERVER_SETTINGS, type ServerEngine, type ServerOwnOptions } from './server.options.js';
 import { TLS_PARAMETERS, tlsOf } from './url.tls.js';
 

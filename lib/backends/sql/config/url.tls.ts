@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { LockOptionsError } from '../../core/errors.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
 
 type Query = Readonly<Record<string, string>>;
 

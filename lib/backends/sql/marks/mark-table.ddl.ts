@@ -1,5 +1,5 @@
-import { engineNamed, quoted, type SqlEngine, type SqlEngineName } from '../../../sql/engine.js';
-import { checkedTable } from '../../../sql/table-name.js';
+import { engineNamed, quoted, type SqlEngine, type SqlEngineName } from '../../../sql-common/engine.js';
+import { checkedTable } from '../../../sql-common/table-name.js';
 import { mysqlMarks } from '../mysql/mysql.statements.js';
 import { postgresMarks } from '../postgres/postgres.statements.js';
 import { sqliteMarks } from '../sqlite/sqlite.statements.js';

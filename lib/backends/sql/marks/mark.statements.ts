@@ -1,4 +1,4 @@
-import { SLICE } from '../lock-row.js';
+import { SLICE } from '../table/lock-row.js';
 
 /** What differs from engine to engine. */
 export interface MarkDialect {

@@ -1,4 +1,4 @@
-import type { MarkStore, ReadMark } from '../../../core/marks.js';
+import type { MarkStore, ReadMark } from '../../../core/contract/marks.js';
 import { Janitor } from '../janitor.js';
 import type { Operate } from '../sql.hold.js';
 

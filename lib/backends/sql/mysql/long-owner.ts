@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { SHARED } from '../lock-row.js';
+import { SHARED } from '../table/lock-row.js';
 
 /** What the column of the lock table takes. */
 export const COLUMN_LENGTH = 64;

@@ -1,7 +1,7 @@
-import { Batches, type BatchStatement } from '../batches.js';
-import { driverErrorOf } from '../diagnosis.js';
-import type { Lanes } from '../lanes.js';
-import { type Grant, grantOf, type Sent } from '../lock-table.js';
+import { Batches, type BatchStatement } from '../pool/batches.js';
+import { driverErrorOf } from '../../../sql-common/diagnosis.js';
+import type { Lanes } from '../pool/lanes.js';
+import { type Grant, grantOf, type Sent } from '../table/lock-table.js';
 import type { MysqlPool } from './mysql.pool.js';
 import { mariadbBatchStatements } from './mysql.statements.js';
 

@@ -1,5 +1,5 @@
 import mysql2 from 'mysql2';
-import type { LockBackend } from '../../../core/backend.js';
+import type { LockBackend } from '../../../core/contract/backend.js';
 import { type MysqlOptions, openMysql } from './mysql.options.js';
 
 /**

@@ -1,7 +1,7 @@
-import type { LockBackend } from '../../../core/backend.js';
-import { openServer, type ServerSource } from '../server.open.js';
-import type { ServerOwnOptions } from '../server.options.js';
-import { checkOwnDriver } from '../sql.drivers.js';
+import type { LockBackend } from '../../../core/contract/backend.js';
+import { openServer, type ServerSource } from '../config/server.open.js';
+import type { ServerOwnOptions } from '../config/server.options.js';
+import { checkOwnDriver } from '../config/sql.drivers.js';
 import { type Mysql2, mysql2Pool, wayOfMysqlPool } from './mysql2.driver.js';
 
 /** The part of a pool of mysql2 by which it is known, with callbacks or with promises. */

@@ -1,7 +1,7 @@
-import { systemClock } from '../../../core/clock.js';
-import type { Sent } from '../lock-table.js';
-import { DRIVER_TIMEOUT_MS } from '../server.js';
-import { diagnoseMysql } from './mysql.diagnosis.js';
+import { systemClock } from '../../../core/util/clock.js';
+import type { Sent } from '../table/lock-table.js';
+import { DRIVER_TIMEOUT_MS } from '../pool/server.js';
+import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 
 /** How long connections may take to say goodbye. */
 const GOODBYE_MS = 500;

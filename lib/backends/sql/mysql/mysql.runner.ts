@@ -1,5 +1,5 @@
-import type { Lane, Lanes } from '../lanes.js';
-import { type Grant, grantOf, type Row, type Sent } from '../lock-table.js';
+import type { Lane, Lanes } from '../pool/lanes.js';
+import { type Grant, grantOf, type Row, type Sent } from '../table/lock-table.js';
 import type { MysqlPool } from './mysql.pool.js';
 import type { mysqlStatements } from './mysql.statements.js';
 

@@ -1,7 +1,7 @@
-import { OvertakenError } from '../diagnosis.js';
-import type { Lane } from '../lanes.js';
-import { IDLE_MS } from '../lock-row.js';
-import type { Grant, Holders, NextHolders, SharingTable, Standing } from '../lock-table.js';
+import { OvertakenError } from '../../../sql-common/diagnosis.js';
+import type { Lane } from '../pool/lanes.js';
+import { IDLE_MS } from '../table/lock-row.js';
+import type { Grant, Holders, NextHolders, SharingTable, Standing } from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
 import { columnOf, isElsewhere, isLong, markOf } from './long-owner.js';
 import { type MysqlRunner, ROUNDS, rowOf } from './mysql.runner.js';

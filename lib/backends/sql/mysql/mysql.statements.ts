@@ -13,7 +13,7 @@ import {
   SHARED_WORD,
   SLICE,
   togetherUntil,
-} from '../lock-row.js';
+} from '../table/lock-row.js';
 
 /** By the clock of the server in UTC, whatever the time zone of the session. */
 const NOW_US = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))`;

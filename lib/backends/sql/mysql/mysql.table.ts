@@ -1,5 +1,5 @@
-import { ContendedKeys } from '../contended-keys.js';
-import { NEXT } from '../lock-row.js';
+import { ContendedKeys } from '../pool/contended-keys.js';
+import { NEXT } from '../table/lock-row.js';
 import {
   type Grant,
   type Listener,
@@ -9,10 +9,10 @@ import {
   type Row,
   type Sent,
   type Word,
-} from '../lock-table.js';
+} from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
-import { wordIn } from '../polling.js';
-import { aheadOf, hasQueue } from '../queue.js';
+import { wordIn } from '../waiting/polling.js';
+import { aheadOf, hasQueue } from '../table/queue.js';
 import type { MariadbBatches } from './mariadb.batches.js';
 import { type MysqlRunner, ROUNDS, rowOf } from './mysql.runner.js';
 import { MysqlSharingTable } from './mysql.sharing-table.js';

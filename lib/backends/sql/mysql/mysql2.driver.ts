@@ -1,6 +1,6 @@
-import { LockOptionsError } from '../../../core/errors.js';
-import type { DriverOptions, OpenPool } from '../server.js';
-import { checkNameIsChecked } from '../sql.drivers.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
+import type { DriverOptions, OpenPool } from '../pool/server.js';
+import { checkNameIsChecked } from '../config/sql.drivers.js';
 import type { Mysql2Pool } from './mysql.pool.js';
 
 /** The package `mysql2`. It is handed in, so that nobody needs it for the locks of another store. */

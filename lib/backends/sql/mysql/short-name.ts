@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { NEXT } from '../lock-row.js';
+import { NEXT } from '../table/lock-row.js';
 import { COLUMN_LENGTH } from './long-owner.js';
 
 /** 60 bits: two waiters of one key never have the same name. */

@@ -1,4 +1,4 @@
-import { systemClock } from '../../core/clock.js';
+import { systemClock } from '../../../core/util/clock.js';
 import type { Lane, Lanes } from './lanes.js';
 
 /** A larger batch saves little more, and keeps its rows locked for longer. */

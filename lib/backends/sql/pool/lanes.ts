@@ -1,6 +1,6 @@
-import { systemClock } from '../../core/clock.js';
-import { LockBackendError } from '../../core/errors.js';
-import { Fifo, type FifoEntry } from '../../core/fifo.js';
+import { systemClock } from '../../../core/util/clock.js';
+import { LockBackendError } from '../../../core/contract/errors.js';
+import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';
 
 /** Holders renew and give back; seekers ask, look and poll. */
 export type Lane = 'holder' | 'seeker';

@@ -1,6 +1,6 @@
-import { OPERATION_TIMEOUT_MS } from '../../core/deadline.js';
-import { LockBackendError } from '../../core/errors.js';
-import { driverErrorOf } from './diagnosis.js';
+import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
+import { LockBackendError } from '../../../core/contract/errors.js';
+import { driverErrorOf } from '../../../sql-common/diagnosis.js';
 
 /** Options of a driver, by the names that the driver has for them. */
 export type DriverOptions = Readonly<Record<string, unknown>>;

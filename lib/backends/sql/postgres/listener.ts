@@ -1,4 +1,4 @@
-import { DRIVER_TIMEOUT_MS } from '../server.js';
+import { DRIVER_TIMEOUT_MS } from '../pool/server.js';
 import type { PgClient, PgPool } from './postgres.pool.js';
 
 /**

@@ -1,5 +1,5 @@
-import { LockOptionsError } from '../../../core/errors.js';
-import type { DriverOptions, OpenPool } from '../server.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
+import type { DriverOptions, OpenPool } from '../pool/server.js';
 import type { PgPool } from './postgres.pool.js';
 
 /** The package `pg`. It is handed in, so that nobody needs it for the locks of another store. */

@@ -1,5 +1,5 @@
-import type { BatchStatement } from '../batches.js';
-import { driverErrorOf } from '../diagnosis.js';
+import type { BatchStatement } from '../pool/batches.js';
+import { driverErrorOf } from '../../../sql-common/diagnosis.js';
 import type { SentResult } from './postgres.pool.js';
 
 /** Classes of SQLSTATE that prove that the statement did nothing: bad data, a conflict, SQL that the server does not know. */

@@ -1,12 +1,12 @@
-import { LockBackendError } from '../../../core/errors.js';
-import { quoted } from '../../../sql/engine.js';
-import { Lanes } from '../lanes.js';
-import type { Dialect, LockTable } from '../lock-table.js';
+import { LockBackendError } from '../../../core/contract/errors.js';
+import { quoted } from '../../../sql-common/engine.js';
+import { Lanes } from '../pool/lanes.js';
+import type { Dialect, LockTable } from '../table/lock-table.js';
 import { markTableName } from '../marks/mark-table.name.js';
 import { markStatements, ddlOfMarks } from '../marks/mark.statements.js';
 import { MarkTable } from '../marks/mark.table.js';
-import { DRIVER_TIMEOUT_MS, orClose, prepareTable, type Run, type ServerSettings } from '../server.js';
-import { diagnosePostgres } from './postgres.diagnosis.js';
+import { DRIVER_TIMEOUT_MS, orClose, prepareTable, type Run, type ServerSettings } from '../pool/server.js';
+import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
 import { listenerAt } from './listener.js';
 import { type PgClient, type PgPool, PreparedStatements, send } from './postgres.pool.js';
 import { lockTableDdl, postgresMarks, postgresStatements } from './postgres.statements.js';

@@ -1,5 +1,5 @@
 import pg from 'pg';
-import type { LockBackend } from '../../../core/backend.js';
+import type { LockBackend } from '../../../core/contract/backend.js';
 import { openPostgres, type PostgresOptions } from './postgres.options.js';
 
 /**

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { systemClock } from '../../../core/clock.js';
-import type { Sent } from '../lock-table.js';
+import { systemClock } from '../../../core/util/clock.js';
+import type { Sent } from '../table/lock-table.js';
 
 /** The part of pg's pool that locks use. */
 export interface PgPool {

@@ -13,7 +13,7 @@ import {
   SHARED_WORD,
   SLICE,
   togetherUntil,
-} from '../lock-row.js';
+} from '../table/lock-row.js';
 
 /** Milliseconds and µs since the epoch as they are at this moment; `now()` would stand still in a transaction. */
 const NOW_US = '(extract(epoch FROM clock_timestamp()) * 1000000)::bigint';

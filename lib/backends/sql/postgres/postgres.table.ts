@@ -1,6 +1,6 @@
-import { Batches, type Values } from '../batches.js';
-import { ContendedKeys } from '../contended-keys.js';
-import type { Lane, Lanes } from '../lanes.js';
+import { Batches, type Values } from '../pool/batches.js';
+import { ContendedKeys } from '../pool/contended-keys.js';
+import type { Lane, Lanes } from '../pool/lanes.js';
 import {
   type Grant,
   grantOf,
@@ -16,11 +16,11 @@ import {
   type Standing,
   type Wake,
   type Word,
-} from '../lock-table.js';
+} from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
-import { NEXT } from '../lock-row.js';
-import { aheadOf, hasQueue } from '../queue.js';
-import { keyHash } from '../wakes.js';
+import { NEXT } from '../table/lock-row.js';
+import { aheadOf, hasQueue } from '../table/queue.js';
+import { keyHash } from '../waiting/wakes.js';
 import { postgresBatch, type SentRow } from './postgres.batch.js';
 import type { PgPool, PreparedStatements, SentResult } from './postgres.pool.js';
 import type { postgresStatements } from './postgres.statements.js';

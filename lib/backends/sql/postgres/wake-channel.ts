@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { type ClockTimer, systemClock } from '../../../core/clock.js';
-import { jittered } from '../back-off.js';
-import type { Listener } from '../lock-table.js';
-import { Wakes } from '../wakes.js';
+import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
+import { jittered } from '../../../sql-common/back-off.js';
+import type { Listener } from '../table/lock-table.js';
+import { Wakes } from '../waiting/wakes.js';
 import type { PgClient } from './postgres.pool.js';
 
 /** How long the connection stays when nobody waits any more: hot keys are waited for again at once. */

@@ -1,10 +1,10 @@
-import type { AcquireRequest, Busy, Hold } from '../../../core/backend.js';
-import { systemClock } from '../../../core/clock.js';
-import { OPERATION_TIMEOUT_MS } from '../../../core/deadline.js';
-import { OvertakenError } from '../diagnosis.js';
-import { isGrant } from '../lock-table.js';
+import type { AcquireRequest, Busy, Hold } from '../../../core/contract/backend.js';
+import { systemClock } from '../../../core/util/clock.js';
+import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
+import { OvertakenError } from '../../../sql-common/diagnosis.js';
+import { isGrant } from '../table/lock-table.js';
 import type { Operate } from '../sql.hold.js';
-import type { StandBack } from '../stand-back.js';
+import type { StandBack } from '../waiting/stand-back.js';
 import { type Share, ShareHold } from './share.hold.js';
 import { Change, type Draft, type SharedRows } from './shared-rows.js';
 import { closedMs, firstSharer, givesWayMs } from './sharers.js';

@@ -1,9 +1,9 @@
-import type { AcquireRequest, Hold, ReleaseRequest } from '../../../core/backend.js';
-import { systemClock } from '../../../core/clock.js';
-import { deadlineOf, renewTimeoutMs } from '../../../core/deadline.js';
-import type { Sent } from '../lock-table.js';
+import type { AcquireRequest, Hold, ReleaseRequest } from '../../../core/contract/backend.js';
+import { systemClock } from '../../../core/util/clock.js';
+import { deadlineOf, renewTimeoutMs } from '../../../core/contract/deadline.js';
+import type { Sent } from '../table/lock-table.js';
 import type { Operate } from '../sql.hold.js';
-import type { StandBack } from '../stand-back.js';
+import type { StandBack } from '../waiting/stand-back.js';
 import { Change, type SharedRows } from './shared-rows.js';
 
 /** What one process is granted of a key that others hold, too. */

@@ -1,8 +1,8 @@
-import { systemClock } from '../../../core/clock.js';
-import { pause } from '../back-off.js';
-import { OvertakenError } from '../diagnosis.js';
-import type { Lane } from '../lanes.js';
-import type { LockTable, Standing } from '../lock-table.js';
+import { systemClock } from '../../../core/util/clock.js';
+import { pause } from '../../../sql-common/back-off.js';
+import { OvertakenError } from '../../../sql-common/diagnosis.js';
+import type { Lane } from '../pool/lanes.js';
+import type { LockTable, Standing } from '../table/lock-table.js';
 import { Sharers } from './sharers.js';
 
 const FEW = 8;

@@ -1,6 +1,6 @@
-import { systemClock } from '../../../core/clock.js';
-import type { Holders, Standing } from '../lock-table.js';
-import { SHARED } from '../lock-row.js';
+import { systemClock } from '../../../core/util/clock.js';
+import type { Holders, Standing } from '../table/lock-table.js';
+import { SHARED } from '../table/lock-row.js';
 
 /** One of those who hold a key together. */
 interface Sharer {

@@ -1,8 +1,8 @@
-import { systemClock } from '../../../core/clock.js';
-import { LEFT_AGAIN_MS, LONGEST_PLACE_WORD_MS } from '../lock-row.js';
-import type { Standing, Word } from '../lock-table.js';
+import { systemClock } from '../../../core/util/clock.js';
+import { LEFT_AGAIN_MS, LONGEST_PLACE_WORD_MS } from '../table/lock-row.js';
+import type { Standing, Word } from '../table/lock-table.js';
 import type { Operate } from '../sql.hold.js';
-import type { Waiting } from '../until-free.js';
+import type { Waiting } from '../waiting/until-free.js';
 import { closedMs, givesWayMs, Sharers } from './sharers.js';
 
 /** So long the first word of who waits for a place lasts. A word outlives its waiter, and slows the others down until it ends. */

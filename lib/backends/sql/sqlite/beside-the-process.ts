@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { isMissing } from '../../../core/driver-package.js';
-import type { SqliteDriver } from './sqlite.driver.js';
+import { isMissing } from '../../../core/backend/driver-package.js';
+import type { SqliteDriver } from './engines/sqlite.driver.js';
 
 /**
  * Loads a driver from the folder in which the process was started, after an import of ours has failed. TypeORM looks there,

@@ -1,10 +1,10 @@
 import { access } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { Awaitable } from '../awaitable.js';
-import type { Dialect, LockTable } from '../lock-table.js';
-import { diagnoseSqlite } from './sqlite.diagnosis.js';
-import { installedEngine } from './sqlite.engines.js';
-import type { SqliteEngine, SqliteHandle } from './sqlite.handle.js';
+import type { Awaitable } from '../table/awaitable.js';
+import type { Dialect, LockTable } from '../table/lock-table.js';
+import { diagnoseSqlite } from '../../../sql-common/sqlite.diagnosis.js';
+import { installedEngine } from './engines/sqlite.engines.js';
+import type { SqliteEngine, SqliteHandle } from './engines/sqlite.handle.js';
 import { lockTableDdl } from './sqlite.statements.js';
 import { sqliteMarkTable } from './sqlite.marks.js';
 import { SqliteTable } from './sqlite.table.js';

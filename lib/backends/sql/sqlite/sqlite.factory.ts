@@ -1,4 +1,4 @@
-import type { LockBackend } from '../../../core/backend.js';
+import type { LockBackend } from '../../../core/contract/backend.js';
 import { openSqlite, type SqliteOptions } from './sqlite.options.js';
 
 /**

@@ -1,8 +1,8 @@
-import { quoted } from '../../../sql/engine.js';
+import { quoted } from '../../../sql-common/engine.js';
 import { markTableName } from '../marks/mark-table.name.js';
 import { type MarkStatement, markStatements, ddlOfMarks } from '../marks/mark.statements.js';
 import { MarkTable } from '../marks/mark.table.js';
-import type { SqliteHandle, SqliteStatement } from './sqlite.handle.js';
+import type { SqliteHandle, SqliteStatement } from './engines/sqlite.handle.js';
 import { sqliteMarks } from './sqlite.statements.js';
 
 const READS: ReadonlySet<MarkStatement> = new Set(['read', 'slice']);

@@ -1,9 +1,9 @@
-import type { LockBackend } from '../../../core/backend.js';
-import { LockOptionsError } from '../../../core/errors.js';
-import { checkKnown } from '../../../core/check-known.js';
+import type { LockBackend } from '../../../core/contract/backend.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
+import { checkKnown } from '../../../core/contract/check-known.js';
 import { SqlBackend } from '../sql.backend.js';
 import { SqliteDialect } from './sqlite.dialect.js';
-import { checkedTable } from '../../../sql/table-name.js';
+import { checkedTable } from '../../../sql-common/table-name.js';
 
 export interface SqliteOptions {
   /** Path of the lock file, best one that holds nothing else; made when missing, its folder is not. On a local disk. */

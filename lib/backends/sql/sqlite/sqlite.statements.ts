@@ -9,7 +9,7 @@ import {
   ownerLeft,
   SLICE,
   togetherUntil,
-} from '../lock-row.js';
+} from '../table/lock-row.js';
 
 /** Milliseconds since the epoch by the database's clock; the same throughout one statement. */
 const NOW = `CAST(unixepoch('subsec') * 1000 + 0.5 AS INTEGER)`;

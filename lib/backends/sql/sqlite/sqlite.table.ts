@@ -1,4 +1,4 @@
-import { systemClock } from '../../../core/clock.js';
+import { systemClock } from '../../../core/util/clock.js';
 import type {
   Grant,
   Holders,
@@ -11,10 +11,10 @@ import type {
   Sent,
   Standing,
   Word,
-} from '../lock-table.js';
+} from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
-import type { SqliteHandle, SqliteStatement, SqliteValue } from './sqlite.handle.js';
-import { wordIn } from '../polling.js';
+import type { SqliteHandle, SqliteStatement, SqliteValue } from './engines/sqlite.handle.js';
+import { wordIn } from '../waiting/polling.js';
 import { sqliteStatements } from './sqlite.statements.js';
 import type { WakeFiles } from './wake-files.js';
 

@@ -1,6 +1,6 @@
-import type { LockBackend } from '../../../core/backend.js';
-import { LockOptionsError } from '../../../core/errors.js';
-import { decoded } from '../../../core/url-text.js';
+import type { LockBackend } from '../../../core/contract/backend.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
+import { decoded } from '../../../core/backend/url-text.js';
 import { openSqlite } from './sqlite.options.js';
 
 const FORMS = 'sqlite:./locks.db or sqlite:/absolute/locks.db';

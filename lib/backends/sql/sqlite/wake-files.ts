@@ -1,8 +1,8 @@
 import { type FSWatcher, constants, closeSync, mkdirSync, openSync, watch, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ClockTimer, systemClock } from '../../../core/clock.js';
-import type { Listener } from '../lock-table.js';
-import { keyHash, Wakes } from '../wakes.js';
+import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
+import type { Listener } from '../table/lock-table.js';
+import { keyHash, Wakes } from '../waiting/wakes.js';
 
 /** How long the watch stays open when nobody waits any more: hot keys are waited for again at once. */
 const LINGER_MS = 500;

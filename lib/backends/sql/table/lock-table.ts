@@ -4,9 +4,9 @@
  */
 
 import type { Awaitable } from './awaitable.js';
-import type { Diagnosis } from './diagnosis.js';
-import type { Lane } from './lanes.js';
-import type { MarkTable } from './marks/mark.table.js';
+import type { Diagnosis } from '../../../sql-common/diagnosis.js';
+import type { Lane } from '../pool/lanes.js';
+import type { MarkTable } from '../marks/mark.table.js';
 
 /** One SQL engine. */
 export interface Dialect {

@@ -1,5 +1,5 @@
-import { SHARED_WORD } from './lock-row.js';
-import type { Row, Word } from './lock-table.js';
+import { SHARED_WORD } from '../table/lock-row.js';
+import type { Row, Word } from '../table/lock-table.js';
 
 /** How long a word of waiting holds at least. One of a waiter that died is answered for nothing once. */
 export const WANTED_MS = 5_000;

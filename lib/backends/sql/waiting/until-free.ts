@@ -1,8 +1,8 @@
-import { type ClockTimer, systemClock } from '../../core/clock.js';
-import { jittered } from './back-off.js';
-import type { LockTable, Row, Word } from './lock-table.js';
+import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
+import { jittered } from '../../../sql-common/back-off.js';
+import type { LockTable, Row, Word } from '../table/lock-table.js';
 import { Polling, WANTED_MS } from './polling.js';
-import type { Operate } from './sql.hold.js';
+import type { Operate } from '../sql.hold.js';
 
 /** A telling can get lost, and a holder can die: so often a waiter looks by itself. */
 const LOOK_EVERY_MS = 1_000;

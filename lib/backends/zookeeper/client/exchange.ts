@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { watchdog } from '../../core/watchdog.js';
+import { watchdog } from '../../../core/util/watchdog.js';
 import { Frames } from './frames.js';
 import {
   AUTH_FAILED,

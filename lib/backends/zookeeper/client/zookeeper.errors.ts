@@ -1,4 +1,4 @@
-import { isLockError, LockBackendError, type LockError } from '../../core/errors.js';
+import { isLockError, LockBackendError, type LockError } from '../../../core/contract/errors.js';
 import { CODES } from './raw-client.js';
 import { isCut, Refusal } from './refusal.js';
 

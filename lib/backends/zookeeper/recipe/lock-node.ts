@@ -1,5 +1,5 @@
-import type { Wish } from '../../core/backend.js';
-import { component } from './nodes.js';
+import type { Wish } from '../../../core/contract/backend.js';
+import { component } from '../client/nodes.js';
 
 /*
  * The name of a node tells who made it, and in which way the key is wanted: `_c_<id>-lock-<number>` alone, as the nodes of

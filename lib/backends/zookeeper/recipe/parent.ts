@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Wish } from '../../core/backend.js';
-import type { Connection, Created } from './connection.js';
+import type { Wish } from '../../../core/contract/backend.js';
+import type { Connection, Created } from '../client/connection.js';
 import { isOf, type NodeNames } from './lock-node.js';
-import { makePersistent, unlessThere } from './nodes.js';
+import { makePersistent, unlessThere } from '../client/nodes.js';
 import { isAwaited } from './queue.js';
-import { isCut, isRefusal } from './refusal.js';
+import { isCut, isRefusal } from '../client/refusal.js';
 import { remove } from './removal.js';
-import type { Session } from './session.js';
+import type { Session } from '../session/session.js';
 
 /** What all keys of one store have in common. */
 export interface Layout {

@@ -1,5 +1,5 @@
-import type { AcquireRequest } from '../../core/backend.js';
-import type { Connection } from './connection.js';
+import type { AcquireRequest } from '../../../core/contract/backend.js';
+import type { Connection } from '../client/connection.js';
 
 /** How long a request waits: until nobody wants its answer any more. */
 export class Patience {

@@ -1,14 +1,14 @@
-import type { AcquireRequest, Busy, Hold } from '../../core/backend.js';
-import type { Connection, Created } from './connection.js';
+import type { AcquireRequest, Busy, Hold } from '../../../core/contract/backend.js';
+import type { Connection, Created } from '../client/connection.js';
 import { isOf } from './lock-node.js';
 import type { LockParent } from './parent.js';
 import { Patience } from './patience.js';
 import { positionOf } from './queue.js';
-import { isCut } from './refusal.js';
+import { isCut } from '../client/refusal.js';
 import { remove } from './removal.js';
-import type { Session } from './session.js';
-import type { Sessions } from './sessions.js';
-import { zookeeperError } from './zookeeper.errors.js';
+import type { Session } from '../session/session.js';
+import type { Sessions } from '../session/sessions.js';
+import { zookeeperError } from '../client/zookeeper.errors.js';
 import { MAX_TURNS, ZookeeperHold } from './zookeeper.hold.js';
 
 const BUSY: Busy = { busy: true };

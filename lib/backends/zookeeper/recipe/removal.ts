@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isCut, isRefusal } from './refusal.js';
-import type { Session } from './session.js';
-import { zookeeperError } from './zookeeper.errors.js';
+import { isCut, isRefusal } from '../client/refusal.js';
+import type { Session } from '../session/session.js';
+import { zookeeperError } from '../client/zookeeper.errors.js';
 
 /*
  * A deletion whose answer was lost may have been done or not, and one that was refused for the moment has to be done: it is

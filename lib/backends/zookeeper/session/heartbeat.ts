@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import type { Connection } from './connection.js';
-import { makePersistent } from './nodes.js';
-import { isRefusal } from './refusal.js';
+import type { Connection } from '../client/connection.js';
+import { makePersistent } from '../client/nodes.js';
+import { isRefusal } from '../client/refusal.js';
 
 /** Holds the node of every session, under a name that no key can have. */
 const FOLDER = '%sessions';

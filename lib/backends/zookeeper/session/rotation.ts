@@ -1,4 +1,4 @@
-import type { Server } from './raw-client.js';
+import type { Server } from '../client/raw-client.js';
 
 const SHORTEST_PAUSE_MS = 20;
 /** An election takes some hundred ms: who pauses for longer doubles what it costs. */

@@ -1,5 +1,5 @@
-import type { Connection } from './connection.js';
-import type { Refusal } from './refusal.js';
+import type { Connection } from '../client/connection.js';
+import type { Refusal } from '../client/refusal.js';
 
 /** What hears of a session: a hold, which lives as long as it does. */
 export interface SessionListener {

@@ -1,16 +1,16 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Connection, type ConnectionSettings, type Found } from './connection.js';
+import { Connection, type ConnectionSettings, type Found } from '../client/connection.js';
 import { Heartbeat } from './heartbeat.js';
 import { LeftNodes } from './left-nodes.js';
 import { NextRun } from './next-run.js';
 import { ProofOfLife } from './proof-of-life.js';
-import { CODES, type Server, type SessionIdentity } from './raw-client.js';
-import { isCut, Refusal } from './refusal.js';
+import { CODES, type Server, type SessionIdentity } from '../client/raw-client.js';
+import { isCut, Refusal } from '../client/refusal.js';
 import { Rotation } from './rotation.js';
 import { SessionListeners } from './session.listeners.js';
 import { WaitingRoom } from './waiting-room.js';
-import { closed, ended, unreachable, zookeeperError } from './zookeeper.errors.js';
+import { closed, ended, unreachable, zookeeperError } from '../client/zookeeper.errors.js';
 
 export interface SessionSettings extends Omit<ConnectionSettings, 'server' | 'onWritten' | 'onEnded'> {
   readonly servers: readonly Server[];

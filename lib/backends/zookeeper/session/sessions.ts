@@ -1,8 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Connection } from './connection.js';
-import { CODES, type SessionIdentity } from './raw-client.js';
-import { isRefusal, Refusal } from './refusal.js';
+import { Connection } from '../client/connection.js';
+import { CODES, type SessionIdentity } from '../client/raw-client.js';
+import { isRefusal, Refusal } from '../client/refusal.js';
 import { Rotation } from './rotation.js';
 import { type Outside, Session, type SessionSettings } from './session.js';
 

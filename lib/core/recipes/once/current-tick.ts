@@ -1,6 +1,6 @@
-import { findInLeases } from '../current-lease.js';
-import { LockUsageError } from '../errors.js';
-import type { Lease } from '../lease.js';
+import { findInLeases } from '../../lease/current-lease.js';
+import { LockUsageError } from '../../contract/errors.js';
+import type { Lease } from '../../lease/lease.js';
 
 const ticks = new WeakMap<object, number>();
 

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import type { LockerContext } from '../context.js';
-import { detached, findOwnLease, runHolding } from '../current-lease.js';
-import { LockLostError, LockShutdownError, LockUsageError } from '../errors.js';
-import type { HeldLease } from '../held-lease.js';
+import type { LockerContext } from '../../lease/context.js';
+import { detached, findOwnLease, runHolding } from '../../lease/current-lease.js';
+import { LockLostError, LockShutdownError, LockUsageError } from '../../contract/errors.js';
+import type { HeldLease } from '../../lease/held-lease.js';
 import { type Candidacy, LongWait } from '../long-wait.js';
 import { setTick } from './current-tick.js';
 import type { Mark, RunNote } from './mark.js';

@@ -1,4 +1,4 @@
-import type { LockerContext } from '../context.js';
+import type { LockerContext } from '../../lease/context.js';
 import { type Mark, readMark, writeMark } from './mark.js';
 
 /** A mark as it stood in the store. */

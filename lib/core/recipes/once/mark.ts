@@ -1,4 +1,4 @@
-import { LockBackendError } from '../errors.js';
+import { LockBackendError } from '../../contract/errors.js';
 
 /** How a run has ended: as it should, with an error, or never, because each process that tried has died. */
 export type RunOutcome = 'done' | 'failed' | 'givenUp';

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import type { LockerContext } from '../context.js';
-import { runHolding } from '../current-lease.js';
-import { LockLostError, LockUsageError } from '../errors.js';
-import type { HeldLease } from '../held-lease.js';
-import type { Lease } from '../lease.js';
+import type { LockerContext } from '../../lease/context.js';
+import { runHolding } from '../../lease/current-lease.js';
+import { LockLostError, LockUsageError } from '../../contract/errors.js';
+import type { HeldLease } from '../../lease/held-lease.js';
+import type { Lease } from '../../lease/lease.js';
 import type { Mark } from './mark.js';
 import { type FoundMark, MarkRegister } from './mark.register.js';
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { StaleTokenError } from '../errors.js';
-import { MAX_KEY_BYTES } from '../key.js';
+import { StaleTokenError } from '../../contract/errors.js';
+import { MAX_KEY_BYTES } from '../../contract/key.js';
 
 /** Behind the name of a job: where its ticks are fenced, beside its tokens. */
 const TICKS = '#ticks';

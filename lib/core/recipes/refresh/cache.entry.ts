@@ -1,4 +1,4 @@
-import type { LockerContext } from '../context.js';
+import type { LockerContext } from '../../lease/context.js';
 import type { CacheLink } from './cache.link.js';
 import type { RefreshCache } from './refresh.cache.js';
 import type { RefreshRequest } from './refresh.options.js';

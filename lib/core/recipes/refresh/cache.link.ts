@@ -1,6 +1,6 @@
-import type { AlarmClock } from '../alarm-clock.js';
-import type { ClockTimer } from '../clock.js';
-import { OPERATION_TIMEOUT_MS } from '../deadline.js';
+import type { AlarmClock } from '../../util/alarm-clock.js';
+import type { ClockTimer } from '../../util/clock.js';
+import { OPERATION_TIMEOUT_MS } from '../../contract/deadline.js';
 
 /** For one call whose answer was lost while others are answered. */
 const LONGEST_CALL_MS = 30_000;

@@ -1,8 +1,8 @@
-import type { LockerContext } from '../context.js';
-import { runHolding } from '../current-lease.js';
-import { isLockError, LockBusyError } from '../errors.js';
-import type { LiveLease } from '../live-lease.js';
-import type { Settings } from '../options.js';
+import type { LockerContext } from '../../lease/context.js';
+import { runHolding } from '../../lease/current-lease.js';
+import { isLockError, LockBusyError } from '../../contract/errors.js';
+import type { LiveLease } from '../../lease/live-lease.js';
+import type { Settings } from '../../contract/options.js';
 import type { CacheEntry, Found } from './cache.entry.js';
 
 /** The lock cannot be had just now. Then the value is loaded without it: twice is waste, not harm. */

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { LockAbortedError } from '../errors.js';
+import { LockAbortedError } from '../../contract/errors.js';
 
 /**
  * What `begin` comes to, as long as this caller wants to wait for it. What was begun goes on, because others may wait for it.

@@ -1,7 +1,7 @@
-import { checkKnown } from '../check-known.js';
-import { type Duration, parseDuration } from '../duration.js';
-import { LockOptionsError, LockUsageError } from '../errors.js';
-import { type CallOptions, prepare, type Settings, UNBOUND } from '../options.js';
+import { checkKnown } from '../../contract/check-known.js';
+import { type Duration, parseDuration } from '../../contract/duration.js';
+import { LockOptionsError, LockUsageError } from '../../contract/errors.js';
+import { type CallOptions, prepare, type Settings, UNBOUND } from '../../contract/options.js';
 import type { RefreshCache } from './refresh.cache.js';
 
 /** Options of `refresh()`. */

@@ -1,10 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { LockerContext } from '../context.js';
-import { detached } from '../current-lease.js';
-import { LockShutdownError, LockUsageError } from '../errors.js';
-import { storeKeyOf } from '../key.js';
-import type { LiveLease } from '../live-lease.js';
-import type { Settings } from '../options.js';
+import type { LockerContext } from '../../lease/context.js';
+import { detached } from '../../lease/current-lease.js';
+import { LockShutdownError, LockUsageError } from '../../contract/errors.js';
+import { storeKeyOf } from '../../contract/key.js';
+import type { LiveLease } from '../../lease/live-lease.js';
+import type { Settings } from '../../contract/options.js';
 import { CacheEntry, isOfUse } from './cache.entry.js';
 import { CacheLink } from './cache.link.js';
 import { Load, type Loaded } from './load.js';

@@ -1,4 +1,4 @@
-import { isWhole } from '../../support/rounds.js';
+import { isWhole } from '../../../support/rounds.js';
 import type { HistoryEvent } from '../history/event.js';
 import { check } from './check.js';
 import type { RuleName } from './rule.js';

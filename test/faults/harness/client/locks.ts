@@ -1,5 +1,5 @@
 import { type LockBackend, type Lease, Locker, LockLostError } from 'nestjs-locked/core';
-import { storeOf } from '../../support/store-of.js';
+import { storeOf } from '../../../support/clients/store-of.js';
 import { type Recorder, sharedMs } from '../history/recorder.js';
 import type { Held } from './held.js';
 import { DecisionClock } from './decision.clock.js';

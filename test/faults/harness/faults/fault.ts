@@ -1,5 +1,5 @@
-import type { OwnClock } from '../../support/own-clock.js';
-import type { TcpProxy } from '../../support/tcp-proxy.js';
+import type { OwnClock } from '../../../support/servers/own-clock.js';
+import type { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import type { Excuse } from '../checker/excuses.js';
 import type { HistoryEvent } from '../history/event.js';
 import type { Store, StoreKind } from '../stores/store-kind.js';

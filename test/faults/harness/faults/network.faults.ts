@@ -9,9 +9,9 @@ import {
   resetPeer,
   slicer,
   slowClose,
-} from '../../support/proxy/toxics.js';
-import { TcpProxy } from '../../support/tcp-proxy.js';
-import { eachWay } from '../../support/proxy/toxic.js';
+} from '../../../support/proxy/toxics.js';
+import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
+import { eachWay } from '../../../support/proxy/toxic.js';
 import { type Fault, type Rig, withTrouble, withWire } from './fault.js';
 
 /** Answers, when asked later, how much of it was met. */

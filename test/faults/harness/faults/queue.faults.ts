@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { blackhole, halfOpen, lostReplies } from '../../support/proxy/toxics.js';
-import type { TcpProxy } from '../../support/tcp-proxy.js';
+import { blackhole, halfOpen, lostReplies } from '../../../support/proxy/toxics.js';
+import type { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import type { AtHandoff } from '../workload/task.js';
 import type { Fault, Rig } from './fault.js';
 

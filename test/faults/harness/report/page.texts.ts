@@ -14,7 +14,7 @@ npm run faults -- --all --report                                       # the who
 \`\`\`
 
 \`npm test\` runs each fault briefly on one backend, and \`npm run test:all\` on every backend it applies to. A failed run prints the
-command that repeats it. The harness is in \`test/laboratory\`.`;
+command that repeats it. The harness is in \`test/faults/harness\`.`;
 
 export const METHOD = `## How a run works
 

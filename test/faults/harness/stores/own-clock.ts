@@ -2,7 +2,7 @@ import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { OwnClock } from '../../support/own-clock.js';
+import { OwnClock } from '../../../support/servers/own-clock.js';
 import { type Definition, defineStore, type StoreKind, type Trouble } from './store-kind.js';
 
 const HOUR_MS = 3_600_000;

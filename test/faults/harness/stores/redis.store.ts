@@ -1,5 +1,5 @@
-import { LONGEST_ALIVE_MS } from '../../../lib/backends/redis/lock.script.js';
-import { RedisStage } from '../../faults/redis.stage.js';
+import { LONGEST_ALIVE_MS } from '../../../../lib/backends/redis/lua/lock.script.js';
+import { RedisStage } from '../../../support/stages/redis.stage.js';
 import { type Definition, defineStore } from './store-kind.js';
 
 export const redisDefinition: Definition<RedisStage> = {

@@ -1,6 +1,6 @@
-import { leftovers } from '../../support/leftovers.js';
-import { RedisSentinel } from '../../support/redis-sentinel.js';
-import { ZookeeperEnsemble } from '../../support/zookeeper-ensemble.js';
+import { leftovers } from '../../../support/clients/leftovers.js';
+import { RedisSentinel } from '../../../support/servers/redis-sentinel.js';
+import { ZookeeperEnsemble } from '../../../support/servers/zookeeper-ensemble.js';
 import { defineStore } from './store-kind.js';
 import { administer, lockNodes } from './zookeeper-nodes.js';
 

@@ -1,6 +1,6 @@
-import { GRANT_MS, NEXT } from '../../../lib/backends/sql/lock-row.js';
-import { type Engine, createLockTables, SqlStage } from '../../backends/sql.stage.js';
-import { LOCKER } from '../../support/sql-accounts.js';
+import { GRANT_MS, NEXT } from '../../../../lib/backends/sql/table/lock-row.js';
+import { type Engine, createLockTables, SqlStage } from '../../../support/stages/sql.stage.js';
+import { LOCKER } from '../../../support/servers/sql-accounts.js';
 import { type Definition, defineStore } from './store-kind.js';
 
 const LOCKER_NAME = LOCKER.username;

@@ -1,5 +1,5 @@
-import { LockFile } from '../../backends/sqlite.lock-file.js';
-import { IN_MEMORY } from '../../support/in-memory.js';
+import { LockFile } from '../../../support/stages/sqlite.lock-file.js';
+import { IN_MEMORY } from '../../../support/servers/in-memory.js';
 import { defineStore } from './store-kind.js';
 
 class SqliteStage {

@@ -1,5 +1,5 @@
-import { ZookeeperAdmin } from '../../support/zookeeper-admin.js';
-import type { ZookeeperServer } from '../../support/zookeeper-server.js';
+import { ZookeeperAdmin } from '../../../support/clients/zookeeper-admin.js';
+import type { ZookeeperServer } from '../../../support/servers/zookeeper-server.js';
 
 /** Does something on a connection for this only: a server that has lost its data knows no session of before. */
 export async function administer<T>(

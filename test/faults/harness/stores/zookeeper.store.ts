@@ -1,4 +1,4 @@
-import { ZookeeperServer } from '../../support/zookeeper-server.js';
+import { ZookeeperServer } from '../../../support/servers/zookeeper-server.js';
 import { defineStore } from './store-kind.js';
 import { administer, lockNodes } from './zookeeper-nodes.js';
 

@@ -6,14 +6,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readHistory } from '../history/read-history.js';
-import { askUntil } from '../../support/ask-until.js';
+import { askUntil } from '../../../support/timing/ask-until.js';
 
 const AWAY_MS = 300;
 
 it('whoever watches a processor writes down when it was away, and ends with the laboratory', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-processors-'));
   const history = join(folder, 'processor-0.jsonl');
-  const watcher = fork('dist/test/laboratory/workload/processor.entry.js', [history, 'processor 0'], { execArgv: [] });
+  const watcher = fork('dist/test/faults/harness/workload/processor.entry.js', [history, 'processor 0'], {
+    execArgv: [],
+  });
   try {
     await askUntil('it is at work', () => Promise.resolve(existsSync(history)));
     await askUntil('it is told of one', async () => {

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { IN_MEMORY } from '../../support/in-memory.js';
+import { IN_MEMORY } from '../../../support/servers/in-memory.js';
 import { PROCESSOR } from '../history/event.js';
 
-const ENTRY = 'dist/test/laboratory/workload/processor.entry.js';
+const ENTRY = 'dist/test/faults/harness/workload/processor.entry.js';
 
 interface Watcher {
   readonly child: ChildProcess;

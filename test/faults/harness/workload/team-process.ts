@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { endWithUs } from '../../support/running-program.js';
+import { endWithUs } from '../../../support/servers/running-program.js';
 import type { Recorder } from '../history/recorder.js';
 import type { Bank, BankRequest } from './bank.js';
 import type { AtHandoff, Order, Task } from './task.js';
@@ -13,7 +13,7 @@ const LONGEST_LEAVE_MS = 8_000;
 /** A contended queue hands a key to each process several times per second. */
 const HANDOFF_TIMEOUT_MS = 15_000;
 
-const ENTRY = 'dist/test/laboratory/workload/worker.entry.js';
+const ENTRY = 'dist/test/faults/harness/workload/worker.entry.js';
 
 /** One process of the team, until it ends. */
 export class TeamProcess {

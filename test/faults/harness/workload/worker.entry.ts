@@ -1,6 +1,6 @@
 /** Entry of the processes that the laboratory starts. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { seeded } from '../../support/random.js';
+import { seeded } from '../../../support/random.js';
 import { Recorder } from '../history/recorder.js';
 import type { BankAnswer } from './bank.js';
 import { Call } from './call.js';

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
-import { redis, type RedisLockOptions } from '../../lib/backends/redis/index.js';
-import { LockBackendError } from '../../lib/core/index.js';
-import { LEAST_RIGHTS } from '../support/least-rights.js';
-import { type RedisServer, startRedis } from '../support/redis-server.js';
+import { redis, type RedisLockOptions } from '../../../../lib/backends/redis/index.js';
+import { LockBackendError } from '../../../../lib/core/index.js';
+import { LEAST_RIGHTS } from '../../../support/servers/least-rights.js';
+import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 
 /** Pings once, as LockModule does at boot. */
 async function pinged(

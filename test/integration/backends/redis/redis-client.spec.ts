@@ -1,13 +1,13 @@
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
-import { Locker } from '../../lib/core/index.js';
-import { redis } from '../../lib/backends/redis/index.js';
-import type { NodeRedis } from '../../lib/backends/redis/node-redis.client.js';
-import { describeLockBackend } from '../../lib/testing/index.js';
-import { leftovers } from '../support/leftovers.js';
-import { RedisPool } from '../support/redis-pool.js';
-import { type RedisServer, startRedis } from '../support/redis-server.js';
-import { AT_ONCE, everyThird } from '../support/rounds.js';
+import { Locker } from '../../../../lib/core/index.js';
+import { redis } from '../../../../lib/backends/redis/index.js';
+import type { NodeRedis } from '../../../../lib/backends/redis/client/node-redis.client.js';
+import { describeLockBackend } from '../../../../lib/testing/index.js';
+import { leftovers } from '../../../support/clients/leftovers.js';
+import { RedisPool } from '../../../support/servers/redis-pool.js';
+import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
+import { AT_ONCE, everyThird } from '../../../support/rounds.js';
 
 const servers = new RedisPool();
 afterAll(() => servers.stop());

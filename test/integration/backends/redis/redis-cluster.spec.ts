@@ -1,8 +1,8 @@
-import { redis } from '../../lib/backends/redis/index.js';
-import { describeLockBackend } from '../../lib/testing/index.js';
-import { everyThird } from '../support/rounds.js';
-import { RedisCluster } from '../support/redis-cluster.js';
-import { leftovers } from '../support/leftovers.js';
+import { redis } from '../../../../lib/backends/redis/index.js';
+import { describeLockBackend } from '../../../../lib/testing/index.js';
+import { everyThird } from '../../../support/rounds.js';
+import { RedisCluster } from '../../../support/servers/redis-cluster.js';
+import { leftovers } from '../../../support/clients/leftovers.js';
 
 describe('redis on a cluster', () => {
   let cluster: RedisCluster;

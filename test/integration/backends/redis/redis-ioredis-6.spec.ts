@@ -1,11 +1,11 @@
 import * as ioredis6 from 'ioredis-6';
-import { openRedis } from '../../lib/backends/redis/redis.options.js';
-import type { Ioredis } from '../../lib/backends/redis/redis.connections.js';
-import { describeLockBackend } from '../../lib/testing/index.js';
-import { leftovers } from '../support/leftovers.js';
-import { RedisCluster } from '../support/redis-cluster.js';
-import { type RedisServer, startRedis } from '../support/redis-server.js';
-import { everyThird } from '../support/rounds.js';
+import { openRedis } from '../../../../lib/backends/redis/redis.options.js';
+import type { Ioredis } from '../../../../lib/backends/redis/client/redis.connections.js';
+import { describeLockBackend } from '../../../../lib/testing/index.js';
+import { leftovers } from '../../../support/clients/leftovers.js';
+import { RedisCluster } from '../../../support/servers/redis-cluster.js';
+import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
+import { everyThird } from '../../../support/rounds.js';
 
 const driver = ioredis6 as unknown as Ioredis;
 

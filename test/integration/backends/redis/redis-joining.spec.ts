@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { redis } from '../../lib/backends/redis/index.js';
-import { type Hold, isBusy } from '../../lib/core/backend.js';
-import { RedisStage } from '../faults/redis.stage.js';
+import { redis } from '../../../../lib/backends/redis/index.js';
+import { type Hold, isBusy } from '../../../../lib/core/contract/backend.js';
+import { RedisStage } from '../../../support/stages/redis.stage.js';
 
 describe('redis: who may join those who read', () => {
   let stage: RedisStage;

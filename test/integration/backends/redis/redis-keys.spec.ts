@@ -1,6 +1,6 @@
-import { askUntil } from '../support/ask-until.js';
-import { monitorRedis } from '../support/monitor-redis.js';
-import { RedisStage } from '../faults/redis.stage.js';
+import { askUntil } from '../../../support/timing/ask-until.js';
+import { monitorRedis } from '../../../support/clients/monitor-redis.js';
+import { RedisStage } from '../../../support/stages/redis.stage.js';
 
 const DAY_MS = 86_400_000;
 const OPTIONS = { lease: 3_000, wait: 10_000 };

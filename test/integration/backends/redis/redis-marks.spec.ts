@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { redis } from '../../lib/backends/redis/index.js';
-import { isBusy, type LockBackend } from '../../lib/core/backend.js';
-import type { MarkStore } from '../../lib/core/marks.js';
-import { RedisStage } from '../faults/redis.stage.js';
+import { redis } from '../../../../lib/backends/redis/index.js';
+import { isBusy, type LockBackend } from '../../../../lib/core/contract/backend.js';
+import type { MarkStore } from '../../../../lib/core/contract/marks.js';
+import { RedisStage } from '../../../support/stages/redis.stage.js';
 
 const LEASE_MS = 200;
 const MARK = 'nestjs-locked:mark{lock:order}';

@@ -1,9 +1,9 @@
 import { Redis } from 'ioredis';
-import { redisQuorum, type RedisQuorumOptions } from '../../lib/backends/redis/index.js';
-import { isBusy } from '../../lib/core/backend.js';
-import { LockOptionsError } from '../../lib/core/errors.js';
-import { askUntil } from '../support/ask-until.js';
-import { QuorumStage } from '../support/quorum-stage.js';
+import { redisQuorum, type RedisQuorumOptions } from '../../../../lib/backends/redis/index.js';
+import { isBusy } from '../../../../lib/core/contract/backend.js';
+import { LockOptionsError } from '../../../../lib/core/contract/errors.js';
+import { askUntil } from '../../../support/timing/ask-until.js';
+import { QuorumStage } from '../../../support/stages/quorum-stage.js';
 
 const server = (port: number) => ({ url: `redis://user:canary@127.0.0.1:${String(port)}` });
 const THREE = [server(1), server(2), server(3)];

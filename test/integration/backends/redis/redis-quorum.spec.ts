@@ -1,10 +1,10 @@
-import { redisQuorum } from '../../lib/backends/redis/index.js';
-import { LockBackendError } from '../../lib/core/index.js';
-import { describeLockBackend } from '../../lib/testing/index.js';
-import { AT_ONCE } from '../support/rounds.js';
-import { RedisPool } from '../support/redis-pool.js';
-import type { RedisServer } from '../support/redis-server.js';
-import { retryOnStall, TimingFailure } from '../support/retry-on-stall.js';
+import { redisQuorum } from '../../../../lib/backends/redis/index.js';
+import { LockBackendError } from '../../../../lib/core/index.js';
+import { describeLockBackend } from '../../../../lib/testing/index.js';
+import { AT_ONCE } from '../../../support/rounds.js';
+import { RedisPool } from '../../../support/servers/redis-pool.js';
+import type { RedisServer } from '../../../support/servers/redis-server.js';
+import { retryOnStall, TimingFailure } from '../../../support/timing/retry-on-stall.js';
 
 /** A rule that fails an assertion is never retried, so the lease must outlast the pauses of a busy machine. */
 const LEASE_MS = 2_000;

@@ -1,8 +1,8 @@
-import { redis } from '../../lib/backends/redis/index.js';
-import { describeLockBackend } from '../../lib/testing/index.js';
-import { leftovers } from '../support/leftovers.js';
-import { everyThird } from '../support/rounds.js';
-import { RedisSentinel } from '../support/redis-sentinel.js';
+import { redis } from '../../../../lib/backends/redis/index.js';
+import { describeLockBackend } from '../../../../lib/testing/index.js';
+import { leftovers } from '../../../support/clients/leftovers.js';
+import { everyThird } from '../../../support/rounds.js';
+import { RedisSentinel } from '../../../support/servers/redis-sentinel.js';
 
 describe('redis through Sentinel', () => {
   let sentinel: RedisSentinel;

@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { RedisStage } from '../faults/redis.stage.js';
+import { RedisStage } from '../../../support/stages/redis.stage.js';
 
 describe('redis: the right to subscribe', () => {
   let stage: RedisStage;

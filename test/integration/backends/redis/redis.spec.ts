@@ -1,7 +1,7 @@
-import { redis } from '../../lib/backends/redis/index.js';
-import { describeLockBackend } from '../../lib/testing/index.js';
-import { RedisPool } from '../support/redis-pool.js';
-import { AT_ONCE } from '../support/rounds.js';
+import { redis } from '../../../../lib/backends/redis/index.js';
+import { describeLockBackend } from '../../../../lib/testing/index.js';
+import { RedisPool } from '../../../support/servers/redis-pool.js';
+import { AT_ONCE } from '../../../support/rounds.js';
 
 const servers = new RedisPool();
 afterAll(() => servers.stop());

@@ -1,11 +1,11 @@
 import { createConnection } from 'mysql2/promise';
-import { lockTableDdl, markTableDdl } from '../../lib/backends/typeorm/index.js';
-import { mysql } from '../../lib/backends/sql/mysql/index.js';
-import { mysqlStatements } from '../../lib/backends/sql/mysql/mysql.statements.js';
-import { describeLockBackend } from '../../lib/testing/index.js';
-import { startMysql } from '../support/mysql-server.js';
-import { AT_ONCE } from '../support/rounds.js';
-import type { Server } from '../support/start-server.js';
+import { lockTableDdl, markTableDdl } from '../../../../lib/backends/typeorm/index.js';
+import { mysql } from '../../../../lib/backends/sql/mysql/index.js';
+import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statements.js';
+import { describeLockBackend } from '../../../../lib/testing/index.js';
+import { startMysql } from '../../../support/servers/mysql-server.js';
+import { AT_ONCE } from '../../../support/rounds.js';
+import type { Server } from '../../../support/servers/start-server.js';
 
 /** The other specs run on MariaDB, which accepts SQL that MySQL refuses. */
 describe('MySQL 8', () => {

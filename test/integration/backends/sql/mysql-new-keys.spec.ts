@@ -1,4 +1,4 @@
-import { SqlStage } from './sql.stage.js';
+import { SqlStage } from '../../../support/stages/sql.stage.js';
 
 describe('mariadb: a key that nobody else wants', () => {
   let stage: SqlStage;

@@ -1,7 +1,7 @@
-import { isGrant } from '../../lib/backends/sql/lock-table.js';
-import { mysqlStatements } from '../../lib/backends/sql/mysql/mysql.statements.js';
-import { nameOf } from '../../lib/backends/sql/mysql/short-name.js';
-import { SqlStage } from './sql.stage.js';
+import { isGrant } from '../../../../lib/backends/sql/table/lock-table.js';
+import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statements.js';
+import { nameOf } from '../../../../lib/backends/sql/mysql/short-name.js';
+import { SqlStage } from '../../../support/stages/sql.stage.js';
 
 const LEASE_MS = 10_000;
 const HOUR_MS = 3_600_000;

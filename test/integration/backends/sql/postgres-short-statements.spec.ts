@@ -1,10 +1,10 @@
 import { jest } from '@jest/globals';
-import { isGrant, type LockTable } from '../../lib/backends/sql/lock-table.js';
-import { PreparedStatements } from '../../lib/backends/sql/postgres/postgres.pool.js';
-import { systemClock } from '../../lib/core/clock.js';
-import { askUntil } from '../support/ask-until.js';
-import { withSql } from '../support/with-sql.js';
-import { SqlStage } from './sql.stage.js';
+import { isGrant, type LockTable } from '../../../../lib/backends/sql/table/lock-table.js';
+import { PreparedStatements } from '../../../../lib/backends/sql/postgres/postgres.pool.js';
+import { systemClock } from '../../../../lib/core/util/clock.js';
+import { askUntil } from '../../../support/timing/ask-until.js';
+import { withSql } from '../../../support/clients/with-sql.js';
+import { SqlStage } from '../../../support/stages/sql.stage.js';
 
 const LEASE_MS = 60_000;
 const WORD = { ms: LEASE_MS, enoughMs: LEASE_MS };

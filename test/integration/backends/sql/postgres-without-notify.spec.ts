@@ -1,4 +1,4 @@
-import { SqlStage } from './sql.stage.js';
+import { SqlStage } from '../../../support/stages/sql.stage.js';
 
 /** How a server refuses that has the protocol and the SQL of PostgreSQL, but nobody to tell (CockroachDB), or a role without the right. */
 const REFUSALS: readonly (readonly [string, spoil: string, mend: string])[] = [

@@ -1,6 +1,6 @@
 import { QueryFailedError } from 'typeorm';
-import { diagnoseMysql } from '../../lib/backends/sql/mysql/mysql.diagnosis.js';
-import { diagnosePostgres } from '../../lib/backends/sql/postgres/postgres.diagnosis.js';
+import { diagnoseMysql } from '../../../../lib/sql-common/mysql.diagnosis.js';
+import { diagnosePostgres } from '../../../../lib/sql-common/postgres.diagnosis.js';
 
 const errorOf = (code: string): Error => Object.assign(new Error('secret'), { code });
 

@@ -1,8 +1,8 @@
 import { DataSource } from 'typeorm';
-import { type Grant, isGrant, type LockTable } from '../../lib/backends/sql/lock-table.js';
-import type { SqlOptions } from '../support/sql-engines.js';
-import { withSql } from '../support/with-sql.js';
-import { type Engine, SqlStage } from './sql.stage.js';
+import { type Grant, isGrant, type LockTable } from '../../../../lib/backends/sql/table/lock-table.js';
+import type { SqlOptions } from '../../../support/servers/sql-engines.js';
+import { withSql } from '../../../support/clients/with-sql.js';
+import { type Engine, SqlStage } from '../../../support/stages/sql.stage.js';
 
 const LEASE_MS = 60_000;
 const TURNS = 10;

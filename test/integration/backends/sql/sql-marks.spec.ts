@@ -1,9 +1,9 @@
 import { DataSource } from 'typeorm';
-import { CreateMarks1767225600002, lockTableDdl, typeorm } from '../../lib/backends/typeorm/index.js';
-import { sqlite } from '../../lib/backends/sql/sqlite/index.js';
-import { SqliteDialect } from '../../lib/backends/sql/sqlite/sqlite.dialect.js';
-import { startPostgres } from '../support/sql-server.js';
-import { LockFile } from './sqlite.lock-file.js';
+import { CreateMarks1767225600002, lockTableDdl, typeorm } from '../../../../lib/backends/typeorm/index.js';
+import { sqlite } from '../../../../lib/backends/sql/sqlite/index.js';
+import { SqliteDialect } from '../../../../lib/backends/sql/sqlite/sqlite.dialect.js';
+import { startPostgres } from '../../../support/servers/sql-server.js';
+import { LockFile } from '../../../support/stages/sqlite.lock-file.js';
 
 describe('the table of marks', () => {
   let file: LockFile;

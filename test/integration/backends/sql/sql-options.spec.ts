@@ -6,10 +6,10 @@ import {
   lockTableDdl,
   typeorm,
   type TypeOrmOptions,
-} from '../../lib/backends/typeorm/index.js';
-import { Locker } from '../../lib/core/index.js';
-import { granted, request } from './sqlite.lock-file.js';
-import { type Engine, SqlStage } from './sql.stage.js';
+} from '../../../../lib/backends/typeorm/index.js';
+import { Locker } from '../../../../lib/core/index.js';
+import { granted, request } from '../../../support/stages/sqlite.lock-file.js';
+import { type Engine, SqlStage } from '../../../support/stages/sql.stage.js';
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s: how it is given', (engine) => {
   let stage: SqlStage;

@@ -1,8 +1,8 @@
 import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LOCKER } from '../support/sql-accounts.js';
-import { type Engine, SqlStage } from './sql.stage.js';
+import { LOCKER } from '../../../support/servers/sql-accounts.js';
+import { type Engine, SqlStage } from '../../../support/stages/sql.stage.js';
 
 /** As Cloud SQL and Prisma have them: nothing stands where the host would. */
 describe.each<[Engine, setting: string, url: (folder: string, port: number) => string]>([

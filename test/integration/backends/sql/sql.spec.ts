@@ -1,6 +1,6 @@
-import { describeLockBackend } from '../../lib/testing/index.js';
-import { AT_ONCE } from '../support/rounds.js';
-import { type Engine, SqlStage } from './sql.stage.js';
+import { describeLockBackend } from '../../../../lib/testing/index.js';
+import { AT_ONCE } from '../../../support/rounds.js';
+import { type Engine, SqlStage } from '../../../support/stages/sql.stage.js';
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s', (engine) => {
   let stage: SqlStage;

@@ -1,6 +1,6 @@
 import { QueryFailedError } from 'typeorm';
-import { diagnoseSqlite } from '../../lib/backends/sql/sqlite/sqlite.diagnosis.js';
-import { SQLITE_DRIVER_NAMES, SQLITE_DRIVERS } from '../support/sqlite-engines.js';
+import { diagnoseSqlite } from '../../../../lib/sql-common/sqlite.diagnosis.js';
+import { SQLITE_DRIVER_NAMES, SQLITE_DRIVERS } from '../../../support/clients/sqlite-engines.js';
 
 describe.each(SQLITE_DRIVER_NAMES)('sqlite on %s: what an error means', (engine) => {
   it.each([

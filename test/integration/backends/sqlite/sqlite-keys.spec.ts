@@ -1,6 +1,6 @@
-import { HOSTILE_KEYS } from '../../lib/testing/backend-suite.keys.js';
-import { SQLITE_ENGINES } from '../support/sqlite-engines.js';
-import { LockFile, granted, request } from './sqlite.lock-file.js';
+import { HOSTILE_KEYS } from '../../../../lib/testing/conformance/backend-suite.keys.js';
+import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
+import { LockFile, granted, request } from '../../../support/stages/sqlite.lock-file.js';
 
 const COUNT = 10_000;
 

@@ -7,9 +7,9 @@ import {
   lockTableDdl,
   sqlite,
   typeorm,
-} from '../../lib/backends/typeorm/index.js';
-import { SQLITE_DRIVER_NAMES, SQLITE_DRIVERS, SQLITE_ENGINES } from '../support/sqlite-engines.js';
-import { LockFile, granted, request } from './sqlite.lock-file.js';
+} from '../../../../lib/backends/typeorm/index.js';
+import { SQLITE_DRIVER_NAMES, SQLITE_DRIVERS, SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
+import { LockFile, granted, request } from '../../../support/stages/sqlite.lock-file.js';
 
 describe('sqlite: options', () => {
   const refused: [what: string, make: () => unknown, option: string, message: RegExp][] = [

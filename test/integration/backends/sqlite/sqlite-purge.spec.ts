@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
-import { Janitor } from '../../lib/backends/sql/janitor.js';
-import { SQLITE_ENGINES } from '../support/sqlite-engines.js';
-import { LockFile, granted } from './sqlite.lock-file.js';
+import { Janitor } from '../../../../lib/backends/sql/janitor.js';
+import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
+import { LockFile, granted } from '../../../support/stages/sqlite.lock-file.js';
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: idle rows', (engine) => {
   let file: LockFile;

@@ -1,11 +1,17 @@
 import { randomUUID } from 'node:crypto';
 import { setImmediate, setTimeout as pause } from 'node:timers/promises';
-import { zookeeper } from '../../lib/backends/zookeeper/index.js';
-import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../../lib/core/backend.js';
-import { askUntil } from '../support/ask-until.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
-import { handshakesOf } from '../support/zookeeper-messages.js';
-import { ZookeeperServer } from '../support/zookeeper-server.js';
+import { zookeeper } from '../../../../lib/backends/zookeeper/index.js';
+import {
+  type AcquireRequest,
+  type Busy,
+  type Hold,
+  isBusy,
+  type LockBackend,
+} from '../../../../lib/core/contract/backend.js';
+import { askUntil } from '../../../support/timing/ask-until.js';
+import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
+import { handshakesOf } from '../../../support/proxy/zookeeper-messages.js';
+import { ZookeeperServer } from '../../../support/servers/zookeeper-server.js';
 
 let key: string;
 

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { withHighestSequence } from '../../lib/backends/zookeeper/zookeeper.factory.js';
-import type { LockBackend } from '../../lib/core/backend.js';
-import { Locker } from '../../lib/core/index.js';
-import { askUntil } from '../support/ask-until.js';
-import { listenForWarnings } from '../unit/core/support/stage.js';
-import { ZookeeperAdmin } from '../support/zookeeper-admin.js';
-import { answerWith } from '../support/zookeeper-messages.js';
-import { ZookeeperStage } from '../faults/zookeeper.stage.js';
+import { withHighestSequence } from '../../../../lib/backends/zookeeper/zookeeper.factory.js';
+import type { LockBackend } from '../../../../lib/core/contract/backend.js';
+import { Locker } from '../../../../lib/core/index.js';
+import { askUntil } from '../../../support/timing/ask-until.js';
+import { listenForWarnings } from '../../../unit/core/support/stage.js';
+import { ZookeeperAdmin } from '../../../support/clients/zookeeper-admin.js';
+import { answerWith } from '../../../support/proxy/zookeeper-messages.js';
+import { ZookeeperStage } from '../../../support/stages/zookeeper.stage.js';
 
 const SESSION_MS = 2_000;
 const UNIMPLEMENTED = -6;

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { zookeeper } from '../../lib/backends/zookeeper/index.js';
-import type { LockBackend } from '../../lib/core/backend.js';
-import { type BackendFixture, describeLockBackend } from '../../lib/testing/index.js';
-import { AT_ONCE, some } from '../support/rounds.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
-import { ZookeeperEnsemble } from '../support/zookeeper-ensemble.js';
-import { TICK_MS } from '../support/zookeeper-kind.js';
-import { ZookeeperServer } from '../support/zookeeper-server.js';
+import { zookeeper } from '../../../../lib/backends/zookeeper/index.js';
+import type { LockBackend } from '../../../../lib/core/contract/backend.js';
+import { type BackendFixture, describeLockBackend } from '../../../../lib/testing/index.js';
+import { AT_ONCE, some } from '../../../support/rounds.js';
+import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
+import { ZookeeperEnsemble } from '../../../support/servers/zookeeper-ensemble.js';
+import { TICK_MS } from '../../../support/servers/zookeeper-kind.js';
+import { ZookeeperServer } from '../../../support/servers/zookeeper-server.js';
 
 const SESSION_MS = 2_500;
 

@@ -3,7 +3,7 @@ import { type LockBackend, type LockModuleOptions, LockService, memory } from 'n
 import { LockedStore } from 'nestjs-locked/nestjs-locks';
 import { provideFakeLocks } from 'nestjs-locked/testing';
 import type { Provider } from '@nestjs/common';
-import { LocksModule, LocksStorage } from '../../support/nestjs-locks/index.js';
+import { LocksModule, LocksStorage } from '../../../support/nestjs-locks/index.js';
 import { boot } from '../support.js';
 
 /** An application with Nest's module, which here is a stand-in written after its documentation. */

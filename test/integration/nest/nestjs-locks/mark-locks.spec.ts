@@ -1,8 +1,8 @@
 import { memory } from 'nestjs-locked';
-import type { MarkStore } from '../../../lib/core/marks.js';
-import { MAX_MARK_LENGTH } from '../../../lib/core/marks.js';
-import { MarkLocks } from '../../../lib/nest/nestjs-locks/mark-locks.js';
-import { FakeClock } from '../../../lib/testing/index.js';
+import type { MarkStore } from '../../../../lib/core/contract/marks.js';
+import { MAX_MARK_LENGTH } from '../../../../lib/core/contract/marks.js';
+import { MarkLocks } from '../../../../lib/nest/nestjs-locks/mark-locks.js';
+import { FakeClock } from '../../../../lib/testing/index.js';
 
 const HOUR = 60 * 60 * 1000;
 

@@ -1,8 +1,8 @@
-import { countTogether } from '../../support/count-together.js';
-import { MARKED_STORES } from '../../support/marked-stores.js';
-import { boundOfRounds, everySecond, rounds } from '../../support/rounds.js';
+import { countTogether } from '../../../support/processes/count-together.js';
+import { MARKED_STORES } from '../../../support/clients/marked-stores.js';
+import { boundOfRounds, everySecond, rounds } from '../../../support/rounds.js';
 
-const CHILD = 'test/support/marks-counter.child.mjs';
+const CHILD = 'test/support/processes/marks-counter.child.mjs';
 /** They ask again and again, as Nest's module does: how fast that is says nothing of the locks. */
 const ANY_RATE = 0;
 

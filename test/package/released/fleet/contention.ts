@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { boundOfRounds, rounds } from '../../../support/rounds.js';
 import type { Caller, Worker } from './worker.js';
 
 /** Limits only a run in which a worker starves. Other runs end as soon as every worker has had its turns. */

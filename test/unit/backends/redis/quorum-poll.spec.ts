@@ -1,6 +1,6 @@
 import { MessageChannel } from 'node:worker_threads';
-import { poll } from '../../../lib/backends/redis/quorum/poll.js';
-import { block } from '../../../lib/testing/backend-suite.scene.js';
+import { poll } from '../../../../lib/backends/redis/quorum/poll.js';
+import { block } from '../../../../lib/testing/conformance/backend-suite.scene.js';
 
 describe('a poll of several servers', () => {
   it('counts an answer that came while this process stood still', async () => {

@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
-import { keyNames } from '../../../lib/backends/redis/key-names.js';
-import { LockOperations } from '../../../lib/backends/redis/lock.operations.js';
-import type { ScriptClient } from '../../../lib/backends/redis/run-script.js';
+import { keyNames } from '../../../../lib/backends/redis/protocol/key-names.js';
+import { LockOperations } from '../../../../lib/backends/redis/protocol/lock.operations.js';
+import type { ScriptClient } from '../../../../lib/backends/redis/protocol/run-script.js';
 
 /** A server that answers when it is told to. */
 class SlowServer implements ScriptClient {

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
-import type { RedisClient } from '../../../lib/backends/redis/redis.client.js';
-import { WakeChannel } from '../../../lib/backends/redis/wake-channel.js';
+import type { RedisClient } from '../../../../lib/backends/redis/client/redis.client.js';
+import { WakeChannel } from '../../../../lib/backends/redis/wake-channel.js';
 
 /** A connection that can subscribe. */
 class Connection extends EventEmitter {

@@ -1,5 +1,5 @@
-import { clientOf } from '../../../lib/backends/redis/redis.url.js';
-import { redis } from '../../../lib/backends/redis/index.js';
+import { clientOf } from '../../../../lib/backends/redis/client/redis.url.js';
+import { redis } from '../../../../lib/backends/redis/index.js';
 import * as ioredis from 'ioredis';
 
 /** What a client was made for; nothing is connected, because nobody waits for it. */

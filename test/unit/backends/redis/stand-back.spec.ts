@@ -1,5 +1,5 @@
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { StandBack } from '../../../lib/backends/redis/quorum/stand-back.js';
+import { StandBack } from '../../../../lib/backends/redis/quorum/stand-back.js';
 
 describe('standing back from a key', () => {
   async function passes(standBack: StandBack, key: string): Promise<'at once' | 'later'> {

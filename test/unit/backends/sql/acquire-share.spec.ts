@@ -1,7 +1,7 @@
-import type { Dialect, LockTable, Standing } from '../../../lib/backends/sql/lock-table.js';
-import { diagnose } from '../../../lib/backends/sql/diagnosis.js';
-import { SqlBackend } from '../../../lib/backends/sql/sql.backend.js';
-import { request } from '../../backends/sqlite.lock-file.js';
+import type { Dialect, LockTable, Standing } from '../../../../lib/backends/sql/table/lock-table.js';
+import { diagnose } from '../../../../lib/sql-common/diagnosis.js';
+import { SqlBackend } from '../../../../lib/backends/sql/sql.backend.js';
+import { request } from '../../../support/stages/sqlite.lock-file.js';
 
 /** A key that others share, who are quicker all the time. */
 function crowded(): LockTable {

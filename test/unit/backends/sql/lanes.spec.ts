@@ -1,6 +1,6 @@
 import { jest } from '@jest/globals';
-import { Lanes } from '../../../lib/backends/sql/lanes.js';
-import { Gate } from '../../nest/gate.js';
+import { Lanes } from '../../../../lib/backends/sql/pool/lanes.js';
+import { Gate } from '../../../integration/nest/gate.js';
 
 describe('lanes to the lock store', () => {
   const gates: Gate[] = [];

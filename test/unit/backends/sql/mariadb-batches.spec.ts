@@ -1,6 +1,6 @@
-import { Lanes } from '../../../lib/backends/sql/lanes.js';
-import { MariadbBatches } from '../../../lib/backends/sql/mysql/mariadb.batches.js';
-import type { MysqlPool } from '../../../lib/backends/sql/mysql/mysql.pool.js';
+import { Lanes } from '../../../../lib/backends/sql/pool/lanes.js';
+import { MariadbBatches } from '../../../../lib/backends/sql/mysql/mariadb.batches.js';
+import type { MysqlPool } from '../../../../lib/backends/sql/mysql/mysql.pool.js';
 
 /** The server is imitated, because a real one returns some of these rows only in rare races. */
 function answering(owner: string | null, first: number, turns: number, remainingMs: number): MariadbBatches {

@@ -1,5 +1,5 @@
-import { Polling } from '../../../lib/backends/sql/polling.js';
-import { seeded } from '../../support/random.js';
+import { Polling } from '../../../../lib/backends/sql/waiting/polling.js';
+import { seeded } from '../../../support/random.js';
 
 const HELD_MS = 30;
 const PROCESSES = 4;

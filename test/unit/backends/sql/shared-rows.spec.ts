@@ -1,6 +1,6 @@
-import type { Holders, LockTable, NextHolders, Standing } from '../../../lib/backends/sql/lock-table.js';
-import { Change, type Draft, SharedRows } from '../../../lib/backends/sql/shared/shared-rows.js';
-import { leaving } from '../../../lib/backends/sql/shared/share.hold.js';
+import type { Holders, LockTable, NextHolders, Standing } from '../../../../lib/backends/sql/table/lock-table.js';
+import { Change, type Draft, SharedRows } from '../../../../lib/backends/sql/shared-locks/shared-rows.js';
+import { leaving } from '../../../../lib/backends/sql/shared-locks/share.hold.js';
 
 const END = Date.now() + 60_000;
 const LEASE_MS = 10_000;

@@ -1,5 +1,5 @@
-import type { Standing } from '../../../lib/backends/sql/lock-table.js';
-import { closedMs, firstSharer, Sharers } from '../../../lib/backends/sql/shared/sharers.js';
+import type { Standing } from '../../../../lib/backends/sql/table/lock-table.js';
+import { closedMs, firstSharer, Sharers } from '../../../../lib/backends/sql/shared-locks/sharers.js';
 
 const NOW = 1_700_000_000_000;
 const LEASE_MS = 10_000;

@@ -1,8 +1,8 @@
 import { jest } from '@jest/globals';
-import { Lanes } from '../../../lib/backends/sql/lanes.js';
-import { Batches } from '../../../lib/backends/sql/batches.js';
-import { postgresBatch } from '../../../lib/backends/sql/postgres/postgres.batch.js';
-import { Gate } from '../../nest/gate.js';
+import { Lanes } from '../../../../lib/backends/sql/pool/lanes.js';
+import { Batches } from '../../../../lib/backends/sql/pool/batches.js';
+import { postgresBatch } from '../../../../lib/backends/sql/postgres/postgres.batch.js';
+import { Gate } from '../../../integration/nest/gate.js';
 
 describe('batches of SQL statements', () => {
   let lanes: Lanes;

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
-import { diagnose } from '../../../lib/backends/sql/diagnosis.js';
-import type { LockTable } from '../../../lib/backends/sql/lock-table.js';
-import { SqlBackend } from '../../../lib/backends/sql/sql.backend.js';
+import { diagnose } from '../../../../lib/sql-common/diagnosis.js';
+import type { LockTable } from '../../../../lib/backends/sql/table/lock-table.js';
+import { SqlBackend } from '../../../../lib/backends/sql/sql.backend.js';
 
 const SHARED_BY_OTHERS = { last: 1n, remainingMs: 3_600_000, wantedMs: 0, isShared: true };
 

@@ -1,5 +1,5 @@
-import { firstPace } from '../../../lib/backends/sql/polling.js';
-import { StandBack } from '../../../lib/backends/sql/stand-back.js';
+import { firstPace } from '../../../../lib/backends/sql/waiting/polling.js';
+import { StandBack } from '../../../../lib/backends/sql/waiting/stand-back.js';
 
 const LAST = 7n;
 

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readServerUrl } from '../../../lib/backends/sql/sql.url.js';
+import { readServerUrl } from '../../../../lib/backends/sql/config/sql.url.js';
 
 const POSTGRES = { engine: 'postgres', host: 'db', database: 'x' };
 const MYSQL = { engine: 'mysql', host: 'db', database: 'x' };

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
-import { readServerUrl } from '../../../lib/backends/sql/sql.url.js';
-import { typeorm } from '../../../lib/backends/typeorm/index.js';
+import { readServerUrl } from '../../../../lib/backends/sql/config/sql.url.js';
+import { typeorm } from '../../../../lib/backends/typeorm/index.js';
 
 const PLAIN = { engine: 'postgres', host: 'db', database: 'x' };
 

@@ -1,4 +1,4 @@
-import { Frames } from '../../../lib/backends/zookeeper/frames.js';
+import { Frames } from '../../../../lib/backends/zookeeper/client/frames.js';
 
 function message(text: string): Buffer {
   const body = Buffer.from(text);

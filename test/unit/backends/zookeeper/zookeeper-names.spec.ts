@@ -1,7 +1,7 @@
-import { isOf, NodeNames, RECIPES } from '../../../lib/backends/zookeeper/lock-node.js';
-import { component } from '../../../lib/backends/zookeeper/nodes.js';
-import { LockParent } from '../../../lib/backends/zookeeper/parent.js';
-import { positionOf } from '../../../lib/backends/zookeeper/queue.js';
+import { isOf, NodeNames, RECIPES } from '../../../../lib/backends/zookeeper/recipe/lock-node.js';
+import { component } from '../../../../lib/backends/zookeeper/client/nodes.js';
+import { LockParent } from '../../../../lib/backends/zookeeper/recipe/parent.js';
+import { positionOf } from '../../../../lib/backends/zookeeper/recipe/queue.js';
 
 const NAMES = RECIPES.mutex;
 const ALONE = { mode: 'exclusive' } as const;

@@ -1,5 +1,5 @@
-import { ProofOfLife } from '../../../lib/backends/zookeeper/proof-of-life.js';
-import { seeded } from '../../support/random.js';
+import { ProofOfLife } from '../../../../lib/backends/zookeeper/session/proof-of-life.js';
+import { seeded } from '../../../support/random.js';
 
 const SESSION_MS = 10_000;
 

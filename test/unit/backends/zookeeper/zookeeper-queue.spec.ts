@@ -1,7 +1,7 @@
 import fc from 'fast-check';
-import { RECIPES } from '../../../lib/backends/zookeeper/lock-node.js';
-import { isAwaited, positionOf } from '../../../lib/backends/zookeeper/queue.js';
-import { casesOf } from '../../support/rounds.js';
+import { RECIPES } from '../../../../lib/backends/zookeeper/recipe/lock-node.js';
+import { isAwaited, positionOf } from '../../../../lib/backends/zookeeper/recipe/queue.js';
+import { casesOf } from '../../../support/rounds.js';
 
 const NAMES = RECIPES.mutex;
 

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
-import { NextRun } from '../../../lib/backends/zookeeper/next-run.js';
-import { WaitingRoom } from '../../../lib/backends/zookeeper/waiting-room.js';
+import { NextRun } from '../../../../lib/backends/zookeeper/session/next-run.js';
+import { WaitingRoom } from '../../../../lib/backends/zookeeper/session/waiting-room.js';
 
 describe('runs that follow one another', () => {
   const ends: { resolve: () => void; reject: (why: Error) => void }[] = [];

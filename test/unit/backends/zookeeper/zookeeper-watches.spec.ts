@@ -1,4 +1,4 @@
-import { Watches } from '../../../lib/backends/zookeeper/watches.js';
+import { Watches } from '../../../../lib/backends/zookeeper/client/watches.js';
 
 describe('watches', () => {
   /** The paths of watches that were left at the server. */

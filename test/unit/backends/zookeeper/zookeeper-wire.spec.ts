@@ -1,6 +1,15 @@
-import { idAfter } from '../../../lib/backends/zookeeper/exchange.js';
-import { Answer, bytes, CREATOR, flag, int, node, numbered, request } from '../../../lib/backends/zookeeper/wire.js';
-import { answerTo } from '../../support/zookeeper-messages.js';
+import { idAfter } from '../../../../lib/backends/zookeeper/client/exchange.js';
+import {
+  Answer,
+  bytes,
+  CREATOR,
+  flag,
+  int,
+  node,
+  numbered,
+  request,
+} from '../../../../lib/backends/zookeeper/client/wire.js';
+import { answerTo } from '../../../support/proxy/zookeeper-messages.js';
 
 const answer = (body: Buffer): Answer => new Answer(answerTo(7, { body }));
 

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../../lib/core/clock.js';
-import type { RefreshCache } from '../../../../lib/core/refresh/refresh.cache.js';
+import type { Clock } from '../../../../lib/core/util/clock.js';
+import type { RefreshCache } from '../../../../lib/core/recipes/refresh/refresh.cache.js';
 
 /** A cache that all processes of a stage share, unless each has its own. */
 export class FakeCache implements RefreshCache {

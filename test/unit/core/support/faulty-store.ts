@@ -1,8 +1,8 @@
 import { MemoryBackend } from '../../../../lib/backends/memory/index.js';
-import type { AcquireRequest, Busy, Hold, LockBackend, Wish } from '../../../../lib/core/backend.js';
-import { isBusy } from '../../../../lib/core/backend.js';
-import type { Clock } from '../../../../lib/core/clock.js';
-import type { MarkStore } from '../../../../lib/core/marks.js';
+import type { AcquireRequest, Busy, Hold, LockBackend, Wish } from '../../../../lib/core/contract/backend.js';
+import { isBusy } from '../../../../lib/core/contract/backend.js';
+import type { Clock } from '../../../../lib/core/util/clock.js';
+import type { MarkStore } from '../../../../lib/core/contract/marks.js';
 
 export type Operation =
   | 'acquire'

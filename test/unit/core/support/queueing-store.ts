@@ -1,5 +1,5 @@
-import type { AcquireRequest, Busy, Hold } from '../../../../lib/core/backend.js';
-import { isBusy } from '../../../../lib/core/backend.js';
+import type { AcquireRequest, Busy, Hold } from '../../../../lib/core/contract/backend.js';
+import { isBusy } from '../../../../lib/core/contract/backend.js';
 import { FaultyStore } from './faulty-store.js';
 
 /** Queues in the store, as ZooKeeper does: an acquire settles with the grant, or when its signal aborts. */

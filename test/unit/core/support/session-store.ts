@@ -1,4 +1,4 @@
-import type { AcquireRequest, Hold, HoldWatcher } from '../../../../lib/core/backend.js';
+import type { AcquireRequest, Hold, HoldWatcher } from '../../../../lib/core/contract/backend.js';
 import { FaultyStore } from './faulty-store.js';
 
 /** A store whose holds live as long as its session: no renewal, a deadline that moves by itself, a loss that is told. */

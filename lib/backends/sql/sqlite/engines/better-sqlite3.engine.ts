@@ -1,5 +1,5 @@
-import { checkDriver } from '../../../core/driver-package.js';
-import { besideTheProcess } from './beside-the-process.js';
+import { checkDriver } from '../../../../core/backend/driver-package.js';
+import { besideTheProcess } from '../beside-the-process.js';
 import { engineOf } from './driver.engine.js';
 import type { SqliteDriver } from './sqlite.driver.js';
 import type { SqliteEngine } from './sqlite.handle.js';

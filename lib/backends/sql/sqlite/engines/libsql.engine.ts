@@ -1,4 +1,4 @@
-import { besideTheProcess } from './beside-the-process.js';
+import { besideTheProcess } from '../beside-the-process.js';
 import { engineOf } from './driver.engine.js';
 import type { SqliteDriver } from './sqlite.driver.js';
 import type { SqliteEngine } from './sqlite.handle.js';
