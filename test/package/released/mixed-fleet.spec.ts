@@ -70,9 +70,9 @@ describe.each(STORE_NAMES)('a mixed fleet with release 3d77914 on %s', (backend)
     const packages = [releasedPackage, releasedPackage, '.', '.'];
     expect(modules).toEqual(packages.map((folder) => pathToFileURL(resolve(folder, 'dist/lib/core/index.js')).href));
 
-    // SQLite creates the table of job records on first use. A 3d77914 process that finds the file busy at that moment
-    // never recovers, so one process creates the table while the others are idle.
-    await fleet.released[0].call('jobStatus', 'unused');
+    // On SQLite, each process prepares the table of job records on first use. A 3d77914 process that finds the file
+    // busy at that moment never recovers, so the processes do it one at a time.
+    for (const worker of workers) await worker.call('jobStatus', 'unused');
   }, 120_000);
   afterAll(async () => {
     await stopAll(workers);
