@@ -278,7 +278,8 @@ export class Locker {
   }
 
   /**
-   * A job that runs once each time its schedule is due, in one of all processes. `@Locked` with `once: 'tick'` uses it. Without NestJS,
+   * A job that runs in one process for each tick of its schedule. A tick runs again if that process dies or loses the lock.
+   * `@Locked` with `once: 'tick'` uses it. Without NestJS,
    * call {@link Job.ring} from your own timer. Every call with the same key returns the same job.
    */
   job(key: string, schedule: Schedule, options?: JobOptions): Job {

@@ -1,7 +1,7 @@
 import { channel, type Channel } from 'node:diagnostics_channel';
 import type { LostReason } from '../contract/errors.js';
 
-/** What every event says. Labels are templates, never keys: their number is bounded. */
+/** The fields of every event. The default label is the key template, or the key itself for a job or a leader. */
 export interface LockEvent {
   /** Id of the Locker: the channels are shared by the whole process. */
   readonly locker: string;

@@ -16,8 +16,8 @@ export interface Lease extends AsyncDisposable {
   /** Kind of the store: `redis`, `postgres` … Tokens of different kinds cannot be compared. */
   readonly backend: string;
   /**
-   * Fencing token: grows with every grant of the key, also over crash, restart and failover. An ordering number, not a
-   * secret. Let the resource refuse a write that carries a smaller one than it has seen.
+   * Fencing token: grows with every grant of the key, also across crashes and restarts, unless the backend loses its data. It is not a
+   * secret. The protected resource should reject a write whose token is smaller than one it has seen.
    */
   readonly token: bigint;
   /** `shared`: others may hold the key at the same time, with tokens that say nothing about their order. */

@@ -1,6 +1,6 @@
 import { MetadataScanner } from '@nestjs/core';
 
-/** Metadata of Nest's own decorators, by their documented names: the packages they come from may not be installed. */
+/** Metadata keys of Nest's decorators. They are not public API, and are copied because their packages may not be installed. */
 const HTTP_PATH = 'path';
 const HTTP_METHOD = 'method';
 const HTTP_EVENTS = '__sse__';

@@ -12,7 +12,7 @@ export interface SourceRegistry {
 
 /**
  * A store for `@nestjs/locks`, NestJS's own lock module. It keeps the locks of that module in the store of LockModule. List it in the
- * `providers` of the module that imports `LocksModule`.
+ * `providers` of the module that imports `LocksModule`. It has only been tested against a stand-in for that package.
  *
  * @throws LockOptionsError at boot, when the store of LockModule cannot keep them
  */

@@ -49,7 +49,11 @@ const HEADLINES: readonly Headline[] = [
   },
   { bullet: /µs/, page: 'docs/performance.md', figures: [/^\| `decorator`.*?([\d.]+) µs/m] },
   { bullet: /SET NX PX/, page: 'docs/performance.md', figures: [/^\| `redis-contended`.*?([\d.]+) × the grants/m] },
-  { bullet: /faults\.md/, page: 'docs/faults.md', figures: [/\*\*\d+ of (\d+) cells/, /\*\*(\d+) of \d+ cells/] },
+  {
+    bullet: /faults\.md/,
+    page: 'docs/faults.md',
+    figures: [/matrix has (\d+) cells/, /^\| Passed[^|]*\| (\d+)/m, /^\| \[Known limit[^|]*\| (\d+)/m],
+  },
 ];
 
 /** Ignores code spans, link targets and names such as p99. */

@@ -64,7 +64,10 @@ export class MarkTable {
 
   /** Settles when the table is there, and may be used. */
   async ready(): Promise<void> {
-    await (this.#prepared ??= this.#prepare());
+    await (this.#prepared ??= this.#prepare().catch((error: unknown) => {
+      this.#prepared = undefined;
+      throw error;
+    }));
   }
 
   async #run(statement: MarkStatement, values: readonly (string | number)[]): Promise<Rows> {
@@ -76,7 +79,6 @@ export class MarkTable {
     try {
       await this.access.prepare();
     } catch (error) {
-      this.#prepared = undefined;
       if (!this.access.isMissing(error)) throw error;
       throw new LockBackendError(MISSING, { outcome: 'not-applied', unprepared: true, cause: error });
     }
