@@ -1,0 +1,7 @@
+type Topic = 'CACHE' | 'JOB' | 'LEADER' | 'REDIS' | 'SQL' | 'STORE' | 'ZOOKEEPER';
+
+/** Emits a process warning of type `LockWarning`. Applications filter on its code, `NESTJS_LOCKED_<topic>`. */
+export function warn(topic: Topic, message: string, detail?: string): void {
+  const code = `NESTJS_LOCKED_${topic}`;
+  process.emitWarning(message, { type: 'LockWarning', code, ...(detail !== undefined && { detail }) });
+}
