@@ -3,6 +3,7 @@ import { checkKnown } from '../../core/contract/check-known.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { checkDriver } from '../../core/backend/driver-package.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
+import { warn } from '../../core/util/warn.js';
 import { exposed } from './exposure.js';
 import { type Recipe, RECIPES } from './recipe/lock-node.js';
 import { component } from './client/nodes.js';
@@ -64,7 +65,7 @@ export function openZookeeper(
   // Exactly: what our connections are made of is not in its public interface.
   checkDriver('node-zookeeper-client', { exactly: '1.1.3' }, 'zookeeper');
   checkKnown(options, OPTIONS);
-  const { url, root = '/locks', pathOf, containers = true, onWarning = warn } = options;
+  const { url, root = '/locks', pathOf, containers = true, onWarning = (text) => warn('ZOOKEEPER', text) } = options;
   if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string.');
   if (typeof root !== 'string') throw new LockOptionsError('root', 'must be a string.');
   if (pathOf !== undefined && typeof pathOf !== 'function')
@@ -128,8 +129,4 @@ function checkedLockPath(path: string): string {
 function below(parent: string, path: string): string {
   if (path === '/') return parent;
   return `${parent === '/' ? '' : parent}${path}`;
-}
-
-function warn(message: string): void {
-  process.emitWarning(message, { type: 'LockWarning', code: 'NESTJS_LOCKED_ZOOKEEPER' });
 }

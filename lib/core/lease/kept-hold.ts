@@ -6,6 +6,7 @@ import type { LostReason } from '../contract/errors.js';
 import { type ConfirmedGrant, hasHalfLeft, lengthOf } from './grant.js';
 import type { Settings } from '../contract/options.js';
 import type { Store } from '../backend/store.js';
+import { exponentialDelay } from '../util/retry.js';
 
 /** Renewals fall on a grid, so that a store can do many in one call: of 5 ms, or of this part of a long lease. */
 const SHORTEST_GRID_MS = 5;
@@ -295,7 +296,8 @@ export class KeptHold implements HoldWatcher {
     this.#renewal?.cancel();
     this.#renewal = undefined;
     // 1/30, 1/15, 2/15 … of the lease: several tries fit before the deadline, without a storm on a sick store.
-    this.#renewAt = this.clock.mono() + (this.lengthMs / 30) * 2 ** Math.min(this.#failures++, 3);
+    const firstMs = this.lengthMs / 30;
+    this.#renewAt = this.clock.mono() + exponentialDelay(this.#failures++, firstMs, 8 * firstMs);
     this.#doubt(error);
     this.#schedule();
   }

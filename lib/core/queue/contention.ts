@@ -9,6 +9,7 @@ import { LazyAbort } from '../util/lazy-abort.js';
 import { LineRequest } from '../backend/line-request.js';
 import type { Settings } from '../contract/options.js';
 import type { Turn, WaitingRoom } from '../lease/waiting-room.js';
+import { jittered } from '../util/retry.js';
 
 /** Pause between two tries where the store cannot tell when a key is free. */
 const POLL_MS = 100;
@@ -31,11 +32,6 @@ interface Attempt extends Stamp {
   readonly settings: Settings;
   /** Whether the grant of the attempt before it came too late. */
   readonly wasLate: boolean;
-}
-
-/** A head start or a delay of up to a quarter, so that processes which were refused together do not return together. */
-function jittered(ms: number): number {
-  return ms * (0.75 + Math.random() / 2);
 }
 
 /**

@@ -4,6 +4,8 @@ import { LockLostError, LockShutdownError } from '../contract/errors.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { Lease } from '../lease/lease.js';
 import { type Candidacy, LongWait } from './long-wait.js';
+import { exponentialDelay } from '../util/retry.js';
+import { warn } from '../util/warn.js';
 
 /** What a leader does: its term lasts until this has settled. */
 export type LeaderWork = (lease: Lease) => unknown;
@@ -17,7 +19,8 @@ export class Leadership {
   readonly #stop = new AbortController();
   readonly #wait: LongWait;
   #term: HeldLease | undefined;
-  #pauseMs = SHORTEST_PAUSE_MS;
+  /** Consecutive terms that the leader's function ended by itself. */
+  #earlyEnds = 0;
 
   constructor(
     private readonly context: LockerContext,
@@ -77,10 +80,10 @@ export class Leadership {
       return;
     }
     const ledMs = this.context.clock.mono() - since;
-    if (ledMs > LONGEST_PAUSE_MS) this.#pauseMs = SHORTEST_PAUSE_MS;
-    this.#warn(ledMs, failure);
-    await this.#wait.pause(this.#pauseMs);
-    this.#pauseMs = Math.min(2 * this.#pauseMs, LONGEST_PAUSE_MS);
+    if (ledMs > LONGEST_PAUSE_MS) this.#earlyEnds = 0;
+    const pauseMs = exponentialDelay(this.#earlyEnds++, SHORTEST_PAUSE_MS, LONGEST_PAUSE_MS);
+    this.#warn(ledMs, pauseMs, failure);
+    await this.#wait.pause(pauseMs);
   }
 
   async #serve(lease: HeldLease): Promise<{ readonly error: unknown } | undefined> {
@@ -92,21 +95,17 @@ export class Leadership {
     }
   }
 
-  #warn(ledMs: number, failure: { readonly error: unknown } | undefined): void {
+  #warn(ledMs: number, pauseMs: number, failure: { readonly error: unknown } | undefined): void {
     const led = `The leader of ${JSON.stringify(this.key)}`;
     const after = `after ${String(Math.round(ledMs))} ms`;
-    const again = `It gives the role back, and stands for it again in ${String(this.#pauseMs / 1000)} s.`;
-    const { error } = failure ?? {};
-    process.emitWarning(
-      failure
-        ? `${led} failed ${after}. ${again}`
-        : `${led} returned ${after}. ${again} Its function must last as long as it leads: until \`lease.signal\` aborts.`,
-      {
-        type: 'LockWarning',
-        code: 'NESTJS_LOCKED_LEADER',
-        ...(failure && { detail: error instanceof Error ? String(error.stack) : String(error) }),
-      },
-    );
+    const again = `It gives the role back, and stands for it again in ${String(pauseMs / 1000)} s.`;
+    if (failure) {
+      const { error } = failure;
+      warn('LEADER', `${led} failed ${after}. ${again}`, String(error instanceof Error ? error.stack : error));
+    } else {
+      const advice = 'Its function must last as long as it leads: until `lease.signal` aborts.';
+      warn('LEADER', `${led} returned ${after}. ${again} ${advice}`);
+    }
   }
 }
 

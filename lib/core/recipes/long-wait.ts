@@ -1,6 +1,8 @@
 import type { LockerContext } from '../lease/context.js';
 import { isLockError } from '../contract/errors.js';
 import type { HeldLease } from '../lease/held-lease.js';
+import { sleep } from '../util/retry.js';
+import { warn } from '../util/warn.js';
 
 /** Asks for a key, and waits for it until the signal aborts. */
 export type Candidacy = (signal: AbortSignal) => Promise<HeldLease>;
@@ -54,10 +56,7 @@ export class LongWait {
   #warn(error: Error): void {
     if (this.#isWarned) return;
     this.#isWarned = true;
-    process.emitWarning(`${JSON.stringify(this.label)} waits for its lock store, which fails. ${error.message}`, {
-      type: 'LockWarning',
-      code: 'NESTJS_LOCKED_STORE',
-    });
+    warn('STORE', `${JSON.stringify(this.label)} waits for its lock store, which fails. ${error.message}`);
   }
 
   #isStopped(): boolean {
@@ -66,16 +65,6 @@ export class LongWait {
 
   /** Ends early when it is told to stop. */
   pause(ms: number): Promise<void> {
-    const { clock } = this.context;
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        this.stop.removeEventListener('abort', end);
-        resolve();
-      };
-      const timer = clock.at(clock.mono() + ms, end, { isAwaited: true });
-      this.stop.addEventListener('abort', end);
-      if (this.stop.aborted) end();
-    });
+    return sleep(ms, { signal: this.stop, keepAlive: true, clock: this.context.clock });
   }
 }

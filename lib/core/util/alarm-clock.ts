@@ -37,7 +37,7 @@ class Alarm implements HeapEntry, ClockTimer {
  * Many timers on one of the machine's. Nearly all bounds of a lock are cancelled long before they are due, so the
  * machine's timer is left as it is when that happens: it fires early, for nothing, and is set again for what is left.
  */
-export class AlarmClock {
+export class AlarmClock implements Clock {
   readonly #alarms = new Heap<Alarm>();
   /** How many of them somebody awaits. */
   #awaited = 0;
@@ -54,6 +54,10 @@ export class AlarmClock {
 
   wall(): number {
     return this.machine.wall();
+  }
+
+  setTimer(callback: () => void, delayMs: number, keepAlive = false): ClockTimer {
+    return this.at(this.mono() + delayMs, callback, { isAwaited: keepAlive });
   }
 
   /** Rings once, at that monotonic time, and tells the time that it judges by. */

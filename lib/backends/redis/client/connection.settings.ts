@@ -1,5 +1,6 @@
 import type { ClusterOptions, RedisOptions } from 'ioredis';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
+import { exponentialDelay } from '../../../core/util/retry.js';
 
 /**
  * For the connections that we open. Commands fail rather than queue while the server is away: a lock that is granted
@@ -35,5 +36,5 @@ export const CLUSTER_SETTINGS: ClusterOptions = {
 
 /** Soon enough that an operation, which waits for a few of them, is told in time that nobody is there. */
 export function reconnectIn(times: number): number {
-  return Math.min(25 * 2 ** times, 400);
+  return exponentialDelay(times, 25, 400);
 }

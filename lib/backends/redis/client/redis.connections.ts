@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
+import { sleep } from '../../../core/util/retry.js';
 import type { Lane } from '../protocol/lock.operations.js';
 import { ReadyClient } from './ready.client.js';
 import type { RedisClient } from './redis.client.js';
@@ -127,10 +127,7 @@ async function closed(client: RedisClient): Promise<void> {
   if (client.status === 'ready') {
     const bound = new AbortController();
     const quit = client.quit().catch(() => undefined);
-    await Promise.race([
-      quit,
-      sleep(QUIT_WITHIN_MS, undefined, { ref: false, signal: bound.signal }).catch(() => undefined),
-    ]);
+    await Promise.race([quit, sleep(QUIT_WITHIN_MS, { signal: bound.signal })]);
     bound.abort();
   }
   // One that has ended would start a timer for a socket that is no more.

@@ -1,4 +1,5 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
+import { warn } from '../../../core/util/warn.js';
 
 /** What holds for one server as well as for several. */
 export interface SharedOptions {
@@ -13,17 +14,14 @@ export interface SharedOptions {
 export const SHARED_OPTIONS = ['prefix', 'keyOf', 'onWarning'];
 
 /** @throws LockOptionsError naming the option */
-export function readShared({ prefix = 'lock:', keyOf, onWarning = warn }: SharedOptions): {
+export function readShared(options: SharedOptions): {
   nameOf: (key: string) => string;
   onWarning: (message: string) => void;
 } {
+  const { prefix = 'lock:', keyOf, onWarning = (message) => warn('REDIS', message) } = options;
   if (typeof prefix !== 'string') throw new LockOptionsError('prefix', 'must be a string.');
   if (keyOf !== undefined && typeof keyOf !== 'function')
     throw new LockOptionsError('keyOf', 'must be a function from a key to a name.');
   if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
   return { nameOf: keyOf ?? ((key) => prefix + key), onWarning };
-}
-
-function warn(message: string): void {
-  process.emitWarning(message, { type: 'LockWarning', code: 'NESTJS_LOCKED_REDIS' });
 }

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Wish } from '../../../core/contract/backend.js';
+import { sleep } from '../../../core/util/retry.js';
 import type { Connection, Created } from '../client/connection.js';
 import { isOf, type NodeNames } from './lock-node.js';
 import { makePersistent, unlessThere } from '../client/nodes.js';
@@ -104,12 +104,13 @@ export class LockParent {
   /** Leaves a place after so many ms, or with the session. */
   leaveLater(session: Session, path: string, inMs: number): void {
     const leave = async (): Promise<void> => {
-      await sleep(inMs, undefined, { ref: false, signal: session.over });
+      await sleep(inMs, { signal: session.over });
+      // The server deletes the node together with the session.
+      if (session.over.aborted) return;
       session.left.kept.delete(path);
       await this.leave(session, path);
     };
     session.left.kept.add(path);
-    // With the session the node has gone as well.
     leave().catch(() => undefined);
   }
 

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { exponentialDelay, sleep } from '../../../core/util/retry.js';
 import { isCut, isRefusal } from '../client/refusal.js';
 import type { Session } from '../session/session.js';
 import { zookeeperError } from '../client/zookeeper.errors.js';
@@ -30,7 +30,7 @@ export function remove(session: Session, path: string): Promise<boolean> {
 }
 
 async function removed(session: Session, path: string, refused: (why: unknown) => void): Promise<boolean> {
-  let pauseMs = SHORTEST_PAUSE_MS;
+  let refusals = 0;
   for (let isRepeated = false; ; isRepeated = true) {
     try {
       const connection = await session.live(Infinity);
@@ -41,8 +41,7 @@ async function removed(session: Session, path: string, refused: (why: unknown) =
       if (isRefusal(error, 'noNode')) return isRepeated;
       if (isCut(error)) continue;
       refused(error);
-      await sleep(pauseMs, undefined, { ref: false });
-      pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
+      await sleep(exponentialDelay(refusals++, SHORTEST_PAUSE_MS, LONGEST_PAUSE_MS));
     }
   }
 }

@@ -1,3 +1,4 @@
+import { exponentialDelay } from '../../../core/util/retry.js';
 import type { Server } from '../client/raw-client.js';
 
 const SHORTEST_PAUSE_MS = 20;
@@ -17,7 +18,7 @@ export class Rotation {
   get pauseMs(): number {
     const rounds = this.#attempts / this.servers.length;
     if (rounds < 1 || !Number.isInteger(rounds)) return 0;
-    return Math.min(SHORTEST_PAUSE_MS * 2 ** (rounds - 1), LONGEST_PAUSE_MS);
+    return exponentialDelay(rounds - 1, SHORTEST_PAUSE_MS, LONGEST_PAUSE_MS);
   }
 
   next(): Server {

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '../../../core/util/retry.js';
 import { Connection, type ConnectionSettings, type Found } from '../client/connection.js';
 import { Heartbeat } from './heartbeat.js';
 import { LeftNodes } from './left-nodes.js';
@@ -158,7 +158,7 @@ export class Session {
     if (this.#isConnecting) return;
     this.#isConnecting = true;
     while (this.#isWanted()) {
-      await sleep(this.#rotation.pauseMs, undefined, { signal: this.over }).catch(() => undefined);
+      await sleep(this.#rotation.pauseMs, { signal: this.over, keepAlive: true });
       try {
         if (this.#isWanted()) await this.#attach(this.#rotation.next());
       } catch (error) {

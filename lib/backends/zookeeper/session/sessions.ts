@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '../../../core/util/retry.js';
 import { Connection } from '../client/connection.js';
 import { CODES, type SessionIdentity } from '../client/raw-client.js';
 import { isRefusal, Refusal } from '../client/refusal.js';
@@ -66,7 +66,7 @@ export class Sessions {
   async #tellOneServer(identity: SessionIdentity, until: number, signal: AbortSignal): Promise<void> {
     const rotation = new Rotation(this.#settings.servers);
     while (performance.now() < until) {
-      await sleep(rotation.pauseMs, undefined, { ref: false, signal }).catch(() => undefined);
+      await sleep(rotation.pauseMs, { signal });
       if (signal.aborted) return;
       const connection = new Connection({ ...this.#settings, server: rotation.next() }, identity);
       const stop = (): void => {

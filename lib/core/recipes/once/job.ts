@@ -10,6 +10,7 @@ import { type FoundMark, MarkRegister } from './mark.register.js';
 import type { Schedule } from './schedule.js';
 import { tellLeftOut } from './left-out.js';
 import { type JobWork, Wishes } from './wishes.js';
+import { warn } from '../../util/warn.js';
 
 /** Timers may ring a little early. */
 const EARLY_TIMER_MS = 50;
@@ -268,9 +269,6 @@ export class Job {
   }
 
   #warn(what: string): void {
-    process.emitWarning(`The job ${JSON.stringify(this.key)} ${what}`, {
-      type: 'LockWarning',
-      code: 'NESTJS_LOCKED_JOB',
-    });
+    warn('JOB', `The job ${JSON.stringify(this.key)} ${what}`);
   }
 }

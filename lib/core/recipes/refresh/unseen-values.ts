@@ -1,3 +1,5 @@
+import { warn } from '../../util/warn.js';
+
 /** Each costs one useless wait to learn, so not all need to be remembered. */
 const MOST_KEYS = 1_000;
 
@@ -24,9 +26,6 @@ export class UnseenValues {
     const cure =
       'Give refresh() a cache that all processes share; the default one of NestJS is in the memory of one process. ' +
       'If two caches have the same keys, give each a `namespace`.';
-    process.emitWarning(`${what}: ${JSON.stringify(key)}. So each process loads it for itself. ${cure}`, {
-      type: 'LockWarning',
-      code: 'NESTJS_LOCKED_CACHE',
-    });
+    warn('CACHE', `${what}: ${JSON.stringify(key)}. So each process loads it for itself. ${cure}`);
   }
 }
