@@ -3,7 +3,7 @@ import type { Awaitable } from '../table/awaitable.js';
 import type { Row } from '../table/lock-table.js';
 import { jittered, pause } from '../../../sql-common/back-off.js';
 import { firstPace } from './polling.js';
-import { ShortMemory } from '../short-memory.js';
+import { ShortMemory } from '../../../core/util/short-memory.js';
 
 const LONGEST_MS = 5;
 /** A waiter hears, looks and asks: so many times the way to the store and back, which the release has just taken. */

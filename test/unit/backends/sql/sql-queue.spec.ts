@@ -1,5 +1,5 @@
 import { aheadOf, hasQueue } from '../../../../lib/backends/sql/table/queue.js';
-import { ShortMemory } from '../../../../lib/backends/sql/short-memory.js';
+import { ShortMemory } from '../../../../lib/core/util/short-memory.js';
 
 describe('the names in a row', () => {
   it('are a queue if each of them has its end', () => {

@@ -1,4 +1,4 @@
-import { systemClock } from '../../core/util/clock.js';
+import { systemClock } from './clock.js';
 
 /** Remembers things until a time, or until they are taken. Times are monotonic ms. */
 export class ShortMemory<T> {
