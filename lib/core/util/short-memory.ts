@@ -15,15 +15,20 @@ export class ShortMemory<T> {
     this.#all.set(name, { thing, until });
   }
 
-  has(name: string): boolean {
+  /** @returns `undefined` if the entry is missing or has expired */
+  get(name: string): T | undefined {
     const kept = this.#all.get(name);
-    return kept !== undefined && kept.until > systemClock.mono();
+    return kept && kept.until > systemClock.mono() ? kept.thing : undefined;
   }
 
-  /** `undefined`: there is none, or it has run out. */
+  has(name: string): boolean {
+    return this.get(name) !== undefined;
+  }
+
+  /** Like {@link get}, and removes the entry. */
   take(name: string): T | undefined {
-    const kept = this.#all.get(name);
+    const thing = this.get(name);
     this.#all.delete(name);
-    return kept && kept.until > systemClock.mono() ? kept.thing : undefined;
+    return thing;
   }
 }
