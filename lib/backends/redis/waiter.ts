@@ -1,5 +1,6 @@
 import type { AcquireRequest, Busy, Hold } from '../../core/contract/backend.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
+import { systemClock } from '../../core/util/clock.js';
 import type { KeyNames } from './protocol/key-names.js';
 import type { Answer, Claim, LockOperations, Refused } from './protocol/lock.operations.js';
 import { LONGEST_ALIVE_MS } from './lua/lock.script.js';
@@ -58,7 +59,7 @@ export class Waiter {
     clearTimeout(this.#timer);
     this.#isLooking = true;
     this.#looksAgain = false;
-    this.channel.verify(performance.now());
+    this.channel.verify(systemClock.mono());
     this.operations
       .acquire(this.names, this.claim, this.#aliveMs)
       .then((answer) => {
@@ -125,7 +126,7 @@ export class Waiter {
     const untilEnd = remainingMs < 0 ? Infinity : remainingMs + 1;
     if (isHeadBehindForeigner) return Math.min(untilEnd, between(...FOREIGN_MS));
     if (!this.channel.isLive) return Math.min(untilEnd, between(...UNHEARD_MS));
-    const now = performance.now();
+    const now = systemClock.mono();
     const due = now + this.#aliveMs / 3;
     return Math.min(untilEnd, Math.max(1, due - (due % GRID_MS) - now));
   }

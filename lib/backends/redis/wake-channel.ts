@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { watchdog } from '../../core/util/watchdog.js';
+import { systemClock } from '../../core/util/clock.js';
 import { COUNTED } from './lua/queue.script.js';
 import type { RedisClient } from './client/redis.client.js';
 
@@ -76,7 +77,7 @@ export class WakeChannel {
       this.#isCounted = (await this.countOf(this.name + COUNTED)) > 0;
       this.#isLive = true;
       this.#isRefused = false;
-      this.#verifiedAt = performance.now();
+      this.#verifiedAt = systemClock.mono();
       this.listener.onLive();
     } catch (error) {
       if (String(error).includes('NOPERM')) {

@@ -1,5 +1,6 @@
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import type { MarkStore, ReadMark } from '../../core/contract/marks.js';
+import { systemClock } from '../../core/util/clock.js';
 import type { Connection } from './client/connection.js';
 import { makePersistent } from './client/nodes.js';
 import { CODES } from './client/raw-client.js';
@@ -58,7 +59,7 @@ export class ZookeeperMarks implements MarkStore {
   /** Repeats what was cut off. Unlike a lock, a mark does not end with the session: it may have been put all the same. */
   async #answered<T>(key: string, ask: (connection: Connection, node: MarkNode) => Promise<T>): Promise<T> {
     const node = nodeBeside(this.#pathOf(key));
-    const until = performance.now() + OPERATION_TIMEOUT_MS;
+    const until = systemClock.mono() + OPERATION_TIMEOUT_MS;
     let session = this.#sessions.present;
     let lost: Refusal | undefined;
     for (;;) {
@@ -68,7 +69,7 @@ export class ZookeeperMarks implements MarkStore {
         if (isCut(error) || isRefusal(error, 'sessionExpired'))
           lost = new Refusal(CODES.connectionLoss, 'The connection was cut before the answer came.', error);
         const successor = this.#sessions.successorOf(session);
-        if ((!successor && !isCut(error)) || performance.now() > until) throw zookeeperError(lost ?? error, key);
+        if ((!successor && !isCut(error)) || systemClock.mono() > until) throw zookeeperError(lost ?? error, key);
         session = successor ?? session;
       }
     }

@@ -1,8 +1,8 @@
 /**
- * Tells of a silence of so many ms, unless it is called off before. What has arrived by then is read first: a process that
- * was busy for so long finds the answer and the end of its patience at the same time.
+ * Calls `onSilence` after `ms`, unless it is cancelled first. Pending I/O is read before the call, because a process that was
+ * blocked finds the reply and the timeout due together. Code that owns an `AlarmClock` uses its `afterReading` option instead.
  *
- * @returns calls it off
+ * @returns a function that cancels the timeout
  */
 export function watchdog(ms: number, onSilence: () => void): () => void {
   let isCalledOff = false;

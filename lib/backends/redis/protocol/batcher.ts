@@ -125,7 +125,7 @@ export class Batcher {
     const fallSilent = (): void => {
       fail(new Error(`no answer within ${String(ANSWERED_WITHIN_MS)} ms`));
     };
-    const sent = performance.now();
+    const sent = systemClock.mono();
     group.underWay += batch.length;
     const settle = (replies: readonly unknown[]): void => {
       if (isOver) return;

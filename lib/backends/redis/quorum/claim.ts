@@ -1,6 +1,7 @@
 import { type AcquireRequest, type Busy, isBusy } from '../../../core/contract/backend.js';
 import { deadlineOf, driftMs } from '../../../core/contract/deadline.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
+import { systemClock } from '../../../core/util/clock.js';
 import type { Block } from '../protocol/block.js';
 import { Member } from './member.js';
 import { QuorumHold } from './quorum.hold.js';
@@ -16,7 +17,7 @@ import type { StandBack } from './stand-back.js';
  */
 export async function claim(quorum: Quorum, request: AcquireRequest, standBack: StandBack): Promise<QuorumHold | Busy> {
   await quorum.connected();
-  const sent = performance.now();
+  const sent = systemClock.mono();
   const { key, leaseMs } = request;
   // Later than this less than half of the lease would be left.
   const until = sent + Math.min(leaseMs / 2 - driftMs(leaseMs), LONGEST_ROUND_MS);
@@ -35,9 +36,9 @@ export async function claim(quorum: Quorum, request: AcquireRequest, standBack: 
     const raised = members.map((member) => member.raise(block));
     if (!(await quorum.agree('confirm the token', key, raised, until))) {
       giveBack();
-      return collided(performance.now() - sent);
+      return collided(systemClock.mono() - sent);
     }
-    if (performance.now() > until) throw tooSlow(key);
+    if (systemClock.mono() > until) throw tooSlow(key);
     return new QuorumHold(quorum, key, members, { ...block, deadline: deadlineOf(sent, leaseMs) }, standBack);
   } catch (error) {
     giveBack();

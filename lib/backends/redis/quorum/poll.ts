@@ -1,4 +1,5 @@
 import { watchdog } from '../../../core/util/watchdog.js';
+import { systemClock } from '../../../core/util/clock.js';
 
 /** What one of those that were asked has said so far; `undefined`: nothing. */
 export type Vote<T> = { readonly answer: T } | { readonly failure: unknown } | undefined;
@@ -22,7 +23,7 @@ export function poll<T, V>(
   asked: readonly Promise<T>[],
   { judge, until, silence, hurryAfter = Infinity }: Poll<T, V>,
 ): Promise<{ verdict: V; votes: readonly Vote<T>[] }> {
-  const began = performance.now();
+  const began = systemClock.mono();
   const votes = asked.map((): Vote<T> => undefined);
   return new Promise((resolve, reject) => {
     let stopWatching = watchdog(until - began, giveUpOnTheSilent);
@@ -44,7 +45,7 @@ export function poll<T, V>(
       if (conclude() || isHurried || votes.filter(answered).length < hurryAfter) return;
       isHurried = true;
       stopWatching();
-      const now = performance.now();
+      const now = systemClock.mono();
       stopWatching = watchdog(Math.min(until - now, Math.max(GRACE_MS, 2 * (now - began))), giveUpOnTheSilent);
     }
 

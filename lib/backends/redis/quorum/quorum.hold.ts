@@ -1,5 +1,6 @@
 import type { Hold, ReleaseRequest } from '../../../core/contract/backend.js';
 import { deadlineOf } from '../../../core/contract/deadline.js';
+import { systemClock } from '../../../core/util/clock.js';
 import type { Block } from '../protocol/block.js';
 import type { Member } from './member.js';
 import type { Quorum } from './quorum.js';
@@ -10,7 +11,7 @@ export class QuorumHold implements Hold {
   readonly first: bigint;
   readonly count: number;
   readonly deadline: number;
-  readonly #grantedAt = performance.now();
+  readonly #grantedAt = systemClock.mono();
 
   constructor(
     private readonly quorum: Quorum,
@@ -25,7 +26,7 @@ export class QuorumHold implements Hold {
   }
 
   async renew(leaseMs: number): Promise<number | false> {
-    const sent = performance.now();
+    const sent = systemClock.mono();
     const renewed = await this.quorum.agree(
       'renew the lock',
       this.key,

@@ -1,5 +1,6 @@
 import type { Busy } from '../../../core/contract/backend.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
+import { systemClock } from '../../../core/util/clock.js';
 import type { Answer } from '../protocol/lock.operations.js';
 import { answered, failed, poll, type Vote } from './poll.js';
 import { tooFewAnswers } from './quorum.errors.js';
@@ -33,7 +34,7 @@ export class Quorum {
     const asked = this.nodes.map((node) => node.connected());
     const judge = (votes: readonly Vote<void>[]): true | undefined =>
       votes.filter((vote) => vote !== undefined).length >= this.majority ? true : undefined;
-    await poll(asked, { judge, until: performance.now() + CONNECT_MS, silence: this.#silence });
+    await poll(asked, { judge, until: systemClock.mono() + CONNECT_MS, silence: this.#silence });
   }
 
   /**
@@ -45,7 +46,7 @@ export class Quorum {
     operation: string,
     key: string | undefined,
     asked: readonly Promise<boolean>[],
-    until = performance.now() + LONGEST_ROUND_MS,
+    until = systemClock.mono() + LONGEST_ROUND_MS,
   ): Promise<boolean> {
     const judge = (votes: readonly Vote<boolean>[]): boolean | undefined => {
       const yes = votes.filter((vote) => answered(vote) && vote.answer).length;
@@ -69,7 +70,7 @@ export class Quorum {
     asked: readonly Promise<Answer>[],
     until: number,
   ): Promise<readonly (Answer & { granted: true })[] | Busy> {
-    const began = performance.now();
+    const began = systemClock.mono();
     const judge = (votes: readonly Vote<Answer>[]): 'granted' | 'busy' | 'split' | undefined => {
       const granted = votes.filter((vote) => answered(vote) && vote.answer.granted).length;
       const busy = votes.filter((vote) => answered(vote) && !vote.answer.granted).length;
@@ -82,7 +83,7 @@ export class Quorum {
     const { verdict, votes } = await poll(asked, rules);
     if (verdict === 'granted') return votes.filter(answered).flatMap(({ answer }) => (answer.granted ? [answer] : []));
     if (verdict === 'busy') return { busy: true, remainingMs: this.#untilMajorityIsFree(votes) };
-    return collided(performance.now() - began);
+    return collided(systemClock.mono() - began);
   }
 
   #untilMajorityIsFree(votes: readonly Vote<Answer>[]): number | undefined {

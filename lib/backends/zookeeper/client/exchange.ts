@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { watchdog } from '../../../core/util/watchdog.js';
+import { systemClock } from '../../../core/util/clock.js';
 import { Frames } from './frames.js';
 import {
   AUTH_FAILED,
@@ -135,7 +136,7 @@ export class Exchange {
   #ask<T>(message: Buffer, read: (answer: Answer) => T, isWrite: boolean): Promise<T> {
     const { socket } = this.#client.connectionManager;
     if (!socket || this.#ended) return Promise.reject(this.#ended ?? new Refusal(CODES.connectionLoss));
-    const sent = performance.now();
+    const sent = systemClock.mono();
     return new Promise<T>((resolve, reject) => {
       const answered = (answer: Answer): void => {
         const { code } = answer;

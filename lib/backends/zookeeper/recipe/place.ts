@@ -1,4 +1,5 @@
 import type { AcquireRequest, Busy, Hold } from '../../../core/contract/backend.js';
+import { systemClock } from '../../../core/util/clock.js';
 import type { Connection, Created } from '../client/connection.js';
 import { isOf } from './lock-node.js';
 import type { LockParent } from './parent.js';
@@ -113,7 +114,7 @@ export class Place {
     const name = nameOf(own);
     for (let children = listed; ;) {
       children ??= await this.parent.children(connection);
-      const listedAt = performance.now();
+      const listedAt = systemClock.mono();
       if (!children.includes(name)) return undefined;
       const { inTheWay, permits } = positionOf(name, children, this.parent.names);
       if (inTheWay.length === 0) return this.#grant(own, permits);
@@ -122,7 +123,7 @@ export class Place {
       const left: readonly string[] = children.filter((child) => child !== gone);
       const isFree = positionOf(name, left, this.parent.names).inTheWay.length === 0;
       // Nobody can have come in before it.
-      children = isFree && performance.now() < listedAt + LISTED_MS ? left : undefined;
+      children = isFree && systemClock.mono() < listedAt + LISTED_MS ? left : undefined;
     }
   }
 

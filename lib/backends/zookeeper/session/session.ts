@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { sleep } from '../../../core/util/retry.js';
+import { systemClock } from '../../../core/util/clock.js';
 import { Connection, type ConnectionSettings, type Found } from '../client/connection.js';
 import { Heartbeat } from './heartbeat.js';
 import { LeftNodes } from './left-nodes.js';
@@ -80,7 +81,7 @@ export class Session {
 
   /** Also when nothing has told it so: after a pause of the process its timers come late. */
   get isOver(): boolean {
-    if (this.#identity && this.deadline <= performance.now()) this.#watchOver();
+    if (this.#identity && this.deadline <= systemClock.mono()) this.#watchOver();
     return this.over.aborted;
   }
 
@@ -188,7 +189,7 @@ export class Session {
       this.#identity,
     );
     this.#connecting = connection;
-    const sent = performance.now();
+    const sent = systemClock.mono();
     await connection.opened(this.#handshakeMs);
     this.#agree(connection, sent);
     await this.#beatOn(connection);
@@ -226,7 +227,7 @@ export class Session {
   readonly #watchOver = (): void => {
     clearTimeout(this.#timer);
     if (this.over.aborted) return;
-    const left = this.deadline - performance.now();
+    const left = this.deadline - systemClock.mono();
     if (left <= 0) {
       this.#end(ended(this.#trouble));
       return;

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { sleep } from '../../../core/util/retry.js';
+import { systemClock } from '../../../core/util/clock.js';
 import { Connection } from '../client/connection.js';
 import { CODES, type SessionIdentity } from '../client/raw-client.js';
 import { isRefusal, Refusal } from '../client/refusal.js';
@@ -44,12 +45,12 @@ export class Sessions {
   async close(): Promise<void> {
     const session = this.#present;
     this.#present = undefined;
-    const until = performance.now() + CLOSE_MS;
+    const until = systemClock.mono() + CLOSE_MS;
     if (session && session.left.kept.size > 0) session.drop();
-    else if (session && !(await session.close(CLOSE_MS / 2))) this.#closeAtServers(session, until - performance.now());
+    else if (session && !(await session.close(CLOSE_MS / 2))) this.#closeAtServers(session, until - systemClock.mono());
     const giveUp = setTimeout(() => {
       for (const closing of this.#closings.values()) closing.abort();
-    }, until - performance.now());
+    }, until - systemClock.mono());
     await Promise.all(this.#closings.keys());
     clearTimeout(giveUp);
   }
@@ -58,14 +59,14 @@ export class Sessions {
   #closeAtServers({ identity }: Session, withinMs: number): void {
     if (!identity) return;
     const giveUp = new AbortController();
-    const closing = this.#tellOneServer(identity, performance.now() + withinMs, giveUp.signal);
+    const closing = this.#tellOneServer(identity, systemClock.mono() + withinMs, giveUp.signal);
     this.#closings.set(closing, giveUp);
     void closing.finally(() => this.#closings.delete(closing));
   }
 
   async #tellOneServer(identity: SessionIdentity, until: number, signal: AbortSignal): Promise<void> {
     const rotation = new Rotation(this.#settings.servers);
-    while (performance.now() < until) {
+    while (systemClock.mono() < until) {
       await sleep(rotation.pauseMs, { signal });
       if (signal.aborted) return;
       const connection = new Connection({ ...this.#settings, server: rotation.next() }, identity);
