@@ -5,7 +5,7 @@ import { isLockError, LockBackendError } from '../../core/contract/errors.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { keyNames, type KeyNames } from './protocol/key-names.js';
 import { type Claim, LockOperations } from './protocol/lock.operations.js';
-import { checkUp, PROBE } from './redis.checkup.js';
+import { checkUp, PROBE } from './protocol/redis.checkup.js';
 import { RedisConnections, type ClientSource } from './client/redis.connections.js';
 import { redisError } from './client/redis.errors.js';
 import { RedisHold } from './redis.hold.js';

@@ -3,7 +3,7 @@ import { isLockError } from '../../../core/contract/errors.js';
 import type { Block } from '../protocol/block.js';
 import { keyNames, type KeyNames } from '../protocol/key-names.js';
 import { type Answer, LockOperations } from '../protocol/lock.operations.js';
-import { checkUp, PROBE } from '../redis.checkup.js';
+import { checkUp, PROBE } from '../protocol/redis.checkup.js';
 import type { RedisClient } from '../client/redis.client.js';
 import { type ClientSource, RedisConnections } from '../client/redis.connections.js';
 import { redisError } from '../client/redis.errors.js';

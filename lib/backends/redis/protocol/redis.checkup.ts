@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { LockBackendError } from '../../core/contract/errors.js';
-import type { KeyNames } from './protocol/key-names.js';
-import type { LockOperations } from './protocol/lock.operations.js';
-import type { RedisClient } from './client/redis.client.js';
+import { LockBackendError } from '../../../core/contract/errors.js';
+import type { KeyNames } from './key-names.js';
+import type { LockOperations } from './lock.operations.js';
+import type { RedisClient } from '../client/redis.client.js';
 
 const OLDEST: readonly [number, number] = [6, 2];
 const SLOTS = 16_384;
