@@ -3,7 +3,6 @@ import { checkKnown } from './check-known.js';
 import { MAX_LEASE_MS, MIN_LEASE_MS } from './deadline.js';
 import { type ConfiguredDuration, type Duration, parseDuration } from './duration.js';
 import { type LockBusyError, LockOptionsError, type LockTimeoutError } from './errors.js';
-import type { HeldLocks } from '../diagnostics/lock-order.js';
 
 /** How often a hold may pass from caller to caller of one process before other processes get their chance. */
 export interface HandOver<D = Duration> {
@@ -92,6 +91,17 @@ export interface Settings {
   readonly trialUntil?: number;
   /** What the caller holds while it waits. */
   readonly held?: HeldLocks | undefined;
+}
+
+/** The locks that the running work holds, innermost first. `Order` is the lock-order checker of the Locker that granted each one. */
+export interface HeldLocks<Order = unknown> {
+  readonly lease: {
+    readonly storeKey: string;
+    readonly mode: LockMode;
+    readonly isLive: boolean;
+    readonly context: { readonly order: Order | undefined };
+  };
+  readonly outer: HeldLocks<Order> | undefined;
 }
 
 export const DEFAULTS: Settings = {

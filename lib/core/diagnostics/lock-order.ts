@@ -1,20 +1,10 @@
 import type { LockMode } from '../contract/backend.js';
+import type { HeldLocks } from '../contract/options.js';
 import { CallSite } from './call-site.js';
 import { takenTheOtherWayRound } from '../contract/refusals.js';
 
 /** So many keys of earlier calls are kept in mind. The oldest calls are forgotten first. */
 const MOST_KEYS = 4_000;
-
-/** The locks that the running work holds, the innermost first. */
-export interface HeldLocks {
-  readonly lease: {
-    readonly storeKey: string;
-    readonly mode: LockMode;
-    readonly isLive: boolean;
-    readonly context: { readonly order: LockOrder | undefined };
-  };
-  readonly outer: HeldLocks | undefined;
-}
 
 /** Full keys of those that are still held. */
 export function keysOf(held: HeldLocks | undefined): string[] {
@@ -67,7 +57,7 @@ export class LockOrder {
    */
   check(
     keys: readonly string[],
-    around: HeldLocks | undefined,
+    around: HeldLocks<LockOrder> | undefined,
     { mode, label }: { readonly mode: LockMode; readonly label: string },
   ): void {
     const steps = this.#stepsOf(keys, around, mode);
@@ -90,7 +80,7 @@ export class LockOrder {
     this.#remember(name, call);
   }
 
-  #stepsOf(keys: readonly string[], around: HeldLocks | undefined, mode: LockMode): Map<string, Step> {
+  #stepsOf(keys: readonly string[], around: HeldLocks<LockOrder> | undefined, mode: LockMode): Map<string, Step> {
     const steps = new Map<string, Step>();
     const add = (step: Omit<Step, 'id'>): void => {
       const id = `${step.order.id} ${step.key}`;

@@ -1,7 +1,6 @@
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
-import type { RedisClient } from './redis.client.js';
+import type { RedisClient, ScriptClient } from './redis.client.js';
 import { isRefusal } from './redis.errors.js';
-import type { ScriptClient } from '../protocol/run-script.js';
 
 /** Leaves some time for the answer. */
 const READY_WITHIN_MS = 0.75 * OPERATION_TIMEOUT_MS;

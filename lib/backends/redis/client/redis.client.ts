@@ -1,4 +1,8 @@
-import type { ScriptClient } from '../protocol/run-script.js';
+/** The commands that run a Lua script, on a single server or a cluster. */
+export interface ScriptClient {
+  evalsha(sha: string, keyCount: number, ...rest: (string | number)[]): Promise<unknown>;
+  eval(source: string, keyCount: number, ...rest: (string | number)[]): Promise<unknown>;
+}
 
 /** Takes whatever the event comes with: only types of methods let a listener say what that is. */
 type Listener = { hear(...args: unknown[]): void }['hear'];

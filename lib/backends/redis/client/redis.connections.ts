@@ -1,12 +1,17 @@
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { sleep } from '../../../core/util/retry.js';
-import type { Lane } from '../protocol/lock.operations.js';
 import { ReadyClient } from './ready.client.js';
 import type { RedisClient } from './redis.client.js';
 import { ReplicatedClient } from './replicated.client.js';
 
 /** The part of the package that is used: it is handed in, because only an application that locks in Redis has it. */
 export type Ioredis = Pick<typeof import('ioredis'), 'Redis' | 'Cluster'>;
+
+/**
+ * The connection that carries an operation when replicas confirm writes. Renewals must not wait for the confirmation of a grant,
+ * and releases must wait for neither. An operation that cancels a grant uses `grants`, so that it cannot overtake the grant.
+ */
+export type Lane = 'grants' | 'renewals' | 'releases';
 
 /** Whose client it is decides who closes it. */
 export interface ClientSource {

@@ -1,6 +1,5 @@
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
-import type { RedisClient } from './redis.client.js';
-import type { ScriptClient } from '../protocol/run-script.js';
+import type { RedisClient, ScriptClient } from './redis.client.js';
 
 /** Half of what a call to the store may take, so that a lack of replicas is told as such. */
 const CONFIRMED_WITHIN_MS = OPERATION_TIMEOUT_MS / 2;

@@ -3,8 +3,9 @@ import { systemClock } from '../../../core/util/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';
 import { YoungMap } from '../../../core/util/young-map.js';
+import type { ScriptClient } from '../client/redis.client.js';
 import { isRefusal } from '../client/redis.errors.js';
-import { type Reply, runScript, type ScriptClient } from './run-script.js';
+import { type Reply, runScript } from './run-script.js';
 
 /** One operation of the script: its name and arguments, and the keys it needs. */
 export interface Operation extends FifoEntry<Operation> {

@@ -2,7 +2,9 @@ import type { AcquireRequest, ReleaseRequest } from '../../../core/contract/back
 import { Batcher, type Operation } from './batcher.js';
 import { type Block, type LockValue, readLockValue } from './block.js';
 import type { KeyNames } from './key-names.js';
-import type { Reply, ScriptClient } from './run-script.js';
+import type { Reply } from './run-script.js';
+import type { ScriptClient } from '../client/redis.client.js';
+import type { Lane } from '../client/redis.connections.js';
 import { isCrossSlot, isUnstable, redisError } from '../client/redis.errors.js';
 import { isSharer } from './sharer.js';
 
@@ -52,12 +54,6 @@ export interface OperationsOptions {
   /** Why there is no connection, where there is none. */
   readonly trouble?: () => unknown;
 }
-
-/**
- * What an operation travels on, where renewals must not wait while a grant is being confirmed by replicas, and releases for
- * neither. What takes a grant back goes with the grants: it must not overtake them.
- */
-export type Lane = 'grants' | 'renewals' | 'releases';
 
 /** `owner`: as Redis knows it. */
 export type Claim = Pick<AcquireRequest, 'owner' | 'leaseMs' | 'turns'>;

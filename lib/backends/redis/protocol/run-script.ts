@@ -1,14 +1,9 @@
 import { createHash } from 'node:crypto';
+import type { ScriptClient } from '../client/redis.client.js';
 import { SOURCE } from '../lua/lock.script.js';
 
 /** Of one operation: `1` done, `0` not, `-` the server refused a command; then a space and what there is to say. */
 export type Reply = string;
-
-/** What the script needs of a client: the same of a single server and of a cluster. */
-export interface ScriptClient {
-  evalsha(sha: string, keyCount: number, ...rest: (string | number)[]): Promise<unknown>;
-  eval(source: string, keyCount: number, ...rest: (string | number)[]): Promise<unknown>;
-}
 
 const SHA = createHash('sha1').update(SOURCE).digest('hex');
 

@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
 import { keyNames } from '../../../../lib/backends/redis/protocol/key-names.js';
 import { LockOperations } from '../../../../lib/backends/redis/protocol/lock.operations.js';
-import type { ScriptClient } from '../../../../lib/backends/redis/protocol/run-script.js';
+import type { ScriptClient } from '../../../../lib/backends/redis/client/redis.client.js';
 
 /** A server that answers when it is told to. */
 class SlowServer implements ScriptClient {
