@@ -8,7 +8,6 @@ import type { RedisClient } from '../client/redis.client.js';
 import { type ClientSource, RedisConnections } from '../client/redis.connections.js';
 import { redisError } from '../client/redis.errors.js';
 import { NodeFailure } from './quorum.errors.js';
-import { Unsettled } from './unsettled.js';
 
 export interface NodeSettings {
   readonly nameOf: (key: string) => string;
@@ -158,4 +157,21 @@ function addressOf(client: RedisClient): string {
   const { host, port, path, name, sentinels } = client.options;
   if (sentinels) return `master ${String(name)}`;
   return path ?? `${String(host)}:${String(port)}`;
+}
+
+/** Tracks each owner's operations in flight on one server. The owner's next claim there must wait until they have settled. */
+class Unsettled {
+  readonly #inFlight = new Map<string, Promise<void>>();
+
+  add(owner: string, work: Promise<unknown>): void {
+    const settled = work.catch(() => undefined);
+    const all = Promise.all([this.#inFlight.get(owner), settled]).then(() => {
+      if (this.#inFlight.get(owner) === all) this.#inFlight.delete(owner);
+    });
+    this.#inFlight.set(owner, all);
+  }
+
+  of(owner: string): Promise<void> | undefined {
+    return this.#inFlight.get(owner);
+  }
 }

@@ -107,10 +107,10 @@ export class LockParent {
       await sleep(inMs, { signal: session.over });
       // The server deletes the node together with the session.
       if (session.over.aborted) return;
-      session.left.kept.delete(path);
+      session.keptNodes.delete(path);
       await this.leave(session, path);
     };
-    session.left.kept.add(path);
+    session.keptNodes.add(path);
     leave().catch(() => undefined);
   }
 
@@ -121,7 +121,7 @@ export class LockParent {
       const connection = await session.live(session.identity && Infinity);
       try {
         const names = (await this.children(connection)).filter((name) => isOf(owner, name));
-        const paths = names.map((name) => `${this.path}/${name}`).filter((path) => !session.left.kept.has(path));
+        const paths = names.map((name) => `${this.path}/${name}`).filter((path) => !session.keptNodes.has(path));
         await Promise.all(paths.map((path) => remove(session, path)));
         return;
       } catch (error) {

@@ -165,7 +165,7 @@ export class Place {
     for (const name of this.parent.names.inOrder(ours).reverse()) {
       const path = `${this.parent.path}/${name}`;
       // Of a request before this one.
-      if (this.#session.left.has(path)) continue;
+      if (this.#session.keptNodes.has(path) || this.#session.deletions.has(path)) continue;
       const node = await connection.find(path);
       if (!node) continue;
       if (this.#session.has(node)) this.#own ??= node;

@@ -20,10 +20,10 @@ export function remove(session: Session, path: string): Promise<boolean> {
     const refused = (why: unknown): void => {
       if (isRefusal(why, 'noAuth')) reject(zookeeperError(why));
     };
-    let leaving = session.left.leaving.get(path);
+    let leaving = session.deletions.get(path);
     if (!leaving) {
-      leaving = removed(session, path, refused).finally(() => session.left.leaving.delete(path));
-      session.left.leaving.set(path, leaving);
+      leaving = removed(session, path, refused).finally(() => session.deletions.delete(path));
+      session.deletions.set(path, leaving);
     }
     void leaving.then(resolve);
   });

@@ -3,8 +3,6 @@ import { sleep } from '../../../core/util/retry.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { Connection, type ConnectionSettings, type Found } from '../client/connection.js';
 import { Heartbeat } from './heartbeat.js';
-import { LeftNodes } from './left-nodes.js';
-import { NextRun } from './next-run.js';
 import { ProofOfLife } from './proof-of-life.js';
 import { CODES, type Server, type SessionIdentity } from '../client/raw-client.js';
 import { isCut, Refusal } from '../client/refusal.js';
@@ -38,7 +36,10 @@ const TIMERS_TOO_EARLY_MS = 1;
  */
 export class Session {
   readonly listeners = new SessionListeners();
-  readonly left = new LeftNodes();
+  /** Paths of released nodes that stay for a minimum hold time. */
+  readonly keptNodes = new Set<string>();
+  /** Released nodes whose deletion is in flight, by path. */
+  readonly deletions = new Map<string, Promise<boolean>>();
   readonly #settings: SessionSettings;
   readonly #over = new AbortController();
   readonly #rotation: Rotation;
@@ -269,5 +270,23 @@ export class Session {
       this.#waiting.reject(why);
       this.listeners.over();
     });
+  }
+}
+
+/** Runs a task on demand, never concurrently. All calls that arrive during one run share the next run. */
+export class NextRun {
+  #current: Promise<unknown> = Promise.resolve();
+  #next: Promise<void> | undefined;
+
+  constructor(private readonly run: () => Promise<void>) {}
+
+  /** @returns a run that begins after this call */
+  start(): Promise<void> {
+    return (this.#next ??= this.#current.then(() => {
+      this.#next = undefined;
+      const run = this.run();
+      this.#current = run.catch(() => undefined);
+      return run;
+    }));
   }
 }

@@ -46,7 +46,7 @@ export class Sessions {
     const session = this.#present;
     this.#present = undefined;
     const until = systemClock.mono() + CLOSE_MS;
-    if (session && session.left.kept.size > 0) session.drop();
+    if (session && session.keptNodes.size > 0) session.drop();
     else if (session && !(await session.close(CLOSE_MS / 2))) this.#closeAtServers(session, until - systemClock.mono());
     const giveUp = setTimeout(() => {
       for (const closing of this.#closings.values()) closing.abort();

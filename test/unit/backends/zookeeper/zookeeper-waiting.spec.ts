@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { NextRun } from '../../../../lib/backends/zookeeper/session/next-run.js';
+import { NextRun } from '../../../../lib/backends/zookeeper/session/session.js';
 import { WaitingRoom } from '../../../../lib/backends/zookeeper/session/waiting-room.js';
 
 describe('runs that follow one another', () => {
