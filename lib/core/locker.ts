@@ -23,21 +23,17 @@ import { type JobStatus, statusOf } from './recipes/once/job.status.js';
 import { MarkRegister } from './recipes/once/mark.register.js';
 import { Once } from './recipes/once/once.js';
 import type { Schedule } from './recipes/once/schedule.js';
-import {
-  type CallOptions,
-  DEFAULTS,
-  type JobOptions,
-  type LeadOptions,
-  type OnceOptions,
-  prepare,
-  prepareForReuse,
-  prepareJob,
-  prepareLead,
-  prepareOnce,
-  type Settings,
-  type Taken,
-  type UsingOptions,
+import type {
+  CallOptions,
+  JobOptions,
+  LeadOptions,
+  OnceOptions,
+  Settings,
+  Taken,
+  UsingOptions,
 } from './contract/options.js';
+import { DEFAULTS, prepare, prepareForReuse } from './contract/prepare.js';
+import { prepareJob, prepareLead, prepareOnce } from './recipes/recipe-options.js';
 import { answerBusy, endAll, lossOf } from './after-work.js';
 import type { RefreshCache } from './recipes/refresh/refresh.cache.js';
 import { checkRefresh, prepareRefresh, type RefreshOptions } from './recipes/refresh/refresh.options.js';

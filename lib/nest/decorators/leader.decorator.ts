@@ -1,7 +1,8 @@
 import { LockUsageError } from '../../core/contract/errors.js';
 import { storeKeyOf } from '../../core/contract/key.js';
 import type { Lease } from '../../core/lease/lease.js';
-import { type LeadOptions, prepareLead } from '../../core/contract/options.js';
+import type { LeadOptions } from '../../core/contract/options.js';
+import { prepareLead } from '../../core/recipes/recipe-options.js';
 import { DEFAULT_STORE } from '../module/default-store.js';
 import { injectLocks } from '../invocation/lock.binding.js';
 import { nameOf } from './lock.metadata.js';

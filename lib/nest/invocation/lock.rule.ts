@@ -6,15 +6,9 @@ import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import type { Locker } from '../../core/locker.js';
 import { parseDuration, type Duration } from '../../core/contract/duration.js';
-import {
-  type CallOptions,
-  type JobOptions,
-  prepare,
-  prepareJob,
-  type Settings,
-  type Taken,
-  type UsingOptions,
-} from '../../core/contract/options.js';
+import type { CallOptions, JobOptions, Settings, Taken, UsingOptions } from '../../core/contract/options.js';
+import { prepare } from '../../core/contract/prepare.js';
+import { prepareJob } from '../../core/recipes/recipe-options.js';
 import { DEFAULT_STORE } from '../module/default-store.js';
 
 /** Name of the data source that `transaction: true` means. */

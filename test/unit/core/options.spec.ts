@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { isLockError, Locker, LockOptionsError, parseDuration, type UsingOptions } from '../../../lib/core/index.js';
-import { prepareJob, prepareLead, prepareOnce } from '../../../lib/core/contract/options.js';
+import { prepareJob, prepareLead, prepareOnce } from '../../../lib/core/recipes/recipe-options.js';
 import { prepareRefresh } from '../../../lib/core/recipes/refresh/refresh.options.js';
 import { failure } from './support/stage.js';
 import { casesOf } from '../../support/rounds.js';

@@ -1,7 +1,9 @@
 import { checkKnown } from '../../contract/check-known.js';
 import { type Duration, parseDuration } from '../../contract/duration.js';
 import { LockOptionsError, LockUsageError } from '../../contract/errors.js';
-import { type CallOptions, prepare, type Settings, UNBOUND } from '../../contract/options.js';
+import type { CallOptions, Settings } from '../../contract/options.js';
+import { prepare } from '../../contract/prepare.js';
+import { NO_HOLD_LIMITS } from '../recipe-options.js';
 import type { RefreshCache } from './refresh.cache.js';
 
 /** Options of `refresh()`. */
@@ -36,7 +38,7 @@ export function prepareRefresh(options: RefreshOptions, defaults: Settings): Ref
     keepMs: Math.ceil(freshMs + parseDuration('stale', stale)),
     signal,
     // Whoever waits for the value is to have it as soon as it is there.
-    settings: { ...settings, ...UNBOUND, signal: undefined },
+    settings: { ...settings, ...NO_HOLD_LIMITS, signal: undefined },
   };
 }
 
