@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import {
   type AcquireRequest,
   type Busy,
@@ -9,34 +8,28 @@ import {
   type Wish,
 } from '../contract/backend.js';
 import type { AlarmClock } from '../util/alarm-clock.js';
-import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
+import { BackgroundWork } from './background-work.js';
 import type { LineRequest } from './line-request.js';
 import type { MarkStore, ReadMark } from '../contract/marks.js';
-import { isLockError, type LockError, LockOptionsError, LockShutdownError } from '../contract/errors.js';
+import { LockOptionsError, LockShutdownError } from '../contract/errors.js';
 import { type Outcome, StoreCall, storeError } from './store-call.js';
 
-/** Between two attempts to give something back to a store that fails. */
-const SHORTEST_PAUSE_MS = 50;
-const LONGEST_PAUSE_MS = 5_000;
 /** A store that fails is asked for so long to take a place back. */
 const PLACE_MS = 10_000;
 
 /**
- * A backend whose every call ends: each has a bound, because drivers have been seen to wait for ever, and
- * whatever a driver throws comes out as LockBackendError.
+ * Wraps a backend so that every call has a timeout, because drivers can hang, and every driver error becomes a LockBackendError.
+ * Releases and cancellations that fail are retried in the background.
  */
 export class Store {
-  readonly #closing = new AbortController();
-  /** What goes on in the background: it ends before the backend is closed. */
-  readonly #background = new Set<Promise<unknown>>();
+  readonly background: BackgroundWork;
   #closed = false;
 
   constructor(
     readonly backend: LockBackend,
     private readonly clock: AlarmClock,
   ) {
-    // All that is repeated later listens to it.
-    setMaxListeners(0, this.#closing.signal);
+    this.background = new BackgroundWork(clock);
   }
 
   /**
@@ -54,7 +47,7 @@ export class Store {
           if (!isBusy(late)) await this.release(key, late, { used: 0 });
           else if (request.joinsQueue) await this.leavePlace(key, request.owner);
         };
-        void this.follow(answer.then(undo).catch(() => undefined));
+        void this.background.track(answer.then(undo).catch(() => undefined));
       });
     };
     if (this.backend.waits && request.mayWait) request.cancelled.onAbort(bound);
@@ -64,7 +57,7 @@ export class Store {
   /** Settles when the key may be free. Who gives up takes back its word in the store: that, too, ends before the store is closed. */
   freed(key: string, signal: AbortSignal, since: number, wish?: Wish | AcquireRequest): Promise<void> {
     const none = (): Promise<void> => Promise.reject(new Error('no hints'));
-    return this.follow(this.#start(key, () => this.backend.freed?.(key, signal, since, wish) ?? none()));
+    return this.background.track(this.#start(key, () => this.backend.freed?.(key, signal, since, wish) ?? none()));
   }
 
   keepsPlaces(leaseMs: number): boolean {
@@ -85,17 +78,17 @@ export class Store {
 
   /** Repeats a release whose outcome is unknown, until the lease has ended by itself; once more when all closes. */
   async releaseLater(key: string, hold: Hold, how: () => ReleaseRequest, until: number): Promise<void> {
-    await this.follow(this.#repeat(() => this.release(key, hold, how()), until));
+    await this.background.track(this.background.retryUntil(() => this.release(key, hold, how()), until));
   }
 
   /** Releases a hold at the monotonic time `at`, never earlier, and retries until `until`. If all closes first, it is left to expire. */
   releaseAt(key: string, hold: Hold, how: ReleaseRequest, at: number, until: number): Promise<void> {
     const attempt = (): Promise<boolean> => this.release(key, hold, how);
     const releaseWhenDue = async (): Promise<void> => {
-      await this.#pause(at - this.clock.mono());
-      if (!this.#isClosing()) await attempt().catch(() => this.#repeat(attempt, until));
+      await this.background.pause(at - this.clock.mono());
+      if (!this.background.isClosing()) await attempt().catch(() => this.background.retryUntil(attempt, until));
     };
-    return this.follow(releaseWhenDue());
+    return this.background.track(releaseWhenDue());
   }
 
   /**
@@ -118,11 +111,8 @@ export class Store {
    */
   abandon(key: string, owner: string, leaseMs: number, wish: Wish): Promise<void> {
     const until = this.clock.mono() + leaseMs;
-    const attempt = (): Promise<void> => {
-      const answer = this.#start(key, () => this.backend.abandon(key, owner, wish));
-      return this.#bounded('abandon', key, answer);
-    };
-    return this.follow(attempt().catch(() => this.#repeat(attempt, until)));
+    const attempt = (): Promise<void> => this.#call('abandon', key, () => this.backend.abandon(key, owner, wish));
+    return this.background.track(attempt().catch(() => this.background.retryUntil(attempt, until)));
   }
 
   /** Takes back the place of `owner` in the queue, and what was granted to it. */
@@ -133,38 +123,23 @@ export class Store {
   /** @throws LockOptionsError when it keeps no marks */
   readMark(key: string): Promise<ReadMark> {
     const marks = this.#marks(key);
-    return this.#bounded(
-      'read a mark',
-      key,
-      this.#start(key, () => marks.read(key)),
-    );
+    return this.#call('read a mark', key, () => marks.read(key));
   }
 
   replaceMark(key: string, expected: string | undefined, text: string, keepMs?: number): Promise<boolean> {
     const marks = this.#marks(key);
-    return this.#bounded(
-      'put a mark',
-      key,
-      this.#start(key, () => marks.replace(key, expected, text, keepMs)),
-    );
-  }
-
-  /** Repeats what must be known until the store answers; once more when all closes, which waits for it. */
-  insist<T>(attempt: () => Promise<T>, onFailure: (error: LockError) => void): Promise<T> {
-    return this.follow(this.#insist(attempt, onFailure));
+    return this.#call('put a mark', key, () => marks.replace(key, expected, text, keepMs));
   }
 
   ping(): Promise<void> {
-    const answer = this.#start(undefined, () => this.backend.ping());
-    return this.#bounded('ping', undefined, answer);
+    return this.#call('ping', undefined, () => this.backend.ping());
   }
 
   async close(): Promise<void> {
-    this.#closing.abort();
-    await this.#backgroundSettled();
-    const answer = this.#start(undefined, async () => this.backend.close?.());
+    await this.background.close();
+    const closing = this.#call('close', undefined, async () => this.backend.close?.());
     this.#closed = true;
-    await this.#bounded('close', undefined, answer);
+    await closing;
   }
 
   /**
@@ -186,36 +161,7 @@ export class Store {
   /** Whether further readers may begin in a hold that this process has. */
   admits(key: string, hold: Hold): Promise<boolean> {
     if (!hold.admits) return Promise.resolve(false);
-    const answer = this.#start(key, () => hold.admits?.() ?? Promise.resolve(false));
-    return this.#bounded('say whether others wait', key, answer);
-  }
-
-  async #insist<T>(attempt: () => Promise<T>, onFailure: (error: LockError) => void): Promise<T> {
-    for (let pause = SHORTEST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
-      const isLast = this.#isClosing();
-      try {
-        return await attempt();
-      } catch (error) {
-        if (isLast || !isLockError(error) || error.code !== 'LOCK_BACKEND') throw error;
-        onFailure(error);
-        // Somebody awaits it: a script that does nothing else must not end before.
-        await this.#pause(pause, true);
-      }
-    }
-  }
-
-  async #repeat(attempt: () => Promise<unknown>, until: number): Promise<void> {
-    let pause = SHORTEST_PAUSE_MS;
-    while (!this.#isClosing() && this.clock.mono() + pause < until) {
-      await this.#pause(pause);
-      pause = Math.min(2 * pause, LONGEST_PAUSE_MS);
-      try {
-        await attempt();
-        return;
-      } catch (error) {
-        if (this.#isClosing() || this.clock.mono() + pause >= until) throw error;
-      }
-    }
+    return this.#call('say whether others wait', key, () => hold.admits?.() ?? Promise.resolve(false));
   }
 
   #marks(key: string): MarkStore {
@@ -223,46 +169,6 @@ export class Store {
     if (marks) return marks;
     const message = `is a store, '${name}', that keeps no marks of what was done: \`once\` needs another one.`;
     throw new LockOptionsError('backend', message, { key, backend: name });
-  }
-
-  #isClosing(): boolean {
-    return this.#closing.signal.aborted;
-  }
-
-  /** Ends early when all closes. */
-  #pause(ms: number, isAwaited = false): Promise<void> {
-    const { signal } = this.#closing;
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        signal.removeEventListener('abort', end);
-        resolve();
-      };
-      const timer = this.clock.at(this.clock.mono() + ms, end, { isAwaited });
-      signal.addEventListener('abort', end);
-      if (signal.aborted) end();
-    });
-  }
-
-  /** For what goes on in the background: when all closes, it has 2 s to end. */
-  follow<T>(work: Promise<T>): Promise<T> {
-    const ended = (): void => {
-      this.#background.delete(work);
-    };
-    this.#background.add(work);
-    work.then(ended, ended);
-    return work;
-  }
-
-  async #backgroundSettled(): Promise<void> {
-    await new Promise<void>((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        resolve();
-      };
-      const timer = this.clock.at(this.clock.mono() + OPERATION_TIMEOUT_MS, end, { isAwaited: true });
-      void Promise.allSettled(this.#background).then(end);
-    });
   }
 
   #start<T>(key: string | undefined, call: () => Promise<T>): Promise<T> {
@@ -276,7 +182,8 @@ export class Store {
     }
   }
 
-  #bounded<T>(operation: string, key: string | undefined, answer: Promise<T>): Promise<T> {
+  #call<T>(operation: string, key: string | undefined, call: () => Promise<T>): Promise<T> {
+    const answer = this.#start(key, call);
     return new Promise((resolve, reject) => {
       this.#tell(operation, key, answer, { resolve, reject });
     });

@@ -34,12 +34,9 @@ export class MarkRegister {
    * @throws LockBackendError, LockShutdownError when the store is closed before it has answered
    */
   async putAtLast(found: string, mark: Mark, label: string, keepMs?: number): Promise<boolean> {
-    const { store, telemetry } = this.context;
-    return await store.insist(
-      async () => (await this.put(found, mark, keepMs)) !== undefined,
-      (error) => {
-        telemetry.trouble(label, error);
-      },
-    );
+    const { background } = this.context.store;
+    const attempt = async (): Promise<boolean> => (await this.put(found, mark, keepMs)) !== undefined;
+    const report = (error: unknown): void => this.context.telemetry.trouble(label, error);
+    return await background.track(background.retryUntilClosed(attempt, report));
   }
 }

@@ -57,7 +57,7 @@ export class Load {
   /** Without the lock. */
   runAlone(): Promise<Loaded> {
     // No line knows of it: the store tells `close()`.
-    return this.context.store.follow(this.#loadAlone());
+    return this.context.store.background.track(this.#loadAlone());
   }
 
   async #loadAlone(): Promise<Loaded> {

@@ -1,0 +1,74 @@
+import { setMaxListeners } from 'node:events';
+import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
+import { isLockError, type LockError } from '../contract/errors.js';
+import type { Clock } from '../util/clock.js';
+import { exponentialDelay, sleep } from '../util/retry.js';
+
+const retryDelay = (retry: number): number => exponentialDelay(retry, 50, 5_000);
+
+/** Retries and other work that may outlive its caller. Shutdown cuts the delays short, and waits for the work before the backend closes. */
+export class BackgroundWork {
+  readonly #closing = new AbortController();
+  readonly #pending = new Set<Promise<unknown>>();
+
+  constructor(private readonly clock: Clock) {
+    // Every pending retry listens to the signal.
+    setMaxListeners(0, this.#closing.signal);
+  }
+
+  isClosing(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
+  /** Makes {@link close} wait for `work`. */
+  track<T>(work: Promise<T>): Promise<T> {
+    const ended = (): void => {
+      this.#pending.delete(work);
+    };
+    this.#pending.add(work);
+    work.then(ended, ended);
+    return work;
+  }
+
+  /** Retries after backend errors until an attempt succeeds. Shutdown allows one last attempt. */
+  async retryUntilClosed<T>(attempt: () => Promise<T>, onFailure: (error: LockError) => void): Promise<T> {
+    for (let retry = 0; ; retry++) {
+      const isLast = this.isClosing();
+      try {
+        return await attempt();
+      } catch (error) {
+        if (isLast || !isLockError(error) || error.code !== 'LOCK_BACKEND') throw error;
+        onFailure(error);
+        // A caller awaits the result, so the process must not exit during the delay.
+        await this.pause(retryDelay(retry), true);
+      }
+    }
+  }
+
+  /** Retries an operation that has just failed, until the monotonic time `until`. Shutdown allows one last attempt. */
+  async retryUntil(attempt: () => Promise<unknown>, until: number): Promise<void> {
+    const isAllowed = (retry: number): boolean => !this.isClosing() && this.clock.mono() + retryDelay(retry) < until;
+    for (let retry = 0; isAllowed(retry); retry++) {
+      await this.pause(retryDelay(retry));
+      try {
+        await attempt();
+        return;
+      } catch (error) {
+        if (!isAllowed(retry + 1)) throw error;
+      }
+    }
+  }
+
+  /** Resolves after `ms`, or at shutdown. */
+  pause(ms: number, keepAlive = false): Promise<void> {
+    return sleep(ms, { signal: this.#closing.signal, keepAlive, clock: this.clock });
+  }
+
+  /** Ends all delays, and waits up to 2 s for the tracked work. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    const settled = new AbortController();
+    void Promise.allSettled(this.#pending).then(() => settled.abort());
+    await sleep(OPERATION_TIMEOUT_MS, { signal: settled.signal, keepAlive: true, clock: this.clock });
+  }
+}
