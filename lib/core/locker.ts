@@ -1,28 +1,12 @@
 import { randomUUID } from 'node:crypto';
+import { Acquirer, isList } from './acquirer.js';
+import { answerBusy, endAll, lossOf } from './after-work.js';
+import { Store } from './backend/store.js';
 import type { LockBackend } from './contract/backend.js';
-import { AlarmClock } from './util/alarm-clock.js';
-import { systemClock } from './util/clock.js';
-import type { LockerContext } from './lease/context.js';
-import { findOwnLease, leasesAround, runHolding } from './lease/current-lease.js';
 import { type ConfiguredDuration, parseDuration } from './contract/duration.js';
-import { LockBusyError, LockQuotaError, LockShutdownError, LockUsageError } from './contract/errors.js';
-import type { HeldLease } from './lease/held-lease.js';
-import { join } from './lease/joined-lease.js';
-import { inLockingOrder, storeKeyOf } from './contract/key.js';
-import { type LeaderWork, Leadership } from './recipes/leadership.js';
-import type { Lease } from './lease/lease.js';
-import { LeaseSet } from './lease/lease-set.js';
-import { LockOrder } from './diagnostics/lock-order.js';
-import { checkOwn, type LockerOptions, quotaOf } from './locker-options.js';
-import { ExclusiveLine } from './queue/exclusive-line.js';
-import type { Line } from './queue/line.js';
-import type { LiveLease } from './lease/live-lease.js';
+import { LockBusyError, LockUsageError } from './contract/errors.js';
+import { storeKeyOf } from './contract/key.js';
 import type { MarkStore } from './contract/marks.js';
-import { Job } from './recipes/once/job.js';
-import { type JobStatus, statusOf } from './recipes/once/job.status.js';
-import { MarkRegister } from './recipes/once/mark.register.js';
-import { Once } from './recipes/once/once.js';
-import type { Schedule } from './recipes/once/schedule.js';
 import type {
   CallOptions,
   JobOptions,
@@ -32,19 +16,31 @@ import type {
   Taken,
   UsingOptions,
 } from './contract/options.js';
-import { DEFAULTS, prepare, prepareForReuse } from './contract/prepare.js';
+import { prepare, prepareForReuse } from './contract/prepare.js';
+import { LockOrder } from './diagnostics/lock-order.js';
+import { Telemetry } from './diagnostics/telemetry.js';
+import type { LockerContext } from './lease/context.js';
+import { runHolding } from './lease/current-lease.js';
+import type { HeldLease } from './lease/held-lease.js';
+import type { Lease } from './lease/lease.js';
+import { LeaseSet } from './lease/lease-set.js';
+import type { LiveLease } from './lease/live-lease.js';
+import { checkOwn, type LockerOptions, quotaOf } from './locker-options.js';
+import { LineRegistry } from './queue/line-registry.js';
+import type { LeaderWork } from './recipes/leadership.js';
+import type { Job } from './recipes/once/job.js';
+import { type JobStatus, statusOf } from './recipes/once/job.status.js';
+import { MarkRegister } from './recipes/once/mark.register.js';
+import { Once } from './recipes/once/once.js';
+import type { Schedule } from './recipes/once/schedule.js';
 import { prepareJob, prepareLead, prepareOnce } from './recipes/recipe-options.js';
-import { answerBusy, endAll, lossOf } from './after-work.js';
+import { RecipeRegistry } from './recipes/recipe-registry.js';
 import type { RefreshCache } from './recipes/refresh/refresh.cache.js';
 import { checkRefresh, prepareRefresh, type RefreshOptions } from './recipes/refresh/refresh.options.js';
 import { Refresher } from './recipes/refresh/refresher.js';
-import { cannotBeAlone, sharesNothing, waitsForItself } from './contract/refusals.js';
 import { areStale, Retakes } from './retake.js';
-import { SharedLine } from './queue/shared-line.js';
-import { Store } from './backend/store.js';
-import { takeAll } from './take-all.js';
-import { Telemetry } from './diagnostics/telemetry.js';
-import { YoungMap } from './util/young-map.js';
+import { AlarmClock } from './util/alarm-clock.js';
+import { systemClock } from './util/clock.js';
 
 type Work<L, T> = (lease: L) => T | Promise<T>;
 type Skipping = UsingOptions & { readonly onBusy: 'skip' };
@@ -60,13 +56,11 @@ export class Locker {
   readonly name: string;
   readonly #context: LockerContext;
   readonly #defaults: Settings;
-  readonly #lines = new YoungMap<string, Line>();
-  readonly #roles = new Set<Leadership>();
-  readonly #jobs = new Map<string, Job>();
+  readonly #lines: LineRegistry;
+  readonly #acquirer: Acquirer;
+  readonly #recipes: RecipeRegistry;
   readonly #refresher: Refresher;
-  #hasSteppedDown = false;
   #closing: Promise<void> | undefined;
-  #whenIdle: (() => void) | undefined;
 
   /** @throws LockOptionsError naming the option that is unknown or out of bounds */
   constructor(
@@ -89,7 +83,10 @@ export class Locker {
       tally: { held: 0, waiting: 0 },
       longestWaitMs: Infinity,
     };
-    this.#refresher = new Refresher(this.#context, this, (key, settings) => this.#takeOne(key, settings, true));
+    this.#lines = new LineRegistry(this.#context);
+    this.#acquirer = new Acquirer(this.#context, this, this.#lines);
+    this.#recipes = new RecipeRegistry(this.#context, this, this.#lines);
+    this.#refresher = new Refresher(this.#context, this, (key, settings) => this.#acquirer.enter(key, settings, true));
   }
 
   /**
@@ -135,9 +132,10 @@ export class Locker {
     let leases: LiveLease[];
     try {
       const { clock } = this.#context;
+      const acquirer = this.#acquirer;
       const retakes = new Retakes(settings, clock.mono(), clock);
       for (let next = settings; ; next = await retakes.prepare(leases)) {
-        leases = isList(keys) ? await this.#takeAll(keys, next, true) : [await this.#take(keys, next, true)];
+        leases = isList(keys) ? await acquirer.takeAll(keys, next, true) : [await acquirer.take(keys, next, true)];
         if (!areStale(leases)) break;
       }
     } catch (error) {
@@ -203,27 +201,13 @@ export class Locker {
       throw new LockUsageError('lead() takes a key, options if there are any, and a function.');
     const settings = prepareLead(options, this.#defaults);
     const storeKey = storeKeyOf(settings.namespace, key);
-    if (this.#closing) throw new LockShutdownError(this.#where(storeKey));
-    const role = new Leadership(
-      this.#context,
-      this,
-      storeKey,
-      settings.label,
-      (signal) => this.#lineOf(storeKey).enter(key, { ...settings, signal }, false),
-      work,
-    );
-    this.#roles.add(role);
-    try {
-      await role.run();
-    } finally {
-      this.#roles.delete(role);
-    }
+    this.#acquirer.assertOpen(storeKey);
+    await this.#recipes.lead(key, storeKey, settings, work);
   }
 
   /** Whether this process leads at this very moment. */
   leads(key: string, { namespace }: Pick<LeadOptions, 'namespace'> = {}): boolean {
-    const storeKey = storeKeyOf(prepare({ namespace }, this.#defaults).namespace, key);
-    return [...this.#roles].some((role) => role.key === storeKey && role.isLeading);
+    return this.#recipes.leads(storeKeyOf(prepare({ namespace }, this.#defaults).namespace, key));
   }
 
   /** The marks of the store, each call with a bound; `undefined` where it keeps none. */
@@ -252,12 +236,7 @@ export class Locker {
       throw new LockUsageError('once() takes a key, options if there are any, and a function.');
     const { settings, keepMs } = prepareOnce(options as OnceOptions | undefined, this.#defaults);
     const storeKey = storeKeyOf(settings.namespace, key);
-    const take = async (): Promise<HeldLease> => {
-      if (findOwnLease(this, storeKey)) throw waitsForItself(this.#where(storeKey));
-      this.#checkOrder(key, settings);
-      if (this.#closing) throw new LockShutdownError(this.#where(storeKey));
-      return await this.#lineOf(storeKey).enter(key, settings, false);
-    };
+    const take = (): Promise<HeldLease> => this.#acquirer.takeExclusive(key, storeKey, settings);
     return await new Once(this.#context, this, storeKey, settings.label, keepMs, take).run(work);
   }
 
@@ -280,17 +259,7 @@ export class Locker {
    */
   job(key: string, schedule: Schedule, options?: JobOptions): Job {
     const settings = prepareJob(options, this.#defaults);
-    const storeKey = storeKeyOf(settings.namespace, key);
-    let job = this.#jobs.get(storeKey);
-    if (!job) {
-      job = new Job(this.#context, this, storeKey, settings.label, schedule, (signal) =>
-        this.#lineOf(storeKey).enter(key, { ...settings, signal }, false),
-      );
-      this.#jobs.set(storeKey, job);
-      // Nobody would tell it any more.
-      if (this.#hasSteppedDown) job.stop();
-    }
-    return job;
+    return this.#recipes.job(key, storeKeyOf(settings.namespace, key), settings, schedule);
   }
 
   /**
@@ -323,16 +292,12 @@ export class Locker {
    * ended.
    */
   stepDown(): void {
-    this.#hasSteppedDown = true;
-    for (const role of this.#roles) role.stop();
-    for (const job of this.#jobs.values()) job.stop();
+    this.#recipes.stepDown();
   }
 
   /** First step of a shutdown, while the server still serves: locks are granted, but nobody waits longer than `wait`. */
   quiesce(wait: ConfiguredDuration): void {
-    this.#context.longestWaitMs = parseDuration('wait', wait);
-    const until = this.#context.clock.mono() + this.#context.longestWaitMs;
-    for (const line of this.#lines.values()) line.cap(until);
+    this.#lines.capWaits(parseDuration('wait', wait));
   }
 
   /**
@@ -344,100 +309,23 @@ export class Locker {
   }
 
   async #close(drainMs: number): Promise<void> {
-    const { clock, store } = this.#context;
     this.stepDown();
-    for (const line of this.#lines.values()) line.dismiss(new LockShutdownError());
-    const idle = new Promise<void>((resolve) => {
-      this.#whenIdle = resolve;
-    });
-    this.#checkIdle();
-    const revokeAll = (): void => {
-      for (const line of this.#lines.values()) line.revoke('shutdown');
-    };
-    const timer = clock.at(clock.mono() + drainMs, revokeAll, { isAwaited: true });
-    await idle;
-    timer.cancel();
-    await store.close();
-    clock.close();
-  }
-
-  #checkIdle(): void {
-    if (this.#lines.size === 0) this.#whenIdle?.();
+    await this.#lines.drain(drainMs);
+    await this.#context.store.close();
+    this.#context.clock.close();
   }
 
   async #takeByHand(keys: string | readonly string[], settings: Settings): Promise<Lease | LeaseSet> {
     const { clock } = this.#context;
+    const acquirer = this.#acquirer;
     const retakes = new Retakes(settings, clock.mono(), clock);
     for (let next = settings; ;) {
-      const leases = isList(keys) ? await this.#takeAll(keys, next, false) : [await this.#take(keys, next, false)];
+      const leases = isList(keys)
+        ? await acquirer.takeAll(keys, next, false)
+        : [await acquirer.take(keys, next, false)];
       if (!areStale(leases)) return viewOf(keys, leases);
       next = await retakes.prepare(leases);
     }
-  }
-
-  /** Not `async`, and nor is what it calls: this is on the way of nearly every lock, and each promise has its price. */
-  #take(key: string, settings: Settings, mayJoin: boolean): Promise<LiveLease> {
-    this.#checkOrder(key, settings);
-    return this.#takeOne(key, settings, mayJoin);
-  }
-
-  async #takeAll(keys: readonly string[], settings: Settings, mayJoin: boolean): Promise<LiveLease[]> {
-    // Before anything is touched.
-    for (const key of keys) storeKeyOf(settings.namespace, key);
-    this.#checkOrder(keys, settings);
-    const whole = { ...settings, held: leasesAround() };
-    return await takeAll(keys, whole, this.#context.clock, (key, one) => this.#takeOne(key, one, mayJoin));
-  }
-
-  #takeOne(key: string, settings: Settings, mayJoin: boolean): Promise<LiveLease> {
-    const storeKey = storeKeyOf(settings.namespace, key);
-    const held = settings.held ?? leasesAround();
-    const own = held && findOwnLease(this, storeKey);
-    if (own?.mode === 'shared' && settings.mode === 'exclusive') throw cannotBeAlone(this.#where(storeKey));
-    if (own && mayJoin) return join(own, key, settings);
-    if (own && settings.waitMs > 0) throw waitsForItself(this.#where(storeKey));
-    if (this.#closing) throw new LockShutdownError(this.#where(storeKey));
-    return this.#lineOf(storeKey, settings).enter(
-      key,
-      held === settings.held ? settings : { ...settings, held },
-      !mayJoin,
-    );
-  }
-
-  /** @throws LockUsageError in development, where the caller could wait for these keys for ever */
-  #checkOrder(keys: string | readonly string[], settings: Settings): void {
-    const { order } = this.#context;
-    // Who does not wait is in nobody's way.
-    if (!order || settings.waitMs === 0) return;
-    const held = leasesAround();
-    if (!held && !isList(keys)) return;
-    const inOrder = isList(keys) ? inLockingOrder(keys) : [keys];
-    const storeKeys = inOrder.map((key) => storeKeyOf(settings.namespace, key));
-    order.check(storeKeys, held, settings);
-  }
-
-  #where(storeKey: string): { readonly key: string; readonly backend: string } {
-    return { key: storeKey, backend: this.backend.name };
-  }
-
-  #lineOf(storeKey: string, { mode, permits }: Pick<Settings, 'mode' | 'permits'> = DEFAULTS): Line {
-    // No key has a control character.
-    const name = mode === 'exclusive' ? storeKey : `${storeKey}\n${String(permits)}`;
-    let line = this.#lines.get(name);
-    if (!line) {
-      // A key has one lease at most: so never more are held, however many ask at once.
-      const { quota } = this.#context;
-      if (this.#lines.size >= quota.held) {
-        throw new LockQuotaError('keys held or waited for', quota.held, this.#where(storeKey));
-      }
-      if (mode === 'shared' && this.backend.shares !== true) throw sharesNothing(this.#where(storeKey));
-      line = new (mode === 'shared' ? SharedLine : ExclusiveLine)(this.#context, storeKey, () => {
-        this.#lines.delete(name);
-        this.#checkIdle();
-      });
-      this.#lines.set(name, line);
-    }
-    return line;
   }
 }
 
@@ -445,8 +333,4 @@ export class Locker {
 function viewOf(keys: string | readonly string[], leases: readonly LiveLease[]): Lease | LeaseSet {
   const [first] = leases;
   return !isList(keys) && first ? first : new LeaseSet(leases);
-}
-
-function isList(keys: string | readonly string[]): keys is readonly string[] {
-  return Array.isArray(keys);
 }
