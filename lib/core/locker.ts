@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { Acquirer, isList } from './acquirer.js';
 import { answerBusy, endAll, lossOf } from './after-work.js';
 import { Store } from './backend/store.js';
+import { waitStrategyOf } from './backend/wait-strategy.js';
 import type { LockBackend } from './contract/backend.js';
 import { type ConfiguredDuration, parseDuration } from './contract/duration.js';
 import { LockBusyError, LockUsageError } from './contract/errors.js';
@@ -75,6 +76,7 @@ export class Locker {
     this.#context = {
       backend,
       store: new Store(backend, clock),
+      waitStrategy: waitStrategyOf(backend),
       clock,
       telemetry: new Telemetry(clock, { locker: this.id, name, backend: backend.name }),
       quota: quotaOf(quota),

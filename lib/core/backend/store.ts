@@ -60,10 +60,6 @@ export class Store {
     return this.background.track(this.#start(key, () => this.backend.freed?.(key, signal, since, wish) ?? none()));
   }
 
-  keepsPlaces(leaseMs: number): boolean {
-    return this.backend.keepsPlaces?.(leaseMs) === true;
-  }
-
   release(key: string, hold: Hold, how: ReleaseRequest): Promise<boolean> {
     return new Promise((resolve, reject) => {
       this.releaseAndTell(key, hold, how, { resolve, reject });

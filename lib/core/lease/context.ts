@@ -1,6 +1,7 @@
 import type { AlarmClock } from '../util/alarm-clock.js';
 import type { LockOrder } from '../diagnostics/lock-order.js';
 import type { Store } from '../backend/store.js';
+import type { WaitStrategy } from '../backend/wait-strategy.js';
 import type { Telemetry } from '../diagnostics/telemetry.js';
 
 /** Limits of one process. What is beyond them gets LockQuotaError instead of memory. */
@@ -19,6 +20,7 @@ export const DEFAULT_QUOTA: Quota = { held: 10_000, waiting: 10_000, waitingPerK
 export interface LockerContext {
   readonly backend: { readonly name: string };
   readonly store: Store;
+  readonly waitStrategy: WaitStrategy;
   readonly clock: AlarmClock;
   readonly telemetry: Telemetry;
   readonly quota: Quota;

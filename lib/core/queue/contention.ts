@@ -7,12 +7,11 @@ import { type ConfirmedGrant, hasHalfLeft, isProvisional, lengthOf } from '../le
 import { KeptHold, type Stamp } from '../lease/kept-hold.js';
 import { LazyAbort } from '../util/lazy-abort.js';
 import { LineRequest } from '../backend/line-request.js';
+import { POLL_MS } from '../backend/wait-strategy.js';
 import type { Settings } from '../contract/options.js';
 import type { Turn, WaitingRoom } from '../lease/waiting-room.js';
 import { jittered } from '../util/retry.js';
 
-/** Pause between two tries where the store cannot tell when a key is free. */
-const POLL_MS = 100;
 /** Pause before a store that failed is asked again. */
 const RETRY_MS = 50;
 
@@ -150,8 +149,9 @@ export class Contention<Granted> {
     const next = (): void => {
       this.attempt(this.context.clock.mono());
     };
-    if (this.room.head && !this.#wasCutShort(answer))
-      void this.#pause(this.#pauseMs(answer), isBusy(answer)).then(next);
+    const skipsPause = isBusy(answer) && this.#request && this.context.waitStrategy.skipsPause(this.#request);
+    if (this.room.head && !skipsPause)
+      void this.#pause(this.#pauseMs(answer, this.room.head), isBusy(answer)).then(next);
     else next();
   }
 
@@ -167,9 +167,8 @@ export class Contention<Granted> {
 
   /** Goes on after an error, if another attempt makes sense. */
   #bear(error: unknown, triedAt: number): void {
-    const { clock, store } = this.context;
-    // A store that queues may have been asked long ago.
-    this.#failingSince ??= store.backend.waits ? clock.mono() : triedAt;
+    const { clock, waitStrategy } = this.context;
+    this.#failingSince ??= waitStrategy.failingSince(triedAt, clock.mono());
     const mayRetry = error instanceof LockBackendError && error.transient;
     if (mayRetry && clock.mono() - this.#failingSince < OPERATION_TIMEOUT_MS) this.#missed(error, triedAt);
     else this.#fail(error);
@@ -201,11 +200,11 @@ export class Contention<Granted> {
     const { maxTurns } = this.context.store.backend;
     // Everybody had left, and before the store had answered somebody new came.
     if (this.#cancelled.aborted) this.#cancelled = new LazyAbort();
-    const keepsPlaces = this.context.store.keepsPlaces(leaseMs);
-    if (this.#hasPlace && !keepsPlaces) this.#leavePlace();
+    const keepsPlace = this.context.waitStrategy.keepsPlace(leaseMs);
+    if (this.#hasPlace && !keepsPlace) this.#leavePlace();
     const carried = Math.min(turns, maxTurns);
     const mayWait = !head.triesOnce;
-    const joinsQueue = keepsPlaces && mayWait && mode === 'exclusive';
+    const joinsQueue = keepsPlace && mayWait && mode === 'exclusive';
     if (joinsQueue) this.#isAnnounced = this.#hasPlace = true;
     const most = permits === Infinity ? undefined : permits;
     return new LineRequest(
@@ -223,23 +222,14 @@ export class Contention<Granted> {
     );
   }
 
-  /** A store that queues answered only because it was told not to wait: whoever is left belongs into its queue, now. */
-  #wasCutShort(answer: Busy | LockBackendError): boolean {
-    const wasCut = this.#cancelled.aborted || this.#request?.mayWait === false;
-    return this.context.store.backend.waits && isBusy(answer) && wasCut;
-  }
-
-  #pauseMs(answer: Busy | LockBackendError): number {
-    const head = this.room.head;
-    const untilLastTry = head ? head.deadline - this.context.clock.mono() : 0;
-    return Math.max(1, Math.min(untilLastTry, this.#storesPauseMs(answer)));
-  }
-
-  #storesPauseMs(answer: Busy | LockBackendError): number {
-    if (!isBusy(answer)) return jittered(RETRY_MS);
-    // A hint may be missed, when its connection is cut: look anyway, as often as a lease is renewed.
-    const poll = this.context.store.backend.freed ? (this.room.head?.settings.leaseMs ?? 0) / 3 : POLL_MS;
-    return Math.min(jittered(poll), (answer.remainingMs ?? Infinity) + 1);
+  /** The pause ends no later than the holder's lease, or the wait timeout of the first caller, who gets a last attempt. */
+  #pauseMs(answer: Busy | LockBackendError, head: Turn<Granted>): number {
+    const { clock, waitStrategy } = this.context;
+    const untilLastTry = head.deadline - clock.mono();
+    const delayMs = isBusy(answer)
+      ? Math.min(jittered(waitStrategy.pollMs(head.settings.leaseMs)), (answer.remainingMs ?? Infinity) + 1)
+      : jittered(RETRY_MS);
+    return Math.max(1, Math.min(untilLastTry, delayMs));
   }
 
   #pause(ms: number, hinted: boolean): Promise<void> {
@@ -266,10 +256,10 @@ export class Contention<Granted> {
     });
   }
 
-  /** A hint that fails is no hint: then the store is asked again and again. */
+  /** Resolves when the key may be free. Rejects if the backend cannot notify, and the pause then falls back to polling. */
   async #hint(signal: AbortSignal): Promise<void> {
-    const { store } = this.context;
-    const keepsPlace = this.#request !== undefined && store.keepsPlaces(this.#request.leaseMs);
+    const { store, waitStrategy } = this.context;
+    const keepsPlace = this.#request !== undefined && waitStrategy.keepsPlace(this.#request.leaseMs);
     // A place stays when this signal aborts, because the next attempt may be under way.
     this.#isAnnounced = keepsPlace;
     this.#hasPlace = keepsPlace && this.#request?.mode === 'exclusive';

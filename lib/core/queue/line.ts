@@ -99,7 +99,7 @@ export abstract class Line implements ContentionListener {
 
   protected advance(): void {
     if (this.#contention !== undefined || this.isServed) return;
-    if (this.#givingBack > 0 && !this.#mayQueueAgain()) return;
+    if (this.#givingBack > 0 && !(this.context.waitStrategy.overlapsRelease && this.room.head)) return;
     const placed = this.#placed;
     this.#placed = undefined;
     if (!this.room.head) {
@@ -121,7 +121,7 @@ export abstract class Line implements ContentionListener {
     const { store, clock } = this.context;
     const { hold, used } = kept;
     const keptUntil = keepMs > 0 ? clock.mono() + keepMs : -Infinity;
-    if (keepMs <= 0 && kept.settings.mode === 'exclusive') this.#placed ??= this.#again();
+    if (keepMs <= 0 && kept.settings.mode === 'exclusive') this.#placed ??= this.#nextOwner();
     const how = { used, keepMs, again: this.#placed };
     return new Promise((resolve, reject) => {
       store.releaseAndTell(this.storeKey, hold, how, {
@@ -140,12 +140,11 @@ export abstract class Line implements ContentionListener {
     });
   }
 
-  /** Where the store has a queue, who gives back with callers left gets its next place by the release. */
-  #again(): string | undefined {
+  /** If callers remain and the backend keeps queue entries, the release also enqueues the owner of the next request. */
+  #nextOwner(): string | undefined {
     const next = this.room.head;
-    return next?.triesOnce === false && this.context.store.keepsPlaces(next.settings.leaseMs)
-      ? randomUUID()
-      : undefined;
+    const isQueued = next?.triesOnce === false && this.context.waitStrategy.keepsPlace(next.settings.leaseMs);
+    return isQueued ? randomUUID() : undefined;
   }
 
   #gaveBack(): void {
@@ -158,11 +157,6 @@ export abstract class Line implements ContentionListener {
     work.catch((error: unknown) => {
       this.context.telemetry.trouble('', error);
     });
-  }
-
-  /** Where the store queues, who gives back with callers left goes to the tail in the same breath. */
-  #mayQueueAgain(): boolean {
-    return this.context.store.backend.waits && this.room.head !== undefined;
   }
 
   #busy(settings: Settings): LockError {
