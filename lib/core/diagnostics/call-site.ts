@@ -22,7 +22,7 @@ export class CallSite {
       return file === undefined ? [] : [{ work, file, row }];
     });
     // The first one is this file.
-    const [, ourFolder = ''] = /^(.*[/\\])core[/\\][^/\\]+$/.exec(frames[0]?.file ?? '') ?? [];
+    const [, ourFolder = ''] = /^(.*[/\\])core[/\\]diagnostics[/\\][^/\\]+$/.exec(frames[0]?.file ?? '') ?? [];
     const isOurs = (file: string): boolean => ourFolder !== '' && file.startsWith(ourFolder);
     const site = frames.find(({ file }) => !isOurs(file) && !/^node:|[/\\]node_modules[/\\]/.test(file));
     if (!site) return '';
