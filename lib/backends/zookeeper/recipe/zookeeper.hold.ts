@@ -1,8 +1,7 @@
 import type { Hold, HoldWatcher, ReleaseRequest } from '../../../core/contract/backend.js';
 import type { Connection } from '../client/connection.js';
 import type { LockParent } from './parent.js';
-import type { Session } from '../session/session.js';
-import type { SessionListener } from '../session/session.listeners.js';
+import type { Session, SessionListener } from '../session/session.js';
 
 /** Bits of a token that count the turns of one grant: 2^12 of them, beside the 51 bits that are left of a czxid. */
 const TURN_BITS = 12n;

@@ -7,7 +7,6 @@ import { ProofOfLife } from './proof-of-life.js';
 import { CODES, type Server, type SessionIdentity } from '../client/raw-client.js';
 import { isCut, Refusal } from '../client/refusal.js';
 import { Rotation } from './rotation.js';
-import { SessionListeners } from './session.listeners.js';
 import { WaitingRoom } from './waiting-room.js';
 import { closed, ended, unreachable, zookeeperError } from '../client/zookeeper.errors.js';
 
@@ -16,6 +15,15 @@ export interface SessionSettings extends Omit<ConnectionSettings, 'server' | 'on
   /** Path of the node below which everything of ours stands. */
   readonly root: string;
   readonly onWarning: (message: string) => void;
+}
+
+/** Receives the events of a session. Implemented by holds, which last as long as their session. */
+export interface SessionListener {
+  /** A heartbeat was answered. */
+  onBeat(connection: Connection): void;
+  /** The connection was lost. The session may have expired, which the next heartbeat will show. */
+  onCut(why: Refusal): void;
+  onOver(): void;
 }
 
 /** Runs work in the async context of whoever opened the store. */
@@ -35,7 +43,8 @@ const TIMERS_TOO_EARLY_MS = 1;
  * of the session's time-out after the last one was sent, the session is given up: before the leader can.
  */
 export class Session {
-  readonly listeners = new SessionListeners();
+  /** A listener may remove itself when it is called, so every notification iterates over a copy. */
+  readonly listeners = new Set<SessionListener>();
   /** Paths of released nodes that stay for a minimum hold time. */
   readonly keptNodes = new Set<string>();
   /** Released nodes whose deletion is in flight, by path. */
@@ -221,7 +230,7 @@ export class Session {
 
   async #beatOn(connection: Connection): Promise<void> {
     await this.#heartbeat.send(connection, this.sessionMs / 6);
-    this.listeners.beat(connection);
+    for (const listener of [...this.listeners]) listener.onBeat(connection);
   }
 
   /** Beats, and looks whether it is over. */
@@ -247,7 +256,7 @@ export class Session {
     }
     if (this.#connection !== connection) return;
     this.#connection = undefined;
-    this.listeners.cut(why);
+    for (const listener of [...this.listeners]) listener.onCut(why);
     void this.#connect();
   }
 
@@ -268,7 +277,9 @@ export class Session {
       for (const connection of [this.#connection, this.#connecting]) connection?.end(gone);
       this.#connection = undefined;
       this.#waiting.reject(why);
-      this.listeners.over();
+      const listeners = [...this.listeners];
+      this.listeners.clear();
+      for (const listener of listeners) listener.onOver();
     });
   }
 }
