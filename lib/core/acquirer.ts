@@ -8,7 +8,7 @@ import type { HeldLease } from './lease/held-lease.js';
 import { join } from './lease/joined-lease.js';
 import type { LiveLease } from './lease/live-lease.js';
 import type { LineRegistry } from './queue/line-registry.js';
-import { takeAll } from './take-all.js';
+import { returnUnused } from './retake.js';
 
 /**
  * Gets a caller its leases: checks the lock order, then joins the lease that the running work already holds (reentrancy, if
@@ -27,12 +27,38 @@ export class Acquirer {
     return this.enter(key, settings, mayJoin);
   }
 
+  /**
+   * Takes several keys. Usually all are free, so they are first requested together without waiting, in one round trip. If one is
+   * busy, the others are released and all are taken one by one in byte order, because waiting for them concurrently could deadlock.
+   */
   async takeAll(keys: readonly string[], settings: Settings, mayJoin: boolean): Promise<LiveLease[]> {
     // Validates all keys before the first one is acquired.
     for (const key of keys) storeKeyOf(settings.namespace, key);
     this.#checkOrder(keys, settings);
-    const whole = { ...settings, held: leasesAround() };
-    return await takeAll(keys, whole, this.context.clock, (key, one) => this.enter(key, one, mayJoin));
+    const { clock } = this.context;
+    const deadline = clock.mono() + settings.waitMs;
+    const ordered = inLockingOrder(keys);
+    let held: Settings['held'] = leasesAround();
+    // Among callers that do not wait, only the order guarantees that one of them gets all keys.
+    if (ordered.length > 1 && settings.waitMs > 0) {
+      const leases = await this.#tryTogether(ordered, { ...settings, held, waitMs: 0, trialUntil: deadline }, mayJoin);
+      if (leases) return leases;
+    }
+    const leases: LiveLease[] = [];
+    try {
+      for (const key of ordered) {
+        const waitMs = settings.waitMs === 0 ? 0 : Math.max(1, deadline - clock.mono());
+        const lease = await this.enter(key, { ...settings, waitMs, held }, mayJoin);
+        leases.push(lease);
+        held = { lease, outer: held };
+      }
+      // The first lease may have been lost during the wait for the last one.
+      for (const lease of leases) lease.assertHeld();
+      return leases;
+    } catch (error) {
+      await returnUnused(leases);
+      throw error;
+    }
   }
 
   /** Takes a new exclusive lease, and never joins one. */
@@ -58,6 +84,15 @@ export class Acquirer {
 
   assertOpen(storeKey: string): void {
     if (this.locker.isClosed) throw new LockShutdownError(this.#where(storeKey));
+  }
+
+  /** @returns `undefined` if a key is busy or fails. The ordered attempt that follows reports the reason */
+  async #tryTogether(keys: readonly string[], trial: Settings, mayJoin: boolean): Promise<LiveLease[] | undefined> {
+    const tries = await Promise.allSettled(keys.map(async (key) => await this.enter(key, trial, mayJoin)));
+    const leases = tries.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+    if (leases.length === keys.length && leases.every((lease) => lease.findLoss() === undefined)) return leases;
+    await returnUnused(leases);
+    return undefined;
   }
 
   /** @throws LockUsageError in development, if waiting for these keys could deadlock */

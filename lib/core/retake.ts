@@ -7,11 +7,14 @@ import type { Clock } from './util/clock.js';
 import { LockLostError } from './contract/errors.js';
 import type { LiveLease } from './lease/live-lease.js';
 import type { Settings } from './contract/options.js';
-import { returnUnused } from './take-all.js';
 
 /** Only the newest grant must have half of its lease left. Earlier keys of a list are between two renewals, and only have to be valid. */
 export function areStale(leases: readonly LiveLease[]): boolean {
   return leases.some((lease, i) => lease.isStale && (i === leases.length - 1 || lease.remainingMs === 0));
+}
+
+export async function returnUnused(leases: readonly LiveLease[]): Promise<void> {
+  await Promise.all(leases.toReversed().map((lease) => lease.returnUnused()));
 }
 
 /** The retakes of one call. They share its wait timeout, but the first one is always allowed. */
