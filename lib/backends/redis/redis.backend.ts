@@ -53,9 +53,7 @@ export class RedisBackend implements LockBackend, WakeListener {
 
   constructor(settings: RedisSettings) {
     this.#settings = settings;
-    this.#connections = new RedisConnections(settings.source, settings.minReplicas, () => {
-      this.#takeBack();
-    });
+    this.#connections = new RedisConnections(settings.source, settings.minReplicas, () => this.#takeBack());
     this.ownsConnections = settings.source.given === undefined;
     this.waits = this.shares = settings.queues;
     this.maxTurns = settings.queues ? 2 ** 16 : 1;

@@ -62,12 +62,8 @@ export class Waiter {
     this.channel.verify(systemClock.mono());
     this.operations
       .acquire(this.names, this.claim, this.#aliveMs)
-      .then((answer) => {
-        this.#answered(answer);
-      })
-      .catch((error: unknown) => {
-        this.fail(error);
-      });
+      .then((answer) => this.#answered(answer))
+      .catch((error: unknown) => this.fail(error));
   }
 
   /** Also when the look was asked for: who does not look in time is taken for dead. */
@@ -78,12 +74,7 @@ export class Waiter {
       return;
     }
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(
-      () => {
-        this.look();
-      },
-      Math.min(ms, this.#aliveMs / 3),
-    ).unref();
+    this.#timer = setTimeout(() => this.look(), Math.min(ms, this.#aliveMs / 3)).unref();
   }
 
   fail(error: unknown): void {
@@ -112,12 +103,8 @@ export class Waiter {
     this.#isQueued = true;
     this.request.onQueued?.();
     const { signal } = this.request;
-    this.#stopHeeding = () => {
-      signal.removeEventListener('abort', leave);
-    };
-    const leave = (): void => {
-      this.#leave();
-    };
+    this.#stopHeeding = () => signal.removeEventListener('abort', leave);
+    const leave = (): void => this.#leave();
     signal.addEventListener('abort', leave);
     if (signal.aborted) leave();
   }

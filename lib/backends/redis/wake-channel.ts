@@ -68,9 +68,7 @@ export class WakeChannel {
   }
 
   async #subscribe(): Promise<void> {
-    const stopWatching = watchdog(OPERATION_TIMEOUT_MS, () => {
-      this.client.disconnect(true);
-    });
+    const stopWatching = watchdog(OPERATION_TIMEOUT_MS, () => this.client.disconnect(true));
     try {
       await this.client.subscribe(this.name, this.name + COUNTED);
       // Each time: this connection may have been left with a replica, where a message from the master is not counted.

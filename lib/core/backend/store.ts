@@ -61,9 +61,7 @@ export class Store {
   }
 
   release(key: string, hold: Hold, how: ReleaseRequest): Promise<boolean> {
-    return new Promise((resolve, reject) => {
-      this.releaseAndTell(key, hold, how, { resolve, reject });
-    });
+    return new Promise((resolve, reject) => this.releaseAndTell(key, hold, how, { resolve, reject }));
   }
 
   /** As {@link release}, without a promise. */
@@ -180,9 +178,7 @@ export class Store {
 
   #call<T>(operation: string, key: string | undefined, call: () => Promise<T>): Promise<T> {
     const answer = this.#start(key, call);
-    return new Promise((resolve, reject) => {
-      this.#tell(operation, key, answer, { resolve, reject });
-    });
+    return new Promise((resolve, reject) => this.#tell(operation, key, answer, { resolve, reject }));
   }
 
   #tell<T>(operation: string, key: string | undefined, answer: Promise<T>, outcome: Outcome<T>): void {

@@ -74,9 +74,7 @@ export abstract class BaseLease implements LiveLease {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.release().catch((error: unknown) => {
-      this.report(error);
-    });
+    await this.release().catch((error: unknown) => this.report(error));
   }
 
   async returnUnused(): Promise<void> {

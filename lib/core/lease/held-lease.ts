@@ -5,6 +5,7 @@ import { type HolderHere, LockLostError, type LockShutdownError, type LostReason
 import type { KeptHold } from './kept-hold.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
 import { BaseLease } from './base-lease.js';
+import type { ClockTimer } from '../util/clock.js';
 import type { Turn } from './waiting-room.js';
 
 /** What a lease asks of its line when it ends. */
@@ -20,7 +21,7 @@ export class HeldLease extends BaseLease {
   readonly #home: LeaseHome;
   readonly #since: number;
   readonly #byHand: boolean;
-  readonly #stopMaxHold: (() => void) | undefined;
+  readonly #maxHoldTimer: ClockTimer | undefined;
   lostReason: LostReason | undefined;
   #controller: AbortController | undefined;
   #isSignalUsed = false;
@@ -34,12 +35,7 @@ export class HeldLease extends BaseLease {
     this.#since = context.clock.mono();
     context.tally.held++;
     if (this.settings.maxHoldMs < Infinity) {
-      const timer = context.clock.at(this.#since + this.settings.maxHoldMs, () => {
-        this.revoke('maxHold');
-      });
-      this.#stopMaxHold = () => {
-        timer.cancel();
-      };
+      this.#maxHoldTimer = context.clock.at(this.#since + this.settings.maxHoldMs, () => this.revoke('maxHold'));
     }
   }
 
@@ -110,17 +106,13 @@ export class HeldLease extends BaseLease {
   revoke(reason: LostReason): void {
     if (this.ended) return;
     this.lost(reason);
-    this.#home.passOn(0, this).catch((error: unknown) => {
-      this.report(error);
-    });
+    this.#home.passOn(0, this).catch((error: unknown) => this.report(error));
   }
 
   /** The holder is to end its work soon; until then the lease stays its own. */
   askToEnd(error: LockShutdownError): void {
     const controller = (this.#controller ??= new AbortController());
-    detached(() => {
-      controller.abort(error);
-    });
+    detached(() => controller.abort(error));
   }
 
   /** Whether its holder may have heard that it is to end. */
@@ -166,7 +158,7 @@ export class HeldLease extends BaseLease {
   #over(): void {
     this.ended = true;
     this.context.tally.held--;
-    this.#stopMaxHold?.();
+    this.#maxHoldTimer?.cancel();
   }
 
   #lostError(reason: LostReason): LockLostError {

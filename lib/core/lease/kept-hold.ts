@@ -191,9 +191,7 @@ export class KeptHold implements HoldWatcher {
     this.#timer?.cancel();
     if (this.isFinal) return;
     const at = this.#renewal ? this.safeUntil : Math.min(this.safeUntil, this.#renewAt);
-    const look = (): void => {
-      this.#look(this.clock.mono());
-    };
+    const look = (): void => this.#look(this.clock.mono());
     this.#timer = this.clock.at(at, look);
   }
 
@@ -245,9 +243,7 @@ export class KeptHold implements HoldWatcher {
   }
 
   #renew(now: number): void {
-    const fallSilent = (): void => {
-      this.#failed(new Error('the renewal was not answered in time'));
-    };
+    const fallSilent = (): void => this.#failed(new Error('the renewal was not answered in time'));
     const renewal = this.clock.at(now + renewTimeoutMs(this.lengthMs), fallSilent, { afterReading: true });
     const sent = { mono: now, wall: this.clock.wall() };
     this.#renewal?.cancel();
@@ -255,9 +251,7 @@ export class KeptHold implements HoldWatcher {
     this.#schedule();
     this.#mayLastUntil = now + this.settings.leaseMs;
     this.store.renew(this.storeKey, this.hold, this.settings.leaseMs).then(
-      (deadline) => {
-        this.#answered(deadline, sent, renewal);
-      },
+      (deadline) => this.#answered(deadline, sent, renewal),
       (error: unknown) => {
         if (this.#renewal === renewal) this.#failed(error);
       },

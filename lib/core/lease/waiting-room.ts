@@ -108,9 +108,7 @@ export class WaitingRoom<Granted> {
       // Many may wait with one signal: that of a request, of a shutdown. Each listener is removed in the end.
       setMaxListeners(0, signal);
       signal.addEventListener('abort', abort, { once: true });
-      turn.stopListening = () => {
-        signal.removeEventListener('abort', abort);
-      };
+      turn.stopListening = () => signal.removeEventListener('abort', abort);
     }
     this.#turns.push(turn);
     tally.waiting++;
@@ -208,9 +206,7 @@ export class WaitingRoom<Granted> {
     this.#clearAlarm();
     this.#alarmAt = at;
     const { clock } = this.context;
-    const ring = (now: number): void => {
-      this.#ring(now);
-    };
+    const ring = (now: number): void => this.#ring(now);
     // Somebody awaits the outcome: a script that does nothing else must not end before.
     this.#alarm = clock.at(at, ring, { isAwaited: true, afterReading: true });
   }

@@ -98,9 +98,7 @@ export class Contention<Granted> {
         }
         if (kept) this.line.contended(kept);
       },
-      reject: (error) => {
-        this.#bear(error, now);
-      },
+      reject: (error) => this.#bear(error, now),
     });
   }
 
@@ -112,9 +110,7 @@ export class Contention<Granted> {
       this.#failingSince = undefined;
       this.#missed(answer, attempt.mono);
     } else if (isProvisional(answer, attempt.settings.leaseMs)) {
-      this.#confirm(answer, attempt).catch((error: unknown) => {
-        this.#bear(error, attempt.mono);
-      });
+      this.#confirm(answer, attempt).catch((error: unknown) => this.#bear(error, attempt.mono));
     } else {
       return this.#accept({ hold: answer, deadline: answer.deadline }, attempt, now);
     }
@@ -137,18 +133,14 @@ export class Contention<Granted> {
     if (hasHalfLeft(deadline, lengthOf(hold, attempt.settings.leaseMs), now) && !hold.isLost) {
       return new KeptHold(grant, this.storeKey, attempt.settings, attempt, now, store, clock);
     }
-    this.#tryAgain(hold, attempt).catch((error: unknown) => {
-      this.#bear(error, attempt.mono);
-    });
+    this.#tryAgain(hold, attempt).catch((error: unknown) => this.#bear(error, attempt.mono));
     return undefined;
   }
 
   #missed(answer: Busy | LockBackendError, triedAt: number): void {
     this.room.turnAway(triedAt, answer);
     if (isBusy(answer)) this.line.refused();
-    const next = (): void => {
-      this.attempt(this.context.clock.mono());
-    };
+    const next = (): void => this.attempt(this.context.clock.mono());
     const skipsPause = isBusy(answer) && this.#request && this.context.waitStrategy.skipsPause(this.#request);
     if (this.room.head && !skipsPause)
       void this.#pause(this.#pauseMs(answer, this.room.head), isBusy(answer)).then(next);

@@ -154,9 +154,7 @@ export abstract class Line implements ContentionListener {
 
   /** For what happens when no caller is there to be told. */
   report(work: Promise<unknown>): void {
-    work.catch((error: unknown) => {
-      this.context.telemetry.trouble('', error);
-    });
+    work.catch((error: unknown) => this.context.telemetry.trouble('', error));
   }
 
   #busy(settings: Settings): LockError {

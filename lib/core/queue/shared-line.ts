@@ -118,9 +118,7 @@ export class SharedLine extends Line {
       this.advance();
     };
     // If the store fails, whoever contends for a hold is told what is wrong.
-    this.context.store.admits(this.storeKey, kept.hold).then(answered, () => {
-      answered(false);
-    });
+    this.context.store.admits(this.storeKey, kept.hold).then(answered, () => answered(false));
   }
 
   #serve(hold: SharedHold, handedOver: boolean): void {

@@ -92,11 +92,7 @@ export class AlarmClock implements Clock {
   #set(at: number): void {
     this.#timer?.cancel();
     this.#timerAt = at;
-    const fire = (): void => {
-      this.#outside(() => {
-        this.#fire();
-      });
-    };
+    const fire = (): void => this.#outside(() => this.#fire());
     this.#timer = this.machine.setTimer(fire, at - this.mono(), this.#awaited > 0);
   }
 

@@ -28,9 +28,7 @@ export const systemClock: Clock = {
     const timer = setTimeout(callback, Math.min(Math.max(delayMs, 0), LONGEST_TIMEOUT_MS));
     if (!keepAlive) timer.unref();
     return {
-      cancel: () => {
-        clearTimeout(timer);
-      },
+      cancel: () => clearTimeout(timer),
       keepAlive: (on) => (on ? timer.ref() : timer.unref()),
     };
   },

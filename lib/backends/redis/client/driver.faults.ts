@@ -17,9 +17,7 @@ function mendNode(client: Redis): void {
       socket = stream;
     });
   });
-  client.on('close', () => {
-    endTimeOut(client);
-  });
+  client.on('close', () => endTimeOut(client));
 }
 
 /**

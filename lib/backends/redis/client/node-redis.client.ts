@@ -101,7 +101,5 @@ export class NodeRedisClient implements RedisClient {
     await this.call('ping');
   }
 
-  readonly #hear = (message: string, channel: string): void => {
-    this.#onMessage(channel, message);
-  };
+  readonly #hear = (message: string, channel: string): void => this.#onMessage(channel, message);
 }

@@ -123,9 +123,7 @@ export class Batcher {
       end();
       for (const operation of failed) operation.onError(error);
     };
-    const fallSilent = (): void => {
-      fail(new Error(`no answer within ${String(ANSWERED_WITHIN_MS)} ms`));
-    };
+    const fallSilent = (): void => fail(new Error(`no answer within ${String(ANSWERED_WITHIN_MS)} ms`));
     const sent = systemClock.mono();
     group.underWay += batch.length;
     const settle = (replies: readonly unknown[]): void => {

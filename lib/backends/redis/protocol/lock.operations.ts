@@ -157,9 +157,9 @@ export class LockOperations {
     read: Read<T>,
     keys: readonly string[] = ONE_KEY.has(call[0]) ? [names.lock] : names.all,
   ): Promise<T> {
-    return new Promise((resolve, reject) => {
-      this.#submit(new Pending(lane, names, keys, call, read, resolve, reject, this.#onFailed));
-    });
+    return new Promise((resolve, reject) =>
+      this.#submit(new Pending(lane, names, keys, call, read, resolve, reject, this.#onFailed)),
+    );
   }
 
   #submit(operation: AnyPending): void {

@@ -31,12 +31,8 @@ export function poll<T, V>(
 
     asked.forEach((vote, index) => {
       vote.then(
-        (answer) => {
-          cast(index, { answer });
-        },
-        (failure: unknown) => {
-          cast(index, { failure });
-        },
+        (answer) => cast(index, { answer }),
+        (failure: unknown) => cast(index, { failure }),
       );
     });
 

@@ -108,9 +108,7 @@ export class Exchange {
 
   /** Ends it when some of its work takes longer than that. */
   async within<T>(ms: number, work: Promise<T>, silence: string): Promise<T> {
-    const answered = watchdog(ms, () => {
-      this.end(new Refusal(CODES.connectionLoss, silence));
-    });
+    const answered = watchdog(ms, () => this.end(new Refusal(CODES.connectionLoss, silence)));
     try {
       return await work;
     } finally {

@@ -42,9 +42,7 @@ export class Watches {
       (isThere) => {
         if (!isThere) this.#tell(path);
       },
-      (error: unknown) => {
-        this.#tell(path, error instanceof Error ? error : new Error(String(error)));
-      },
+      (error: unknown) => this.#tell(path, error instanceof Error ? error : new Error(String(error))),
     );
   }
 

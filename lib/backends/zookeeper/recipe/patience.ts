@@ -48,9 +48,7 @@ export class Patience {
     let leave: (() => void) | undefined;
     try {
       return await new Promise<T | undefined>((resolve, reject) => {
-        this.#interrupt = leave = () => {
-          resolve(undefined);
-        };
+        this.#interrupt = leave = () => resolve(undefined);
         signal.addEventListener('abort', leave);
         begin(resolve, reject);
       });

@@ -189,12 +189,8 @@ export class Session {
       {
         ...this.#settings,
         server,
-        onWritten: (sent) => {
-          this.#proof.written(sent);
-        },
-        onEnded: (why) => {
-          this.#cut(connection, why);
-        },
+        onWritten: (sent) => this.#proof.written(sent),
+        onEnded: (why) => this.#cut(connection, why),
       },
       this.#identity,
     );

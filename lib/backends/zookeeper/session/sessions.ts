@@ -70,9 +70,7 @@ export class Sessions {
       await sleep(rotation.pauseMs, { signal });
       if (signal.aborted) return;
       const connection = new Connection({ ...this.#settings, server: rotation.next() }, identity);
-      const stop = (): void => {
-        connection.end(new Refusal(CODES.connectionLoss, 'The store was closed.'));
-      };
+      const stop = (): void => connection.end(new Refusal(CODES.connectionLoss, 'The store was closed.'));
       signal.addEventListener('abort', stop);
       try {
         await connection.opened(HANDSHAKE_MS);

@@ -203,9 +203,7 @@ export class Job {
       return;
     }
     if (mark.run) this.#tell('takenOver', tick);
-    tellLeftOut(mark, tick, this.schedule, (what, newest, count) => {
-      this.#tell(what, newest, count);
-    });
+    tellLeftOut(mark, tick, this.schedule, (what, newest, count) => this.#tell(what, newest, count));
     const began = this.context.clock.mono();
     const failure = await this.#work(lease, tick, work);
     // Whoever has lost the lock could not end: the next one does it, perhaps this process again.

@@ -13,9 +13,7 @@ export function orAborted<T>(
 ): Promise<T> {
   if (!signal) return begin();
   return new Promise((resolve, reject) => {
-    const abort = (): void => {
-      reject(new LockAbortedError({ ...where, cause: signal.reason }));
-    };
+    const abort = (): void => reject(new LockAbortedError({ ...where, cause: signal.reason }));
     if (signal.aborted) {
       abort();
       return;
@@ -24,9 +22,7 @@ export function orAborted<T>(
     setMaxListeners(0, signal);
     signal.addEventListener('abort', abort, { once: true });
     begin()
-      .finally(() => {
-        signal.removeEventListener('abort', abort);
-      })
+      .finally(() => signal.removeEventListener('abort', abort))
       .then(resolve, reject);
   });
 }

@@ -65,9 +65,7 @@ export class Refresher {
     const one = new Load(this.context, this.locker, entry, found, settings, take, async () => await work());
     const load = (): Promise<Loaded> => {
       if (found.state === 'unknown' || this.#unseen.has(lockKey)) return one.runAlone();
-      return one.run(() => {
-        this.#unseen.missed(lockKey);
-      });
+      return one.run(() => this.#unseen.missed(lockKey));
     };
     const wanted = { running, key, lockKey, label: settings.label, load };
     if (isOfUse(found)) {
