@@ -1,5 +1,5 @@
 import { type ClockTimer, systemClock } from '../../core/util/clock.js';
-import { jittered } from '../../sql-common/back-off.js';
+import { jittered } from '../../core/util/retry.js';
 
 const ROUND_EVERY_MS = 60 * 60 * 1000;
 const SLICE_EVERY_MS = 250;

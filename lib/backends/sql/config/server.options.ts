@@ -1,4 +1,5 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
+import { warn } from '../../../core/util/warn.js';
 import { checkedTable } from '../../../sql-common/table-name.js';
 import type { Dialect } from '../table/lock-table.js';
 import { MysqlDialect } from '../mysql/mysql.dialect.js';
@@ -40,7 +41,8 @@ const POOL_SIZE = 5;
 
 /** @throws LockOptionsError naming the option that is out of bounds */
 export function serverDialect(server: Server, own: ServerOwnOptions): Dialect {
-  const { table, schema, createTable = false, poolSize = POOL_SIZE, listen = true, onWarning = warn } = own;
+  const { table, schema, createTable = false, poolSize = POOL_SIZE, listen = true } = own;
+  const { onWarning = warn.bind(undefined, 'SQL') } = own;
   if (typeof createTable !== 'boolean') throw new LockOptionsError('createTable', 'must be true or false.');
   if (!Number.isInteger(poolSize) || poolSize < 2 || poolSize > 100) {
     throw new LockOptionsError('poolSize', 'must be a whole number from 2 to 100.');
@@ -57,8 +59,4 @@ export function serverDialect(server: Server, own: ServerOwnOptions): Dialect {
   }
   const checkedSchema = schema === undefined ? undefined : checkedTable(schema, 'schema');
   return new PostgresDialect({ ...settings, openPool: server.openPool, listen, schema: checkedSchema });
-}
-
-function warn(message: string): void {
-  process.emitWarning(message, { type: 'LockWarning', code: 'NESTJS_LOCKED_SQL' });
 }

@@ -1,4 +1,5 @@
 import { systemClock } from '../../../core/util/clock.js';
+import { exponentialDelay } from '../../../core/util/retry.js';
 import type { Lane, Lanes } from './lanes.js';
 
 /** A larger batch saves little more, and keeps its rows locked for longer. */
@@ -31,7 +32,7 @@ export class Batches<Result> {
   /** This batch waits for a connection, so more keys can join it. */
   #open: Batch<Result> | undefined;
   #pausedUntil = -Infinity;
-  #nextPauseMs = FIRST_PAUSE_MS;
+  #failures = 0;
 
   constructor(
     private readonly lanes: Lanes,
@@ -69,11 +70,10 @@ export class Batches<Result> {
   async #send(batch: readonly Values[]): Promise<ReadonlyMap<string, Result>> {
     try {
       const results = await this.statement.run(batch);
-      this.#nextPauseMs = FIRST_PAUSE_MS;
+      this.#failures = 0;
       return results;
     } catch (error) {
-      this.#pausedUntil = systemClock.mono() + this.#nextPauseMs;
-      this.#nextPauseMs = Math.min(2 * this.#nextPauseMs, LONGEST_PAUSE_MS);
+      this.#pausedUntil = systemClock.mono() + exponentialDelay(this.#failures++, FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
       if (!this.statement.isRolledBack(error)) throw error;
       // One key may be the cause. Each key is sent alone now, and gets its own result or error.
       return new Map();

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
-import { jittered } from '../../../sql-common/back-off.js';
+import { exponentialDelay, jittered } from '../../../core/util/retry.js';
 import type { Listener } from '../table/lock-table.js';
 import { Wakes } from '../waiting/wakes.js';
 import type { PgClient } from './postgres.pool.js';
@@ -173,7 +173,7 @@ export class WakeChannel {
     if (this.#client !== client) return;
     const hasHeard = this.#hears;
     this.#drop();
-    this.#retryAt = systemClock.mono() + jittered(Math.min(RETRY_MS * 2 ** this.#failed++, LONGEST_RETRY_MS));
+    this.#retryAt = systemClock.mono() + jittered(exponentialDelay(this.#failed++, RETRY_MS, LONGEST_RETRY_MS));
     // Those who slept because tellings came; the others poll as it is.
     if (hasHeard) this.#wakes.wakeAll();
     if (!this.#wakes.isEmpty) this.#attend();

@@ -1,5 +1,5 @@
 import { systemClock } from '../../../core/util/clock.js';
-import { pause } from '../../../sql-common/back-off.js';
+import { sleep } from '../../../core/util/retry.js';
 import { OvertakenError } from '../../../sql-common/diagnosis.js';
 import type { Lane } from '../pool/lanes.js';
 import type { LockTable, Standing } from '../table/lock-table.js';
@@ -116,7 +116,7 @@ async function play(
   for (const { change } of round) change.lost++;
   const lost = Math.max(...round.map(({ change }) => change.lost));
   const tookMs = systemClock.mono() - since;
-  await pause(Math.random() * Math.min(tookMs * rivals(lost, sharers.size), LONGEST_ASIDE_MS));
+  await sleep(Math.random() * Math.min(tookMs * rivals(lost, sharers.size), LONGEST_ASIDE_MS), { keepAlive: true });
   throw new OvertakenError();
 }
 

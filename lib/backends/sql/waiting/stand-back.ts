@@ -1,7 +1,7 @@
 import { systemClock } from '../../../core/util/clock.js';
 import type { Awaitable } from '../table/awaitable.js';
 import type { Row } from '../table/lock-table.js';
-import { jittered, pause } from '../../../sql-common/back-off.js';
+import { jittered, sleep } from '../../../core/util/retry.js';
 import { firstPace } from './polling.js';
 import { ShortMemory } from '../../../core/util/short-memory.js';
 
@@ -42,7 +42,7 @@ export class StandBack {
     const returned = this.#returned.take(key);
     if (returned === undefined) return;
     while (systemClock.mono() < returned.until && !signal.aborted) {
-      await pause(LOOK_EVERY_MS);
+      await sleep(LOOK_EVERY_MS, { keepAlive: true });
       const row = await look();
       if (row === undefined || row.last > returned.last) return;
     }

@@ -1,5 +1,5 @@
-import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
-import { jittered } from '../../../sql-common/back-off.js';
+import { systemClock } from '../../../core/util/clock.js';
+import { jittered, sleep } from '../../../core/util/retry.js';
 import type { LockTable, Row, Word } from '../table/lock-table.js';
 import { Polling, WANTED_MS } from './polling.js';
 import type { Operate } from '../sql.hold.js';
@@ -63,15 +63,16 @@ export async function untilFree(
   since: number,
   waiting: Waiting,
 ): Promise<void> {
-  const bell = new Bell();
-  const ring = (): void => {
-    bell.ring();
+  const woken = new AbortController();
+  const wake = (): void => {
+    // Without a reason, abort() would build a DOMException on every handoff.
+    woken.abort(null);
   };
   const listener = table.listen(key, (grantee) => {
-    if (grantee === undefined || waiting.owner === undefined || grantee === waiting.owner) bell.ring();
+    if (grantee === undefined || waiting.owner === undefined || grantee === waiting.owner) wake();
   });
   const polling = new Polling(since);
-  signal.addEventListener('abort', ring);
+  signal.addEventListener('abort', wake);
   try {
     while (!signal.aborted) {
       const word = listener.hears ? TOLD : polling.word(systemClock.mono());
@@ -79,36 +80,13 @@ export async function untilFree(
       if (row === undefined) break;
       const isTold = listener.hears && row.isUntold !== true;
       const pace = isTold ? LOOK_EVERY_MS : polling.pace(row, word, systemClock.mono());
-      // Told: whoever asks for it now finds out whether it is still free.
-      if (await bell.rings(Math.min(row.remainingMs, jittered(pace)))) break;
+      await sleep(Math.min(row.remainingMs, jittered(pace)), { signal: woken.signal });
+      // After a notification, the next `acquire` finds out whether the key is still free.
+      if (woken.signal.aborted) break;
     }
   } finally {
-    signal.removeEventListener('abort', ring);
+    signal.removeEventListener('abort', wake);
     listener.close();
   }
   if (signal.aborted) await waiting.giveUp?.();
-}
-
-/** Wakes one sleeper, once; a ring before it sleeps is not forgotten. */
-class Bell {
-  #rung = false;
-  #wake: (() => void) | undefined;
-
-  ring(): void {
-    this.#rung = true;
-    this.#wake?.();
-  }
-
-  /** Settles when it rings, or after `ms` without. */
-  async rings(ms: number): Promise<boolean> {
-    if (!this.#rung) {
-      let timer: ClockTimer | undefined;
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-        timer = systemClock.setTimer(resolve, ms);
-      });
-      timer?.cancel();
-    }
-    return this.#rung;
-  }
 }
