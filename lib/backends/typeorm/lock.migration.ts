@@ -1,6 +1,6 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 import { checkedTable } from '../../sql-common/table-name.js';
-import { lockTableDdl } from '../sql/table/lock-table.ddl.js';
+import { lockTableDdl } from '../sql/sql.ddl.js';
 import { dataSourceOf } from '../../fencing/typeorm/data-source-of.js';
 
 /** Creates the lock table as one of the application's own migrations: list it in the DataSource's `migrations`. */

@@ -1,4 +1,4 @@
-export { lockTableDdl } from '../table/lock-table.ddl.js';
+export { lockTableDdl } from '../sql.ddl.js';
 export { markTableDdl } from '../marks/mark-table.ddl.js';
 export { mysql } from './mysql.factory.js';
 export type { MysqlOptions } from './mysql.options.js';

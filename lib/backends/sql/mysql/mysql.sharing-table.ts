@@ -3,7 +3,7 @@ import type { Lane } from '../pool/lanes.js';
 import { IDLE_MS } from '../table/lock-row.js';
 import type { Grant, Holders, NextHolders, SharingTable, Standing } from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
-import { columnOf, isElsewhere, isLong, markOf } from './long-owner.js';
+import { columnOf, isElsewhere, isLong, markOf } from './owner-column.js';
 import { type MysqlRunner, ROUNDS, rowOf } from './mysql.runner.js';
 
 /** The part of the lock table for readers and permits. */

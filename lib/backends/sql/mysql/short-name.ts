@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { NEXT } from '../table/lock-row.js';
-import { COLUMN_LENGTH } from './long-owner.js';
+import { COLUMN_LENGTH } from './owner-column.js';
 
 /** 60 bits: two waiters of one key never have the same name. */
 const LENGTH = 10;

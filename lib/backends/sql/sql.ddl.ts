@@ -1,8 +1,8 @@
-import { engineNamed, quoted, type SqlEngine, type SqlEngineName } from '../../../sql-common/engine.js';
-import { checkedTable } from '../../../sql-common/table-name.js';
-import { lockTableDdl as mysqlDdl } from '../mysql/mysql.statements.js';
-import { lockTableDdl as postgresDdl } from '../postgres/postgres.statements.js';
-import { lockTableDdl as sqliteDdl } from '../sqlite/sqlite.statements.js';
+import { engineNamed, quoted, type SqlEngine, type SqlEngineName } from '../../sql-common/engine.js';
+import { checkedTable } from '../../sql-common/table-name.js';
+import { lockTableDdl as mysqlDdl } from './mysql/mysql.statements.js';
+import { lockTableDdl as postgresDdl } from './postgres/postgres.statements.js';
+import { lockTableDdl as sqliteDdl } from './sqlite/sqlite.statements.js';
 
 const DDL: Readonly<Record<SqlEngine, (table: string, schema?: string) => string>> = {
   postgres: (table, schema) => postgresDdl(quoted('postgres', schema, table)),
