@@ -1,8 +1,7 @@
 import type { Hold, ReleaseRequest } from '../../core/contract/backend.js';
 import { systemClock } from '../../core/util/clock.js';
 import { deadlineOf, renewTimeoutMs } from '../../core/contract/deadline.js';
-import type { Awaitable } from './table/awaitable.js';
-import type { Grant, LockTable, Sent } from './table/lock-table.js';
+import type { Awaitable, Grant, LockTable, Sent } from './table/lock-table.js';
 import type { StandBack } from './waiting/stand-back.js';
 
 /** `mayBeDone`: an earlier attempt may have been applied, only its answer was lost. */

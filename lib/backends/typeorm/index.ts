@@ -1,6 +1,5 @@
 export { dataSourceToken } from './data-source-token.js';
-export { lockTableDdl } from '../sql/sql.ddl.js';
-export { markTableDdl } from '../sql/marks/mark-table.ddl.js';
+export { lockTableDdl, markTableDdl } from '../sql/sql.ddl.js';
 export { sqlite } from '../sql/sqlite/sqlite.factory.js';
 export type { SqliteOptions } from '../sql/sqlite/sqlite.options.js';
 export { typeorm } from './typeorm.factory.js';

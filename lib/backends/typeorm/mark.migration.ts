@@ -1,6 +1,6 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 import { checkedTable } from '../../sql-common/table-name.js';
-import { markTableDdl } from '../sql/marks/mark-table.ddl.js';
+import { markTableDdl } from '../sql/sql.ddl.js';
 import { markTableName } from '../sql/marks/mark-table.name.js';
 import { dataSourceOf } from '../../fencing/typeorm/data-source-of.js';
 

@@ -1,6 +1,6 @@
 import type { ReadMark } from '../../../core/contract/marks.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
-import type { Awaitable } from '../table/awaitable.js';
+import type { Awaitable } from '../table/lock-table.js';
 import type { MarkStatement } from './mark.statements.js';
 
 type Rows = readonly (readonly unknown[])[];

@@ -3,7 +3,7 @@ import type { Lane } from '../pool/lanes.js';
 import { IDLE_MS } from '../table/lock-row.js';
 import type { Grant, Holders, NextHolders, SharingTable, Standing } from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
-import { columnOf, isElsewhere, isLong, markOf } from './owner-column.js';
+import { columnOf, isHashed, isLong, markOf } from './owner-column.js';
 import { type MysqlRunner, ROUNDS, rowOf } from './mysql.runner.js';
 
 /** The part of the lock table for readers and permits. */
@@ -38,7 +38,7 @@ export class MysqlSharingTable implements SharingTable {
     const [row] = answer as readonly (readonly unknown[])[];
     if (row === undefined) return undefined;
     const [column, first, expiresAt, text] = row.slice(5).map(String) as [string, string, string, string];
-    const owner = isElsewhere(column) ? text : column;
+    const owner = isHashed(column) ? text : column;
     // Under READ UNCOMMITTED the server may show only one half of a change.
     if (columnOf(owner) !== column) throw new OvertakenError();
     const hasPlace = row[8] !== null;

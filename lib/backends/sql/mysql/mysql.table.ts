@@ -16,7 +16,7 @@ import { aheadOf, hasQueue } from '../table/queue.js';
 import type { MariadbBatches } from './mariadb.batches.js';
 import { type MysqlRunner, ROUNDS, rowOf } from './mysql.runner.js';
 import { MysqlSharingTable } from './mysql.sharing-table.js';
-import { hasRoom, nameOf, ROOM } from './short-name.js';
+import { nameOf, ROOM } from './owner-column.js';
 
 /** MySQL has no notifications, so waiters poll. */
 const DEAF: Listener = { hears: false, close: () => undefined };
@@ -100,7 +100,7 @@ export class MysqlTable extends MysqlSharingTable implements LockTable {
       const name = nameOf(owner);
       const ahead = aheadOf(name, names);
       if (names.includes(name)) return ahead < 0 ? undefined : { ...row, ahead };
-      if (hasRoom(names)) return undefined;
+      if (names.length <= ROOM) return undefined;
     }
     const { ms, enoughMs } = wordIn(row, word);
     if (row.wantedMs >= enoughMs && row.isWantedAlone) return row;

@@ -1,34 +1,41 @@
-import { createHash } from 'node:crypto';
-import { SHARED } from '../table/lock-row.js';
+/* How owners are encoded in MySQL's `owner` column, which is only 64 characters long. See docs/storage-formats.md. */
 
-/** What the column of the lock table takes. */
-export const COLUMN_LENGTH = 64;
-const ELSEWHERE = `${SHARED}#`;
-/** No key begins with it. */
+import { hash } from 'node:crypto';
+import { NEXT, SHARED } from '../table/lock-row.js';
+
+const COLUMN_LENGTH = 64;
+/** 60 bits, so two waiters for one key do not collide in practice. */
+const NAME_LENGTH = 10;
+const HASHED = `${SHARED}#`;
+/** Keys cannot contain control characters, so this prefix never collides with a job record. */
 const CONTROL = '\u0001';
 
-/**
- * What stands in the lock table for an owner. A text that names several who share the key mostly does not fit in: it stands in the
- * table of marks, and its hash here.
- */
+/** The queue has room for another name while the column is at most this long. */
+export const ROOM = COLUMN_LENGTH - NAME_LENGTH - NEXT.length;
+
+/** The short name of an exclusive holder or waiter, so that a queue fits into the column. */
+export function nameOf(owner: string): string {
+  return hashOf(owner).slice(0, NAME_LENGTH);
+}
+
+/** The column value for a list of shared holders. A long list is stored in the marks table, and the column has its hash. */
 export function columnOf(owner: string): string {
-  return isLong(owner) ? ELSEWHERE + hashOf(owner) : owner;
+  return isLong(owner) ? HASHED + hashOf(owner) : owner;
 }
 
 export function isLong(owner: string): boolean {
   return owner.length > COLUMN_LENGTH;
 }
 
-/** Whether the column has only the hash of the owner. */
-export function isElsewhere(column: string): boolean {
-  return column.startsWith(ELSEWHERE);
+export function isHashed(column: string): boolean {
+  return column.startsWith(HASHED);
 }
 
-/** Under which name the text of this key stands among the marks. */
+/** The name of the row in the marks table that stores a key's long list of holders. */
 export function markOf(key: string): string {
   return CONTROL + hashOf(key);
 }
 
 function hashOf(text: string): string {
-  return createHash('sha256').update(text).digest('base64url');
+  return hash('sha256', text, 'base64url');
 }

@@ -1,4 +1,3 @@
-export { lockTableDdl } from '../sql.ddl.js';
-export { markTableDdl } from '../marks/mark-table.ddl.js';
+export { lockTableDdl, markTableDdl } from '../sql.ddl.js';
 export { postgres } from './postgres.factory.js';
 export type { PostgresOptions } from './postgres.options.js';

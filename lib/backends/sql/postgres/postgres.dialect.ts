@@ -7,7 +7,6 @@ import { markStatements, ddlOfMarks } from '../marks/mark.statements.js';
 import { MarkTable } from '../marks/mark.table.js';
 import { DRIVER_TIMEOUT_MS, orClose, prepareTable, type Run, type ServerSettings } from '../pool/server.js';
 import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
-import { listenerAt } from './listener.js';
 import { type PgClient, type PgPool, PreparedStatements, send } from './postgres.pool.js';
 import { lockTableDdl, postgresMarks, postgresStatements } from './postgres.statements.js';
 import { PostgresTable } from './postgres.table.js';
@@ -72,9 +71,20 @@ export class PostgresDialect implements Dialect {
     });
   }
 
+  /** An unconnected client for LISTEN. A `listen` URL inherits TLS, the user and that user's password from the pool. */
   #listener(pool: PgPool): PgClient {
     const { listen } = this.settings;
-    return typeof listen === 'string' ? listenerAt(listen, pool) : new pool.Client(pool.options);
+    // An unconnected client shows how pg has resolved the options, the URL and the environment.
+    const ofPool = new pool.Client(pool.options);
+    if (typeof listen !== 'string') return ofPool;
+    const { user, password, ssl } = ofPool;
+    const url = new URL(listen);
+    if (url.username === '' && user !== undefined) url.username = encodeURIComponent(user);
+    const timeouts = { connectionTimeoutMillis: DRIVER_TIMEOUT_MS, query_timeout: DRIVER_TIMEOUT_MS };
+    const client = new pool.Client({ ssl, ...timeouts, connectionString: url.href });
+    // The password may be a function, which a URL cannot carry.
+    if (url.password === '' && client.user === user) client.password = password;
+    return client;
   }
 
   /** Tells once why it cannot listen where the user wants it to, unless that may pass. */

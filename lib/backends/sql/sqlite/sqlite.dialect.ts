@@ -1,9 +1,10 @@
 import { access } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { Awaitable } from '../table/awaitable.js';
-import type { Dialect, LockTable } from '../table/lock-table.js';
+import type { Awaitable, Dialect, LockTable } from '../table/lock-table.js';
 import { diagnoseSqlite } from '../../../sql-common/sqlite.diagnosis.js';
-import { installedEngine } from './engines/sqlite.engines.js';
+import { betterSqlite3 } from './engines/better-sqlite3.engine.js';
+import { libsql } from './engines/libsql.engine.js';
+import { nodeSqlite } from './engines/node-sqlite.engine.js';
 import type { SqliteEngine, SqliteHandle } from './engines/sqlite.handle.js';
 import { lockTableDdl } from './sqlite.statements.js';
 import { sqliteMarkTable } from './sqlite.marks.js';
@@ -51,4 +52,11 @@ export class SqliteDialect implements Dialect {
     handle.exec(`PRAGMA synchronous = ${this.settings.synchronous}`);
     handle.exec(lockTableDdl(this.settings.table));
   }
+}
+
+/** Picks the same engine for every file, because two engines in one process do not see each other's file locks. */
+async function installedEngine(): Promise<SqliteEngine> {
+  const engine = (await betterSqlite3()) ?? (await libsql()) ?? nodeSqlite();
+  if (engine) return engine;
+  throw Object.assign(new Error('There is no engine for SQLite files.'), { code: 'NO_ENGINE' });
 }

@@ -3,10 +3,12 @@
  * this line; SQL texts, the clock expression, how rows come back and how waiters are woken stand below it, per engine.
  */
 
-import type { Awaitable } from './awaitable.js';
 import type { Diagnosis } from '../../../sql-common/diagnosis.js';
 import type { Lane } from '../pool/lanes.js';
 import type { MarkTable } from '../marks/mark.table.js';
+
+/** SQLite's drivers are synchronous, and the others are not. */
+export type Awaitable<T> = T | Promise<T>;
 
 /** One SQL engine. */
 export interface Dialect {

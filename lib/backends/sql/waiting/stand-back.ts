@@ -1,6 +1,5 @@
 import { systemClock } from '../../../core/util/clock.js';
-import type { Awaitable } from '../table/awaitable.js';
-import type { Row } from '../table/lock-table.js';
+import type { Awaitable, Row } from '../table/lock-table.js';
 import { jittered, sleep } from '../../../core/util/retry.js';
 import { firstPace } from './polling.js';
 import { ShortMemory } from '../../../core/util/short-memory.js';

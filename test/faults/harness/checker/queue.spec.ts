@@ -1,4 +1,4 @@
-import { nameOf } from '../../../../lib/backends/sql/mysql/short-name.js';
+import { nameOf } from '../../../../lib/backends/sql/mysql/owner-column.js';
 import { MIN_HANDOFFS } from './handoffs.js';
 import { atStore, broken, granted, late, lost, over, type Script, verdict } from './script.fixture.js';
 

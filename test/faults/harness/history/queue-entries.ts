@@ -1,4 +1,4 @@
-import { nameOf } from '../../../../lib/backends/sql/mysql/short-name.js';
+import { nameOf } from '../../../../lib/backends/sql/mysql/owner-column.js';
 
 /** The entries that were seen in a server's queues. Redis and PostgreSQL store the owner, and MariaDB a hash of it. */
 export class QueueEntries {

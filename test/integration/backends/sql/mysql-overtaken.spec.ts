@@ -1,6 +1,6 @@
 import { isGrant } from '../../../../lib/backends/sql/table/lock-table.js';
 import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statements.js';
-import { nameOf } from '../../../../lib/backends/sql/mysql/short-name.js';
+import { nameOf } from '../../../../lib/backends/sql/mysql/owner-column.js';
 import { SqlStage } from '../../../support/stages/sql.stage.js';
 
 const LEASE_MS = 10_000;

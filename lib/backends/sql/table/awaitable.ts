@@ -1,2 +1,0 @@
-/** Some drivers answer at once, others later. */
-export type Awaitable<T> = T | Promise<T>;
