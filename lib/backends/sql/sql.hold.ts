@@ -1,14 +1,8 @@
 import type { Hold, ReleaseRequest } from '../../core/contract/backend.js';
 import { systemClock } from '../../core/util/clock.js';
 import { deadlineOf, renewTimeoutMs } from '../../core/contract/deadline.js';
-import type { Awaitable, Grant, LockTable, Sent } from './table/lock-table.js';
+import type { Grant, Operate, Operation, Sent } from './table/lock-table.js';
 import type { StandBack } from './waiting/stand-back.js';
-
-/** `mayBeDone`: an earlier attempt may have been applied, only its answer was lost. */
-export type Operation<T> = (table: LockTable, mayBeDone: boolean) => Awaitable<T>;
-
-/** Runs an operation on the lock table, repeats it within the bound when that makes sense, and names its errors. */
-export type Operate = <T>(operation: Operation<T>, boundMs?: number) => Promise<T>;
 
 /** A granted row, known to the table by its owner: the row holds the block's tokens, a turn's token would not match. */
 export class SqlHold implements Hold {

@@ -2,8 +2,7 @@ import type { AcquireRequest, Busy, Hold } from '../../../core/contract/backend.
 import { systemClock } from '../../../core/util/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { OvertakenError } from '../../../sql-common/diagnosis.js';
-import { isGrant } from '../table/lock-table.js';
-import type { Operate } from '../sql.hold.js';
+import { isGrant, type Operate } from '../table/lock-table.js';
 import type { StandBack } from '../waiting/stand-back.js';
 import { type Share, ShareHold } from './share.hold.js';
 import { Change, type Draft, type SharedRows } from './shared-rows.js';

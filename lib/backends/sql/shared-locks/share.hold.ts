@@ -1,8 +1,7 @@
 import type { AcquireRequest, Hold, ReleaseRequest } from '../../../core/contract/backend.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { deadlineOf, renewTimeoutMs } from '../../../core/contract/deadline.js';
-import type { Sent } from '../table/lock-table.js';
-import type { Operate } from '../sql.hold.js';
+import type { Operate, Sent } from '../table/lock-table.js';
 import type { StandBack } from '../waiting/stand-back.js';
 import { Change, type SharedRows } from './shared-rows.js';
 

@@ -1,7 +1,6 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { LEFT_AGAIN_MS, LONGEST_PLACE_WORD_MS } from '../table/lock-row.js';
-import type { Standing, Word } from '../table/lock-table.js';
-import type { Operate } from '../sql.hold.js';
+import type { Operate, Standing, Word } from '../table/lock-table.js';
 import type { Waiting } from '../waiting/until-free.js';
 import { closedMs, givesWayMs, Sharers } from './sharers.js';
 

@@ -3,12 +3,18 @@
  * this line; SQL texts, the clock expression, how rows come back and how waiters are woken stand below it, per engine.
  */
 
+import type { MarkStore } from '../../../core/contract/marks.js';
 import type { Diagnosis } from '../../../sql-common/diagnosis.js';
 import type { Lane } from '../pool/lanes.js';
-import type { MarkTable } from '../marks/mark.table.js';
 
 /** SQLite's drivers are synchronous, and the others are not. */
 export type Awaitable<T> = T | Promise<T>;
+
+/** `mayBeDone` is true if an earlier attempt may have been applied although its reply was lost. */
+export type Operation<T> = (table: LockTable, mayBeDone: boolean) => Awaitable<T>;
+
+/** Runs an operation on the lock table, with retries until the timeout. */
+export type Operate = <T>(operation: Operation<T>, timeoutMs?: number) => Promise<T>;
 
 /** One SQL engine. */
 export interface Dialect {
@@ -27,8 +33,8 @@ export interface Dialect {
  * "Live" and "now" are judged by the database's clock.
  */
 export interface LockTable extends SharingTable {
-  /** Behind the same connection. */
-  readonly marks: MarkTable;
+  /** The marks table, on the same connection. */
+  readonly marks: MarkStore & Pick<LockTable, 'purge'>;
   /**
    * Grants the key unless a live row of another owner stands there: then that row, if it could still be seen. The same
    * owner gets the same block again, because the first reply may have been lost. A provisional grant is extended to the full lease.
@@ -74,7 +80,7 @@ export interface LockTable extends SharingTable {
 }
 
 /**
- * The same table for keys that several hold at once. Its row has one owner: a text that names all of them (`shared/sharers.ts`).
+ * The same table for keys that several hold at once. Its row has one owner: a text that names all of them (`shared-locks/sharers.ts`).
  * Whoever comes, renews or leaves reads that text, and puts another in its place, if it still stands there.
  */
 export interface SharingTable {

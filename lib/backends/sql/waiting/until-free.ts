@@ -1,8 +1,7 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { jittered, sleep } from '../../../core/util/retry.js';
-import type { LockTable, Row, Word } from '../table/lock-table.js';
+import type { LockTable, Operate, Row, Word } from '../table/lock-table.js';
 import { Polling, WANTED_MS } from './polling.js';
-import type { Operate } from '../sql.hold.js';
 
 /** A telling can get lost, and a holder can die: so often a waiter looks by itself. */
 const LOOK_EVERY_MS = 1_000;

@@ -1,5 +1,4 @@
-import type { LockTable } from '../../../../lib/backends/sql/table/lock-table.js';
-import type { Operate } from '../../../../lib/backends/sql/sql.hold.js';
+import type { LockTable, Operate } from '../../../../lib/backends/sql/table/lock-table.js';
 import { untilFree, waitAlone } from '../../../../lib/backends/sql/waiting/until-free.js';
 
 const HELD = { last: 1n, remainingMs: 3_600_000, wantedMs: 0 };
