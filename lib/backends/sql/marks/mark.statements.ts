@@ -1,4 +1,5 @@
-import { SLICE } from '../table/lock-row.js';
+import { sliceStatement } from '../table/common.statements.js';
+import type { SqlTag } from '../table/statement.js';
 
 /** What differs from engine to engine. */
 export interface MarkDialect {
@@ -7,10 +8,9 @@ export interface MarkDialect {
   readonly types: { readonly name: string; readonly text: string };
   /** What stands behind the columns of the table. */
   readonly storage: string;
-  /** The placeholder of the value at this place, counted from 1. */
-  readonly value: (place: number) => string;
-  /** The same for a whole number. */
-  readonly whole: (place: number) => string;
+  readonly sql: SqlTag;
+  /** The cast that a numeric parameter needs, if any. */
+  readonly asBigint: string;
   /** What an INSERT does where the key has a row: it puts its own values there if that one has ended. */
   readonly orReplaceEnded: (table: string) => string;
 }
@@ -25,33 +25,26 @@ export function ddlOfMarks(table: string, { types, storage }: MarkDialect): stri
 }
 
 /**
- * SQL of the table of marks, one text for every engine. Values are bound in the order of their places. Whether a mark was put is
- * seen by reading it again: engines and drivers count changed rows in different ways.
- *
- * @param table quoted already
+ * The statements of the marks table, for every engine. `table` is already quoted. The caller reads a mark back to see whether a write
+ * took effect, because engines and drivers count changed rows differently.
  */
-export function markStatements(table: string, { now, value, whole, orReplaceEnded }: MarkDialect) {
+export function markStatements(table: string, { now, sql, asBigint, orReplaceEnded }: MarkDialect) {
+  const mark = `(SELECT mark FROM ${table} WHERE name = :key AND ends_at > ${now})`;
   return {
-    /** (name): the time; the mark, if there is one. */
-    read: `SELECT ${now}, (SELECT mark FROM ${table} WHERE name = ${value(1)} AND ends_at > ${now})`,
+    read: sql('key')`SELECT ${{ now, mark }}`,
 
-    /** (name, mark, keepMs): where none stands. */
-    create: `INSERT INTO ${table} (name, mark, ends_at) VALUES (${value(1)}, ${value(2)}, ${now} + ${whole(3)})
+    create: sql('key', 'text', 'keepMs')`INSERT INTO ${table} (name, mark, ends_at)
+VALUES (:key, :text, ${now} + :keepMs${asBigint})
 ${orReplaceEnded(table)}`,
 
-    /** (mark, keepMs, name, expected) */
-    replace: `UPDATE ${table} SET mark = ${value(1)}, ends_at = ${now} + ${whole(2)}
-WHERE name = ${value(3)} AND mark = ${value(4)} AND ends_at > ${now}`,
+    replace: sql('text', 'keepMs', 'key', 'expected')`UPDATE ${table}
+SET mark = :text, ends_at = ${now} + :keepMs${asBigint}
+WHERE name = :key AND mark = :expected AND ends_at > ${now}`,
 
-    /** (after): the last key of the slice, if there are more behind it. */
-    slice: `SELECT name FROM ${table} WHERE name > ${value(1)} ORDER BY name LIMIT 1 OFFSET ${String(SLICE - 1)}`,
+    slice: sliceStatement(sql, table),
 
-    /** (after, to) */
-    purge: `DELETE FROM ${table} WHERE name > ${value(1)} AND name <= ${value(2)} AND ends_at <= ${now}`,
+    purge: sql('after', 'to')`DELETE FROM ${table} WHERE name > :after AND name <= :to AND ends_at <= ${now}`,
 
-    /** (after) */
-    purgeRest: `DELETE FROM ${table} WHERE name > ${value(1)} AND ends_at <= ${now}`,
+    purgeRest: sql('after')`DELETE FROM ${table} WHERE name > :after AND ends_at <= ${now}`,
   };
 }
-
-export type MarkStatement = keyof ReturnType<typeof markStatements>;

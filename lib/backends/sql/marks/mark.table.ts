@@ -1,9 +1,8 @@
 import type { ReadMark } from '../../../core/contract/marks.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import type { Awaitable } from '../table/lock-table.js';
-import type { MarkStatement } from './mark.statements.js';
-
-type Rows = readonly (readonly unknown[])[];
+import type { Columns, Params, Statement } from '../table/statement.js';
+import type { markStatements } from './mark.statements.js';
 
 /** How an engine runs the statements of this table. */
 export interface MarkAccess {
@@ -11,8 +10,8 @@ export interface MarkAccess {
   readonly prepare: () => Awaitable<unknown>;
   /** Whether it fails because there is no such table. */
   readonly isMissing: (error: unknown) => boolean;
-  /** One attempt. Fails with the driver's own errors; rows come back as arrays. */
-  readonly run: (statement: MarkStatement, values: readonly (string | number)[]) => Awaitable<Rows>;
+  /** Makes one attempt and returns the first row, if any. Fails with the driver's own errors. */
+  readonly run: (statement: Statement, params: Params<string>) => Awaitable<Columns<string> | undefined>;
 }
 
 /** Longer than anybody waits, and still a whole number when it is added to the clock. */
@@ -25,12 +24,14 @@ const MISSING =
 export class MarkTable {
   #prepared: Promise<unknown> | undefined;
 
-  constructor(private readonly access: MarkAccess) {}
+  constructor(
+    private readonly sql: ReturnType<typeof markStatements>,
+    private readonly access: MarkAccess,
+  ) {}
 
   async read(key: string): Promise<ReadMark> {
-    const [row] = await this.#run('read', [key]);
-    const text = row?.[1];
-    return { text: typeof text === 'string' ? text : undefined, now: Number(row?.[0]) };
+    const row = await this.#run(this.sql.read, { key });
+    return { text: typeof row?.mark === 'string' ? row.mark : undefined, now: Number(row?.now) };
   }
 
   /** @returns whether `text` stands there now */
@@ -40,9 +41,9 @@ export class MarkTable {
     text: string,
     keepMs: number = FOR_EVER_MS,
   ): Promise<boolean> {
-    const keep = Math.ceil(keepMs);
-    if (expected === undefined) await this.#run('create', [key, text, keep]);
-    else await this.#run('replace', [text, keep, key, expected]);
+    const params = { key, text, keepMs: Math.ceil(keepMs) };
+    if (expected === undefined) await this.#run(this.sql.create, params);
+    else await this.#run(this.sql.replace, { ...params, expected });
     return (await this.read(key)).text === text;
   }
 
@@ -52,13 +53,13 @@ export class MarkTable {
    */
   async purge(after: string): Promise<string | undefined> {
     if (this.#prepared === undefined) return undefined;
-    const [last] = await this.#run('slice', [after]);
+    const last = await this.#run(this.sql.slice, { after });
     if (last === undefined) {
-      await this.#run('purgeRest', [after]);
+      await this.#run(this.sql.purgeRest, { after });
       return undefined;
     }
-    const to = String(last[0]);
-    await this.#run('purge', [after, to]);
+    const to = String(last.to);
+    await this.#run(this.sql.purge, { after, to });
     return to;
   }
 
@@ -70,9 +71,12 @@ export class MarkTable {
     }));
   }
 
-  async #run(statement: MarkStatement, values: readonly (string | number)[]): Promise<Rows> {
+  async #run<P extends string, C extends string>(
+    statement: Statement<P, C>,
+    params: Params<NoInfer<P>>,
+  ): Promise<Columns<C> | undefined> {
     await this.ready();
-    return await this.access.run(statement, values);
+    return await this.access.run(statement, params);
   }
 
   async #prepare(): Promise<void> {

@@ -2,6 +2,7 @@ import { Batches, type BatchStatement } from '../pool/batches.js';
 import { driverErrorOf } from '../../../sql-common/diagnosis.js';
 import type { Lanes } from '../pool/lanes.js';
 import { type Grant, grantOf, type Sent } from '../table/lock-table.js';
+import { tokenOf } from '../table/common.statements.js';
 import type { MysqlPool } from './mysql.pool.js';
 import { mariadbBatchStatements } from './mysql.statements.js';
 
@@ -13,7 +14,7 @@ const ROLLED_BACK_CODES = new Set(['ER_LOCK_WAIT_TIMEOUT', 'ER_CHECKREAD', 'ER_U
 /** A row after the statement. MariaDB returns every row, whether it has changed or not. */
 interface RowAfter {
   readonly sent: Sent;
-  readonly owner: string | null;
+  readonly owner: unknown;
   readonly first: bigint;
   readonly turns: number;
   readonly remainingMs: number;
@@ -59,17 +60,20 @@ export class MariadbBatches {
   }
 }
 
-function batchOf(pool: MysqlPool, sql: string): BatchStatement<RowAfter> {
+function batchOf(
+  pool: MysqlPool,
+  statement: ReturnType<typeof mariadbBatchStatements>['takeMany'],
+): BatchStatement<RowAfter> {
   return {
     async run(batch) {
       // Keys are bytes in the table. In hex, no character set can change them.
       const asked = batch.map(([key, ...others]) => [Buffer.from(key).toString('hex'), ...others]);
-      const { answer, sent } = await pool.execute(sql, [JSON.stringify(asked)]);
-      const rows = answer as readonly (readonly [Buffer, string | null, string, string, string])[];
+      const { answer, sent } = await pool.execute(statement.text, statement.bind({ rows: JSON.stringify(asked) }));
+      const rows = (answer as unknown[][]).map(statement.read);
       return new Map(
-        rows.map(([key, owner, first, turns, remainingMs]) => [
-          key.toString(),
-          { sent, owner, first: BigInt(first), turns: Number(turns), remainingMs: Number(remainingMs) },
+        rows.map(({ key, owner, first, turns, remainingMs }) => [
+          String(key),
+          { sent, owner, first: tokenOf(first), turns: Number(turns), remainingMs: Number(remainingMs) },
         ]),
       );
     },

@@ -54,20 +54,16 @@ export class MysqlDialect implements Dialect {
     const hasBatches = await orClose(checked, () => pool.close());
     const lanes = new Lanes(poolSize, DRIVER_TIMEOUT_MS);
     const batches = hasBatches ? new MariadbBatches(pool, lanes, this.#table) : undefined;
-    const runner = new MysqlRunner(pool, mysqlStatements(this.#table, this.#markTable), lanes);
-    return new MysqlTable(runner, this.#marksOf(pool, lanes), batches);
+    const runner = new MysqlRunner(pool, lanes);
+    return new MysqlTable(mysqlStatements(this.#table, this.#markTable), runner, this.#marksOf(pool, runner), batches);
   }
 
-  #marksOf(pool: MysqlPool, lanes: Lanes): MarkTable {
+  #marksOf(pool: MysqlPool, runner: MysqlRunner): MarkTable {
     const table = this.#markTable;
-    const statements = markStatements(table, mysqlMarks);
-    return new MarkTable({
+    return new MarkTable(markStatements(table, mysqlMarks), {
       prepare: () => this.#prepare((sql) => pool.execute(sql, []), table, 'mark', ddlOfMarks(table, mysqlMarks)),
       isMissing: (error) => diagnoseMysql(error).trouble === 'unprepared',
-      run: async (statement, values) => {
-        const { answer } = await lanes.run('holder', () => pool.execute(statements[statement], values));
-        return Array.isArray(answer) ? (answer as unknown[][]) : [];
-      },
+      run: async (statement, params) => (await runner.select('holder', statement, params)).row,
     });
   }
 

@@ -3,7 +3,6 @@ import {
   aloneUntil,
   ECHO_MS,
   GRANT_MS,
-  IDLE_MS,
   isShared,
   isSpokenFor,
   isWantedAlone,
@@ -11,9 +10,12 @@ import {
   NEXT,
   ownerLeft,
   SHARED_WORD,
-  SLICE,
   togetherUntil,
 } from '../table/lock-row.js';
+import { maintenanceStatements, rowColumns, standingColumns } from '../table/common.statements.js';
+import { sqlTag } from '../table/statement.js';
+
+const sql = sqlTag('?');
 
 /** By the clock of the server in UTC, whatever the time zone of the session. */
 const NOW_US = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))`;
@@ -22,8 +24,8 @@ const NOW = `(${NOW_US} DIV 1000)`;
 /** Who holds a key, and those who wait for it in the queue. */
 const HOLDER = `SUBSTRING_INDEX(owner, '${NEXT}', 1)`;
 const QUEUE = `IF(LOCATE('${NEXT}', owner) > 0, SUBSTRING(owner, LOCATE('${NEXT}', owner) + 1), '')`;
-/** A parameter that is joined with `owner`. MySQL refuses to join texts of two character sets. */
-const NAME = 'CONVERT(? USING ascii) COLLATE ascii_bin';
+/** Converts a parameter that is concatenated with `owner`, because MySQL refuses to mix character sets. */
+const ascii = (parameter: string): string => `CONVERT(${parameter} USING ascii) COLLATE ascii_bin`;
 /** The key is free, and nobody waits for it. */
 const IS_QUIET = 'expires_at = 0 AND wanted_until = 0';
 
@@ -32,8 +34,8 @@ export const mysqlMarks: MarkDialect = {
   // Also for the names of all who share a key, which are no few.
   types: { name: 'varbinary(512)', text: 'mediumtext CHARACTER SET ascii COLLATE ascii_bin' },
   storage: ' ENGINE=InnoDB',
-  value: () => '?',
-  whole: () => '?',
+  sql,
+  asBigint: '',
   orReplaceEnded: () => `ON DUPLICATE KEY UPDATE
   mark = IF(ends_at <= ${NOW}, VALUES(mark), mark),
   ends_at = IF(ends_at <= ${NOW}, VALUES(ends_at), ends_at)`,
@@ -52,139 +54,133 @@ export function lockTableDdl(table: string): string {
 }
 
 /**
- * SQL of the lock table for MySQL ≥ 8 and MariaDB ≥ 10.6, one text for both. Both names are quoted already. The answer of an
- * UPDATE is its insert id, set by LAST_INSERT_ID(): a count of rows means different things under different flags.
- * No result depends on whether an assignment sees the old or the new value of a column: the two servers can differ in that.
+ * The statements of the lock table for MySQL ≥ 8 and MariaDB ≥ 10.6. Both table names are already quoted. docs/storage-formats.md
+ * specifies the rows. `:name` is the owner as it is stored, and `:entry` is that name followed by NEXT.
+ *
+ * A write returns its result as the insert id, which it sets with LAST_INSERT_ID(), because the meaning of a row count depends on
+ * connection flags. The id is 0 if no row matched and 1 if one did, unless the statement says otherwise. No result depends on whether
+ * an assignment sees the old or the new value of a column, because the two servers can differ in that.
  */
 export function mysqlStatements(table: string, markTable: string) {
-  const replayed = `${HOLDER} = ? AND expires_at > ${NOW}`;
+  const replayed = `${HOLDER} = :name AND expires_at > ${NOW}`;
   const next = `GREATEST(last_token + 1, ${NOW_US})`;
-  // (leaseMs, leaseMs). A statement's time is that of its beginning, and it may wait for the table while a later one passes: it
-  // must not end the lease sooner. Two leases at most: after the clock was set back, the old end lies far in the future.
-  const extended = `GREATEST(${NOW} + ?, LEAST(expires_at, ${NOW} + 2 * ?))`;
-  const echo = `LEAST(wanted_until, ${NOW} + ${String(ECHO_MS)})`;
-  const row = `expires_at - ${NOW}, wanted_until - ${NOW}, last_token, ${isShared('owner')}, ${isWantedAlone(NOW)}`;
+  // A statement reads the clock when it starts, and a later one can overtake it, so it must not shorten the lease. The limit of two
+  // leases is for a clock that was set back, which leaves the old expiry far in the future.
+  const extended = `GREATEST(${NOW} + :leaseMs, LEAST(expires_at, ${NOW} + 2 * :leaseMs))`;
+  const echo = `LEAST(wanted_until, ${NOW} + ${ECHO_MS})`;
   const isFree = `expires_at <= ${NOW}`;
-  const following = `GREATEST(first_token + ?, ${NOW_US})`;
-  const told = `IF(${QUEUE} = '', wanted_until, ${aloneUntil(`GREATEST(wanted_until, ${NOW} + ${String(3 * ECHO_MS)})`)})`;
-  const swap = (place = '', text = ''): string => `UPDATE ${table} AS l${place} SET
-  last_token = GREATEST(last_token + LEAST(?, 1), first_token + ? - 1),
-  expires_at = ? + 0 * LAST_INSERT_ID(1),
-  owner = ${ownerLeft('?', NOW)}${text}
-WHERE l.name = ? AND owner = ? AND expires_at = ?`;
+  const following = `GREATEST(first_token + :used, ${NOW_US})`;
+  const told = `IF(${QUEUE} = '', wanted_until, ${aloneUntil(`GREATEST(wanted_until, ${NOW} + ${3 * ECHO_MS})`)})`;
+  const swapParams = ['key', 'seenOwner', 'seenExpiresAt', 'owner', 'expiresAt', 'turns'] as const;
+  const swap = (join = '', assignments = ''): string => `UPDATE ${table} AS l${join} SET
+  last_token = GREATEST(last_token + LEAST(:turns, 1), first_token + :turns - 1),
+  expires_at = :expiresAt + 0 * LAST_INSERT_ID(1),
+  owner = ${ownerLeft(':owner', NOW)}${assignments}
+WHERE l.name = :key AND owner = :seenOwner AND expires_at = :seenExpiresAt`;
   return {
     /**
-     * (name, owner with its end, turns, leaseMs, and these three again): the first token, or 1. It takes a key that is new, or that is
-     * free while nobody waits. MariaDB would spend more time on the text of `acquire` than on the row. A refusal is not 0, because it
-     * must replace the id from VALUES, also on a server that reads 0 as "no id".
+     * Takes a key that is new, or is free while nobody waits. MariaDB would spend more time on the text of `acquire` than on the row.
+     * Returns the first token, or 1 if it refuses. A refusal must replace the id from VALUES, and a server may read 0 as "no id".
      */
-    take: `INSERT INTO ${table} (name, owner, first_token, last_token, expires_at)
-VALUES (?, ?, LAST_INSERT_ID(${NOW_US}), ${NOW_US} + ? - 1, ${NOW} + ?)
+    take: sql('key', 'entry', 'turns', 'leaseMs')`
+INSERT INTO ${table} (name, owner, first_token, last_token, expires_at)
+VALUES (:key, :entry, LAST_INSERT_ID(${NOW_US}), ${NOW_US} + :turns - 1, ${NOW} + :leaseMs)
 ON DUPLICATE KEY UPDATE
-  owner = IF(${IS_QUIET}, ?, owner),
+  owner = IF(${IS_QUIET}, :entry, owner),
   first_token = IF(${IS_QUIET}, LAST_INSERT_ID(${next}), first_token + 0 * LAST_INSERT_ID(1)),
-  last_token = IF(${IS_QUIET}, ${next} + ? - 1, last_token),
-  expires_at = IF(${IS_QUIET}, ${NOW} + ?, expires_at)`,
+  last_token = IF(${IS_QUIET}, ${next} + :turns - 1, last_token),
+  expires_at = IF(${IS_QUIET}, ${NOW} + :leaseMs, expires_at)`,
 
     /**
-     * (owner, turns, owner, turns, owner, owner with its end × 3, owner, leaseMs × 2, name, owner, owner with its end, longest `owner`
-     * that may be joined): the first token of a grant; 1 if the owner has joined the queue; otherwise 0. The current holder gets the same
-     * block again, with a full lease. An owner that takes a free key drops the waiters ahead of it, which may be dead.
+     * Returns the first token of a grant, or 1 if the owner has joined the queue. It joins while `owner` is at most `maxLength` long.
+     * The current holder gets the same block again, with a full lease. An owner that takes a free key drops the waiters ahead of it,
+     * which may be dead.
      *
      * The last assignment reads `owner` after it was written. Its condition is true for a grant with either the old or the new value.
      */
-    acquire: `UPDATE ${table} SET
-  first_token = IF(${isFree}, LAST_INSERT_ID(${next}), first_token + 0 * LAST_INSERT_ID(IF(${HOLDER} = ?, first_token, 1))),
-  last_token = IF(${isFree}, ${next} + ? - 1, IF(${HOLDER} = ?, GREATEST(last_token, first_token + ? - 1), last_token)),
+    acquire: sql('key', 'name', 'entry', 'turns', 'leaseMs', 'maxLength')`UPDATE ${table} SET
+  first_token = IF(${isFree}, LAST_INSERT_ID(${next}), first_token + 0 * LAST_INSERT_ID(IF(${HOLDER} = :name, first_token, 1))),
+  last_token = IF(${isFree}, ${next} + :turns - 1, IF(${HOLDER} = :name, GREATEST(last_token, first_token + :turns - 1), last_token)),
   wanted_until = IF(expires_at = 0, ${echo}, wanted_until),
-  owner = IF(${HOLDER} = ?, owner, IF(${isFree}, CONCAT(${NAME}, SUBSTRING_INDEX(${QUEUE}, ?, -1)), CONCAT(owner, ${NAME}))),
-  expires_at = IF(${isFree} OR ${HOLDER} = ?, ${extended}, expires_at)
-WHERE name = ? AND (${isFree} OR ${HOLDER} = ? OR (owner LIKE '%${NEXT}' AND LOCATE(?, owner) = 0 AND CHAR_LENGTH(owner) <= ?))`,
+  owner = IF(${HOLDER} = :name, owner, IF(${isFree}, CONCAT(${ascii(':entry')}, SUBSTRING_INDEX(${QUEUE}, :entry, -1)), CONCAT(owner, ${ascii(':entry')}))),
+  expires_at = IF(${isFree} OR ${HOLDER} = :name, ${extended}, expires_at)
+WHERE name = :key AND (${isFree} OR ${HOLDER} = :name OR (owner LIKE '%${NEXT}' AND LOCATE(:entry, owner) = 0 AND CHAR_LENGTH(owner) <= :maxLength))`,
 
     /**
-     * (owner, owner, turns, turns, leaseMs, leaseMs, owner, name, whether it gives way, owner): the first token for the first reader or
-     * permit, or 0. Old wait markers expire soon, and waiters renew theirs. Writers that were in the queue get a marker.
+     * Returns the first token for the first shared holder. It cuts the wait marker short, and the remaining waiters write it again.
+     * The queue is overwritten, so the writers in it get a wait marker.
      */
-    share: `UPDATE ${table} SET
+    share: sql('key', 'name', 'turns', 'leaseMs', 'givesWay')`UPDATE ${table} SET
   first_token = LAST_INSERT_ID(IF(${replayed}, first_token, ${next})),
-  last_token = IF(${replayed}, GREATEST(last_token, first_token + ? - 1), ${next} + ? - 1),
-  wanted_until = IF(${QUEUE} <> '', ${aloneUntil(`${NOW} + ${String(SHARED_WORD.ms)}`)}, ${echo}),
+  last_token = IF(${replayed}, GREATEST(last_token, first_token + :turns - 1), ${next} + :turns - 1),
+  wanted_until = IF(${QUEUE} <> '', ${aloneUntil(`${NOW} + ${SHARED_WORD.ms}`)}, ${echo}),
   expires_at = ${extended},
-  owner = ?
-WHERE name = ? AND (${isFree} AND NOT ${isSpokenFor(NOW, `${table}.`, '? = 1')} OR ${HOLDER} = ?)`,
+  owner = :name
+WHERE name = :key AND (${isFree} AND NOT ${isSpokenFor(NOW, `${table}.`, ':givesWay = 1')} OR ${HOLDER} = :name)`,
 
-    /** (name of the mark, name): what `look` tells; first token, end; a text that is too long for the column */
-    survey: `SELECT ${row}, coalesce(owner, ''), first_token, expires_at, mark
-FROM ${table} AS l LEFT JOIN ${markTable} AS m ON m.name = ? WHERE l.name = ?`,
+    survey: sql('key', 'markKey')`SELECT ${{ ...standingColumns(NOW), holders: 'mark' }}
+FROM ${table} AS l LEFT JOIN ${markTable} AS m ON m.name = :markKey WHERE l.name = :key`,
 
-    /** (turns, turns, end, owner, name, owner and end as they were seen): 1 if they still stood there */
-    swap: swap(),
+    /** Compare-and-swap of the shared holders. */
+    swap: sql(...swapParams)`${swap()}`,
 
-    /** (name of the mark, turns, turns, end, owner, text, its end, name, owner and end as they were seen): the same */
-    swapLong: swap(` JOIN ${markTable} AS m ON m.name = ?`, ', mark = ?, ends_at = ?'),
+    /** `swap` that also writes a long list of holders to the marks table. */
+    swapLong: sql(...swapParams, 'markKey', 'holders', 'markEndsAt')`
+${swap(` JOIN ${markTable} AS m ON m.name = :markKey`, ', mark = :holders, ends_at = :markEndsAt')}`,
 
-    /** (ms, name, owner as it was seen): 1 if it still holds the key */
-    ask: `UPDATE ${table} SET wanted_until = ${togetherUntil(`${NOW} + ?`, NOW)} + 0 * LAST_INSERT_ID(1)
-WHERE name = ? AND (owner = ? OR NOT ${isShared('owner')}) AND expires_at > ${NOW}`,
+    ask: sql('key', 'seenOwner', 'ms')`
+UPDATE ${table} SET wanted_until = ${togetherUntil(`${NOW} + :ms`, NOW)} + 0 * LAST_INSERT_ID(1)
+WHERE name = :key AND (owner = :seenOwner OR NOT ${isShared('owner')}) AND expires_at > ${NOW}`,
 
-    /** (graceMs, name, graceMs) */
-    withdraw: `UPDATE ${table} SET wanted_until = ${aloneUntil(`${NOW} + ?`)}
-WHERE name = ? AND ${isShared('owner')} AND ${isWantedAlone(NOW)} AND wanted_until > ${NOW} + ?`,
+    withdraw: sql('key', 'graceMs')`UPDATE ${table} SET wanted_until = ${aloneUntil(`${NOW} + :graceMs`)}
+WHERE name = :key AND ${isShared('owner')} AND ${isWantedAlone(NOW)} AND wanted_until > ${NOW} + :graceMs`,
 
-    /** (name): a row that is free, unless there is one already. */
-    create: `INSERT INTO ${table} (name, owner, first_token, last_token, expires_at) VALUES (?, NULL, 0, 0, 0)
+    /** Inserts a free row, unless the key has a row. */
+    create: sql('key')`
+INSERT INTO ${table} (name, owner, first_token, last_token, expires_at) VALUES (:key, NULL, 0, 0, 0)
 ON DUPLICATE KEY UPDATE name = name`,
 
-    /** (leaseMs, leaseMs, name, owner): 1 if it was still the owner's */
-    renew: `UPDATE ${table} SET expires_at = ${extended} + 0 * LAST_INSERT_ID(1)
-WHERE name = ? AND ${HOLDER} = ? AND expires_at > ${NOW}`,
+    renew: sql('key', 'name', 'leaseMs')`UPDATE ${table} SET expires_at = ${extended} + 0 * LAST_INSERT_ID(1)
+WHERE name = :key AND ${HOLDER} = :name AND expires_at > ${NOW}`,
 
-    /** (used, name, owner with its end): 1 if nobody waits. Free is 0, not now: a clock that steps back must not revive the lease. */
-    free: `UPDATE ${table} SET
-  last_token = LEAST(last_token, first_token + ? - 1),
+    /** Releases a key that nobody waits for. A free row expires at 0, not now, so a clock that steps back cannot revive the lease. */
+    free: sql('key', 'entry', 'used')`UPDATE ${table} SET
+  last_token = LEAST(last_token, first_token + :used - 1),
   expires_at = 0 * LAST_INSERT_ID(1),
   owner = NULL
-WHERE name = ? AND owner = ? AND wanted_until = 0 AND expires_at > ${NOW}`,
+WHERE name = :key AND owner = :entry AND wanted_until = 0 AND expires_at > ${NOW}`,
 
     /**
-     * (used, used, last in the queue, the same, name, owner, owner with its end): 1 if the next one in the queue was granted the key. Who
-     * waits without a place gets a chance, too: then it is only released.
+     * Hands the key to the first waiter in the queue. `again` is a queue entry to append, or ''. A wait marker prevents the handoff, so
+     * that waiters outside the queue are not starved.
      */
-    passOn: `UPDATE ${table} SET
-  last_token = ${following} + ${String(MAX_TURNS - 1)},
+    passOn: sql('key', 'name', 'entry', 'used', 'again')`UPDATE ${table} SET
+  last_token = ${following} + ${MAX_TURNS - 1},
   first_token = ${following},
-  expires_at = ${NOW} + ${String(GRANT_MS)},
+  expires_at = ${NOW} + ${GRANT_MS},
   wanted_until = 0 * LAST_INSERT_ID(1),
-  owner = CONCAT(REPLACE(${QUEUE}, ?, ''), ${NAME})
-WHERE name = ? AND ${HOLDER} = ? AND owner <> ? AND wanted_until <= ${NOW} + ${String(ECHO_MS)} AND expires_at > ${NOW}`,
+  owner = CONCAT(REPLACE(${QUEUE}, :again, ''), ${ascii(':again')})
+WHERE name = :key AND ${HOLDER} = :name AND owner <> :entry AND wanted_until <= ${NOW} + ${ECHO_MS} AND expires_at > ${NOW}`,
 
-    /** (used, keepMs, keepMs, name, owner): 1, or 2 if somebody waits */
-    release: `UPDATE ${table} SET
-  last_token = LEAST(last_token, first_token + ? - 1),
+    /** Returns 1, or 2 if another process is waiting. */
+    release: sql('key', 'name', 'used', 'keepMs')`UPDATE ${table} SET
+  last_token = LEAST(last_token, first_token + :used - 1),
   wanted_until = IF(LAST_INSERT_ID(IF(${QUEUE} <> '' OR wanted_until > ${NOW}, 2, 1)) = 2, ${told}, 0),
-  expires_at = IF(? > 0, ${NOW} + ?, 0),
+  expires_at = IF(:keepMs > 0, ${NOW} + :keepMs, 0),
   owner = NULL
-WHERE name = ? AND ${HOLDER} = ? AND expires_at > ${NOW}`,
+WHERE name = :key AND ${HOLDER} = :name AND expires_at > ${NOW}`,
 
-    /** (name): remaining ms, wanted ms, last token, whether it is shared, whether it is wanted alone, owner */
-    look: `SELECT ${row}, owner FROM ${table} WHERE name = ?`,
+    look: sql('key')`SELECT ${{ ...rowColumns(NOW), owner: 'owner' }} FROM ${table} WHERE name = :key`,
 
-    /** (owner with both its ends, name, the same): 1 if it was there */
-    leave: `UPDATE ${table} SET owner = REPLACE(owner, ?, '${NEXT}'), first_token = first_token + 0 * LAST_INSERT_ID(1)
-WHERE name = ? AND LOCATE(?, owner) > 0`,
+    /** `delimited` is the owner's name with NEXT on both sides. */
+    leave: sql('key', 'delimited')`
+UPDATE ${table} SET owner = REPLACE(owner, :delimited, '${NEXT}'), first_token = first_token + 0 * LAST_INSERT_ID(1)
+WHERE name = :key AND LOCATE(:delimited, owner) > 0`,
 
-    /** (ms, name): 1 if it is held */
-    want: `UPDATE ${table} SET wanted_until = ${aloneUntil(`${NOW} + ?`)} + 0 * LAST_INSERT_ID(1)
-WHERE name = ? AND expires_at > ${NOW}`,
+    want: sql('key', 'ms')`UPDATE ${table} SET wanted_until = ${aloneUntil(`${NOW} + :ms`)} + 0 * LAST_INSERT_ID(1)
+WHERE name = :key AND expires_at > ${NOW}`,
 
-    /** (after): the last key of the slice, if there are more behind it. */
-    slice: `SELECT name FROM ${table} WHERE name > ? ORDER BY name LIMIT 1 OFFSET ${String(SLICE - 1)}`,
-
-    /** (after, to, to) */
-    purge: `DELETE FROM ${table} WHERE name > ? AND (? IS NULL OR name <= ?)
-AND expires_at <= ${NOW} AND last_token < (${NOW} - ${String(IDLE_MS)}) * 1000`,
-
-    ping: `SELECT 1 FROM ${table} LIMIT 1`,
+    ...maintenanceStatements(sql, table, NOW),
   };
 }
 
@@ -194,17 +190,21 @@ AND expires_at <= ${NOW} AND last_token < (${NOW} - ${String(IDLE_MS)}) * 1000`,
  * `sql_mode`, all assignments read the row as it was before the statement.
  */
 export function mariadbBatchStatements(table: string) {
-  const upsert = (values: string, changes: string): string => `SET STATEMENT innodb_lock_wait_timeout = 0,
+  const after = {
+    ...{ key: 'name', owner: 'owner', first: 'first_token' },
+    ...{ turns: 'last_token - first_token + 1', remainingMs: `expires_at - ${NOW}` },
+  };
+  const upsert = (values: string, changes: string) => sql('rows')`SET STATEMENT innodb_lock_wait_timeout = 0,
   sql_mode = 'STRICT_ALL_TABLES,SIMULTANEOUS_ASSIGNMENT' FOR
 INSERT INTO ${table} (name, owner, first_token, last_token, expires_at)
-SELECT UNHEX(hex_name), ${values} FROM JSON_TABLE(?, '$[*]' COLUMNS (
+SELECT UNHEX(hex_name), ${values} FROM JSON_TABLE(:rows, '$[*]' COLUMNS (
   hex_name text CHARACTER SET ascii PATH '$[0]',
   who varchar(64) CHARACTER SET ascii COLLATE ascii_bin PATH '$[1]',
   tokens bigint PATH '$[2]',
   lease bigint PATH '$[3]'
 )) AS asked
 ON DUPLICATE KEY UPDATE ${changes}
-RETURNING name, owner, first_token, last_token - first_token + 1, expires_at - ${NOW}`;
+RETURNING ${after}`;
   const next = 'GREATEST(last_token + 1, VALUES(first_token))';
   const isOurs = `owner = who AND wanted_until = 0 AND expires_at > ${NOW}`;
   return {

@@ -1,37 +1,45 @@
+import { OvertakenError } from '../../../sql-common/diagnosis.js';
 import { ContendedKeys } from '../pool/contended-keys.js';
-import { NEXT } from '../table/lock-row.js';
-import {
-  type Grant,
-  type Listener,
-  type LockTable,
-  type Return,
-  type Returned,
-  type Row,
-  type Sent,
-  type Word,
+import type { Lane } from '../pool/lanes.js';
+import { IDLE_MS, NEXT } from '../table/lock-row.js';
+import type {
+  Grant,
+  Holders,
+  Listener,
+  LockTable,
+  NextHolders,
+  Return,
+  Returned,
+  Row,
+  Sent,
+  Standing,
+  Word,
 } from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
 import { wordIn } from '../waiting/polling.js';
 import { aheadOf, hasQueue } from '../table/queue.js';
+import { rowOf, standingOf } from '../table/common.statements.js';
+import type { Columns } from '../table/statement.js';
 import type { MariadbBatches } from './mariadb.batches.js';
-import { type MysqlRunner, ROUNDS, rowOf } from './mysql.runner.js';
-import { MysqlSharingTable } from './mysql.sharing-table.js';
-import { nameOf, ROOM } from './owner-column.js';
+import type { MysqlRunner } from './mysql.runner.js';
+import type { mysqlStatements } from './mysql.statements.js';
+import { columnOf, isHashed, isLong, markOf, nameOf, ROOM } from './owner-column.js';
 
+/** Attempts at a grant. A new key needs two, or three if its owner changes meanwhile. */
+const ROUNDS = 3;
 /** MySQL has no notifications, so waiters poll. */
 const DEAF: Listener = { hears: false, close: () => undefined };
 
 /** The lock table of a MySQL or MariaDB: every statement is a transaction of its own. */
-export class MysqlTable extends MysqlSharingTable implements LockTable {
+export class MysqlTable implements LockTable {
   readonly #contended = new ContendedKeys();
 
   constructor(
-    runner: MysqlRunner,
-    marks: MarkTable,
+    private readonly sql: ReturnType<typeof mysqlStatements>,
+    private readonly runner: MysqlRunner,
+    readonly marks: MarkTable,
     private readonly batches?: MariadbBatches,
-  ) {
-    super(runner, marks);
-  }
+  ) {}
 
   async acquire(
     key: string,
@@ -41,58 +49,59 @@ export class MysqlTable extends MysqlSharingTable implements LockTable {
     joinsQueue = false,
   ): Promise<Grant | Row | undefined> {
     const name = nameOf(owner);
-    const ended = name + NEXT;
+    const entry = name + NEXT;
+    const params = { key, name, entry, turns, leaseMs: Math.ceil(leaseMs), maxLength: joinsQueue ? ROOM : 0 };
     const isQuiet = !this.#contended.has(key);
-    const taken = isQuiet && (await this.#take(key, ended, turns, leaseMs));
-    if (taken) return taken;
-    const lease = Math.ceil(leaseMs);
-    const changes = [name, turns, name, turns, name, ended, ended, ended, name, lease, lease];
-    const values = [...changes, key, name, ended, joinsQueue ? ROOM : 0];
+    if (isQuiet) {
+      const hasWaited = this.batches?.shouldTake === true;
+      const batched = hasWaited && (await this.batches.take(key, entry, turns, leaseMs));
+      const taken = batched || (await this.runner.grant(this.sql.take, params, leaseMs, hasWaited));
+      if (taken) return taken;
+    }
     for (let round = 0; round < ROUNDS; round++) {
       // After a refused `take`, a caller that will not queue only needs to read the row.
       const isRefused = round === 0 && isQuiet && !joinsQueue;
-      const grant = !isRefused && (await this.runner.grant('acquire', values, turns, leaseMs));
+      const grant = !isRefused && (await this.runner.grant(this.sql.acquire, params, leaseMs));
       if (grant) return grant;
-      const [row] = await this.runner.rows('look', [key]);
-      if (row === undefined) await this.runner.update('seeker', 'create', [key]);
-      // Else it has become free in between, or our own request whose answer was lost has come through.
-      else if (!ownerIn(row).startsWith(ended) && Number(row[0]) > 0) return rowOf(row);
+      const { row } = await this.runner.select('seeker', this.sql.look, { key });
+      if (row === undefined) await this.runner.update('seeker', this.sql.create, { key });
+      // Otherwise try again: the key has become free, or an earlier attempt of this owner was granted and its reply was lost.
+      else if (!ownerIn(row).startsWith(entry) && Number(row.remainingMs) > 0) return rowOf(row);
     }
     return undefined;
   }
 
   async renew(key: string, owner: string, leaseMs: number): Promise<Sent | undefined> {
-    const lease = Math.ceil(leaseMs);
-    const { id, sent } = await this.runner.update('holder', 'renew', [lease, lease, key, nameOf(owner)]);
+    const params = { key, name: nameOf(owner), leaseMs: Math.ceil(leaseMs) };
+    const { id, sent } = await this.runner.update('holder', this.sql.renew, params);
     return id === 1n ? sent : undefined;
   }
 
   async release(key: string, owner: string, { first, used, keepMs, again }: Return): Promise<Returned | undefined> {
     const name = nameOf(owner);
-    const ended = name + NEXT;
+    const entry = name + NEXT;
     const passOn = async (): Promise<boolean> => {
-      const last = again === undefined ? '' : nameOf(again) + NEXT;
-      return (await this.runner.update('holder', 'passOn', [used, used, last, last, key, name, ended])).id === 1n;
+      const params = { key, name, entry, used, again: again === undefined ? '' : nameOf(again) + NEXT };
+      return (await this.runner.update('holder', this.sql.passOn, params)).id === 1n;
     };
     if (keepMs <= 0) {
       if (this.#contended.has(key) && (await passOn())) return { wanted: false, isPassedOn: true };
-      if (await this.#free(key, ended, used, first)) return { wanted: false };
+      if (await this.#free(key, entry, used, first)) return { wanted: false };
       // Also for a contended key: a waiter may have joined since the first attempt, and `release` would erase its entry.
       if (await passOn()) return { wanted: false, isPassedOn: true };
     }
-    const keep = Math.ceil(keepMs);
-    const { id } = await this.runner.update('holder', 'release', [used, keep, keep, key, name]);
+    const { id } = await this.runner.update('holder', this.sql.release, { key, name, used, keepMs: Math.ceil(keepMs) });
     return id === 0n ? undefined : { wanted: id === 2n };
   }
 
   async look(key: string): Promise<Row | undefined> {
-    const [row] = await this.runner.rows('look', [key]);
+    const { row } = await this.runner.select('seeker', this.sql.look, { key });
     return row && rowOf(row);
   }
 
   async want(key: string, word: Word, owner?: string): Promise<Row | undefined> {
     this.#contended.add(key);
-    const [found] = await this.runner.rows('look', [key]);
+    const { row: found } = await this.runner.select('seeker', this.sql.look, { key });
     const row = found && rowOf(found);
     if (found === undefined || row === undefined || row.remainingMs <= 0) return undefined;
     const names = ownerIn(found);
@@ -104,12 +113,59 @@ export class MysqlTable extends MysqlSharingTable implements LockTable {
     }
     const { ms, enoughMs } = wordIn(row, word);
     if (row.wantedMs >= enoughMs && row.isWantedAlone) return row;
-    return (await this.runner.update('seeker', 'want', [Math.ceil(ms), key])).id === 1n ? row : undefined;
+    return (await this.runner.update('seeker', this.sql.want, { key, ms: Math.ceil(ms) })).id === 1n ? row : undefined;
   }
 
   async leave(key: string, owner: string): Promise<boolean> {
-    const name = NEXT + nameOf(owner) + NEXT;
-    return (await this.runner.update('seeker', 'leave', [name, key, name])).id === 1n;
+    const delimited = NEXT + nameOf(owner) + NEXT;
+    return (await this.runner.update('seeker', this.sql.leave, { key, delimited })).id === 1n;
+  }
+
+  async share(
+    key: string,
+    owner: string,
+    turns: number,
+    leaseMs: number,
+    givesWay: boolean,
+  ): Promise<Grant | Standing | undefined> {
+    // A second holder needs the table of marks, so it is prepared before the first grant.
+    await this.marks.ready();
+    const params = { key, name: owner, turns, leaseMs: Math.ceil(leaseMs), givesWay: Number(givesWay) };
+    for (let round = 0; round < ROUNDS; round++) {
+      const answer = (await this.runner.grant(this.sql.share, params, leaseMs)) ?? (await this.survey(key, 'seeker'));
+      if (answer) return answer;
+      await this.runner.update('seeker', this.sql.create, { key });
+    }
+    return undefined;
+  }
+
+  async survey(key: string, lane: Lane): Promise<Standing | undefined> {
+    await this.marks.ready();
+    const { row, sent } = await this.runner.select(lane, this.sql.survey, { key, markKey: markOf(key) });
+    if (row === undefined) return undefined;
+    const column = String(row.owner);
+    const owner = isHashed(column) ? String(row.holders) : column;
+    // Under READ UNCOMMITTED the server may show only one half of a change.
+    if (columnOf(owner) !== column) throw new OvertakenError();
+    return { ...standingOf(row, sent, owner), hasPlace: row.holders !== null };
+  }
+
+  async swap(key: string, seen: Standing, { owner, expiresAt, turns }: NextHolders, lane: Lane): Promise<boolean> {
+    const expected = { key, seenOwner: columnOf(seen.owner), seenExpiresAt: seen.expiresAt };
+    const params = { ...expected, owner: columnOf(owner), expiresAt, turns };
+    if (!isLong(owner)) return (await this.runner.update(lane, this.sql.swap, params)).id === 1n;
+    const mark = { markKey: markOf(key), holders: owner, markEndsAt: expiresAt + IDLE_MS };
+    if (seen.hasPlace !== true) await this.marks.replace(mark.markKey, undefined, '', IDLE_MS);
+    return (await this.runner.update(lane, this.sql.swapLong, { ...params, ...mark })).id === 1n;
+  }
+
+  async ask(key: string, { owner }: Holders, ms: number): Promise<boolean> {
+    const params = { key, seenOwner: columnOf(owner), ms: Math.ceil(ms) };
+    return (await this.runner.update('seeker', this.sql.ask, params)).id === 1n;
+  }
+
+  async withdraw(key: string, graceMs: number): Promise<void> {
+    await this.runner.update('seeker', this.sql.withdraw, { key, graceMs });
   }
 
   listen(): Listener {
@@ -117,35 +173,27 @@ export class MysqlTable extends MysqlSharingTable implements LockTable {
   }
 
   async purge(after: string): Promise<string | undefined> {
-    const [row] = await this.runner.rows('slice', [after]);
-    const to = (row?.[0] as Buffer | undefined)?.toString();
-    await this.runner.update('seeker', 'purge', [after, to ?? null, to ?? null]);
+    const { row } = await this.runner.select('seeker', this.sql.slice, { after });
+    const to = (row?.to as Buffer | undefined)?.toString();
+    await this.runner.update('seeker', this.sql.purge, { after, to: to ?? null });
     return to;
   }
 
   async ping(): Promise<void> {
-    await this.runner.rows('ping', []);
+    await this.runner.select('seeker', this.sql.ping, {});
   }
 
   async close(): Promise<void> {
     await this.runner.close();
   }
 
-  async #take(key: string, owner: string, turns: number, leaseMs: number): Promise<Grant | undefined> {
-    const hasWaited = this.batches?.shouldTake === true;
-    const taken = hasWaited && (await this.batches.take(key, owner, turns, leaseMs));
-    if (taken) return taken;
-    const claim = [owner, turns, Math.ceil(leaseMs)];
-    return await this.runner.grant('take', [key, ...claim, ...claim], turns, leaseMs, hasWaited);
-  }
-
-  async #free(key: string, owner: string, used: number, first: bigint | undefined): Promise<boolean> {
+  async #free(key: string, entry: string, used: number, first: bigint | undefined): Promise<boolean> {
     const hasWaited = first !== undefined && this.batches?.shouldFree === true;
-    if (hasWaited && (await this.batches.free(key, owner, first, used))) return true;
-    return (await this.runner.update('holder', 'free', [used, key, owner], hasWaited)).id === 1n;
+    if (hasWaited && (await this.batches.free(key, entry, first, used))) return true;
+    return (await this.runner.update('holder', this.sql.free, { key, entry, used }, hasWaited)).id === 1n;
   }
 }
 
-function ownerIn(row: readonly unknown[]): string {
-  return (row[5] as string | null) ?? '';
+function ownerIn(row: Columns<'owner'>): string {
+  return (row.owner as string | null) ?? '';
 }

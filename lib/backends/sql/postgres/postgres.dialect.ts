@@ -51,23 +51,24 @@ export class PostgresDialect implements Dialect {
   #tableOf(pool: PgPool, notifies: boolean): LockTable {
     const { table, poolSize, listen } = this.settings;
     const lanes = new Lanes(poolSize, DRIVER_TIMEOUT_MS);
-    const statements = new PreparedStatements(pool, postgresStatements(this.#table, notifies));
+    const sql = postgresStatements(this.#table, notifies);
+    const prepared = new PreparedStatements(pool);
     const wakeChannel = new WakeChannel({
       channel: table,
       connect: listen === false || !notifies ? undefined : () => this.#listener(pool),
       refused: this.#refusal(),
-      tell: (payload) => lanes.run('seeker', () => statements.run('notify', [table, payload])),
+      tell: (payload) => lanes.run('seeker', () => prepared.run(sql.notify, { channel: table, payload })),
     });
-    return new PostgresTable(pool, statements, lanes, wakeChannel, this.#marksOf(pool, lanes));
+    return new PostgresTable(pool, sql, prepared, lanes, wakeChannel, this.#marksOf(pool, lanes));
   }
 
   #marksOf(pool: PgPool, lanes: Lanes): MarkTable {
     const table = this.#markTable;
-    const statements = new PreparedStatements(pool, markStatements(table, postgresMarks));
-    return new MarkTable({
+    const prepared = new PreparedStatements(pool);
+    return new MarkTable(markStatements(table, postgresMarks), {
       prepare: () => this.#prepare((text) => send(pool, { text }), table, 'mark', ddlOfMarks(table, postgresMarks)),
       isMissing: (error) => diagnosePostgres(error).trouble === 'unprepared',
-      run: async (statement, values) => (await lanes.run('holder', () => statements.run(statement, values))).rows,
+      run: async (statement, params) => (await lanes.run('holder', () => prepared.run(statement, params))).rows[0],
     });
   }
 

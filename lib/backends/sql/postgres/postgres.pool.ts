@@ -1,6 +1,7 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { systemClock } from '../../../core/util/clock.js';
 import type { Sent } from '../table/lock-table.js';
+import type { Columns, Params, Statement } from '../table/statement.js';
 
 /** The part of pg's pool that locks use. */
 export interface PgPool {
@@ -46,41 +47,51 @@ export interface PgResult {
   readonly rowCount: number | null;
 }
 
-export interface SentResult extends Pick<PgResult, 'rows' | 'rowCount'> {
+export interface SentResult<Row> {
+  readonly rows: readonly Row[];
+  readonly rowCount: number | null;
   readonly sent: Sent;
 }
 
 /** Behind a pooler the connection that knows a statement may be another's by now, or know it already; the table may have changed. */
 const FORGOTTEN = new Set(['26000', '42P05', '0A000']);
 
-/** Statements prepared once per connection, under names that are the same text's everywhere: poolers share connections. */
-export class PreparedStatements<K extends string> {
-  readonly #names: Readonly<Record<K, string>>;
+/** Prepares each statement once per connection. Its name is a hash of its text, because poolers share connections between processes. */
+export class PreparedStatements {
+  readonly #names = new Map<Statement, string>();
   #prepares = true;
 
-  constructor(
-    private readonly pool: PgPool,
-    private readonly texts: Readonly<Record<K, string>>,
-  ) {
-    const named = Object.entries<string>(texts).map(([key, text]) => [key, `nestjs_locked_${hashOf(text)}`]);
-    this.#names = Object.fromEntries(named) as Record<K, string>;
+  constructor(private readonly pool: PgPool) {}
+
+  async run<P extends string, C extends string>(
+    statement: Statement<P, C>,
+    params: Params<NoInfer<P>>,
+  ): Promise<SentResult<Columns<C>>> {
+    const name = this.#prepares ? this.#nameOf(statement) : undefined;
+    try {
+      const { rows, rowCount, sent } = await send(this.pool, {
+        name,
+        text: statement.text,
+        values: statement.bind(params),
+      });
+      return { rows: rows.map(statement.read), rowCount, sent };
+    } catch (error) {
+      if (name === undefined || !FORGOTTEN.has(String((Object(error) as { code?: unknown }).code))) throw error;
+      this.#prepares = false;
+      return await this.run(statement, params);
+    }
   }
 
-  async run(statement: K, values: readonly unknown[] = []): Promise<SentResult> {
-    const text = this.texts[statement];
-    if (!this.#prepares) return await send(this.pool, { text, values });
-    try {
-      return await send(this.pool, { text, values, name: this.#names[statement] });
-    } catch (error) {
-      if (!FORGOTTEN.has(String((Object(error) as { code?: unknown }).code))) throw error;
-      this.#prepares = false;
-      return await send(this.pool, { text, values });
-    }
+  #nameOf(statement: Statement): string {
+    let name = this.#names.get(statement);
+    if (name === undefined)
+      this.#names.set(statement, (name = `nestjs_locked_${hash('sha256', statement.text).slice(0, 24)}`));
+    return name;
   }
 }
 
 /** As the pool's own `query` does it, which does not tell when it had a connection. Rows come back as arrays. */
-export async function send(pool: PgPool, query: Omit<PgQuery, 'rowMode'>): Promise<SentResult> {
+export async function send(pool: PgPool, query: Omit<PgQuery, 'rowMode'>): Promise<SentResult<readonly unknown[]>> {
   const client = await clientOf(pool);
   const sent = systemClock.mono();
   let trouble: unknown;
@@ -115,7 +126,3 @@ function clientOf(pool: PgPool): Promise<PooledClient> {
 
 /** What a broken connection says is what its statement is rejected with. */
 function ignore(): void {}
-
-function hashOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex').slice(0, 24);
-}

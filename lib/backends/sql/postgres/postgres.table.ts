@@ -1,4 +1,4 @@
-import { Batches, type Values } from '../pool/batches.js';
+import { Batches } from '../pool/batches.js';
 import { ContendedKeys } from '../pool/contended-keys.js';
 import type { Lane, Lanes } from '../pool/lanes.js';
 import {
@@ -20,6 +20,8 @@ import {
 import type { MarkTable } from '../marks/mark.table.js';
 import { NEXT } from '../table/lock-row.js';
 import { aheadOf, hasQueue } from '../table/queue.js';
+import { rowOf, type StandingColumn, standingOf, tokenOf } from '../table/common.statements.js';
+import type { Columns, Params, Statement } from '../table/statement.js';
 import { keyHash } from '../waiting/wakes.js';
 import { postgresBatch, type SentRow } from './postgres.batch.js';
 import type { PgPool, PreparedStatements, SentResult } from './postgres.pool.js';
@@ -29,24 +31,30 @@ import type { WakeChannel } from './wake-channel.js';
 /** The notification of a handoff, after the key's hash. Only the owner is read: the token and the expiry are there for older releases. */
 const HANDOFF = /^(\S+) \d+ \d+$/;
 
-type Statement = keyof ReturnType<typeof postgresStatements>;
+type Taken = SentRow<'first'>;
 
 /** The lock table of a PostgreSQL: every statement is a transaction of its own. */
 export class PostgresTable implements LockTable {
   readonly #contended = new ContendedKeys();
-  readonly #takes: Batches<SentRow>;
-  readonly #frees: Batches<SentRow>;
+  readonly #takes: Batches<Taken>;
+  readonly #frees: Batches<unknown>;
 
   constructor(
     private readonly pool: PgPool,
-    private readonly statements: PreparedStatements<Statement>,
+    private readonly sql: ReturnType<typeof postgresStatements>,
+    private readonly prepared: PreparedStatements,
     private readonly lanes: Lanes,
     private readonly wakeChannel: WakeChannel,
     readonly marks: MarkTable,
   ) {
-    const batchOf = (statement: Statement) => postgresBatch((columns) => statements.run(statement, columns));
-    this.#takes = new Batches(lanes, 'seeker', batchOf('takeMany'));
-    this.#frees = new Batches(lanes, 'holder', batchOf('freeMany'));
+    const takeMany = postgresBatch<'first'>(([keys = [], owners = [], turns = [], leasesMs = []]) =>
+      prepared.run(sql.takeMany, { keys, owners, turns, leasesMs }),
+    );
+    const freeMany = postgresBatch(([keys = [], owners = [], used = []]) =>
+      prepared.run(sql.freeMany, { keys, owners, used }),
+    );
+    this.#takes = new Batches(lanes, 'seeker', takeMany);
+    this.#frees = new Batches(lanes, 'holder', freeMany);
   }
 
   async acquire(
@@ -56,52 +64,49 @@ export class PostgresTable implements LockTable {
     leaseMs: number,
     joinsQueue = false,
   ): Promise<Grant | Standing | undefined> {
-    const values = [key, owner, turns, Math.ceil(leaseMs)] as const;
-    const taking = this.#take(values);
+    const params = { key, owner, turns, leaseMs: Math.ceil(leaseMs), joinsQueue };
+    const taking = this.#take(key, owner, turns, params.leaseMs);
     const taken = taking && (await taking);
-    if (taken) return grantOf(bigint(taken.row.at(-1)), taken.sent, turns, leaseMs);
-    const answer = answerOf(await this.#seek('acquire', [...values, joinsQueue], taking !== undefined));
+    if (taken) return grantOf(tokenOf(taken.row.first), taken.sent, turns, leaseMs);
+    const answer = answerOf(await this.#run('seeker', this.sql.acquire, params, taking !== undefined));
     if (!isGrant(answer)) this.#contended.add(key);
     return answer;
   }
 
   async renew(key: string, owner: string, leaseMs: number): Promise<Sent | undefined> {
-    const { rowCount, sent } = await this.#run('holder', 'renew', [key, owner, Math.ceil(leaseMs)]);
+    const { rowCount, sent } = await this.#run('holder', this.sql.renew, { key, owner, leaseMs: Math.ceil(leaseMs) });
     return rowCount === 1 ? sent : undefined;
   }
 
   async release(key: string, owner: string, { used, keepMs, again }: Return): Promise<Returned | undefined> {
-    const freeing = keepMs > 0 ? undefined : this.#free([key, owner, used]);
+    const freeing = keepMs > 0 ? undefined : this.#free(key, owner, used);
     if (freeing && (await freeing)) return { wanted: false };
     const { channel } = this.wakeChannel;
-    const last = again === undefined ? '' : again + NEXT;
-    const values = [key, owner, used, Math.ceil(keepMs), channel, keyHash(key), last];
-    const { rows } = await this.lanes.run(
-      'holder',
-      () => this.statements.run('release', values),
-      freeing !== undefined,
-    );
-    return rows[0] && { wanted: rows[0][0] === true, isPassedOn: rows[0][1] === true };
+    const entry = again === undefined ? '' : again + NEXT;
+    const params = { key, owner, used, keepMs: Math.ceil(keepMs), channel, hash: keyHash(key), again: entry };
+    const [row] = (await this.#run('holder', this.sql.release, params, freeing !== undefined)).rows;
+    return row && { wanted: row.wanted === true, isPassedOn: row.isPassedOn === true };
   }
 
   async look(key: string): Promise<Row | undefined> {
-    const [row] = (await this.#seek('look', [key])).rows;
+    const [row] = (await this.#run('seeker', this.sql.look, { key })).rows;
     return row && rowOf(row);
   }
 
   async want(key: string, { ms, enoughMs }: Word, owner = ''): Promise<Row | undefined> {
     this.#contended.add(key);
-    const { rows, sent } = await this.#seek('want', [key, Math.ceil(ms), Math.ceil(enoughMs), owner]);
-    const [found] = rows;
-    const row = found?.[8] === true ? standingOf(found, sent) : undefined;
-    if (row === undefined || row.remainingMs <= 0) return undefined;
-    if (owner === '' || !hasQueue(row.owner)) return row;
-    const ahead = aheadOf(owner, row.owner);
+    const params = { key, ms: Math.ceil(ms), enoughMs: Math.ceil(enoughMs), owner };
+    const [found] = (await this.#run('seeker', this.sql.want, params)).rows;
+    if (found?.isRegistered !== true) return undefined;
+    const [row, names] = [rowOf(found), String(found.owner)];
+    if (row.remainingMs <= 0) return undefined;
+    if (owner === '' || !hasQueue(names)) return row;
+    const ahead = aheadOf(owner, names);
     return ahead < 0 ? undefined : { ...row, ahead };
   }
 
   async leave(key: string, owner: string): Promise<boolean> {
-    return (await this.#seek('leave', [key, owner])).rowCount === 1;
+    return (await this.#run('seeker', this.sql.leave, { key, owner })).rowCount === 1;
   }
 
   share(
@@ -111,27 +116,30 @@ export class PostgresTable implements LockTable {
     leaseMs: number,
     givesWay: boolean,
   ): Promise<Grant | Standing | undefined> {
-    return this.#seek('share', [key, owner, turns, Math.ceil(leaseMs), givesWay]).then(answerOf);
+    const params = { key, owner, turns, leaseMs: Math.ceil(leaseMs), givesWay };
+    return this.#run('seeker', this.sql.share, params).then(answerOf);
   }
 
   async survey(key: string, lane: Lane): Promise<Standing | undefined> {
-    const { rows, sent } = await this.#run(lane, 'survey', [key]);
+    const { rows, sent } = await this.#run(lane, this.sql.survey, { key });
     return rows[0] && standingOf(rows[0], sent);
   }
 
   async swap(key: string, seen: Holders, next: NextHolders, lane: Lane): Promise<boolean> {
-    const { owner, expiresAt, turns, isLasting, isTold } = next;
-    const telling = [isTold, this.wakeChannel.channel, keyHash(key)];
-    const values = [key, seen.owner, seen.expiresAt, owner, expiresAt, turns, !isLasting, ...telling];
-    return (await this.#run(lane, 'swap', values)).rowCount === 1;
+    const params = {
+      ...{ key, seenOwner: seen.owner, seenExpiresAt: seen.expiresAt, ...next, isLazy: !next.isLasting },
+      ...{ channel: this.wakeChannel.channel, hash: keyHash(key) },
+    };
+    return (await this.#run(lane, this.sql.swap, params)).rowCount === 1;
   }
 
   async ask(key: string, { owner }: Holders, ms: number): Promise<boolean> {
-    return (await this.#seek('ask', [key, owner, Math.ceil(ms)])).rowCount === 1;
+    return (await this.#run('seeker', this.sql.ask, { key, seenOwner: owner, ms: Math.ceil(ms) })).rowCount === 1;
   }
 
   async withdraw(key: string, graceMs: number): Promise<void> {
-    await this.#seek('withdraw', [key, graceMs, this.wakeChannel.channel, keyHash(key)]);
+    const { channel } = this.wakeChannel;
+    await this.#run('seeker', this.sql.withdraw, { key, graceMs, channel, hash: keyHash(key) });
   }
 
   listen(key: string, wake: Wake): Listener {
@@ -142,13 +150,13 @@ export class PostgresTable implements LockTable {
   }
 
   async purge(after: string): Promise<string | undefined> {
-    const to = (await this.#seek('slice', [after])).rows[0]?.[0] as string | undefined;
-    await this.#seek('purge', [after, to ?? null]);
+    const to = (await this.#run('seeker', this.sql.slice, { after })).rows[0]?.to as string | undefined;
+    await this.#run('seeker', this.sql.purge, { after, to: to ?? null });
     return to;
   }
 
   async ping(): Promise<void> {
-    await this.#seek('ping', []);
+    await this.#run('seeker', this.sql.ping, {});
   }
 
   async close(): Promise<void> {
@@ -156,53 +164,34 @@ export class PostgresTable implements LockTable {
     await this.pool.end();
   }
 
-  /** Tries a batch or `take`. The last column is the first token. Returns `undefined` at once if it sends nothing. */
-  #take(values: Values): Promise<SentRow | undefined> | undefined {
-    if (this.#takes.isUseful) return this.#takes.add(...values);
-    if (this.#contended.has(values[0])) return undefined;
-    return this.#seek('take', values).then(({ rows: [row], sent }) => row && { row, sent });
+  /** Tries a batch or `take`. Returns `undefined` synchronously if it sends nothing. */
+  #take(key: string, owner: string, turns: number, leaseMs: number): Promise<Taken | undefined> | undefined {
+    if (this.#takes.isUseful) return this.#takes.add(key, owner, turns, leaseMs);
+    if (this.#contended.has(key)) return undefined;
+    const taking = this.#run('seeker', this.sql.take, { key, owner, turns, leaseMs });
+    return taking.then(({ rows: [row], sent }) => row && { row, sent });
   }
 
-  /** Tries a batch or `free`, and tells whether the key was released. Returns `undefined` at once if it sends nothing. */
-  #free(values: Values): Promise<boolean> | undefined {
-    if (this.#frees.isUseful) return this.#frees.add(...values).then((row) => row !== undefined);
-    if (this.#contended.has(values[0])) return undefined;
-    return this.#run('holder', 'free', values).then(({ rowCount }) => rowCount === 1);
+  /** Tries a batch or `free`, and tells whether the key was released. Returns `undefined` synchronously if it sends nothing. */
+  #free(key: string, owner: string, used: number): Promise<boolean> | undefined {
+    if (this.#frees.isUseful) return this.#frees.add(key, owner, used).then((row) => row !== undefined);
+    if (this.#contended.has(key)) return undefined;
+    return this.#run('holder', this.sql.free, { key, owner, used }).then(({ rowCount }) => rowCount === 1);
   }
 
-  #seek(statement: Statement, values: readonly unknown[], hasWaited = false): Promise<SentResult> {
-    return this.lanes.run('seeker', () => this.statements.run(statement, values), hasWaited);
-  }
-
-  #run(lane: Lane, statement: Statement, values: readonly unknown[]): Promise<SentResult> {
-    return this.lanes.run(lane, () => this.statements.run(statement, values));
+  #run<P extends string, C extends string>(
+    lane: Lane,
+    statement: Statement<P, C>,
+    params: Params<NoInfer<P>>,
+    hasWaited = false,
+  ) {
+    return this.lanes.run(lane, () => this.prepared.run(statement, params), hasWaited);
   }
 }
 
 /** Reads the result of `acquire` or `share`. */
-function answerOf({ rows: [row], sent }: SentResult): Grant | Standing | undefined {
+function answerOf({ rows: [row], sent }: SentResult<Columns<StandingColumn>>): Grant | Standing | undefined {
   if (row === undefined) return undefined;
-  const [remainingMs, wantedMs, last, , , first] = row;
-  if (wantedMs !== null) return standingOf(row, sent);
-  return { sent, first: bigint(first), last: bigint(last), remainingMs: Number(remainingMs) };
-}
-
-function rowOf([remainingMs, wantedMs, last, isShared, isWantedAlone]: readonly unknown[]): Row {
-  return {
-    remainingMs: Number(remainingMs),
-    wantedMs: Number(wantedMs),
-    last: bigint(last),
-    isShared: isShared === true,
-    isWantedAlone: isWantedAlone === true,
-  };
-}
-
-function standingOf(row: readonly unknown[], sent: Sent): Standing {
-  const [first, expiresAt, owner] = row.slice(5);
-  return { ...rowOf(row), sent, firstToken: bigint(first), expiresAt: Number(expiresAt), owner: String(owner) };
-}
-
-/** pg gives bigints as strings, unless the application has told it otherwise. */
-function bigint(value: unknown): bigint {
-  return BigInt(value as string | number | bigint);
+  if (row.wantedMs !== null) return standingOf(row, sent);
+  return { sent, first: tokenOf(row.first), last: tokenOf(row.last), remainingMs: Number(row.remainingMs) };
 }

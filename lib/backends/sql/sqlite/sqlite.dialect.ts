@@ -1,13 +1,17 @@
 import { access } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Awaitable, Dialect, LockTable } from '../table/lock-table.js';
+import { quoted } from '../../../sql-common/engine.js';
 import { diagnoseSqlite } from '../../../sql-common/sqlite.diagnosis.js';
+import { markTableName } from '../marks/mark-table.name.js';
+import { ddlOfMarks, markStatements } from '../marks/mark.statements.js';
+import { MarkTable } from '../marks/mark.table.js';
 import { betterSqlite3 } from './engines/better-sqlite3.engine.js';
 import { libsql } from './engines/libsql.engine.js';
 import { nodeSqlite } from './engines/node-sqlite.engine.js';
 import type { SqliteEngine, SqliteHandle } from './engines/sqlite.handle.js';
-import { lockTableDdl } from './sqlite.statements.js';
-import { sqliteMarkTable } from './sqlite.marks.js';
+import { SqliteRunner } from './sqlite.runner.js';
+import { lockTableDdl, sqliteMarks, sqliteStatements } from './sqlite.statements.js';
 import { SqliteTable } from './sqlite.table.js';
 import { WakeFiles } from './wake-files.js';
 
@@ -37,7 +41,8 @@ export class SqliteDialect implements Dialect {
     const handle = open(file);
     try {
       this.#prepare(handle);
-      return new SqliteTable(handle, new WakeFiles(`${file}-wake`), table, sqliteMarkTable(handle, this.settings));
+      const runner = new SqliteRunner(handle);
+      return new SqliteTable(sqliteStatements(table), runner, new WakeFiles(`${file}-wake`), this.#marksOf(runner));
     } catch (error) {
       handle.close();
       throw error;
@@ -51,6 +56,25 @@ export class SqliteDialect implements Dialect {
     handle.exec('PRAGMA journal_mode = WAL');
     handle.exec(`PRAGMA synchronous = ${this.settings.synchronous}`);
     handle.exec(lockTableDdl(this.settings.table));
+  }
+
+  #marksOf(runner: SqliteRunner): MarkTable {
+    const table = quoted('sqlite', markTableName(this.settings.table));
+    return new MarkTable(markStatements(table, sqliteMarks), {
+      prepare: () => runner.handle.exec(ddlOfMarks(table, sqliteMarks)),
+      isMissing: () => false,
+      run: (statement, params) => {
+        if (statement.columns.length > 0) return runner.get(statement, params);
+        // A power cut ends every lock anyway, but job records must survive it.
+        runner.handle.exec('PRAGMA synchronous = full');
+        try {
+          runner.update(statement, params);
+        } finally {
+          runner.handle.exec(`PRAGMA synchronous = ${this.settings.synchronous}`);
+        }
+        return undefined;
+      },
+    });
   }
 }
 

@@ -13,73 +13,70 @@ import type {
   Word,
 } from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
-import type { SqliteHandle, SqliteStatement, SqliteValue } from './engines/sqlite.handle.js';
+import { rowOf, standingOf, tokenOf } from '../table/common.statements.js';
+import type { Params, Statement } from '../table/statement.js';
 import { wordIn } from '../waiting/polling.js';
-import { sqliteStatements } from './sqlite.statements.js';
+import type { SqliteRunner } from './sqlite.runner.js';
+import type { sqliteStatements } from './sqlite.statements.js';
 import type { WakeFiles } from './wake-files.js';
 
-type Statements = Readonly<Record<keyof ReturnType<typeof sqliteStatements>, SqliteStatement>>;
-
-/** Statements that are prepared once. */
+/** The lock table in a SQLite file. Every method is synchronous. */
 export class SqliteTable implements LockTable {
-  readonly #statements: Statements;
-
   constructor(
-    private readonly handle: SqliteHandle,
+    private readonly sql: ReturnType<typeof sqliteStatements>,
+    private readonly runner: SqliteRunner,
     private readonly wakeFiles: WakeFiles,
-    table: string,
     readonly marks: MarkTable,
   ) {
-    this.#statements = mapValues(sqliteStatements(table), (sql) => handle.prepare(sql));
+    // A table with other columns fails here, when the file is opened.
+    for (const statement of Object.values(sql)) runner.prepare(statement);
   }
 
   acquire(key: string, owner: string, turns: number, leaseMs: number): Grant | Row | undefined {
-    return this.#grant('acquire', key, owner, turns, leaseMs) ?? this.look(key);
+    return this.#grant(this.sql.acquire, { key, owner, turns, leaseMs: Math.ceil(leaseMs) }) ?? this.look(key);
   }
 
   share(key: string, owner: string, turns: number, leaseMs: number, givesWay: boolean): Grant | Standing | undefined {
-    return this.#grant('share', key, owner, turns, leaseMs, Number(givesWay)) ?? this.survey(key);
+    const params = { key, owner, turns, leaseMs: Math.ceil(leaseMs), givesWay: Number(givesWay) };
+    return this.#grant(this.sql.share, params) ?? this.survey(key);
   }
 
   renew(key: string, owner: string, leaseMs: number): Sent | undefined {
     const sent = systemClock.mono();
-    return this.#statements.renew.run(Math.ceil(leaseMs), key, owner).changes === 1 ? sent : undefined;
+    return this.runner.update(this.sql.renew, { key, owner, leaseMs: Math.ceil(leaseMs) }) ? sent : undefined;
   }
 
   release(key: string, owner: string, { used, keepMs }: Return): Returned | undefined {
-    const keep = Math.ceil(keepMs);
-    const [row] = this.#statements.release.all(used, keep, keep, key, owner) as [number][];
+    const row = this.runner.get(this.sql.release, { key, owner, used, keepMs: Math.ceil(keepMs) });
     if (row === undefined) return undefined;
-    const wanted = row[0] > 0;
+    const wanted = Number(row.wantedUntil) > 0;
     if (wanted) this.wakeFiles.tell(key);
     return { wanted };
   }
 
   look(key: string): Row | undefined {
-    const [row] = this.#statements.look.all(key) as RowValues[];
+    const row = this.runner.get(this.sql.look, { key });
     return row && rowOf(row);
   }
 
   survey(key: string): Standing | undefined {
     const sent = systemClock.mono();
-    const [row] = this.#statements.survey.all(key) as [...RowValues, number, number, string][];
-    if (row === undefined) return undefined;
-    const [first, expiresAt, owner] = row.slice(5) as [number, number, string];
-    return { ...rowOf(row), sent, firstToken: BigInt(first), expiresAt, owner };
+    const row = this.runner.get(this.sql.survey, { key });
+    return row && standingOf(row, sent);
   }
 
-  swap(key: string, seen: Holders, { owner, expiresAt, turns, isTold }: NextHolders): boolean {
-    const [row] = this.#statements.swap.all(owner, expiresAt, turns, turns, key, seen.owner, seen.expiresAt);
-    if (isTold && row?.[0] === 1) this.wakeFiles.tell(key);
+  swap(key: string, seen: Holders, next: NextHolders): boolean {
+    const row = this.runner.get(this.sql.swap, { key, seenOwner: seen.owner, seenExpiresAt: seen.expiresAt, ...next });
+    if (next.isTold && row?.wanted === 1) this.wakeFiles.tell(key);
     return row !== undefined;
   }
 
   ask(key: string, { owner }: Holders, ms: number): boolean {
-    return this.#statements.ask.run(Math.ceil(ms), key, owner).changes === 1;
+    return this.runner.update(this.sql.ask, { key, seenOwner: owner, ms: Math.ceil(ms) });
   }
 
   withdraw(key: string, graceMs: number): void {
-    if (this.#statements.withdraw.run(graceMs, key, graceMs).changes === 1) this.wakeFiles.tell(key);
+    if (this.runner.update(this.sql.withdraw, { key, graceMs })) this.wakeFiles.tell(key);
   }
 
   want(key: string, word: Word): Row | undefined {
@@ -87,7 +84,7 @@ export class SqliteTable implements LockTable {
     if (row === undefined || row.remainingMs <= 0) return undefined;
     const { ms, enoughMs } = wordIn(row, word);
     if (row.wantedMs >= enoughMs && row.isWantedAlone) return row;
-    return this.#statements.want.run(Math.ceil(ms), key).changes === 1 ? row : undefined;
+    return this.runner.update(this.sql.want, { key, ms: Math.ceil(ms) }) ? row : undefined;
   }
 
   listen(key: string, wake: () => void): Listener {
@@ -95,45 +92,26 @@ export class SqliteTable implements LockTable {
   }
 
   purge(after: string): string | undefined {
-    const to = this.#statements.slice.all(after)[0]?.[0] as string | undefined;
-    this.#statements.purge.run(after, to ?? null, to ?? null);
+    const to = this.runner.get(this.sql.slice, { after })?.to as string | undefined;
+    this.runner.update(this.sql.purge, { after, to: to ?? null });
     return to;
   }
 
   ping(): void {
-    this.#statements.ping.all();
+    this.runner.get(this.sql.ping, {});
   }
 
   close(): void {
     this.wakeFiles.close();
-    this.handle.close();
+    this.runner.handle.close();
   }
 
-  #grant(
-    statement: 'acquire' | 'share',
-    key: string,
-    owner: string,
-    turns: number,
-    leaseMs: number,
-    ...more: readonly number[]
+  #grant<P extends string>(
+    statement: Statement<P, 'first' | 'last' | 'remainingMs'>,
+    params: Params<NoInfer<P>>,
   ): Grant | undefined {
     const sent = systemClock.mono();
-    const values = [key, owner, turns, Math.ceil(leaseMs), ...more];
-    const [row] = this.#statements[statement].all(...values) as [number, number, number][];
-    return row && { sent, first: BigInt(row[0]), last: BigInt(row[1]), remainingMs: row[2] };
+    const row = this.runner.get(statement, params);
+    return row && { sent, first: tokenOf(row.first), last: tokenOf(row.last), remainingMs: Number(row.remainingMs) };
   }
-}
-
-/** Of `look`, and the first ones of `survey`. */
-type RowValues = [remainingMs: number, wantedMs: number, last: number, isShared: number, isWantedAlone: number];
-
-function rowOf([remainingMs, wantedMs, last, isShared, isWantedAlone]: readonly [...RowValues, ...SqliteValue[]]): Row {
-  return {
-    ...{ remainingMs, wantedMs, last: BigInt(last) },
-    ...{ isShared: isShared === 1, isWantedAlone: isWantedAlone === 1 },
-  };
-}
-
-function mapValues<K extends string, V, W>(record: Readonly<Record<K, V>>, map: (value: V) => W): Record<K, W> {
-  return Object.fromEntries(Object.entries<V>(record).map(([key, value]) => [key, map(value)])) as Record<K, W>;
 }

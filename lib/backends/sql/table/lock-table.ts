@@ -83,7 +83,7 @@ export interface LockTable extends SharingTable {
  * The same table for keys that several hold at once. Its row has one owner: a text that names all of them (`shared-locks/sharers.ts`).
  * Whoever comes, renews or leaves reads that text, and puts another in its place, if it still stands there.
  */
-export interface SharingTable {
+interface SharingTable {
   /**
    * As `acquire`, for the first of those who share the key. It is not granted if it was shared last, and somebody waits for it alone.
    *

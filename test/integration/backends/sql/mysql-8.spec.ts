@@ -33,8 +33,8 @@ describe('MySQL 8', () => {
     const refused: string[] = [];
     try {
       for (const ddl of [lockTableDdl, markTableDdl]) await connection.query(ddl('mysql'));
-      for (const [name, sql] of Object.entries(mysqlStatements('nestjs_locked', 'nestjs_locked_marks'))) {
-        await connection.prepare(sql).catch((error: unknown) => refused.push(`${name}: ${String(error)}`));
+      for (const [name, { text }] of Object.entries(mysqlStatements('nestjs_locked', 'nestjs_locked_marks'))) {
+        await connection.prepare(text).catch((error: unknown) => refused.push(`${name}: ${String(error)}`));
       }
     } finally {
       await connection.end();

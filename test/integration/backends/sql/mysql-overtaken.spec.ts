@@ -7,7 +7,7 @@ const LEASE_MS = 10_000;
 const HOUR_MS = 3_600_000;
 const OWNER = 'owner';
 const NAME = nameOf(OWNER);
-const ENTRY = `${NAME}|`;
+const PARAMS = { key: 'k', name: NAME, entry: `${NAME}|`, turns: 1, leaseMs: LEASE_MS, maxLength: 0 };
 
 /** A statement's clock stands still from its beginning, however long it waits for the table while later ones pass. */
 describe('mariadb: statements that were overtaken', () => {
@@ -30,12 +30,8 @@ describe('mariadb: statements that were overtaken', () => {
   const endsAt = async (): Promise<number> => Number((await stage.row('k'))['expires_at']);
 
   it.each([
-    ['a renewal', renew, [LEASE_MS, LEASE_MS, 'k', NAME]],
-    [
-      'a repeated request',
-      acquire,
-      [NAME, 1, NAME, 1, NAME, ENTRY, ENTRY, ENTRY, NAME, LEASE_MS, LEASE_MS, 'k', NAME, ENTRY, 0],
-    ],
+    ['a renewal', renew.text, renew.bind(PARAMS)],
+    ['a repeated request', acquire.text, acquire.bind(PARAMS)],
   ])(
     '%s that comes late does not shorten the lease, and ends one of a clock that was ahead',
     async (_, sql, values) => {

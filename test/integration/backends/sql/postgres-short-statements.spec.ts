@@ -1,6 +1,7 @@
 import { jest } from '@jest/globals';
 import { isGrant, type LockTable } from '../../../../lib/backends/sql/table/lock-table.js';
 import { PreparedStatements } from '../../../../lib/backends/sql/postgres/postgres.pool.js';
+import { postgresStatements } from '../../../../lib/backends/sql/postgres/postgres.statements.js';
 import { systemClock } from '../../../../lib/core/util/clock.js';
 import { askUntil } from '../../../support/timing/ask-until.js';
 import { withSql } from '../../../support/clients/with-sql.js';
@@ -10,6 +11,7 @@ const LEASE_MS = 60_000;
 const WORD = { ms: LEASE_MS, enoughMs: LEASE_MS };
 /** A token far ahead of the clock, and too large for a number. */
 const AHEAD = 9_100_000_000_000_001n;
+const STATEMENTS = Object.entries(postgresStatements('"nestjs_locked"', true));
 
 describe('postgres: short statements for a key that nobody else wants', () => {
   let stage: SqlStage;
@@ -42,7 +44,7 @@ describe('postgres: short statements for a key that nobody else wants', () => {
   async function statementsOf(...steps: (() => Promise<unknown>)[]): Promise<unknown[]> {
     const run = jest.spyOn(PreparedStatements.prototype, 'run');
     for (const step of steps) await step();
-    const names = run.mock.calls.map(([name]): unknown => name);
+    const names = run.mock.calls.map(([{ text }]) => STATEMENTS.find(([, known]) => known.text === text)?.[0]);
     run.mockRestore();
     return names;
   }

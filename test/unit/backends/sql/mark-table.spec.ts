@@ -1,13 +1,15 @@
+import { markStatements } from '../../../../lib/backends/sql/marks/mark.statements.js';
 import { MarkTable } from '../../../../lib/backends/sql/marks/mark.table.js';
+import { sqliteMarks } from '../../../../lib/backends/sql/sqlite/sqlite.statements.js';
 
 it('prepares the table again after a synchronous failure, such as a busy SQLite file', async () => {
   let attempts = 0;
-  const table = new MarkTable({
+  const table = new MarkTable(markStatements('marks', sqliteMarks), {
     prepare: () => {
       if (++attempts === 1) throw new Error('SQLITE_BUSY');
     },
     isMissing: () => false,
-    run: () => [],
+    run: () => undefined,
   });
   await expect(table.ready()).rejects.toThrow('SQLITE_BUSY');
   await table.ready();
