@@ -167,7 +167,7 @@ export class MemoryBackend implements LockBackend {
       renew: (renewedMs) => {
         const at = this.#clock.mono();
         if (!isOurs(at)) return Promise.resolve(false);
-        sharer.expires = at + renewedMs;
+        sharer.endsAt = at + renewedMs;
         return Promise.resolve(deadlineOf(at, renewedMs));
       },
       release: ({ keepMs = 0 }) =>
@@ -181,7 +181,7 @@ export class MemoryBackend implements LockBackend {
         }),
       ...(permits === undefined ? { admits: () => Promise.resolve(!this.#isWantedAlone(key)) } : {}),
     };
-    const sharer = { expires: now + leaseMs, permits: most, hold };
+    const sharer = { endsAt: now + leaseMs, permits: most, hold };
     sharers.add(owner, sharer);
     sharers.last = first + turns - 1;
     if (found === undefined) this.#put(key, sharers, now);

@@ -1,9 +1,9 @@
 import type { Hold } from '../../core/contract/backend.js';
+import { permitLimit, roomAt, type SharedHolder } from '../../core/util/permits.js';
 
-interface Sharer {
+interface Sharer extends SharedHolder {
   /** Monotonic ms. */
-  expires: number;
-  readonly permits: number;
+  endsAt: number;
   readonly hold: Hold;
 }
 
@@ -19,7 +19,7 @@ export class Sharers {
 
   /** Monotonic ms; from then on the key is free. */
   get expires(): number {
-    return Math.max(-Infinity, ...this.#ends());
+    return Math.max(-Infinity, ...[...this.#sharers.values()].map(({ endsAt }) => endsAt));
   }
 
   live(owner: string, now: number): Sharer | undefined {
@@ -27,16 +27,13 @@ export class Sharers {
     return this.#sharers.get(owner);
   }
 
-  /** How many may hold the key at once, if somebody who names `permits` is one of them. */
   limit(permits: number): number {
-    return Math.min(permits, ...[...this.#sharers.values()].map((sharer) => sharer.permits));
+    return permitLimit([...this.#sharers.values()], permits);
   }
 
-  /** When there is room for one more who names `permits`. */
   roomAt(permits: number, now: number): number {
     this.#drop(now);
-    const tooMany = this.#sharers.size + 1 - this.limit(permits);
-    return tooMany <= 0 ? now : (this.#ends().sort((a, b) => a - b)[tooMany - 1] ?? now);
+    return roomAt([...this.#sharers.values()], permits, now);
   }
 
   add(owner: string, sharer: Sharer): void {
@@ -47,14 +44,10 @@ export class Sharers {
   release(owner: string, now: number, keepMs: number): void {
     const sharer = this.#sharers.get(owner);
     this.#sharers.delete(owner);
-    if (sharer && keepMs > 0) this.#sharers.set(Symbol('kept'), { ...sharer, expires: now + keepMs });
-  }
-
-  #ends(): number[] {
-    return [...this.#sharers.values()].map(({ expires }) => expires);
+    if (sharer && keepMs > 0) this.#sharers.set(Symbol('kept'), { ...sharer, endsAt: now + keepMs });
   }
 
   #drop(now: number): void {
-    for (const [owner, { expires }] of this.#sharers) if (expires <= now) this.#sharers.delete(owner);
+    for (const [owner, { endsAt }] of this.#sharers) if (endsAt <= now) this.#sharers.delete(owner);
   }
 }

@@ -1,15 +1,12 @@
 import { systemClock } from '../../../core/util/clock.js';
+import { permitLimit, roomAt, type SharedHolder } from '../../../core/util/permits.js';
 import type { Holders, Standing } from '../table/lock-table.js';
 import { SHARED } from '../table/lock-row.js';
 
-/** One of those who hold a key together. */
-interface Sharer {
-  /** Empty: a place that stays taken for a while after its release. */
+/** `endsAt` is in ms since the epoch, by the database's clock. */
+interface Sharer extends SharedHolder {
+  /** Empty for a permit that stays taken for a while after its release. */
   readonly owner: string;
-  /** By the database's clock, in ms since the epoch. */
-  readonly endsAt: number;
-  /** How many may hold the key at once, if this one has a say. */
-  readonly permits: number;
 }
 
 /**
@@ -26,13 +23,7 @@ const LONGEST_TOGETHER_MS = 50;
  */
 const GIVES_WAY_MS = 100;
 
-/**
- * All who hold a key together, as its row has them:
- *
- *     ~<owner>:<its end>:<its permits>,<owner>:<its end>:<its permits>,…
- *
- * Who holds it by itself may leave its end out: it is that of the row. Without permits any number may hold the key.
- */
+/** The shared holders of a key, as its `owner` column lists them. docs/storage-formats.md has the grammar. */
 export class Sharers {
   private constructor(
     /** By the database's clock. */
@@ -68,17 +59,13 @@ export class Sharers {
     return this.all.every(({ owner }) => owner === '');
   }
 
-  /** For how many ms there is no room for one more, who names so many permits. */
+  /** The ms until there is room for a caller that asks for `permits`. */
   fullMs(permits: number): number {
-    const tooMany = this.all.length + 1 - this.limit(permits);
-    if (tooMany <= 0) return 0;
-    const ends = this.all.map(({ endsAt }) => endsAt).sort((a, b) => a - b);
-    return (ends[tooMany - 1] ?? this.now) - this.now;
+    return roomAt(this.all, permits, this.now) - this.now;
   }
 
-  /** How many may hold the key at once, if somebody who names `permits` is one of them. */
   limit(permits: number): number {
-    return Math.min(permits, ...this.all.map((sharer) => sharer.permits));
+    return permitLimit(this.all, permits);
   }
 
   /** How long this one still holds it, in ms. */
