@@ -1,12 +1,4 @@
-/*
- * The rule of a row, the same on every engine:
- *   acquire  first = max(last + 1, clock in µs), last = first + turns − 1; the same owner gets the same block again
- *   release  last = min(last, first + used − 1), so that tokens do not outrun the clock
- *   free     expires_at = 0, or in the past
- *   waiting  wanted_until = until when somebody waits; an odd number: a writer, who wants the key alone; an even one: only others
- *   queue    owner = <who holds it>|<who is next>|<who comes then>|, where the engine has a queue. Who holds it by version 0.1.0 has
- *            no `|` behind its name, and nobody gets a place there
- */
+/* The row protocol of the lock table. It is frozen: docs/storage-formats.md specifies it, with the invariants between these constants. */
 
 /** Ends each name in a row with a queue. */
 export const NEXT = '|';

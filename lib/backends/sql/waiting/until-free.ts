@@ -4,7 +4,7 @@ import type { LockTable, Operate, Row, Word } from '../table/lock-table.js';
 import { Polling, WANTED_MS } from './polling.js';
 
 /** A telling can get lost, and a holder can die: so often a waiter looks by itself. */
-const LOOK_EVERY_MS = 1_000;
+export const LOOK_EVERY_MS = 1_000;
 /** Whoever is told needs to leave no more than that somebody waits. */
 const TOLD: Word = { ms: WANTED_MS, enoughMs: WANTED_MS / 2 };
 /** Who waits for the key alone begins to wait anew now and then, and needs a moment to leave word again. */
