@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
@@ -26,7 +27,7 @@ it.each(names)('every link of %s leads to a page and a heading', (page) => {
   const links = [...withoutCode(texts.get(page) ?? '').matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g)];
   const dead = links.filter(([, path = '', anchor]) => {
     const target = path === '' ? page : join(dirname(page), path);
-    if (target.endsWith('.svg')) return false;
+    if (!target.endsWith('.md') && !texts.has(target)) return !existsSync(target);
     return !texts.has(target) || (anchor !== undefined && !anchorsOf(target).includes(anchor));
   });
   expect(dead.map(([link]) => link)).toEqual([]);
