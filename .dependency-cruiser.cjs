@@ -88,6 +88,12 @@ module.exports = {
       to: { path: ['^lib/', '^dist/'], dependencyTypes: ['local'] },
     },
     {
+      name: 'sample-app-does-not-import-demos',
+      severity: 'error',
+      from: { path: '^sample-app/app/' },
+      to: { path: '^sample-app/(?!app/)' },
+    },
+    {
       name: 'nothing-private-of-nest',
       severity: 'error',
       from: { path: '^(lib|sample-app)/' },

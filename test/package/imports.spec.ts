@@ -76,6 +76,9 @@ const PLANTED: readonly [file: string, code: string, rule: string | undefined][]
   ['lib/there.ts', `import { y } from './here.js'; export const x = y;`, 'no-circle'],
   ['sample-app/lib.ts', `import { x } from '../lib/core/leaf.js';`, 'sample-uses-the-package-by-its-name'],
   ['sample-app/fine.ts', `import { LockModule } from 'nestjs-locked'; import 'nestjs-locked/core';`, undefined],
+  ['sample-app/app/fine.ts', `export const x = 1;`, undefined],
+  ['sample-app/app/demo.ts', `import { x } from '../demos/fine.js';`, 'sample-app-does-not-import-demos'],
+  ['sample-app/demos/fine.ts', `export { x } from '../app/fine.js';`, undefined],
 ];
 
 describe('who may import whom', () => {

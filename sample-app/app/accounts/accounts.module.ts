@@ -4,10 +4,9 @@ import { ShopModule } from '../shop/shop.module.js';
 import { Account } from './account.entity.js';
 import { AccountsService } from './accounts.service.js';
 import { TransfersService } from './transfers.service.js';
-import { UnlockedTransfersService } from './unlocked-transfers.service.js';
 
 @Module({
   imports: [ShopModule, TypeOrmModule.forFeature([Account])],
-  providers: [AccountsService, TransfersService, UnlockedTransfersService],
+  providers: [AccountsService, TransfersService],
 })
 export class AccountsModule {}

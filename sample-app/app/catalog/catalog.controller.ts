@@ -1,13 +1,10 @@
 import { Controller, Get, Param, ParseIntPipe, Put } from '@nestjs/common';
 import { CatalogService } from './catalog.service.js';
-import { type Catalog, ProductsService } from './products.service.js';
+import type { Catalog } from './products.service.js';
 
 @Controller()
 export class CatalogController {
-  constructor(
-    private readonly catalog: CatalogService,
-    private readonly products: ProductsService,
-  ) {}
+  constructor(private readonly catalog: CatalogService) {}
 
   @Get('catalog')
   async read(): Promise<Catalog> {
@@ -17,15 +14,5 @@ export class CatalogController {
   @Put('catalog/:revision')
   async rebuild(@Param('revision', ParseIntPipe) revision: number): Promise<void> {
     await this.catalog.rebuild(revision);
-  }
-
-  @Get('unlocked/catalog')
-  async readUnlocked(): Promise<Catalog> {
-    return await this.products.read();
-  }
-
-  @Put('unlocked/catalog/:revision')
-  async rebuildUnlocked(@Param('revision', ParseIntPipe) revision: number): Promise<void> {
-    await this.products.rebuild(revision);
   }
 }

@@ -10,5 +10,6 @@ import { ProductsService } from './products.service.js';
   imports: [ShopModule, TypeOrmModule.forFeature([Product])],
   controllers: [CatalogController],
   providers: [ProductsService, CatalogService],
+  exports: [ProductsService],
 })
 export class CatalogModule {}

@@ -8,5 +8,6 @@ import { WorkerPool } from './worker-pool.service.js';
   imports: [ConfigModule.forRoot({ validate: readEnvironment })],
   controllers: [GatewayController],
   providers: [WorkerPool],
+  exports: [WorkerPool],
 })
 export class GatewayModule {}

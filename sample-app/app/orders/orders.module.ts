@@ -11,6 +11,6 @@ import { StockService } from './stock.service.js';
   imports: [TypeOrmModule.forFeature([Order, Stock])],
   controllers: [OrdersController],
   providers: [OrdersService, PaymentsService, StockService],
-  exports: [StockService],
+  exports: [OrdersService, StockService],
 })
 export class OrdersModule {}

@@ -9,11 +9,5 @@ export interface PlaceOrder {
 /** What came of it. A refusal is an answer, not an error. */
 export type Outcome = 'sold' | 'sold out' | 'one per buyer';
 
-/** How an order is placed: under the lock with its guard, as it should be; under the lock alone; without either. */
-export const PLACE_ORDER = {
-  locked: 'order.place',
-  unguarded: 'order.place.unguarded',
-  unlocked: 'order.place.unlocked',
-} as const;
-
-export type Mode = keyof typeof PLACE_ORDER;
+/** The message pattern that the workers handle. */
+export const PLACE_ORDER = 'order.place';

@@ -8,5 +8,6 @@ import { QuotesService } from './quotes.service.js';
   imports: [LocksModule],
   controllers: [QuotesController],
   providers: [PartnerClient, QuotesService],
+  exports: [PartnerClient],
 })
 export class QuotesModule {}

@@ -6,11 +6,11 @@ import { CachedValue } from './cached-value.entity.js';
 import { RatesController } from './rates.controller.js';
 import { RatesService } from './rates.service.js';
 import { SharedCache } from './shared.cache.js';
-import { UnlockedRatesService } from './unlocked-rates.service.js';
 
 @Module({
   imports: [ShopModule, TypeOrmModule.forFeature([CachedValue])],
   controllers: [RatesController],
-  providers: [BankClient, SharedCache, RatesService, UnlockedRatesService],
+  providers: [BankClient, SharedCache, RatesService],
+  exports: [BankClient, SharedCache],
 })
 export class RatesModule {}

@@ -4,7 +4,6 @@ import type { Lease } from 'nestjs-locked';
 import { fencedTransaction, plainTransaction } from 'nestjs-locked/typeorm';
 import { DataSource, type EntityManager } from 'typeorm';
 import { Report, type Way } from './report.entity.js';
-import { tellNews } from './tick.news.js';
 
 /** How long it takes to make a report. */
 const WORK_MS = 500;
@@ -19,7 +18,6 @@ export class ReportsService {
    * @param guardedBy the lease of a job with `once: 'tick'`: only its present holder can write, and only once for each tick
    */
   async write(way: Way, tick: Date, guardedBy?: Lease): Promise<void> {
-    await tellNews({ what: 'begun', way, tick: tick.getTime() });
     await setTimeout(WORK_MS);
     const save = async (manager: EntityManager): Promise<void> => {
       await manager.insert(Report, { way, tick: tick.getTime() });

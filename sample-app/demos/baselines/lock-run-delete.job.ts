@@ -1,7 +1,7 @@
 import { Injectable } from '@nestjs/common';
 import { Cron } from '@nestjs/schedule';
 import { Locked } from 'nestjs-locked';
-import { ReportsService } from './reports.service.js';
+import { ReportsService } from '../../app/reports/reports.service.js';
 import { tickByClock } from './tick-by-clock.js';
 
 /**

@@ -1,6 +1,6 @@
 import { Injectable } from '@nestjs/common';
-import { BankClient, type Rates } from './bank.client.js';
-import { SharedCache } from './shared.cache.js';
+import { BankClient, type Rates } from '../../app/rates/bank.client.js';
+import { SharedCache } from '../../app/rates/shared.cache.js';
 
 /** What is often written: whoever does not find the rates asks the bank. When they expire, all callers of that moment do. */
 @Injectable()

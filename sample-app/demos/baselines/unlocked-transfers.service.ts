@@ -2,7 +2,7 @@ import { Injectable } from '@nestjs/common';
 import { InjectRepository } from '@nestjs/typeorm';
 import { plainTransaction } from 'nestjs-locked/typeorm';
 import { DataSource, Repository } from 'typeorm';
-import { Account } from './account.entity.js';
+import { Account } from '../../app/accounts/account.entity.js';
 
 /** What is often written: read, reckon, save. Of two transfers at the same time, one overwrites what the other one has saved. */
 @Injectable()

@@ -1,6 +1,6 @@
 import { Injectable } from '@nestjs/common';
 import { Cron } from '@nestjs/schedule';
-import { ReportsService } from './reports.service.js';
+import { ReportsService } from '../../app/reports/reports.service.js';
 import { tickByClock } from './tick-by-clock.js';
 
 /** The schedule alone: every instance has its own timer, and all of them do the job. */

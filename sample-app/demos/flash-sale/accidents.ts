@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import type { StaleWrite } from '../../app/shop/parent.js';
+import type { StaleWrite } from '../processes/parent.js';
 import { LEASE_MS } from '../../app/shop/shop.module.js';
 import type { Course } from './course.js';
 import type { SaleOptions } from './options.js';

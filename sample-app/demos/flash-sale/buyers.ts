@@ -1,4 +1,4 @@
-import type { Mode } from '../../app/orders/place-order.message.js';
+import type { Mode } from '../baselines/sale-mode.js';
 import { sendRequests, type Timing } from '../harness/requests.js';
 
 /** Every buyer sends its order twice, as people do who see no answer at once: the second must be refused. */

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { Module } from '@nestjs/common';
 import { OrdersModule } from '../../app/orders/orders.module.js';
-import type { Mode } from '../../app/orders/place-order.message.js';
+import type { Mode } from '../baselines/sale-mode.js';
 import { StockService } from '../../app/orders/stock.service.js';
 import { ShopModule } from '../../app/shop/shop.module.js';
 import { openOffice } from '../harness/office.js';

@@ -1,4 +1,4 @@
-import type { Mode } from '../../app/orders/place-order.message.js';
+import type { Mode } from '../baselines/sale-mode.js';
 import { type Report, tableOfRuns, TITLES, verdictOn } from '../harness/report.js';
 import { count } from '../harness/table.js';
 import type { SaleOptions } from './options.js';

@@ -1,4 +1,4 @@
-import type { Mode } from '../../app/orders/place-order.message.js';
+import type { Mode } from '../baselines/sale-mode.js';
 import type { Accidents } from './accidents.js';
 import type { BuyersReport } from './buyers.js';
 

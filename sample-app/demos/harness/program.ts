@@ -1,11 +1,11 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import type { Told } from '../../app/shop/parent.js';
+import type { Told } from '../processes/parent.js';
 
 /** How long a process may take to end by itself. */
 const GOODBYE_MS = 10_000;
 
-/** A process of the sample: the `main.js` of the folder that is named as its role. */
+/** A child process that runs `processes/<role>.main.ts`. */
 export class Program<Role extends string> {
   protected readonly child: ChildProcess;
 
@@ -14,7 +14,7 @@ export class Program<Role extends string> {
     protected readonly role: Role,
     env: Record<string, string>,
   ) {
-    this.child = fork(new URL(`../../app/${role}/main.js`, import.meta.url), {
+    this.child = fork(new URL(`../processes/${role}.main.js`, import.meta.url), {
       env: { ...process.env, ...env },
       stdio: ['ignore', 2, 2, 'ipc'],
     });

@@ -1,4 +1,4 @@
-import type { StaleWrite } from '../../app/shop/parent.js';
+import type { StaleWrite } from '../processes/parent.js';
 import { Program } from './program.js';
 
 /** It says that it stops just before it does: a first call may come too early to wake it. */

@@ -1,4 +1,4 @@
-import type { TickNews } from '../../app/reports/tick.news.js';
+import type { TickNews } from '../processes/tick.news.js';
 import { LEASE_MS } from '../../app/shop/shop.module.js';
 import type { Fleet } from './fleet.js';
 import type { Instance } from './instance.js';

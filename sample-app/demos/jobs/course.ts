@@ -1,5 +1,5 @@
-import type { TickNews } from '../../app/reports/tick.news.js';
-import { PERIOD_MS } from '../../app/reports/tick-by-clock.js';
+import type { TickNews } from '../processes/tick.news.js';
+import { PERIOD_MS } from '../baselines/tick-by-clock.js';
 import type { Accidents } from './accidents.js';
 import type { Instance } from './instance.js';
 import { say, timeOf } from '../harness/say.js';

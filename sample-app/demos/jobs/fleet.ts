@@ -1,4 +1,4 @@
-import type { TickNews } from '../../app/reports/tick.news.js';
+import type { TickNews } from '../processes/tick.news.js';
 import { Instance } from './instance.js';
 
 /** How far the clock of each instance is ahead, in ms. */

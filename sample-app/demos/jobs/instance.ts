@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import type { TickNews } from '../../app/reports/tick.news.js';
+import type { TickNews } from '../processes/tick.news.js';
 import { Program } from '../harness/program.js';
 
 /** A process of the service that has the jobs. */

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { ReportsModule } from '../../app/reports/reports.module.js';
 import { ReportsService } from '../../app/reports/reports.service.js';
-import { PERIOD_MS } from '../../app/reports/tick-by-clock.js';
+import { PERIOD_MS } from '../baselines/tick-by-clock.js';
 import { openOffice } from '../harness/office.js';
 import { Accidents } from './accidents.js';
 import { Course } from './course.js';

@@ -1,15 +1,20 @@
 import 'reflect-metadata';
 import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
+import { TypeOrmModule } from '@nestjs/typeorm';
 import { LockLostError, StaleTokenError } from 'nestjs-locked';
-import { endWithParent, tellParent } from '../shop/parent.js';
-import { PauseSubscriber } from '../shop/pause.subscriber.js';
-import { AccountsModule } from './accounts.module.js';
+import { endWithParent, tellParent } from './parent.js';
+import { PauseSubscriber } from './pause.subscriber.js';
+import { Account } from '../../app/accounts/account.entity.js';
+import { AccountsModule } from '../../app/accounts/accounts.module.js';
 import type { Answer, Transfer } from './transfer.message.js';
-import { TransfersService } from './transfers.service.js';
-import { UnlockedTransfersService } from './unlocked-transfers.service.js';
+import { TransfersService } from '../../app/accounts/transfers.service.js';
+import { UnlockedTransfersService } from '../baselines/unlocked-transfers.service.js';
 
-@Module({ imports: [AccountsModule], providers: [PauseSubscriber] })
+@Module({
+  imports: [AccountsModule, TypeOrmModule.forFeature([Account])],
+  providers: [PauseSubscriber, UnlockedTransfersService],
+})
 class InstanceModule {}
 
 endWithParent();

@@ -1,5 +1,10 @@
 import 'reflect-metadata';
-import { serve } from '../shop/serve.js';
-import { CatalogModule } from './catalog.module.js';
+import { Module } from '@nestjs/common';
+import { CatalogModule } from '../../app/catalog/catalog.module.js';
+import { UnlockedCatalogController } from '../baselines/unlocked-catalog.controller.js';
+import { serve } from './serve.js';
 
-await serve(CatalogModule);
+@Module({ imports: [CatalogModule], controllers: [UnlockedCatalogController] })
+class DemoModule {}
+
+await serve(DemoModule);

@@ -1,6 +1,11 @@
 import 'reflect-metadata';
-import { serve } from '../shop/serve.js';
-import { GatewayModule } from './gateway.module.js';
+import { Module } from '@nestjs/common';
+import { GatewayModule } from '../../app/gateway/gateway.module.js';
+import { UnsafeGatewayController } from '../baselines/unsafe-gateway.controller.js';
+import { serve } from './serve.js';
 
-// A worker that dies is no error here: its requests go to the next one. So the client's log of it is left out.
-await serve(GatewayModule, ['fatal']);
+@Module({ imports: [GatewayModule], controllers: [UnsafeGatewayController] })
+class DemoModule {}
+
+// The demo kills workers on purpose and the gateway retries on the next one, so connection errors are not logged.
+await serve(DemoModule, ['fatal']);

@@ -1,5 +1,10 @@
 import 'reflect-metadata';
-import { serve } from '../shop/serve.js';
-import { QuotesModule } from './quotes.module.js';
+import { Module } from '@nestjs/common';
+import { QuotesModule } from '../../app/quotes/quotes.module.js';
+import { UnlockedQuotesController } from '../baselines/unlocked-quotes.controller.js';
+import { serve } from './serve.js';
 
-await serve(QuotesModule);
+@Module({ imports: [QuotesModule], controllers: [UnlockedQuotesController] })
+class DemoModule {}
+
+await serve(DemoModule);

@@ -1,5 +1,11 @@
 import 'reflect-metadata';
-import { serve } from '../shop/serve.js';
-import { RatesModule } from './rates.module.js';
+import { Module } from '@nestjs/common';
+import { RatesModule } from '../../app/rates/rates.module.js';
+import { UnlockedRatesController } from '../baselines/unlocked-rates.controller.js';
+import { UnlockedRatesService } from '../baselines/unlocked-rates.service.js';
+import { serve } from './serve.js';
 
-await serve(RatesModule);
+@Module({ imports: [RatesModule], controllers: [UnlockedRatesController], providers: [UnlockedRatesService] })
+class DemoModule {}
+
+await serve(DemoModule);

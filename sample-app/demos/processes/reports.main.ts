@@ -2,7 +2,7 @@ import 'reflect-metadata';
 import { subscribe } from 'node:diagnostics_channel';
 import { NestFactory } from '@nestjs/core';
 import type { TickEvent } from 'nestjs-locked';
-import { endWithParent, tellParent } from '../shop/parent.js';
+import { endWithParent, tellParent } from './parent.js';
 import { setClockAhead } from './clock.js';
 import { SchedulerModule } from './scheduler.module.js';
 import { tellNews } from './tick.news.js';

@@ -2,7 +2,7 @@ import type { Server } from 'node:http';
 import type { LogLevel, Type } from '@nestjs/common';
 import { ConfigService } from '@nestjs/config';
 import { NestFactory } from '@nestjs/core';
-import type { Environment } from './environment.js';
+import type { Environment } from '../../app/shop/environment.js';
 import { endWithParent, tellParent } from './parent.js';
 
 /** Answers HTTP requests on the port that the environment names, and tells the parent where. */

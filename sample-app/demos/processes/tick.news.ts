@@ -1,6 +1,6 @@
 import type { TickEvent } from 'nestjs-locked';
-import { tellParent } from '../shop/parent.js';
-import type { Way } from './report.entity.js';
+import { tellParent } from './parent.js';
+import type { Way } from '../../app/reports/report.entity.js';
 
 /** What an instance tells of a tick: that it has begun with it, or what the locks tell on `nestjs-locked:tick`. */
 export interface TickNews {

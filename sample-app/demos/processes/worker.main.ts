@@ -1,13 +1,19 @@
 import 'reflect-metadata';
+import { Module } from '@nestjs/common';
 import { ConfigService } from '@nestjs/config';
 import { NestFactory } from '@nestjs/core';
 import { type AsyncMicroserviceOptions, type MicroserviceOptions, Transport } from '@nestjs/microservices';
-import type { Environment } from '../shop/environment.js';
-import { endWithParent, tellParent } from '../shop/parent.js';
-import { WorkerModule } from './worker.module.js';
+import type { Environment } from '../../app/shop/environment.js';
+import { WorkerModule } from '../../app/worker/worker.module.js';
+import { UnsafeOrdersController } from '../baselines/unsafe-orders.controller.js';
+import { endWithParent, tellParent } from './parent.js';
+import { PauseSubscriber } from './pause.subscriber.js';
+
+@Module({ imports: [WorkerModule], controllers: [UnsafeOrdersController], providers: [PauseSubscriber] })
+class DemoModule {}
 
 endWithParent();
-const app = await NestFactory.createMicroservice<AsyncMicroserviceOptions>(WorkerModule, {
+const app = await NestFactory.createMicroservice<AsyncMicroserviceOptions>(DemoModule, {
   logger: ['error', 'fatal'],
   inject: [ConfigService],
   useFactory: (config: ConfigService<Environment, true>): MicroserviceOptions => ({

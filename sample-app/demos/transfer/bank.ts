@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import type { Transfer } from '../../app/accounts/transfer.message.js';
-import type { StaleWrite } from '../../app/shop/parent.js';
+import type { Transfer } from '../processes/transfer.message.js';
+import type { StaleWrite } from '../processes/parent.js';
 import { LEASE_MS } from '../../app/shop/shop.module.js';
 import { type Ended, Instance } from './instance.js';
 

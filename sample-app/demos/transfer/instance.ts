@@ -1,5 +1,5 @@
-import type { Answer, Transfer } from '../../app/accounts/transfer.message.js';
-import type { StaleWrite } from '../../app/shop/parent.js';
+import type { Answer, Transfer } from '../processes/transfer.message.js';
+import type { StaleWrite } from '../processes/parent.js';
 import { StoppableProgram } from '../harness/stoppable-program.js';
 
 export type Ended = Omit<Answer, 'number'>;

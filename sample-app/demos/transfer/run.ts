@@ -1,5 +1,5 @@
-import type { Way } from '../../app/accounts/transfer.message.js';
-import type { StaleWrite } from '../../app/shop/parent.js';
+import type { Way } from '../processes/transfer.message.js';
+import type { StaleWrite } from '../processes/parent.js';
 
 /** What came of all transfers of one way, and what the database says afterwards. */
 export interface Run {

@@ -1,7 +1,7 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { AccountsModule } from '../../app/accounts/accounts.module.js';
 import { AccountsService } from '../../app/accounts/accounts.service.js';
-import type { Transfer, Way } from '../../app/accounts/transfer.message.js';
+import type { Transfer, Way } from '../processes/transfer.message.js';
 import { openOffice } from '../harness/office.js';
 import { showProgress } from '../harness/progress.js';
 import { TITLES } from '../harness/report.js';
