@@ -1,7 +1,6 @@
 export { memory, type MemoryOptions } from './backends/memory/index.js';
 export * from './core/index.js';
 
-export { composeLocked } from './nest/decorators/compose-locked.js';
 export { getLocksToken, InjectLocks } from './nest/module/inject-locks.decorator.js';
 export { LockExceptionFilter } from './nest/errors/lock-exception.filter.js';
 export { type HttpLockError, lockErrorToHttp } from './nest/errors/lock-error-to-http.js';
@@ -20,6 +19,6 @@ export type {
 } from './nest/module/lock.options.js';
 export type { DecoratorOptions, OnBusy, TickOptions } from './nest/invocation/lock.rule.js';
 export { LockService } from './nest/module/lock.service.js';
-export { Locked, type LockedOptions, type OnceLockedOptions } from './nest/decorators/locked.decorator.js';
+export { composeLocked, Locked, type LockedOptions, type OnceLockedOptions } from './nest/decorators/locked.decorator.js';
 export type { BusyAnswer, KeySource, LockedDecorator, Verdict, Wrong } from './nest/decorators/locked.types.js';
 export { UseLock, type UseLockOptions } from './nest/decorators/use-lock.decorator.js';

@@ -1,5 +1,4 @@
 export type { BackendFixture } from './conformance/backend-suite.fixture.js';
 export { describeLockBackend, type SuiteRunner } from './conformance/backend-suite.js';
-export { bindLocks } from './fakes/bind-locks.js';
 export { FakeClock } from './fakes/fake-clock.js';
-export { FakeLocks, provideFakeLocks } from './fakes/fake-locks.js';
+export { bindLocks, FakeLocks, provideFakeLocks } from './fakes/fake-locks.js';

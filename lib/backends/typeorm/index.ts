@@ -1,8 +1,7 @@
-export { dataSourceToken } from './data-source-token.js';
 export { lockTableDdl, markTableDdl } from '../sql/sql.ddl.js';
 export { sqlite } from '../sql/sqlite/sqlite.factory.js';
 export type { SqliteOptions } from '../sql/sqlite/sqlite.options.js';
-export { typeorm } from './typeorm.factory.js';
+export { dataSourceToken, typeorm } from './typeorm.factory.js';
 export type { TypeOrmOptions } from './typeorm.options.js';
 export { lockEntity, type LockRow } from './lock.entity.js';
 export { CreateLocks1767225600000 } from './lock.migration.js';
@@ -14,8 +13,7 @@ export {
 } from '../../fencing/typeorm/current-transaction.js';
 export { fenceEntity, type FenceRow } from './fence.entity.js';
 export { CreateFences1767225600001 } from './fence.migration.js';
-export type { FencedTransactionOptions } from '../../fencing/typeorm/fenced.options.js';
 export { fencedTransaction } from '../../fencing/typeorm/fenced.transaction.js';
 export { fencedUpdate, type FencedUpdateOptions } from '../../fencing/typeorm/fenced.update.js';
 export { plainTransaction } from '../../fencing/typeorm/plain.transaction.js';
-export type { Isolation } from '../../fencing/typeorm/transaction.js';
+export type { FencedTransactionOptions, Isolation } from '../../fencing/typeorm/transaction.js';

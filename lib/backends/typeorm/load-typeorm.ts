@@ -1,10 +1,14 @@
+import type { DataSource } from 'typeorm';
 import { refuseUnloaded } from '../../core/backend/driver-package.js';
 
+/** TypeORM's `DataSource` class. Modules receive it as a parameter, because TypeORM is an optional peer dependency. */
+export type DataSourceClass = typeof DataSource;
+
 /**
- * Loads TypeORM for those who are asked for it by an option. They must not import it statically, nor may what they reach: bundlers
- * would ask for it in applications that keep their locks elsewhere. An `import()` in a `try` block they let pass.
+ * Loads TypeORM when an option requires it. A static import would make bundlers fail in applications without TypeORM; they accept a
+ * missing package only for an `import()` inside a `try` block.
  *
- * @throws LockOptionsError with the command that installs `packages`, when it is missing
+ * @throws LockOptionsError with the command that installs `packages`, if TypeORM is missing
  */
 export async function loadTypeOrm(option: string, packages: string): Promise<typeof import('typeorm')> {
   try {
@@ -12,4 +16,9 @@ export async function loadTypeOrm(option: string, packages: string): Promise<typ
   } catch (cause) {
     return refuseUnloaded(cause, option, packages);
   }
+}
+
+/** Returns the injection token that `@nestjs/typeorm` uses for a data source. The class itself is the token of the default one. */
+export function tokenOf(type: DataSourceClass, name: string): DataSourceClass | string {
+  return name === 'default' ? type : `${name}DataSource`;
 }

@@ -5,7 +5,7 @@ import type { DriverOptions } from '../sql/pool/server.js';
 import type { Server } from '../sql/config/server.options.js';
 import { checkNameIsChecked, checkSqlDriver } from '../sql/config/sql.drivers.js';
 import type { ReadUrl } from '../sql/config/sql.url.js';
-import type { DataSourceClass } from './data-source.class.js';
+import type { DataSourceClass } from './load-typeorm.js';
 
 export type ServerOptions = Extract<DataSourceOptions, { type: 'postgres' | 'mysql' | 'mariadb' }>;
 

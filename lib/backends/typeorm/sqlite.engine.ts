@@ -2,7 +2,7 @@ import { checkBetterSqlite3 } from '../sql/sqlite/engines/better-sqlite3.engine.
 import { type DriverOptions, engineOf } from '../sql/sqlite/engines/driver.engine.js';
 import type { SqliteDriver } from '../sql/sqlite/engines/sqlite.driver.js';
 import type { SqliteEngine } from '../sql/sqlite/engines/sqlite.handle.js';
-import type { DataSourceClass } from './data-source.class.js';
+import type { DataSourceClass } from './load-typeorm.js';
 
 /** What options of a DataSource say about how to open its file. */
 export interface SqliteSource extends DriverOptions {

@@ -1,5 +1,6 @@
 import { DataSource } from 'typeorm';
 import type { LockBackend } from '../../core/contract/backend.js';
+import { tokenOf } from './load-typeorm.js';
 import { openTypeOrm, type TypeOrmOptions } from './typeorm.options.js';
 
 /**
@@ -10,4 +11,9 @@ import { openTypeOrm, type TypeOrmOptions } from './typeorm.options.js';
  */
 export function typeorm(options: TypeOrmOptions): LockBackend {
   return openTypeOrm(options, DataSource);
+}
+
+/** Returns the injection token under which `@nestjs/typeorm` provides a DataSource. Custom providers can use the same token. */
+export function dataSourceToken(name: string): typeof DataSource | string {
+  return tokenOf(DataSource, name);
 }

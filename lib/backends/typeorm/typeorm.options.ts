@@ -9,7 +9,7 @@ import { readServerUrl, URL_FORMS } from '../sql/config/sql.url.js';
 import { checkedFile } from '../sql/sqlite/sqlite.options.js';
 import { openSqliteUrl } from '../sql/sqlite/sqlite.url.js';
 import { SqliteDialect } from '../sql/sqlite/sqlite.dialect.js';
-import type { DataSourceClass } from './data-source.class.js';
+import type { DataSourceClass } from './load-typeorm.js';
 import { connectionAt, type ServerOptions, serverOf } from './server.pools.js';
 import { engineOfSource, type SqliteSource } from './sqlite.engine.js';
 

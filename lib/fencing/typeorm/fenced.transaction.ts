@@ -2,14 +2,13 @@ import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { checkKnown } from '../../core/contract/check-known.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
-import type { FencedTransactionOptions } from './fenced.options.js';
 import { refuseNested, runInside } from './current-transaction.js';
 import { toldAsOurs } from './fence.diagnosis.js';
 import { contextOf, GuardedBeginning } from './guarded.beginning.js';
 import { ownDataSource } from './data-source-of.js';
 import { placeOf } from './place.js';
 import { connect } from './pool.js';
-import { complete } from './transaction.js';
+import { complete, type FencedTransactionOptions } from './transaction.js';
 
 type Work<T> = (manager: EntityManager) => Promise<T>;
 

@@ -10,11 +10,10 @@ import { raiseFences } from '../raise-fences.js';
 import type { Statement } from '../statement.js';
 import { backOff } from '../../sql-common/back-off.js';
 import { boundsOf } from './fence.bounds.js';
-import type { FencedTransactionOptions } from './fenced.options.js';
 import { diagnoseFence } from './fence.diagnosis.js';
 import type { Place } from './place.js';
 import { connect } from './pool.js';
-import { begin, type Opened } from './transaction.js';
+import { begin, type FencedTransactionOptions, type Opened } from './transaction.js';
 
 /** Thrown inside a transaction to have a row inserted outside of it. */
 class MissingFence extends Error {

@@ -1,8 +1,8 @@
 import type { DataSource, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
-import { commitBy } from './commit-by.js';
 import { sqliteGateOf } from './sqlite.gate.js';
+import { commitBy } from './transaction.js';
 
 /** Where the transactions of a DataSource run. */
 export interface Place {

@@ -2,7 +2,7 @@ import type { DataSource, QueryRunner } from 'typeorm';
 import { type ClockTimer, systemClock } from '../../core/util/clock.js';
 import { backOff } from '../../sql-common/back-off.js';
 import { diagnoseSqlite } from '../../sql-common/sqlite.diagnosis.js';
-import { commitBy } from './commit-by.js';
+import { commitBy } from './transaction.js';
 import { closeConnection, openBeside, type SqliteConnection } from './sqlite.connection.js';
 
 /** Longer than anybody should hold the write lock. The transaction around this one would hold it for ever. */

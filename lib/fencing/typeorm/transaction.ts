@@ -5,6 +5,18 @@ import { WorkStatements } from './work.statements.js';
 /** Levels that every engine but SQLite knows; SQLite's transactions are serializable whatever is asked for. */
 export type Isolation = 'READ COMMITTED' | 'REPEATABLE READ' | 'SERIALIZABLE';
 
+export interface FencedTransactionOptions {
+  /** Defaults to the level of the DataSource or the server. SQLite's transactions are always serializable. */
+  readonly isolation?: Isolation | undefined;
+  /** The fence table; default `nestjs_locked_fences`. */
+  readonly table?: string | undefined;
+  /**
+   * The value of `currentTick()` in a job with `once: 'tick'`. Only one transaction per tick can commit, so the job takes effect exactly
+   * once, even if its process dies right after COMMIT. `transaction: true` sets this option automatically.
+   */
+  readonly tick?: Date | undefined;
+}
+
 /** An open transaction on a connection of its own. */
 export interface Opened {
   readonly runner: QueryRunner;
@@ -68,6 +80,16 @@ export async function complete<T>(
   } finally {
     await close();
   }
+}
+
+type Send = (sql: string) => Promise<unknown>;
+
+/** Commits through TypeORM, but lets `commit` send the COMMIT statement. Subscribers are notified once, even if `commit` retries. */
+export async function commitBy(runner: QueryRunner, commit: (send: Send) => Promise<unknown>): Promise<void> {
+  const query = runner.query.bind(runner) as (...args: unknown[]) => Promise<unknown>;
+  const sending = (sql: unknown, ...rest: unknown[]): Promise<unknown> =>
+    sql === 'COMMIT' ? commit((text) => query(text, ...rest)) : query(sql, ...rest);
+  await Object.assign(runner, { query: sending }).commitTransaction();
 }
 
 /** Never fails: what made it necessary is what has to be told. */

@@ -85,6 +85,23 @@ export function Locked<
   return decorate as LockedDecorator<K, S, A, V>;
 }
 
+/**
+ * Combines {@link Locked} with other decorators into a reusable one, like NestJS's `applyDecorators`. They apply as if they were
+ * written from top to bottom in this order, so the lock is outermost.
+ *
+ * `const LockedOrder = () => composeLocked(Locked('order:<id>', { wait: '2s' }), Transactional());`
+ */
+export function composeLocked<K extends KeySource, S extends 'throw' | 'skip', A extends unknown[], V>(
+  locked: LockedDecorator<K, S, A, V>,
+  ...others: MethodDecorator[]
+): LockedDecorator<K, S, A, V> {
+  const decorate = (target: object, property: string | symbol, descriptor: PropertyDescriptor): PropertyDescriptor => {
+    const decorators = [locked as MethodDecorator, ...others];
+    return decorators.reduceRight((below, decorator) => decorator(target, property, below) ?? below, descriptor);
+  };
+  return decorate as unknown as LockedDecorator<K, S, A, V>;
+}
+
 function readKey(key: KeySource, site: KeySite, name: string): { label: string } & Pick<LockedMethod, 'keysFor'> {
   if (typeof key === 'function') {
     const keyOf = key as Method;

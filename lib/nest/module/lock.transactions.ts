@@ -81,9 +81,8 @@ export class DataSourceTransactions implements Transactions {
 }
 
 async function loadFenced(): Promise<Fenced> {
-  const { loadTypeOrm } = await import('../../backends/typeorm/load-typeorm.js');
+  const { loadTypeOrm, tokenOf } = await import('../../backends/typeorm/load-typeorm.js');
   const { DataSource } = await loadTypeOrm('transaction', 'typeorm');
-  const { tokenOf } = await import('../../backends/typeorm/token-of.js');
   const { fencedTransaction } = await import('../../fencing/typeorm/fenced.transaction.js');
   const { findCurrentTransaction } = await import('../../fencing/typeorm/current-transaction.js');
   return { tokenOf: (name) => tokenOf(DataSource, name), findCurrentTransaction, fencedTransaction };

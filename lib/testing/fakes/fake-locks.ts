@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Provider } from '@nestjs/common';
 import { LockUsageError } from '../../core/contract/errors.js';
+import { bind } from '../../nest/invocation/lock.binding.js';
 import { getLocksToken } from '../../nest/module/inject-locks.decorator.js';
 import { DEFAULT_STORE } from '../../nest/module/default-store.js';
 import { LockService } from '../../nest/module/lock.service.js';
@@ -92,4 +93,15 @@ export class FakeLocks {
 /** `const fake = provideFakeLocks();` and then `providers: [OrderService, ...fake.providers]` in a testing module. */
 export function provideFakeLocks(...stores: string[]): FakeLocks {
   return new FakeLocks(...stores);
+}
+
+/**
+ * Connects the `@Locked` methods of an instance created with `new` to a lock service, and returns the instance:
+ * `const orders = bindLocks(new OrderService(), fake);`
+ *
+ * @param locks defaults to a new {@link FakeLocks}
+ */
+export function bindLocks<T extends object>(instance: T, locks: FakeLocks | LockService = new FakeLocks()): T {
+  bind(instance, locks instanceof FakeLocks ? locks.locks : locks);
+  return instance;
 }
