@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { QueryRunner } from 'typeorm';
 import { LockBackendError, type LockErrorContext } from '../../core/contract/errors.js';
+import { sleep } from '../../core/util/retry.js';
 
 /** Longer than a pool that is only busy keeps anybody waiting. */
 const PATIENCE_MS = 30_000;
@@ -22,7 +22,7 @@ export async function connect(runner: QueryRunner, mayWait: () => boolean, conte
   try {
     while (!connection.isThere && performance.now() < until && mayWait()) {
       const round = new AbortController();
-      const pause = sleep(LOOK_EVERY_MS, undefined, { signal: round.signal }).catch(() => undefined);
+      const pause = sleep(LOOK_EVERY_MS, { signal: round.signal, keepAlive: true });
       await Promise.race([connected, pause]).finally(() => {
         round.abort();
       });
