@@ -19,6 +19,11 @@ export type {
 } from './nest/module/lock.options.js';
 export type { DecoratorOptions, OnBusy, TickOptions } from './nest/invocation/lock.rule.js';
 export { LockService } from './nest/module/lock.service.js';
-export { composeLocked, Locked, type LockedOptions, type OnceLockedOptions } from './nest/decorators/locked.decorator.js';
+export {
+  composeLocked,
+  Locked,
+  type LockedOptions,
+  type OnceLockedOptions,
+} from './nest/decorators/locked.decorator.js';
 export type { BusyAnswer, KeySource, LockedDecorator, Verdict, Wrong } from './nest/decorators/locked.types.js';
 export { UseLock, type UseLockOptions } from './nest/decorators/use-lock.decorator.js';
