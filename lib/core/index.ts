@@ -1,4 +1,15 @@
-export * from './contract/backend.js';
+export { isBusy } from './contract/backend.js';
+export type {
+  AcquireRequest,
+  Busy,
+  BusyHolder,
+  Hold,
+  HoldWatcher,
+  LockBackend,
+  LockMode,
+  ReleaseRequest,
+  Wish,
+} from './contract/backend.js';
 export {
   type GrantedEvent,
   type LockEvent,
@@ -17,9 +28,40 @@ export type {
 export { type Clock, type ClockTimer, systemClock } from './util/clock.js';
 export type { Quota } from './lease/context.js';
 export { currentLease, detached, findCurrentLease } from './lease/current-lease.js';
-export * from './contract/deadline.js';
+export {
+  deadlineOf,
+  MAX_LEASE_MS,
+  MIN_LEASE_MS,
+  OPERATION_TIMEOUT_MS,
+  /** @deprecated Internal. A custom backend should call `deadlineOf`, which already subtracts the drift. */
+  driftMs,
+  /** @deprecated Internal. Use `lease.signal` to learn when to stop. */
+  marginMs,
+  /** @deprecated Internal. The Locker schedules renewals. */
+  renewEveryMs,
+  /** @deprecated Internal. The Locker applies the timeout to renewals. */
+  renewTimeoutMs,
+} from './contract/deadline.js';
 export { type ConfiguredDuration, type Duration, type DurationBounds, parseDuration } from './contract/duration.js';
-export * from './contract/errors.js';
+export {
+  type HolderHere,
+  isLockError,
+  LockAbortedError,
+  LockBackendError,
+  LockBusyError,
+  LockError,
+  type LockErrorContext,
+  LockKeyError,
+  LockLostError,
+  LockNotBoundError,
+  LockOptionsError,
+  LockQuotaError,
+  LockShutdownError,
+  LockTimeoutError,
+  LockUsageError,
+  type LostReason,
+  StaleTokenError,
+} from './contract/errors.js';
 export { MAX_KEY_BYTES } from './contract/key.js';
 export type { LeaderWork } from './recipes/leadership.js';
 export type { MarkStore, ReadMark } from './contract/marks.js';

@@ -1,4 +1,5 @@
-import { deadlineOf, driftMs, marginMs, parseDuration, renewEveryMs, renewTimeoutMs } from '../../../lib/core/index.js';
+import { deadlineOf, driftMs, marginMs, renewEveryMs, renewTimeoutMs } from '../../../lib/core/contract/deadline.js';
+import { parseDuration } from '../../../lib/core/index.js';
 
 describe('the arithmetic of leases', () => {
   test.each([

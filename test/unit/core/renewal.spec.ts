@@ -1,4 +1,5 @@
-import { LockBackendError, renewTimeoutMs } from '../../../lib/core/index.js';
+import { renewTimeoutMs } from '../../../lib/core/contract/deadline.js';
+import { LockBackendError } from '../../../lib/core/index.js';
 import { answeredAfter, appliedButFails, blackhole, type Fault, fails } from './support/faulty-store.js';
 import { LEASE, listenForWarnings, NOTHING, Stage } from './support/stage.js';
 
