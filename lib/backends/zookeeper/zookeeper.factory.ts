@@ -12,8 +12,3 @@ import { openZookeeper, type ZookeeperLockOptions } from './zookeeper.options.js
 export function zookeeper(options: ZookeeperLockOptions): LockBackend {
   return openZookeeper(options, client.createClient);
 }
-
-/** Not public: tests do not wait for two thousand million locks. */
-export function withHighestSequence(options: ZookeeperLockOptions, highestSequence: number): LockBackend {
-  return openZookeeper(options, client.createClient, highestSequence);
-}

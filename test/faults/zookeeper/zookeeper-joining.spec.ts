@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
-import { withHighestSequence } from '../../../lib/backends/zookeeper/zookeeper.factory.js';
+import client from 'node-zookeeper-client';
+import { openZookeeper } from '../../../lib/backends/zookeeper/zookeeper.options.js';
 import { type Busy, type Hold, isBusy, type LockBackend, type LockMode } from '../../../lib/core/contract/backend.js';
 import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
 import { ZookeeperEnsemble } from '../../support/servers/zookeeper-ensemble.js';
@@ -35,7 +35,7 @@ describe('zookeeper: whether further readers of a process may join', () => {
 
   function open(server: ZookeeperServer, highestSequence?: number): LockBackend {
     const options = { url: `${server.url}?session=30s` };
-    const backend = highestSequence === undefined ? zookeeper(options) : withHighestSequence(options, highestSequence);
+    const backend = openZookeeper(options, client.createClient, highestSequence);
     opened.push(backend);
     return backend;
   }

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { withHighestSequence } from '../../../../lib/backends/zookeeper/zookeeper.factory.js';
+import client from 'node-zookeeper-client';
+import { openZookeeper } from '../../../../lib/backends/zookeeper/zookeeper.options.js';
 import type { LockBackend } from '../../../../lib/core/contract/backend.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { askUntil } from '../../../support/timing/ask-until.js';
@@ -170,7 +171,7 @@ describe('zookeeper: what it leaves on the server', () => {
   });
 
   describe('a queue whose numbers run out', () => {
-    const open = (highest: number): LockBackend => withHighestSequence({ url: stage.url }, highest);
+    const open = (highest: number): LockBackend => openZookeeper({ url: stage.url }, client.createClient, highest);
 
     it('begins anew at the same path, when all who stand in it have had their turn', async () => {
       const lockers = [new Locker(open(3)), new Locker(open(3))];
