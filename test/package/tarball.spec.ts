@@ -5,6 +5,7 @@ import { pack, type Packed } from './packed.js';
 interface Manifest {
   readonly exports: Record<string, string | Record<string, { types: string; default: string }>>;
   readonly dependencies: Record<string, string>;
+  readonly sideEffects: readonly string[];
 }
 
 /** Comments may speak of it. */
@@ -33,6 +34,17 @@ describe('the packed tarball', () => {
     );
     expect(packed.files.map((file) => `./${file}`)).toEqual(expect.arrayContaining(promised));
   });
+
+  // Bundlers skip everything behind an entry point that has no side effects, so the entry point must be listed too.
+  it.each(['lib', 'commonjs'])(
+    'declares the side effect that makes LockError an HttpException in dist/%s',
+    async (form) => {
+      const [entry, effect] = [`./dist/${form}/index.js`, `./dist/${form}/nest/errors/lock-error-to-http.js`];
+      expect(manifest.sideEffects).toEqual(expect.arrayContaining([entry, effect]));
+      expect(await readFile(entry, 'utf8')).toContain('./nest/errors/lock-error-to-http.js');
+      expect(await readFile(effect, 'utf8')).toMatch(/^Object\.setPrototypeOf\(.*LockError\.prototype/m);
+    },
+  );
 
   it('needs two packages at run time, which need none', () => {
     expect(Object.keys(manifest.dependencies)).toEqual(['croner', 'ms']);

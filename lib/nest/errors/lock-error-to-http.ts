@@ -36,6 +36,7 @@ class HttpLockException extends HttpException {
   }
 }
 
-// Filters of applications look for `instanceof HttpException`. The core knows nothing of NestJS, so its errors become
-// HttpExceptions here: every one, wherever it is thrown. They have no `response`, for which Apollo would replace their code.
+// Exception filters test `instanceof HttpException`, but core does not depend on NestJS, so importing this file links the prototypes.
+// The errors have no `response` property, because Apollo would then replace their code.
+// `sideEffects` in package.json lists this file and lib/index.ts: a bundler drops the effect if either is missing.
 Object.setPrototypeOf(LockError.prototype, HttpLockException.prototype);
