@@ -4,7 +4,7 @@ import type { FencingToken } from './fencing-token.js';
 import type { Statement } from './statement.js';
 
 /** How a fence reaches the database. */
-export interface FenceAccess {
+interface FenceAccess {
   readonly statements: FenceStatements;
   /** Runs a statement in the transaction that is to be guarded; answers how many rows it affected. */
   readonly run: (statement: Statement) => Promise<number>;

@@ -9,7 +9,7 @@ export interface Placeholder {
 }
 
 /** Literals and placeholders in turn; it begins and ends with a literal, which may be empty there. */
-export interface Template {
+interface Template {
   readonly literals: readonly string[];
   readonly placeholders: readonly Placeholder[];
 }

@@ -6,7 +6,7 @@ import type { SqlEngine } from '../../sql-common/engine.js';
  * How the server is told to end a transaction whose process was stopped: else its row would stay locked, and everybody
  * would wait for it. Nothing here costs a round trip: it travels with the guard's first statement.
  */
-export interface Bounds {
+interface Bounds {
   /** What the raising UPDATE reads beside its row, so that its own wait is bounded too. */
   readonly from?: (bind: Bind) => string;
   /** Puts a bound on the wait of a statement; the first one also sets the bound on idleness. */

@@ -2,7 +2,7 @@ import type { DataSource, DataSourceOptions } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
 
 /** The part of the driver beneath TypeORM's that is used here. */
-export interface TransactionHandle {
+interface TransactionHandle {
   readonly inTransaction: boolean;
   exec(sql: string): unknown;
   prepare(sql: string): TransactionStatement;

@@ -20,7 +20,7 @@ export function sqliteGateOf(dataSource: DataSource): SqliteGate {
 }
 
 /** Lets the transactions of a process through one after another, on a connection of their own. */
-export class SqliteGate {
+class SqliteGate {
   #last: Promise<unknown> = Promise.resolve();
   #users = 0;
   #connection: SqliteConnection | undefined;

@@ -25,7 +25,7 @@ export interface Opened {
 }
 
 /** What a transaction begins with, and what surrounds it. */
-export interface Frame {
+interface Frame {
   readonly isolation?: Isolation | undefined;
   /** Before anything else: has a connection. What it fails with leaves none behind. */
   readonly connect?: ((runner: QueryRunner) => Promise<void>) | undefined;

@@ -6,7 +6,7 @@ import type { LockRule } from '../invocation/lock.rule.js';
 export type ContextKey = (context: ExecutionContext) => string | readonly string[];
 
 /** What `@UseLock` says about a handler, or about all handlers of a class. */
-export interface HandlerLock {
+interface HandlerLock {
   readonly rule: LockRule;
   readonly keyOf: ContextKey;
 }

@@ -52,7 +52,7 @@ export interface TickOptions {
 }
 
 /** What differs from call to call. */
-export interface CallDetails {
+interface CallDetails {
   /** Stops waiting when aborted. */
   readonly signal: AbortSignal | undefined;
   /** What `onBusy` gets after the error. */

@@ -7,7 +7,7 @@ import { NEAREST, placeModules } from './module-order.js';
 
 /** Tells leaders and jobs to end before any module ends: their work may need what the other modules have. */
 @Injectable()
-export class ApplicationWork implements OnModuleDestroy {
+class ApplicationWork implements OnModuleDestroy {
   constructor(
     private readonly locks: ApplicationLocks,
     modules: ModulesContainer,

@@ -1,7 +1,7 @@
 import type { DiscoveryService } from '@nestjs/core';
 
 /** An object that the application has made or was given. */
-export interface Instance {
+interface Instance {
   readonly instance: object;
   /** `false`: its class is made anew for each request, and this one is only its prototype's. */
   readonly isSingleton: boolean;

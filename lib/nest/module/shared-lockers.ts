@@ -6,7 +6,7 @@ import type { LockerOptions } from '../../core/locker-options.js';
 import type { BackendSource } from './lock.options.js';
 
 /** A store as a LockModule was given it. */
-export interface NamedStore {
+interface NamedStore {
   readonly name: string;
   readonly source: BackendSource;
   readonly options: LockerOptions;

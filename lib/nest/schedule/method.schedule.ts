@@ -9,7 +9,7 @@ const INTERVAL = 'SCHEDULE_INTERVAL_OPTIONS';
 /** What the module of that package calls the timers that can be left out. */
 export type TimerKind = 'cronJobs' | 'intervals';
 
-export interface MethodSchedule {
+interface MethodSchedule {
   readonly kind: TimerKind;
   readonly schedule: Schedule;
   /** Its timer is not started by itself. */
