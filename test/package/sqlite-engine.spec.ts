@@ -2,10 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { build } from '../../scripts/support/build.mjs';
 import { installNode } from '../../scripts/support/other-node.mjs';
 import { nodeSqlite } from '../../lib/backends/sql/sqlite/engines/node-sqlite.engine.js';
 import { runNode } from '../support/processes/run-node.js';
+import { HAS_BETTER_SQLITE3 } from '../support/clients/sqlite-engines.js';
 
 const HIDER = pathToFileURL(resolve('test/package/hide-packages.mjs')).href;
 
@@ -30,7 +30,6 @@ describe('what opens a lock file, in an application without TypeORM', () => {
   let folder: string;
 
   beforeAll(async () => {
-    await build();
     folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-driver-'));
   }, 120_000);
 
@@ -43,10 +42,14 @@ describe('what opens a lock file, in an application without TypeORM', () => {
     return { code, output: output.trim() };
   };
 
-  it.each([
+  const WITH_BETTER_SQLITE3 = [
     ['better-sqlite3 where it is installed', '', /^better-sqlite3$/],
-    ['else libsql', 'better-sqlite3', /^@libsql$/],
     ['better-sqlite3 alone', 'libsql', /^better-sqlite3$/],
+  ] as const;
+
+  it.each([
+    ...(HAS_BETTER_SQLITE3 ? WITH_BETTER_SQLITE3 : []),
+    ['else libsql', 'better-sqlite3', /^@libsql$/] as const,
   ])(
     '%s',
     async (_what, hidden, told) => {

@@ -4,13 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { LockFile, granted, request } from '../../support/stages/sqlite.lock-file.js';
 import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
-import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
+import { DEFAULT_SQLITE_DRIVER, SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 
 const HOLD_MS = 300;
 
 /** A writer of another program: takes SQLite's only write lock, says so, and gives it back when told. */
 const WRITER = `
-  const database = require('better-sqlite3')(process.argv[1], { timeout: 0 });
+  const database = new (require('${DEFAULT_SQLITE_DRIVER}'))(process.argv[1], { timeout: 0 });
   database.exec('BEGIN IMMEDIATE');
   process.send('writing');
   process.once('message', () => { database.exec('COMMIT'); process.disconnect(); });
@@ -104,7 +104,7 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
     await once(writer, 'message');
     const opened = ours.ping();
     setTimeout(() => writer?.send('commit'), HOLD_MS);
-    await opened;
+    await expect(opened).resolves.toBeUndefined();
     await granted(ours);
     await fresh.remove();
   });

@@ -1,6 +1,7 @@
 import { LockFile } from '../../support/stages/sqlite.lock-file.js';
 import { COUNTER, countTogether, expectTurnsForAll } from '../../support/processes/count-together.js';
 import { boundOfRounds, rounds, some } from '../../support/rounds.js';
+import { HAS_BETTER_SQLITE3 } from '../../support/clients/sqlite-engines.js';
 
 const PROCESSES = [COUNTER, COUNTER, COUNTER, COUNTER];
 
@@ -18,7 +19,7 @@ describe('sqlite, used by several processes', () => {
     ['better-sqlite3', ['sqlite']],
     ['libsql', ['libsql']],
   ] as const;
-  it.each(some(DRIVERS))(
+  it.each(HAS_BETTER_SQLITE3 ? some(DRIVERS) : DRIVERS.slice(-1))(
     'no increment of an unguarded counter is lost, every process has its share, and each ends by itself: %s',
     async (_drivers, schemes) => {
       const urls = schemes.map((scheme) => `${scheme}:${file.path}`);

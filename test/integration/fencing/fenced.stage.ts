@@ -7,7 +7,7 @@ import { memory } from '../../../lib/backends/memory/index.js';
 import { Locker, type Lease } from '../../../lib/core/index.js';
 import { fenceTableDdl } from '../../../lib/fencing/index.js';
 import { startSqlServer, type SqlServer } from '../../support/servers/sql-server.js';
-import { SQLITE_DRIVERS, type SqliteDriverName } from '../../support/clients/sqlite-engines.js';
+import { sqliteDriver, type SqliteDriverName } from '../../support/clients/sqlite-engines.js';
 
 export interface Stock {
   id: number;
@@ -56,7 +56,7 @@ export class FencedStage {
     return stage;
   }
 
-  static async #file(sqliteEngine: SqliteDriverName = 'better-sqlite3'): Promise<FencedStage> {
+  static async #file(sqliteEngine?: SqliteDriverName): Promise<FencedStage> {
     const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-fenced-'));
     const remove = () => rm(folder, { recursive: true });
     return new FencedStage('sqlite', join(folder, 'shop.db'), undefined, remove, sqliteEngine);
@@ -74,7 +74,7 @@ export class FencedStage {
 
   /** For an application with the least rights. */
   options(options: Partial<DataSourceOptions> = {}): DataSourceOptions {
-    const driver = this.sqliteEngine && SQLITE_DRIVERS[this.sqliteEngine];
+    const driver = sqliteDriver(this.sqliteEngine);
     const file = { type: 'better-sqlite3', database: this.url, driver, enableWAL: true, timeout: 0 };
     const pool = { type: this.engine, url: this.url, poolSize: 40 };
     return { ...(this.server ? pool : file), entities: [Stock], ...options } as DataSourceOptions;

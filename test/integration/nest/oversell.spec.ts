@@ -10,6 +10,7 @@ import type { Lockers } from '../../../lib/nest/module/lock.service.js';
 import { LOCKERS } from '../../../lib/nest/module/lock.stores.js';
 import { Gate } from './gate.js';
 import { boot, outcome, until } from './support.js';
+import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 
 const units = new AsyncLocalStorage<string[]>();
 let firstCommit = new Gate();
@@ -64,7 +65,12 @@ describe('@Locked and a transaction, on a database with two applications', () =>
   let apps: [INestApplicationContext, INestApplicationContext];
 
   const start = (): Promise<INestApplicationContext> => {
-    const database = { type: 'better-sqlite3' as const, database: join(folder, 'shop.db'), enableWAL: true };
+    const database = {
+      type: 'better-sqlite3' as const,
+      driver: sqliteDriver(),
+      database: join(folder, 'shop.db'),
+      enableWAL: true,
+    };
     const metadata = { imports: [TypeOrmModule.forRoot(database)], providers: [Shop] };
     return boot(metadata, { backend: `sqlite:${join(folder, 'locks.db')}` });
   };

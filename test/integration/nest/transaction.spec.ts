@@ -11,6 +11,7 @@ import { currentLease, Locked, memory } from 'nestjs-locked';
 import { currentTransaction, plainTransaction } from 'nestjs-locked/typeorm';
 import { fenceTableDdl } from 'nestjs-locked/fencing';
 import { boot, outcome } from './support.js';
+import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 
 @Injectable()
 class Shop {
@@ -74,6 +75,7 @@ describe('@Locked with transaction', () => {
   const database = (name: string) =>
     TypeOrmModule.forRoot({
       type: 'better-sqlite3',
+      driver: sqliteDriver(),
       ...(name === 'shop' ? {} : { name }),
       database: join(folder, `${name}.db`),
       enableWAL: true,

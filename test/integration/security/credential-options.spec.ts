@@ -8,6 +8,7 @@ import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { attempt, leaksOf, type Tried } from './attempt.js';
 import { SECRETS, spills } from './canary.js';
 import { LogRecorder } from './log.recorder.js';
+import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 
 const [username, password] = ['somebody', SECRETS.special];
 const host = '127.0.0.1';
@@ -47,7 +48,12 @@ const SOURCES: Readonly<Record<string, (port: number) => unknown>> = {
     }),
   'the key of an encrypted file': () =>
     typeorm({
-      dataSource: new DataSource({ type: 'better-sqlite3', database: '/nowhere/locks.db', key: SECRETS.plain }),
+      dataSource: new DataSource({
+        type: 'better-sqlite3',
+        driver: sqliteDriver(),
+        database: '/nowhere/locks.db',
+        key: SECRETS.plain,
+      }),
     }),
   'a connection of another kind': (port) =>
     typeorm({ connection: { type: 'oracle', host, port, username, password } as never }),

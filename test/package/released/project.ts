@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { build } from '../../../scripts/support/build.mjs';
+import { HAS_BETTER_SQLITE3 } from '../../support/clients/sqlite-engines.js';
 
 /** A value in the `exports` of package.json, without or with conditions. */
 type ExportTarget = { readonly types: string } | { readonly default: { readonly types: string } };
@@ -21,7 +21,6 @@ export class Project {
   }
 
   static async ofPresent(): Promise<Project> {
-    await build();
     const project = await Project.#make();
     await symlink(resolve('.'), project.#package, 'dir');
     return project;
@@ -31,6 +30,12 @@ export class Project {
     const project = new Project(await mkdtemp(resolve('node_modules/.nestjs-locked-project-')));
     await mkdir(join(project.folder, 'node_modules'));
     await writeFile(join(project.folder, 'package.json'), '{ "type": "module" }');
+    if (!HAS_BETTER_SQLITE3) {
+      // The programs of the releases load better-sqlite3 through TypeORM, which also searches the working directory.
+      const alias = join(project.folder, 'node_modules/better-sqlite3');
+      await mkdir(alias);
+      await writeFile(join(alias, 'index.js'), "module.exports = require('libsql');\n");
+    }
     return project;
   }
 

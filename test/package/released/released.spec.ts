@@ -3,7 +3,7 @@ import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
 import { COUNTER, countTogether, expectTurnsForAll } from '../../support/processes/count-together.js';
 import { everySecond, rounds } from '../../support/rounds.js';
 import { Project } from './project.js';
-import { tarballOf } from './releases.js';
+import { tarballOf, worksInFirstRelease } from './releases.js';
 
 describe('a mixed fleet with release ad8d57a', () => {
   let released: Project;
@@ -19,7 +19,7 @@ describe('a mixed fleet with release ad8d57a', () => {
   });
 
   // The other half is in shared.spec.ts.
-  it.each(everySecond(0, STORE_NAMES))(
+  it.each(everySecond(0, STORE_NAMES).filter(worksInFirstRelease))(
     'two of its processes share keys with two present ones: no update is lost, tokens grow, all get their turns: %s',
     async (name) => {
       await released.copy('test/support');

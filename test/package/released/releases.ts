@@ -1,3 +1,5 @@
+import { HAS_BETTER_SQLITE3 } from '../../support/clients/sqlite-engines.js';
+
 /** The released commits, oldest first. Fixtures are named by commit because the releases share one package version. */
 export const RELEASES = ['ad8d57a', '3d77914'] as const;
 
@@ -12,3 +14,6 @@ export function tarballOf(release: Release): string {
 export function programOf(release: Release): string {
   return `test/package/released/program-${release}`;
 }
+
+/** Whether release ad8d57a can use a backend here. Its SQLite backend does not work with libsql. */
+export const worksInFirstRelease = (backend: string): boolean => backend !== 'sqlite' || HAS_BETTER_SQLITE3;

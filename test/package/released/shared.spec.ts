@@ -3,7 +3,7 @@ import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
 import { COUNTER, countAndRead, expectTurnsForAll } from '../../support/processes/count-together.js';
 import { everySecond, rounds } from '../../support/rounds.js';
 import { Project } from './project.js';
-import { tarballOf } from './releases.js';
+import { tarballOf, worksInFirstRelease } from './releases.js';
 
 const READER = 'test/support/processes/reading-counter.child.mjs';
 
@@ -22,7 +22,7 @@ describe('a mixed fleet with release ad8d57a, which has no shared locks', () => 
   });
 
   // The other half is in released.spec.ts.
-  it.each(everySecond(1, STORE_NAMES))(
+  it.each(everySecond(1, STORE_NAMES).filter(worksInFirstRelease))(
     'two of its processes write beside two present ones that read, too: no update is lost, nobody reads meanwhile: %s',
     async (name) => {
       const store = await STORES[name]();

@@ -1,7 +1,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import Database from 'better-sqlite3';
 import type { SqlServer } from '../servers/sql-server.js';
+import { sqliteDriver } from './sqlite-engines.js';
 
 /** What the database of a sale of one item says, read past the sample. */
 export interface Books {
@@ -27,7 +27,7 @@ export class ShopDatabase {
     const file = join(folder, 'shop.db');
     return new ShopDatabase(`sqlite:${file}`, async (sql) => {
       if (!isPrepared(file)) throw new Error('The sale has not prepared its database yet.');
-      const database = new Database(file, { readonly: true });
+      const database = new (sqliteDriver())(file, { readonly: true });
       try {
         return database.prepare<[], Record<string, unknown>>(sql).all();
       } finally {

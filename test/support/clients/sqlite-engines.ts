@@ -1,4 +1,5 @@
-import BetterSqlite3 from 'better-sqlite3';
+import { createRequire } from 'node:module';
+import type BetterSqlite3 from 'better-sqlite3';
 import Libsql from 'libsql';
 import type { SqliteEngine } from '../../../lib/backends/sql/sqlite/engines/sqlite.handle.js';
 import { engineOf } from '../../../lib/backends/sql/sqlite/engines/driver.engine.js';
@@ -7,14 +8,22 @@ import { nodeSqlite } from '../../../lib/backends/sql/sqlite/engines/node-sqlite
 export type SqliteDriverName = 'better-sqlite3' | 'libsql';
 export type SqliteEngineName = SqliteDriverName | 'node:sqlite';
 
-/** TypeORM's `driver` for each package that opens SQLite files. In one process a file is opened by one engine only. */
-export const SQLITE_DRIVERS: Readonly<Record<SqliteDriverName, typeof BetterSqlite3>> = {
-  'better-sqlite3': BetterSqlite3,
-  // Of the interface it has all that is used here.
-  libsql: Libsql as unknown as typeof BetterSqlite3,
-};
+const require = createRequire(import.meta.url);
 
-export const SQLITE_DRIVER_NAMES = Object.keys(SQLITE_DRIVERS) as SqliteDriverName[];
+/** Only `npm run test:all` provides better-sqlite3, through NODE_PATH. */
+export const HAS_BETTER_SQLITE3 = isInstalled('better-sqlite3');
+
+export const SQLITE_DRIVER_NAMES: readonly SqliteDriverName[] = HAS_BETTER_SQLITE3
+  ? ['better-sqlite3', 'libsql']
+  : ['libsql'];
+
+/** The driver that the library itself selects. A process must open each file with one driver only. */
+export const DEFAULT_SQLITE_DRIVER: SqliteDriverName = HAS_BETTER_SQLITE3 ? 'better-sqlite3' : 'libsql';
+
+/** The value for TypeORM's `driver` option. libsql implements every part of better-sqlite3's interface that the tests use. */
+export function sqliteDriver(name: SqliteDriverName = DEFAULT_SQLITE_DRIVER): typeof BetterSqlite3 {
+  return (name === 'libsql' ? Libsql : require(name)) as typeof BetterSqlite3;
+}
 
 /** Node 20 has none of its own; `test/integration/backends/sqlite/sqlite-of-node.spec.ts` runs what is missing here. */
 export const SQLITE_ENGINES: readonly SqliteEngineName[] = nodeSqlite()
@@ -22,7 +31,16 @@ export const SQLITE_ENGINES: readonly SqliteEngineName[] = nodeSqlite()
   : SQLITE_DRIVER_NAMES;
 
 export function sqliteEngine(name: SqliteEngineName): SqliteEngine {
-  const engine = name === 'node:sqlite' ? nodeSqlite() : engineOf(SQLITE_DRIVERS[name]);
+  const engine = name === 'node:sqlite' ? nodeSqlite() : engineOf(sqliteDriver(name));
   if (engine === undefined) throw new Error(`${name} is not there`);
   return engine;
+}
+
+function isInstalled(name: string): boolean {
+  try {
+    require.resolve(name);
+    return true;
+  } catch {
+    return false;
+  }
 }

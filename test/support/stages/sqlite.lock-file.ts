@@ -8,7 +8,7 @@ import type { LockTable } from '../../../lib/backends/sql/table/lock-table.js';
 import { SqlBackend } from '../../../lib/backends/sql/sql.backend.js';
 import { SqliteDialect } from '../../../lib/backends/sql/sqlite/sqlite.dialect.js';
 import type { SqliteHandle, SqliteValue } from '../../../lib/backends/sql/sqlite/engines/sqlite.handle.js';
-import { type SqliteEngineName, sqliteEngine } from '../clients/sqlite-engines.js';
+import { DEFAULT_SQLITE_DRIVER, type SqliteEngineName, sqliteEngine } from '../clients/sqlite-engines.js';
 
 interface Wish {
   readonly engine?: SqliteEngineName;
@@ -31,7 +31,7 @@ export class LockFile {
     this.path = join(folder, 'locks.db');
   }
 
-  static async make({ engine = 'better-sqlite3', within = tmpdir() }: Wish = {}): Promise<LockFile> {
+  static async make({ engine = DEFAULT_SQLITE_DRIVER, within = tmpdir() }: Wish = {}): Promise<LockFile> {
     return new LockFile(await mkdtemp(join(within, 'nestjs-locked-sqlite-')), engine);
   }
 

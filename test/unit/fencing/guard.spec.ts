@@ -1,7 +1,8 @@
-import Database from 'better-sqlite3';
+import type Database from 'better-sqlite3';
 import { LeaseSet, LockLostError, LockOptionsError, LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
 import { type FenceExecutor, fenceTableDdl, type FencingToken, guard } from '../../../lib/fencing/index.js';
 import { newLocker } from '../../integration/fencing/fenced.stage.js';
+import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 
 const token = (storeKey: string, value: bigint, backend = 'redis'): FencingToken => ({
   storeKey,
@@ -15,7 +16,7 @@ describe('guard', () => {
   let execute: FenceExecutor;
 
   beforeEach(() => {
-    database = new Database(':memory:');
+    database = new (sqliteDriver())(':memory:');
     database.exec(fenceTableDdl('sqlite'));
     sent = [];
     execute = (sql, params) => {
@@ -51,8 +52,11 @@ describe('guard', () => {
       };
       sent = [];
       const guarded = guard(token(key, 5n), overtaken, { engine: 'sqlite' });
-      if (outcome) await expect(guarded).rejects.toThrow(outcome);
-      else await guarded;
+      const refusal = await guarded.then(
+        () => undefined,
+        (error: unknown) => (error as Error).constructor,
+      );
+      expect(refusal).toBe(outcome);
     }
   });
 

@@ -4,6 +4,7 @@ import { sqlite } from '../../../../lib/backends/sql/sqlite/index.js';
 import { SqliteDialect } from '../../../../lib/backends/sql/sqlite/sqlite.dialect.js';
 import { startPostgres } from '../../../support/servers/sql-server.js';
 import { LockFile } from '../../../support/stages/sqlite.lock-file.js';
+import { sqliteDriver } from '../../../support/clients/sqlite-engines.js';
 
 describe('the table of marks', () => {
   let file: LockFile;
@@ -28,7 +29,12 @@ describe('the table of marks', () => {
 
   it('is made and dropped by a migration', async () => {
     const migrations = [CreateMarks1767225600002];
-    const dataSource = new DataSource({ type: 'better-sqlite3', database: file.path, migrations });
+    const dataSource = new DataSource({
+      type: 'better-sqlite3',
+      driver: sqliteDriver(),
+      database: file.path,
+      migrations,
+    });
     await dataSource.initialize();
     await dataSource.runMigrations();
     expect(marks()).toEqual([]);

@@ -1,6 +1,6 @@
 import { QueryFailedError } from 'typeorm';
 import { diagnoseSqlite } from '../../../../lib/sql-common/sqlite.diagnosis.js';
-import { SQLITE_DRIVER_NAMES, SQLITE_DRIVERS } from '../../../support/clients/sqlite-engines.js';
+import { SQLITE_DRIVER_NAMES, sqliteDriver } from '../../../support/clients/sqlite-engines.js';
 
 describe.each(SQLITE_DRIVER_NAMES)('sqlite on %s: what an error means', (engine) => {
   it.each([
@@ -16,7 +16,7 @@ describe.each(SQLITE_DRIVER_NAMES)('sqlite on %s: what an error means', (engine)
     ['SQLITE_IOERR_FSYNC', 'fault', 'unknown', /disk fails/],
     ['SQLITE_ERROR', 'fault', 'not-applied', /SQLITE_ERROR/],
   ])('%s: a %s, %s', (code, trouble, outcome, message) => {
-    const error = new SQLITE_DRIVERS[engine].SqliteError('secret/path/locks.db', code);
+    const error = new (sqliteDriver(engine).SqliteError)('secret/path/locks.db', code);
     const expected = { trouble, outcome, message: expect.stringMatching(message) };
     expect(diagnoseSqlite(error)).toEqual(expected);
     expect(diagnoseSqlite(new QueryFailedError('SELECT 1', [], error))).toEqual(expected);

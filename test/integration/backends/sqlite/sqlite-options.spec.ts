@@ -8,7 +8,7 @@ import {
   sqlite,
   typeorm,
 } from '../../../../lib/backends/typeorm/index.js';
-import { SQLITE_DRIVER_NAMES, SQLITE_DRIVERS, SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
+import { SQLITE_DRIVER_NAMES, SQLITE_ENGINES, sqliteDriver } from '../../../support/clients/sqlite-engines.js';
 import { LockFile, granted, request } from '../../../support/stages/sqlite.lock-file.js';
 
 describe('sqlite: options', () => {
@@ -148,7 +148,7 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: a file that cannot be used', (engin
 });
 
 describe.each(SQLITE_DRIVER_NAMES)("sqlite on %s: the application's own DataSource", (engine) => {
-  const driver = SQLITE_DRIVERS[engine];
+  const driver = sqliteDriver(engine);
   let file: LockFile;
 
   beforeEach(async () => {
@@ -166,13 +166,12 @@ describe.each(SQLITE_DRIVER_NAMES)("sqlite on %s: the application's own DataSour
       await manager.query('SELECT 1');
       return await granted(backend);
     });
-    await dataSource
-      .transaction(async (manager) => {
-        await manager.query('SELECT count(*) FROM app_locks');
-        expect(await hold.release({ used: 1 })).toBe(true);
-        throw new Error('roll back');
-      })
-      .catch(() => undefined);
+    const rolledBack = dataSource.transaction(async (manager) => {
+      await manager.query('SELECT count(*) FROM app_locks');
+      expect(await hold.release({ used: 1 })).toBe(true);
+      throw new Error('roll back');
+    });
+    await expect(rolledBack).rejects.toThrow('roll back');
     expect(await hold.renew?.(1000)).toBe(false);
 
     await backend.close?.();
@@ -207,7 +206,8 @@ function refusal(option: string, message: RegExp): Error {
 }
 
 function of(options: Partial<DataSourceOptions>): DataSource {
-  if (options.type === 'better-sqlite3') return new DataSource(options as DataSourceOptions);
+  if (options.type === 'better-sqlite3')
+    return new DataSource({ driver: sqliteDriver(), ...options } as DataSourceOptions);
   // A driver that is not installed would not even construct; only the type is read.
   return { options } as DataSource;
 }

@@ -7,6 +7,7 @@ import type { Knex } from 'knex';
 import type { Connection } from 'mysql2/promise';
 import type { Client } from 'pg';
 import { Column, DataSource, type DataSourceOptions, Entity, PrimaryColumn } from 'typeorm';
+import { sqliteDriver } from '../../../support/clients/sqlite-engines.js';
 
 export * from './any.js';
 
@@ -24,6 +25,7 @@ export class Stock {
 
 const options = {
   type: 'better-sqlite3',
+  driver: sqliteDriver(),
   database: 'shop.db',
   entities: [Stock, fenceEntity('sqlite')],
   synchronize: true,

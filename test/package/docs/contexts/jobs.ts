@@ -2,6 +2,7 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { LockModule, memory } from 'nestjs-locked';
 import { fenceEntity } from 'nestjs-locked/typeorm';
 import { DataSource, type DataSourceOptions } from 'typeorm';
+import { sqliteDriver } from '../../../support/clients/sqlite-engines.js';
 
 export * from './any.js';
 export { Cron, Interval } from '@nestjs/schedule';
@@ -9,6 +10,7 @@ export { currentTransaction } from 'nestjs-locked/typeorm';
 
 const options = {
   type: 'better-sqlite3',
+  driver: sqliteDriver(),
   database: 'jobs.db',
   entities: [fenceEntity('sqlite')],
   synchronize: true,

@@ -3,6 +3,7 @@ import { LockModule, memory } from 'nestjs-locked';
 import { fenceEntity } from 'nestjs-locked/typeorm';
 import { Column, DataSource, type DataSourceOptions, Entity, PrimaryColumn } from 'typeorm';
 import { from, to } from './any.js';
+import { sqliteDriver } from '../../../support/clients/sqlite-engines.js';
 
 export * from './any.js';
 
@@ -19,6 +20,7 @@ export const cents = 5;
 
 const options = {
   type: 'better-sqlite3',
+  driver: sqliteDriver(),
   database: 'bank.db',
   entities: [Account, fenceEntity('sqlite')],
   synchronize: true,
