@@ -1,11 +1,14 @@
 /** @type {import('jest').Config} */
 export default {
-  testEnvironment: './scripts/support/specs-apart.mjs',
+  globalSetup: './test/support/jest/global-setup.mjs',
+  testEnvironment: './test/support/jest/environment.mjs',
+  // Independent of the number of cores: specs start their own servers and processes, and mostly wait.
+  maxWorkers: 4,
   // A bound for what hangs, wide enough for a busy machine; no test measures time by it.
   testTimeout: 30_000,
   // A process that keeps the modules of every spec stands still for longer and longer to collect its garbage.
   workerIdleMemoryLimit: '512MB',
-  testSequencer: './scripts/support/long-specs-first.mjs',
+  testSequencer: './test/support/jest/sequencer.mjs',
   roots: ['<rootDir>/test'],
   testMatch: ['**/*.spec.ts'],
   extensionsToTreatAsEsm: ['.ts'],

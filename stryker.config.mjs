@@ -1,6 +1,5 @@
 import { availableParallelism } from 'node:os';
 
-/** @type {import('@stryker-mutator/api/core').PartialStrykerOptions & { jsonReporter: { fileName: string } }} */
 export default {
   mutate: ['lib/core/**/*.ts', 'lib/keys/**/*.ts'],
   testRunner: 'jest',
@@ -13,6 +12,7 @@ export default {
       testMatch: ['<rootDir>/test/mutation/stryker/every-spec.ts'],
       testEnvironment: './test/mutation/stryker/first-failure.environment.cjs',
       testTimeout: 20_000,
+      globalSetup: null,
     },
     // Which tests reach a change is known from the first run, better than from the imports.
     enableFindRelatedTests: false,
@@ -24,7 +24,7 @@ export default {
   maxTestRunnerReuse: 100,
   // For code that runs in circles, not for a machine that is busy; what waits in vain fails its test before.
   timeoutMS: 60_000,
-  ignorePatterns: ['bench', 'coverage', 'dist', 'docs', 'sample-app'],
+  ignorePatterns: ['.nodes', '.tmp', 'bench', 'coverage', 'dist', 'docs', 'sample-app', 'tools'],
   tempDirName: 'coverage/stryker/sandbox',
   reporters: ['clear-text', 'progress-append-only', 'html', 'json'],
   clearTextReporter: { allowColor: false, reportTests: false },

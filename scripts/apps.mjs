@@ -1,18 +1,16 @@
 // `npm run apps`: installs this package into applications as people have them, and sees that they build, run and are tested.
 // `-- nest-11 esbuild`: only these. It needs npm's registry.
-import './support/node-version.mjs';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import pMap from 'p-map';
 import { Application, commitTo } from './apps/application.mjs';
 import { APPLICATIONS } from './apps/applications.mjs';
-import { build } from './support/build.mjs';
-import { install } from './support/install.mjs';
-import { buildLaboratory } from './support/laboratory.mjs';
-import { npm } from './support/npm.mjs';
-import { main, ROOT, Trouble } from './support/run.mjs';
-import { runTimed } from './support/steps.mjs';
+import { buildForTests } from './support/build.mjs';
+import { npm } from './support/run.mjs';
+import { main, ROOT, ScriptError } from './support/script.mjs';
+import { stage } from './support/stage.mjs';
 import { copyWorkingTree } from './support/working-tree.mjs';
 
 /** So many at a time: they wait for the registry, and for the disk. */
@@ -21,15 +19,14 @@ const WIDTH = 2;
 function chosen(names) {
   const unknown = names.filter((name) => !Object.hasOwn(APPLICATIONS, name));
   const known = Object.keys(APPLICATIONS);
-  if (unknown.length > 0) throw new Trouble(`Unknown: ${unknown.join(', ')}. There are: ${known.join(', ')}`, 2);
+  if (unknown.length > 0) throw new ScriptError(`Unknown: ${unknown.join(', ')}. There are: ${known.join(', ')}`, 2);
   return names.length > 0 ? names : known;
 }
 
 /** What an application may install: the tarball that would be published, or a repository. */
 async function sourcesIn(folder) {
   const pack = ['pack', '--json', '--ignore-scripts', `--pack-destination=${folder}`];
-  const { code, output } = await npm(pack, { stdio: ['ignore', 'pipe', 2] });
-  if (code !== 0) throw new Trouble('npm pack failed.', code);
+  const output = await npm(pack);
   const repository = join(folder, 'nestjs-locked');
   mkdirSync(repository);
   await copyWorkingTree(repository);
@@ -48,37 +45,29 @@ function stepOf(name, folder, sources, redis) {
     answered: () => application.call(),
     tested: () => application.test(),
   };
-  const body = async () => {
+  return async () => {
     for (const [part, work] of Object.entries(parts)) {
       await work();
       console.log(`  ${name}: ${part}`);
     }
     return Object.keys(parts).join(', ');
   };
-  return { name, body };
 }
 
 await main(async () => {
   const names = chosen(process.argv.slice(2));
-  await install({ tools: true });
-  await build();
-  await buildLaboratory();
+  await buildForTests();
   const { startRedis } = await import(pathToFileURL(join(ROOT, 'dist/test/support/servers/redis-server.js')));
   const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-apps-'));
   const redis = await startRedis();
   const failures = [];
   try {
     const sources = await sourcesIn(folder);
-    const steps = names.map((name) => stepOf(name, folder, sources, redis.url));
-    const lane = async () => {
-      for (let step = steps.shift(); step; step = steps.shift()) {
-        const { name } = step;
-        await runTimed(step).catch((error) =>
-          failures.push(`${name}: ${error instanceof Trouble ? error.message : error.stack}`),
-        );
-      }
-    };
-    await Promise.all(Array.from({ length: WIDTH }, lane));
+    const check = (name) =>
+      stage(name, stepOf(name, folder, sources, redis.url)).catch((error) =>
+        failures.push(`${name}: ${error instanceof ScriptError ? error.message : error.stack}`),
+      );
+    await pMap(names, check, { concurrency: WIDTH });
   } finally {
     await redis.stop();
     rmSync(folder, { recursive: true, force: true });

@@ -1,29 +1,13 @@
-import './support/node-version.mjs';
-import { npm } from './support/npm.mjs';
-import { main, Trouble } from './support/run.mjs';
-
-/**
- * Known vulnerabilities of what users install with us. A registry that cannot be asked is no clean bill: it has a code of
- * its own, and says so.
- */
-const NOT_ASKED = 2;
+// `npm run audit`: checks the production dependencies for known vulnerabilities. Exits with 2 if the registry has no audit service.
+import { execa } from 'execa';
+import { main, ScriptError } from './support/script.mjs';
 
 await main(async () => {
-  const { output } = await npm(['audit', '--omit=dev', '--json', ...process.argv.slice(2)], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  const { metadata } = parsed(output);
-  if (!metadata)
-    throw new Trouble('The registry answers no audit: nothing is known. Ask another: --registry=….', NOT_ASKED);
+  const args = ['audit', '--omit=dev', '--json', ...process.argv.slice(2)];
+  const { stdout } = await execa('npm', args, { reject: false, stderr: 'inherit' });
+  const { metadata } = stdout.startsWith('{') ? JSON.parse(stdout) : {};
+  if (!metadata) throw new ScriptError('The registry returned no audit report. Try another one with --registry.', 2);
   const { total, ...bySeverity } = metadata.vulnerabilities;
   console.log(total === 0 ? 'No known vulnerability.' : `Known vulnerabilities: ${JSON.stringify(bySeverity)}`);
   return total === 0 ? 0 : 1;
 });
-
-function parsed(output) {
-  try {
-    return JSON.parse(output);
-  } catch {
-    return {};
-  }
-}

@@ -1,13 +1,11 @@
 // `npm run mutants`: breaks the code in every way of test/mutation/patches, one at a time, and sees the specs turn red.
 // `npm run mutants -- R01 R07` runs some; `--types` asks the compiler about them first, a minute for all.
-import './support/node-version.mjs';
 import { parseArgs } from 'node:util';
-import { compile } from './support/compile-mutants.mjs';
-import { install } from './support/install.mjs';
+import Table from 'cli-table3';
 import { asRegExp, judge, readMutants, testsOf } from './support/mutants.mjs';
-import { Trouble, main } from './support/run.mjs';
 import { ScratchCopy } from './support/scratch-copy.mjs';
-import { runSteps, runTimed } from './support/steps.mjs';
+import { main, ScriptError } from './support/script.mjs';
+import { stage } from './support/stage.mjs';
 
 /** Most of a mutant's time Jest is being loaded, on one core. */
 const LANES = 2;
@@ -16,7 +14,7 @@ function chosen(ids) {
   const all = readMutants();
   const unknown = ids.filter((id) => !all.some((mutant) => mutant.id === id));
   if (unknown.length > 0)
-    throw new Trouble(`There is no mutant ${unknown.join(', ')}. See test/mutation/patches/README.md.`, 2);
+    throw new ScriptError(`There is no mutant ${unknown.join(', ')}. See test/mutation/patches/README.md.`, 2);
   return ids.length === 0 ? all : all.filter(({ id }) => ids.includes(id));
 }
 
@@ -33,7 +31,7 @@ async function greenWithout(mutants, copy) {
   const doubtful = mutants.filter((mutant) => !isGreen(results, mutant));
   for (const mutant of doubtful) {
     if (isGreen(await copy.specs(alone(mutant)), mutant)) continue;
-    throw new Trouble(`Without its mutant, ${mutant.spec} -t ${mutant.pattern} must be green, and is not.`);
+    throw new ScriptError(`Without its mutant, ${mutant.spec} -t ${mutant.pattern} must be green, and is not.`);
   }
   return `${mutants.length} killers${doubtful.length > 0 ? `, ${doubtful.length} of them only alone` : ''}`;
 }
@@ -45,11 +43,11 @@ async function verdictOn(mutant, copy) {
   let verdict = { isKilled: false, why: 'interrupted' };
   const body = async () => {
     verdict = await copy.patched(mutant.patch, async () => judge(await copy.specs(alone(mutant)), mutant));
-    if (!verdict.isKilled) throw new Trouble(verdict.why);
+    if (!verdict.isKilled) throw new ScriptError(verdict.why);
     return verdict.why;
   };
-  await runTimed({ name: mutant.name, body }).catch((error) => {
-    if (!(error instanceof Trouble)) throw error;
+  await stage(mutant.name, body).catch((error) => {
+    if (!(error instanceof ScriptError)) throw error;
     verdict = { isKilled: false, why: error.message };
   });
   return { mutant, ...verdict };
@@ -70,8 +68,7 @@ async function verdictsOn(mutants, copies, stop) {
   return mutants.flatMap((mutant) => verdicts.filter((verdict) => verdict.mutant === mutant));
 }
 
-async function report(verdicts) {
-  const { default: Table } = await import('cli-table3');
+function report(verdicts) {
   const table = new Table({ head: ['mutant', 'killed by', ''], style: { head: [], border: [] } });
   for (const { mutant, isKilled, why } of verdicts) {
     table.push([mutant.name, `${mutant.spec}\n${mutant.pattern}`, isKilled ? `killed: ${why}` : `SURVIVED: ${why}`]);
@@ -91,13 +88,10 @@ await main(async () => {
     const copy = async () => {
       while (copies.length < Math.min(LANES, mutants.length)) copies.push(await ScratchCopy.make());
     };
-    await runSteps([
-      { name: 'install', body: async () => ((await install({ tools: true })) ? '' : '(up to date)') },
-      { name: 'copy', body: copy },
-      ...(values.types ? [{ name: 'types', body: () => compile(mutants, copies[0]) }] : []),
-      { name: 'green without mutants', body: () => greenWithout(mutants, copies[0]) },
-    ]);
-    const exitCode = await report(await verdictsOn(mutants, copies, interrupted.signal));
+    await stage('copy', copy);
+    if (values.types) await stage('types', () => copies[0].checkTypes(mutants.map(({ patch }) => patch)));
+    await stage('green without mutants', () => greenWithout(mutants, copies[0]));
+    const exitCode = report(await verdictsOn(mutants, copies, interrupted.signal));
     return interrupted.signal.aborted ? 130 : exitCode;
   } finally {
     for (const copy of copies) copy.remove();

@@ -1,10 +1,9 @@
-// `npm start`: installs, builds and runs a demonstration of `sample-app/demos/shows.ts`. Node's own modules only: nothing is installed yet.
+// `npm start`: installs, builds and runs a demo of the sample application.
 import './support/node-version.mjs';
-import { build } from './support/build.mjs';
 import { install } from './support/install.mjs';
-import { Trouble, main, run } from './support/run.mjs';
+import { main, ScriptError } from './support/script.mjs';
 
-/** Of all demonstrations. */
+/** The options of all demos. */
 const FLAGS = [
   ...['buyers', 'stock', 'workers', 'kill', 'pause', 'once', 'ticks', 'transfers', 'requests'],
   ...['lock', 'database', 'json'],
@@ -16,13 +15,15 @@ function refuseSwallowedFlags() {
   if (swallowed.length === 0) return;
   const show = process.argv.slice(2, 3).filter((word) => /^[a-z]+$/.test(word));
   const example = ['npm start --', ...show, ...swallowed].join(' ');
-  throw new Trouble(`npm kept ${swallowed.join(' ')} for itself. Put -- before these options: ${example}`, 2);
+  throw new ScriptError(`npm kept ${swallowed.join(' ')} for itself. Put -- before these options: ${example}`, 2);
 }
 
 await main(async () => {
   refuseSwallowedFlags();
-  await install();
+  install();
+  // These modules import packages that may only just have been installed.
+  const { build } = await import('./support/build.mjs');
+  const { run } = await import('./support/run.mjs');
   await build();
-  const { code } = await run(process.execPath, ['dist/sample-app/main.js', ...process.argv.slice(2)]);
-  return code;
+  return await run(process.execPath, ['dist/sample-app/main.js', ...process.argv.slice(2)]);
 });

@@ -1,23 +1,19 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Trouble } from '../support/run.mjs';
+import { execa } from 'execa';
+import { ScriptError } from '../support/script.mjs';
 
 const PATIENCE_MS = 60_000;
 
 /** Starts the application `main`, sends it POST requests to all paths at once as soon as it listens, and stops it. */
 export async function answersOf(main, paths, cwd) {
   const port = await freePort();
-  // Kept from the terminal, and read whole when something fails.
-  const child = spawn(process.execPath, [main], { cwd, env: { ...process.env, PORT: String(port) } });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr])
-    stream.setEncoding('utf8').on('data', (chunk) => (output += chunk));
-  const ended = once(child, 'close');
+  const child = execa(process.execPath, [main], { cwd, env: { PORT: String(port) }, all: true, reject: false });
   try {
-    await untilListening(port, child).catch((error) => {
-      throw new Trouble(`${error.message}\n${output.trim()}`);
+    await untilListening(port, child).catch(async (error) => {
+      child.kill();
+      throw new ScriptError(`${error.message}\n${(await child).all}`);
     });
     const post = async (path) => {
       const response = await fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST' });
@@ -26,7 +22,7 @@ export async function answersOf(main, paths, cwd) {
     return await Promise.all(paths.map(post));
   } finally {
     child.kill();
-    await ended;
+    await child;
   }
 }
 

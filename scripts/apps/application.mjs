@@ -1,10 +1,9 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { npm } from '../support/npm.mjs';
-import { ROOT, run, Trouble } from '../support/run.mjs';
+import { capture, npm } from '../support/run.mjs';
+import { ROOT, ScriptError } from '../support/script.mjs';
 import { answersOf } from './answers.mjs';
 
-const PIPED = ['ignore', 'pipe', 'pipe'];
 const QUIET = ['--no-audit', '--no-fund', '--loglevel=error'];
 /** NestJS asks for them only where an application uses them. */
 const NOT_BUNDLED = ['@nestjs/microservices', '@nestjs/websockets', 'class-validator', 'class-transformer'];
@@ -84,7 +83,7 @@ export class Application {
       expected.push('guarded by 1');
     }
     const answers = await answersOf(join(this.#folder, main), paths, this.#folder);
-    if (String(answers.sort()) !== String(expected)) throw new Trouble(`It answered: ${answers.join(', ')}`);
+    if (String(answers.sort()) !== String(expected)) throw new ScriptError(`It answered: ${answers.join(', ')}`);
   }
 
   /** Runs its own tests, those that the starter has made among them. */
@@ -116,19 +115,15 @@ export class Application {
     writeFileSync(path, change(readFileSync(path, 'utf8')));
   }
 
-  async #npm(...args) {
-    const { code, output } = await npm(args, { cwd: this.#folder, stdio: PIPED });
-    if (code !== 0) throw new Trouble(`npm ${args.join(' ')}\n${output.trim()}`, code);
+  #npm(...args) {
+    return npm(args, this.#folder);
   }
 }
 
 /** Makes a repository of the working tree, for those who install this package from one. */
 export async function commitTo(folder) {
-  const git = async (...args) => {
-    const identity = ['-c', 'user.name=apps', '-c', 'user.email=apps@localhost'];
-    const { code, output } = await run('git', [...identity, ...args], { cwd: folder, stdio: PIPED });
-    if (code !== 0) throw new Trouble(`git ${args.join(' ')}\n${output.trim()}`, code);
-  };
+  const identity = ['-c', 'user.name=apps', '-c', 'user.email=apps@localhost'];
+  const git = (...args) => capture('git', [...identity, ...args], { cwd: folder });
   await git('init', '--quiet');
   await git('add', '--all');
   await git('commit', '--quiet', '--message=Working tree');

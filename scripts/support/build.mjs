@@ -1,36 +1,60 @@
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { alone } from './alone.mjs';
+import lockfile from 'proper-lockfile';
 import { writeCommonJs } from './commonjs.mjs';
-import { hashOf, stampIn } from './hash.mjs';
-import { ROOT, Trouble, run } from './run.mjs';
+import { capture } from './run.mjs';
+import { ROOT } from './script.mjs';
 
-const SOURCES = [
-  ...['lib', 'sample-app', 'tsconfig.json', 'nest-cli.json', 'package.json', 'package-lock.json'],
-  'scripts/support/commonjs.mjs',
-];
-const STAMP = 'dist/.sources';
+const DIST = join(ROOT, 'dist');
+const CONFIGURATION = ['tsconfig.json', 'nest-cli.json', 'package.json', 'package-lock.json'];
 
-/** Builds the library and the sample, unless their sources are as they were; answers whether it did. */
-export const build = (options = {}) => alone('node_modules/.nestjs-locked-building', () => buildNow(options));
-
-async function buildNow({ signal }) {
-  const sources = hashOf(SOURCES);
-  if (stampIn(STAMP) === sources && existsSync(join(ROOT, 'dist/lib/index.js'))) return false;
-  console.error('Building lib and sample-app …');
-  rmSync(join(ROOT, 'dist'), { recursive: true, force: true });
-  await compile('lib', signal);
-  // Both need what was just built: the sample imports the package by its own name, that is from `dist/lib`.
-  await Promise.all([
-    compile('sample-app', signal),
-    writeCommonJs(join(ROOT, 'dist/lib'), join(ROOT, 'dist/commonjs')),
-  ]);
-  writeFileSync(join(ROOT, STAMP), sources);
-  return true;
+/** Builds the library and the sample application. Returns whether anything had to be compiled. */
+export function build() {
+  return ifChanged('package', ['lib', 'sample-app', 'scripts/support/commonjs.mjs', ...CONFIGURATION], async () => {
+    console.error('Building lib and sample-app …');
+    rmSync(DIST, { recursive: true, force: true });
+    await capture('nest', ['build', 'lib']);
+    // Both read dist/lib: the sample imports the package by its name.
+    await Promise.all([
+      capture('nest', ['build', 'sample-app']),
+      writeCommonJs(join(DIST, 'lib'), join(DIST, 'commonjs')),
+    ]);
+  });
 }
 
-async function compile(project, signal) {
-  const nest = ['node_modules/@nestjs/cli/bin/nest.js', 'build', project];
-  const { code, output } = await run(process.execPath, nest, { stdio: ['ignore', 'pipe', 'pipe'], signal });
-  if (code !== 0) throw new Trouble(`${output}\nThe build of ${project} failed.`, code);
+/** Also builds the fault harness, whose processes run outside Jest. The linter checks its types. */
+export async function buildForTests() {
+  await build();
+  return await ifChanged('harness', ['test/faults/harness', 'test/support'], async () => {
+    rmSync(join(DIST, 'test'), { recursive: true, force: true });
+    await capture('tsc', ['-p', 'test/faults/harness', '--noCheck']);
+  });
+}
+
+/** Calls `compile` if the sources have changed since its last success. Only one process builds at a time. */
+async function ifChanged(name, sources, compile) {
+  const retries = { retries: 1200, factor: 1, minTimeout: 250 };
+  const release = await lockfile.lock(DIST, { realpath: false, stale: 60_000, retries });
+  try {
+    const [stamp, hash] = [join(DIST, `.${name}-sources`), hashOf(sources)];
+    if (existsSync(stamp) && readFileSync(stamp, 'utf8') === hash) return false;
+    rmSync(stamp, { force: true });
+    await compile();
+    writeFileSync(stamp, hash);
+    return true;
+  } finally {
+    await release();
+  }
+}
+
+function hashOf(paths) {
+  const hash = createHash('sha256');
+  const add = (path) => {
+    const absolute = join(ROOT, path);
+    if (!statSync(absolute).isDirectory()) hash.update(`${path}\0`).update(readFileSync(absolute));
+    else for (const name of readdirSync(absolute).sort()) add(join(path, name));
+  };
+  paths.forEach(add);
+  return hash.digest('hex');
 }

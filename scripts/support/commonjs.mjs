@@ -12,7 +12,7 @@ const LATER = /Promise\.resolve\(\)\.then\(\(\) => (__importStar\(require\([^()]
  * ES modules.
  */
 export async function writeCommonJs(from, to) {
-  // Imported late: `npm start` loads this file before anything is installed.
+  // Imported on demand: loading TypeScript takes longer than finding that the build is up to date.
   const { default: ts } = await import('typescript');
   const compilerOptions = { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ESNext, esModuleInterop: true };
   for (const file of readdirSync(from, { recursive: true })) {

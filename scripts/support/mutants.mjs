@@ -1,9 +1,9 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from './run.mjs';
+import { ROOT } from './script.mjs';
 
 /** Where the wrong versions of this package are: a patch each, below the words that say what is wrong. */
-export const FOLDER = 'test/mutation/patches';
+const FOLDER = 'test/mutation/patches';
 
 const KILLER = /^Killed by: (\S+) -t (.+)$/m;
 

@@ -1,60 +1,36 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { constants } from 'node:os';
-import { fileURLToPath } from 'node:url';
+import { execa } from 'execa';
+import { innerEnvironment } from './install.mjs';
+import { ROOT, ScriptError } from './script.mjs';
 
-/** The folder of package.json. */
-export const ROOT = fileURLToPath(new URL('../../', import.meta.url));
+const defaults = { cwd: ROOT, preferLocal: true, localDir: ROOT, reject: false };
 
-/** Something the user has to read: one clear text instead of a stack trace. */
-export class Trouble extends Error {
-  constructor(message, exitCode = 1) {
-    super(message);
-    this.exitCode = exitCode;
-  }
+/** Runs a program without showing its output, and returns its stdout. If it fails, the error contains the output. */
+export async function capture(command, args, options = {}) {
+  const result = await execa(command, args, { ...defaults, stdin: 'ignore', ...options });
+  if (result.failed) throw new ScriptError(result.message, result.exitCode);
+  return result.stdout;
 }
 
-/**
- * Runs a program to its end and passes signals on to it. `code` is its exit code (128 + n after signal n), `output`
- * what it printed on streams that `stdio` pipes; `onOutput` sees that live.
- */
-export async function run(
-  command,
-  args,
-  { cwd = ROOT, env = process.env, stdio = 'inherit', shell = false, signal, onOutput } = {},
-) {
-  const child = spawn(command, args, { cwd, env, stdio, shell, signal });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream?.setEncoding('utf8').on('data', (chunk) => {
-      output += chunk;
-      onOutput?.(chunk);
-    });
-  }
-  // Ctrl-C in a terminal reaches the whole group: passing it on would make it two.
+/** Like `capture()`, for npm, without the options of the npm process that started this script. */
+export const npm = (args, cwd = ROOT) =>
+  capture('npm', args, { cwd, env: innerEnvironment(), extendEnv: false, preferLocal: false });
+
+/** Runs a program in the foreground and returns its exit code. Forwards signals, so that the program can clean up. */
+export async function run(command, args, options = {}) {
+  const child = execa(command, args, { ...defaults, stdio: 'inherit', forceKillAfterDelay: false, ...options });
+  // In a terminal, Ctrl-C already reaches the whole process group.
   const interrupt = () => process.stdin.isTTY || child.kill('SIGINT');
   const terminate = () => child.kill('SIGTERM');
   process.on('SIGINT', interrupt).on('SIGTERM', terminate);
   const watch = setInterval(() => isOrphan() && terminate(), 500);
-  try {
-    const [code, killedBy] = await once(child, 'close');
-    return { code: code ?? 128 + constants.signals[killedBy], output };
-  } finally {
-    clearInterval(watch);
-    process.off('SIGINT', interrupt).off('SIGTERM', terminate);
-  }
+  const { exitCode, signal, message } = await child;
+  clearInterval(watch);
+  process.off('SIGINT', interrupt).off('SIGTERM', terminate);
+  if (exitCode === undefined && signal === undefined) throw new ScriptError(message);
+  return exitCode ?? 128 + constants.signals[signal];
 }
 
-/** A signal to npm ends the shell between npm and us, and does not reach us otherwise. */
+/** A signal sent to npm only kills the shell between npm and this script, which changes the parent process. */
 const PARENT = process.ppid;
 const isOrphan = () => process.env.npm_lifecycle_event !== undefined && process.ppid !== PARENT;
-
-/** Runs the script's body; trouble is told in its own words and sets the exit code. */
-export async function main(body) {
-  try {
-    process.exitCode = await body();
-  } catch (error) {
-    console.error(error instanceof Trouble ? error.message : error);
-    process.exitCode = error instanceof Trouble ? error.exitCode : 1;
-  }
-}

@@ -1,13 +1,12 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { jest } from './jest.mjs';
-import { ROOT, Trouble, run } from './run.mjs';
+import { capture, run } from './run.mjs';
+import { ROOT, ScriptError } from './script.mjs';
 import { copyWorkingTree } from './working-tree.mjs';
 
-const PIPED = ['ignore', 'pipe', 'pipe'];
-/** Code that is broken may run in circles, where no time-out of Jest reaches it. */
-const BOUND_MS = 120_000;
+/** A mutant may cause an endless synchronous loop, which Jest's own timeout cannot interrupt. */
+const TIMEOUT_MS = 120_000;
 
 /** A copy of the working tree, ignored files left out, in which code may be broken. */
 export class ScratchCopy {
@@ -31,44 +30,40 @@ export class ScratchCopy {
     }
   }
 
-  /** Does something with as many of the patches applied as go together, and takes them back; answers the rest. */
-  async patchedTogether(patches, work) {
-    const applied = [];
-    for (const patch of patches) {
-      const isApplied = await this.#apply(patch).then(
-        () => true,
-        () => false,
-      );
-      if (isApplied) applied.push(patch);
-    }
-    // Alone it has to apply.
-    if (applied.length === 0) await this.#apply(patches[0]);
-    try {
-      await work(applied);
-    } finally {
+  /** Type-checks all patches. The compiler is slow, so each round applies as many patches as fit together. */
+  async checkTypes(patches) {
+    let rounds = 0;
+    for (let rest = patches; rest.length > 0; rounds++) {
+      // The first patch has to apply. The others may conflict with an earlier one and wait for the next round.
+      const applied = [rest[0]];
+      await this.#apply(rest[0]);
+      for (const patch of rest.slice(1)) {
+        await this.#apply(patch).then(
+          () => applied.push(patch),
+          () => undefined,
+        );
+      }
+      await capture('tsc', ['-p', 'tsconfig.json'], { cwd: this.#root }).catch((error) => {
+        throw new ScriptError(`${applied.join('\n')}\ndo not compile together:\n${error.message}`);
+      });
       for (const patch of applied.toReversed()) await this.#apply('-R', patch);
+      rest = rest.filter((patch) => !applied.includes(patch));
     }
-    return patches.filter((patch) => !applied.includes(patch));
+    return `${patches.length} mutants in ${rounds} rounds`;
   }
 
-  /** @returns what Jest says in JSON, or nothing when it was interrupted */
+  /** Runs Jest and returns its JSON results. */
   async specs(args) {
     const results = join(this.#folder, 'results.json');
     rmSync(results, { force: true });
     const own = ['--ci', '--json', `--outputFile=${results}`, `--cacheDirectory=${join(this.#folder, 'cache')}`];
-    const signal = AbortSignal.timeout(BOUND_MS);
-    await jest([...own, ...args], { cwd: this.#root, stdio: PIPED, signal }).catch((error) => {
-      throw signal.aborted ? new Trouble(`Jest came to no end within ${BOUND_MS / 1000} s.`) : error;
-    });
-    if (!existsSync(results)) throw new Trouble('Jest was interrupted.');
+    // With the flag, an in-band run needs no second process, which the timeout would not kill.
+    const jest = ['--experimental-vm-modules', 'node_modules/jest/bin/jest.js', ...own, ...args];
+    const options = { cwd: this.#root, env: { LOCKED_SKIP_BUILD: '1' }, stdio: 'ignore', timeout: TIMEOUT_MS };
+    await run(process.execPath, jest, options);
+    if (!existsSync(results))
+      throw new ScriptError(`Jest was interrupted or ran for more than ${TIMEOUT_MS / 1000} s.`);
     return JSON.parse(readFileSync(results, 'utf8'));
-  }
-
-  /** @returns what the compiler complains about */
-  async complaints() {
-    const tsc = ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.json', '--noEmit'];
-    const { code, output } = await run(process.execPath, tsc, { cwd: this.#root, stdio: PIPED });
-    return code === 0 ? '' : output.trim();
   }
 
   remove() {
@@ -76,9 +71,7 @@ export class ScratchCopy {
   }
 
   async #apply(...args) {
-    // Not the clone that the folder for temporary files may lie in.
-    const env = { ...process.env, GIT_CEILING_DIRECTORIES: this.#folder };
-    const { code, output } = await run('git', ['apply', ...args], { cwd: this.#root, env, stdio: PIPED });
-    if (code !== 0) throw new Trouble(`The patch does not apply: ${output.trim()}`);
+    // The temporary folder may be inside another git repository.
+    await capture('git', ['apply', ...args], { cwd: this.#root, env: { GIT_CEILING_DIRECTORIES: this.#folder } });
   }
 }

@@ -1,12 +1,11 @@
-import { dirname } from 'node:path';
-
 const NOTICED = ['Killed', 'Timeout'];
 const UNNOTICED = ['Survived', 'NoCoverage'];
 
-/** How many changes of each folder the specs have noticed, from Stryker's JSON report; what could not run does not count. */
+/** The mutation score of each top-level folder of `lib`, from Stryker's JSON report. Mutants that could not run do not count. */
 export function scores({ files }) {
   const folders = {};
-  for (const [file, { mutants }] of Object.entries(files)) (folders[dirname(file)] ??= []).push(...mutants);
+  for (const [file, { mutants }] of Object.entries(files))
+    (folders[file.split('/', 2).join('/')] ??= []).push(...mutants);
   return Object.entries(folders)
     .map(([folder, mutants]) => {
       const count = (statuses) => mutants.filter(({ status }) => statuses.includes(status)).length;

@@ -1,15 +1,16 @@
-import { Trouble } from './run.mjs';
+import { ScriptError } from './script.mjs';
 
-const USAGE = 'npm test [-- [--node <major version>] [<spec file or folder> …] [<option of Jest> …]]';
+const USAGE = 'npm test [-- [--node <major version>] [<spec file or folder> …] [<Jest option> …]]';
+const SUITES = ['--faults', '--all'];
 
-/** What is ours of the arguments of `npm test`, and what is for Jest; `rest` is all but the version of Node. */
+/** Separates the arguments of the test script from those for Jest. `rest` is everything except `--node`. */
 export function readTestOptions(args) {
   const at = args.indexOf('--node');
   const node = at < 0 ? undefined : args[at + 1];
-  if (at >= 0 && !/^\d+$/.test(node ?? '')) throw new Trouble(`--node needs a version, such as 24.\n${USAGE}`, 2);
+  if (at >= 0 && !/^\d+$/.test(node ?? '')) throw new ScriptError(`--node needs a version, such as 24.\n${USAGE}`, 2);
   const rest = at < 0 ? args : args.toSpliced(at, 2);
-  const jestArgs = rest.filter((one) => one !== '--all');
-  // Tests that are left out by their names are not skipped silently.
-  const areChosen = jestArgs.some((one) => /^(-t|--testNamePattern)\b/.test(one));
-  return { node, rest, all: rest.includes('--all'), areChosen, jestArgs };
+  const suite = rest.find((arg) => SUITES.includes(arg))?.slice(2) ?? 'default';
+  const jestArgs = rest.filter((arg) => !SUITES.includes(arg));
+  const filtersByName = jestArgs.some((arg) => /^(-t|--testNamePattern)\b/.test(arg));
+  return { node, rest, suite, filtersByName, jestArgs };
 }

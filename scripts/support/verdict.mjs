@@ -1,40 +1,55 @@
-const LINES_OF_A_FAILURE = 20;
+const LINES_PER_FAILURE = 20;
 
 /**
- * What the runs of Jest mean for `npm test`: the lines to print, the count last, and the exit code. Each run has Jest's exit code and its
- * own JSON result, if it came so far. A spec file that cannot even be loaded counts as a failure; a skipped test and an empty run are
- * failures too. `areChosen`: somebody asked for tests of certain names, and the others do not count.
+ * @typedef {object} Outcome The result of one stage, or of several together.
+ * @property {number} passed
+ * @property {number} failed
+ * @property {string[]} problems lines to print before the total; any problem fails the command
+ * @property {string[]} retries one line for each round that was retried after a machine stall
  */
-export function verdict(runs, { areChosen = false } = {}) {
-  const results = runs.flatMap((run) => run.results ?? []);
-  const sum = (...counts) => results.flatMap((one) => counts.map((count) => one[count])).reduce((a, b) => a + b, 0);
-  const interrupted = runs.length - results.length;
-  const passed = sum('numPassedTests');
-  const failed = sum('numFailedTests', 'numRuntimeErrorTestSuites') + interrupted;
-  const skipped = areChosen ? 0 : sum('numPendingTests', 'numTodoTests');
-  const lines = failuresIn(results);
-  if (interrupted > 0) lines.push('The specs were interrupted.');
-  if (skipped > 0) lines.push(`${skipped} skipped: nothing may be skipped silently.`, ...skippedIn(results));
-  if (passed + failed === 0) lines.push('No test ran.');
-  const retries = runs.flatMap((run) => run.retries ?? []);
-  lines.push(`Rounds retried after a machine stall: ${retries.length}`, ...retries.map((retry) => `  ${retry}`));
-  lines.push(`${passed} passed, ${failed} failed`);
-  const code = runs.find((run) => run.code !== 0)?.code ?? 0;
-  const green = code === 0 && failed === 0 && skipped === 0 && passed > 0;
-  return { lines, exitCode: green ? 0 : code || 1 };
-}
+
+/** @returns {Outcome} a stage that failed without test results, which counts as one failure */
+export const failure = (problem) => ({ passed: 0, failed: 1, problems: [problem], retries: [] });
 
 /**
- * Failures are repeated at the end, because a long log is often cut.
+ * Evaluates a Jest run. A spec file that does not load, a skipped test and an empty run all fail the command. With
+ * `filtersByName`, skipped tests are expected.
  *
- * @returns {string[]}
+ * @param {{ code: number, results?: any, retries?: string[] }} run `results` is Jest's JSON output
+ * @returns {Outcome}
  */
-function failuresIn(results) {
-  const files = results.flatMap(({ testResults }) => testResults).filter(({ status }) => status === 'failed');
-  return files.flatMap(({ name, message }) => [`✗ ${name}`, ...message.split('\n').slice(0, LINES_OF_A_FAILURE)]);
+export function outcomeOf({ code, results, retries = [] }, { filtersByName = false } = {}) {
+  if (!results) return { ...failure('The specs were interrupted.'), retries };
+  const passed = results.numPassedTests;
+  const failed = results.numFailedTests + results.numRuntimeErrorTestSuites;
+  // Failures are repeated at the end, because long logs are often truncated.
+  const problems = results.testResults
+    .filter(({ status }) => status === 'failed')
+    .flatMap(({ name, message }) => [`✗ ${name}`, ...message.split('\n').slice(0, LINES_PER_FAILURE)]);
+  const skipped = results.numPendingTests + results.numTodoTests;
+  if (skipped > 0 && !filtersByName) {
+    const tests = results.testResults.flatMap(({ assertionResults }) => assertionResults);
+    const names = tests.filter(({ status }) => ['pending', 'todo'].includes(status)).map(({ fullName }) => fullName);
+    problems.push(`${skipped} skipped, and no test may be skipped:`, ...names.map((name) => `  ${name}`));
+  }
+  if (passed + failed === 0) problems.push('No test ran.');
+  if (code !== 0 && failed === 0) problems.push(`Jest exited with code ${code}.`);
+  return { passed, failed, problems, retries };
 }
 
-function skippedIn(results) {
-  const tests = results.flatMap(({ testResults }) => testResults).flatMap(({ assertionResults }) => assertionResults);
-  return tests.filter(({ status }) => status === 'pending' || status === 'todo').map(({ fullName }) => `  ${fullName}`);
+/**
+ * Adds up outcomes. The last of the returned lines is the total.
+ *
+ * @param {Outcome[]} outcomes
+ */
+export function verdict(outcomes) {
+  const sum = (field) => outcomes.reduce((total, outcome) => total + outcome[field], 0);
+  const [problems, retries] = ['problems', 'retries'].map((field) => outcomes.flatMap((outcome) => outcome[field]));
+  const lines = [
+    ...problems,
+    `Rounds retried after a machine stall: ${retries.length}`,
+    ...retries.map((retry) => `  ${retry}`),
+    `${sum('passed')} passed, ${sum('failed')} failed`,
+  ];
+  return { lines, exitCode: problems.length + sum('failed') === 0 ? 0 : 1 };
 }

@@ -1,16 +1,13 @@
-import { cpSync, existsSync, mkdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { ROOT, Trouble, run } from './run.mjs';
+import { cpSync, existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { capture } from './run.mjs';
+import { ROOT } from './script.mjs';
 
-/** Copies the working tree into a folder, ignored files left out. */
+/** Copies the working tree, without ignored files, into a folder. */
 export async function copyWorkingTree(folder) {
-  const listing = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
-  const { code, output } = await run('git', listing, { stdio: ['ignore', 'pipe', 'pipe'] });
-  if (code !== 0) throw new Trouble(`This needs a git clone: ${output}`);
-  for (const file of output.split('\0')) {
-    // Deleted, and not yet committed.
-    if (file === '' || !existsSync(join(ROOT, file))) continue;
-    mkdirSync(dirname(join(folder, file)), { recursive: true });
-    cpSync(join(ROOT, file), join(folder, file));
+  const files = await capture('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard']);
+  for (const file of files.split('\0')) {
+    // Git also lists files whose deletion is not staged yet.
+    if (file !== '' && existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(folder, file));
   }
 }

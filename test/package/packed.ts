@@ -1,8 +1,7 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { build } from '../../scripts/support/build.mjs';
-import { npm } from '../../scripts/support/npm.mjs';
+import { npm } from '../../scripts/support/run.mjs';
 import { preparedOnce } from '../support/servers/prepared-data.js';
 
 /** Beside the tarball: the paths in it. */
@@ -18,7 +17,6 @@ export interface Packed {
 
 /** Packs what `npm publish` would publish; only once per run of the specs. */
 export async function pack(): Promise<Packed> {
-  await build();
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-packed-'));
   const packed = join(folder, 'packed');
   await preparedOnce('npm pack', packed, async () => {
@@ -37,8 +35,6 @@ export async function pack(): Promise<Packed> {
 }
 
 /** Runs npm in a folder and answers what it says on stdout. */
-export async function npmIn(folder: string, ...args: string[]): Promise<string> {
-  const { code, output } = await npm([...args, '--prefix', folder], { stdio: ['ignore', 'pipe', 2] });
-  if (code !== 0) throw new Error(`npm ${args.join(' ')} failed:\n${output}`);
-  return output;
+export function npmIn(folder: string, ...args: string[]): Promise<string> {
+  return npm([...args, '--prefix', folder]);
 }

@@ -3,7 +3,6 @@ import { builtinModules } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { build } from '../../scripts/support/build.mjs';
 import { runNode } from '../support/processes/run-node.js';
 
 const RECORDER = pathToFileURL(resolve('test/package/record-loads.mjs')).href;
@@ -19,7 +18,6 @@ describe('what an import of this package loads', () => {
   let folder: string;
 
   beforeAll(async () => {
-    await build();
     folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-loads-'));
   }, 120_000);
 

@@ -1,11 +1,9 @@
-import { build } from '../../scripts/support/build.mjs';
 import { runNode } from '../support/processes/run-node.js';
 
 describe('two copies of this package in one process', () => {
   let lines: string[];
 
   beforeAll(async () => {
-    await build();
     const { code, output } = await runNode(['test/package/two-copies.mjs']);
     expect({ code, output }).toEqual({ code: 0, output: expect.any(String) });
     lines = output.split('\n');

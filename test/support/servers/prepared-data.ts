@@ -5,7 +5,7 @@ import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 
-/** Made and removed by whoever runs the specs; without it each folder is made anew. */
+/** Set by Jest's global setup. Outside Jest, each folder is prepared from scratch. */
 const FOLDER = process.env['LOCKED_PREPARED_DATA'];
 
 /**

@@ -1,5 +1,5 @@
 import { complaintAbout } from '../../../scripts/support/node-version.mjs';
-import { innerEnvironment } from '../../../scripts/support/npm.mjs';
+import { innerEnvironment } from '../../../scripts/support/install.mjs';
 import { runNode } from '../../support/processes/run-node.js';
 
 describe('npm start', () => {

@@ -2,13 +2,20 @@ import { readTestOptions } from '../../../scripts/support/test-options.mjs';
 
 describe('the arguments of npm test', () => {
   it.each([
-    [[], { node: undefined, rest: [], all: false, areChosen: false, jestArgs: [] }],
-    [['--all'], { node: undefined, rest: ['--all'], all: true, areChosen: false, jestArgs: [] }],
+    [[], { node: undefined, rest: [], suite: 'default', filtersByName: false, jestArgs: [] }],
+    [['--faults'], { node: undefined, rest: ['--faults'], suite: 'faults', filtersByName: false, jestArgs: [] }],
+    [['--all'], { node: undefined, rest: ['--all'], suite: 'all', filtersByName: false, jestArgs: [] }],
     [
       ['--node', '24', 'test/unit', '-t', 'x'],
-      { node: '24', rest: ['test/unit', '-t', 'x'], all: false, areChosen: true, jestArgs: ['test/unit', '-t', 'x'] },
+      {
+        node: '24',
+        rest: ['test/unit', '-t', 'x'],
+        suite: 'default',
+        filtersByName: true,
+        jestArgs: ['test/unit', '-t', 'x'],
+      },
     ],
-    [['--all', '--node', '26'], { node: '26', rest: ['--all'], all: true, areChosen: false, jestArgs: [] }],
+    [['--all', '--node', '26'], { node: '26', rest: ['--all'], suite: 'all', filtersByName: false, jestArgs: [] }],
   ])('%j', (args, options) => {
     expect(readTestOptions(args)).toEqual(options);
   });

@@ -1,4 +1,7 @@
-import { verdict } from '../../../scripts/support/verdict.mjs';
+import { failure, outcomeOf, verdict } from '../../../scripts/support/verdict.mjs';
+
+const verdictOn = (runs: Parameters<typeof outcomeOf>[0][], options = {}) =>
+  verdict(runs.map((one) => outcomeOf(one, options)));
 
 const results = (counts: Record<string, number>) => ({
   numPassedTests: 0,
@@ -16,7 +19,7 @@ const NO_RETRIES = 'Rounds retried after a machine stall: 0';
 
 describe('the verdict of npm test', () => {
   it('is green when every test passed', () => {
-    expect(verdict([run(0, { numPassedTests: 7 })])).toEqual({
+    expect(verdictOn([run(0, { numPassedTests: 7 })])).toEqual({
       lines: [NO_RETRIES, '7 passed, 0 failed'],
       exitCode: 0,
     });
@@ -30,28 +33,28 @@ describe('the verdict of npm test', () => {
     ['no test at all', 0, {}, '0 passed, 0 failed'],
     ['Jest itself', 1, { numPassedTests: 7 }, '7 passed, 0 failed'],
   ])('is red on %s', (_reason, code, counts, last) => {
-    const { lines, exitCode } = verdict([run(code, counts)]);
+    const { lines, exitCode } = verdictOn([run(code, counts)]);
     expect([lines.at(-1), exitCode]).toEqual([last, 1]);
   });
 
   it('is about all runs together', () => {
     const green = run(0, { numPassedTests: 7 });
-    expect(verdict([green, green])).toEqual({ lines: [NO_RETRIES, '14 passed, 0 failed'], exitCode: 0 });
+    expect(verdictOn([green, green])).toEqual({ lines: [NO_RETRIES, '14 passed, 0 failed'], exitCode: 0 });
     const red = run(1, { numPassedTests: 6, numFailedTests: 1 });
     for (const runs of [
       [green, red],
       [red, green],
     ])
-      expect(verdict(runs)).toEqual({ lines: [NO_RETRIES, '13 passed, 1 failed'], exitCode: 1 });
+      expect(verdictOn(runs)).toEqual({ lines: [NO_RETRIES, '13 passed, 1 failed'], exitCode: 1 });
   });
 
   it('is red where a run was interrupted', () => {
-    const { lines, exitCode } = verdict([run(0, { numPassedTests: 7 }), { code: 0, results: undefined }]);
+    const { lines, exitCode } = verdictOn([run(0, { numPassedTests: 7 }), { code: 0, results: undefined }]);
     expect([lines, exitCode]).toEqual([['The specs were interrupted.', NO_RETRIES, '7 passed, 1 failed'], 1]);
   });
 
   it('does not count tests that were left out by their names', () => {
-    const { lines, exitCode } = verdict([run(0, { numPassedTests: 1, numPendingTests: 9 })], { areChosen: true });
+    const { lines, exitCode } = verdictOn([run(0, { numPassedTests: 1, numPendingTests: 9 })], { filtersByName: true });
     expect([lines, exitCode]).toEqual([[NO_RETRIES, '1 passed, 0 failed'], 0]);
   });
 
@@ -60,7 +63,7 @@ describe('the verdict of npm test', () => {
       { name: 'green.spec.ts', status: 'passed', message: '' },
       { name: 'red.spec.ts', status: 'failed', message: '● a test\nExpected: 4' },
     ];
-    const { lines } = verdict([{ code: 1, results: { ...results({ numFailedTests: 1 }), testResults } }]);
+    const { lines } = verdictOn([{ code: 1, results: { ...results({ numFailedTests: 1 }), testResults } }]);
     expect(lines).toEqual(['✗ red.spec.ts', '● a test', 'Expected: 4', NO_RETRIES, '0 passed, 1 failed']);
   });
 
@@ -69,7 +72,7 @@ describe('the verdict of npm test', () => {
       ...run(0, { numPassedTests: 1 }),
       retries: [retry],
     }));
-    expect(verdict(runs)).toEqual({
+    expect(verdictOn(runs)).toEqual({
       lines: [
         'Rounds retried after a machine stall: 2',
         '  a.spec.ts: late',
@@ -80,7 +83,14 @@ describe('the verdict of npm test', () => {
     });
   });
 
+  it('counts a failed check as one failure', () => {
+    expect(verdict([failure('✗ format'), outcomeOf(run(0, { numPassedTests: 7 }))])).toEqual({
+      lines: ['✗ format', NO_RETRIES, '7 passed, 1 failed'],
+      exitCode: 1,
+    });
+  });
+
   it('names what was skipped', () => {
-    expect(verdict([run(0, { numPassedTests: 1, numPendingTests: 1 })]).lines).toContain('  a skipped test');
+    expect(verdictOn([run(0, { numPassedTests: 1, numPendingTests: 1 })]).lines).toContain('  a skipped test');
   });
 });
