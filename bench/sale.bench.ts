@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Bench, Figures } from './support/bench.js';
 
-const MAIN = fileURLToPath(new URL('../sample-app/main.js', import.meta.url));
+const MAIN = resolve('dist/sample-app/main.js');
 
 interface Run extends Record<'sold' | 'oversold' | 'duplicates' | 'errors' | 'elapsedMs' | 'p99Ms', number> {
   readonly mode: 'locked' | 'unlocked' | 'unguarded';

@@ -1,11 +1,15 @@
 import { randomUUID } from 'node:crypto';
-import Database from 'better-sqlite3';
+import { createRequire } from 'node:module';
+import type BetterSqlite3 from 'better-sqlite3';
 import { Locker } from 'nestjs-locked/core';
 import { lockTableDdl, sqlite } from 'nestjs-locked/typeorm';
 import type { Figures } from './support/bench.js';
 import { type Crowd, type CrowdLog, runCrowd } from './support/crowd.js';
 import { asContestant } from './support/locker.contestant.js';
 import { timePairs } from './support/pairs.js';
+
+// `npm run bench` provides it through NODE_PATH, which `import` ignores.
+const Database = createRequire(import.meta.url)('better-sqlite3') as typeof BetterSqlite3;
 
 export interface Place {
   readonly file: string;

@@ -1,14 +1,20 @@
-// `npm run bench -- <names>`: the benches, against the built package.
-import './support/node-version.mjs';
+// `npm run bench -- <names>`: runs benchmarks against the built package.
+import { rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
 import { build } from './support/build.mjs';
-import { install } from './support/install.mjs';
-import { main, run } from './support/run.mjs';
+import { install, installBetterSqlite3 } from './support/install.mjs';
+import { capture, run } from './support/run.mjs';
+import { main, ROOT } from './support/script.mjs';
+
+/** The `outDir` of bench/tsconfig.json. */
+const OUTPUT = join(ROOT, '.tmp/bench');
 
 await main(async () => {
-  await install({ tools: true });
+  const args = process.argv.slice(2);
+  install('tools/bench');
   await build();
-  const compiled = await run(process.execPath, ['node_modules/typescript/bin/tsc', '-p', 'bench']);
-  if (compiled.code !== 0) return compiled.code;
-  const { code } = await run(process.execPath, ['dist/bench/main.js', ...process.argv.slice(2)]);
-  return code;
+  rmSync(OUTPUT, { recursive: true, force: true });
+  await capture('tsc', ['-p', 'bench', '--noCheck']);
+  symlinkSync(join(ROOT, 'tools/bench/node_modules'), join(OUTPUT, 'node_modules'), 'junction');
+  return await run(process.execPath, [join(OUTPUT, 'bench/main.js'), ...args], { env: installBetterSqlite3() });
 });
