@@ -16,6 +16,7 @@ const CHECKS = {
   'lint and types': ['oxlint'],
   format: ['oxfmt', '--check', '.'],
   imports: ['depcruise', 'lib', 'sample-app'],
+  'public API': ['node', 'scripts/api.mjs'],
 };
 
 const FAULTS = 'test/faults/';
