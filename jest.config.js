@@ -8,6 +8,8 @@ export default {
   testTimeout: 30_000,
   // A process that keeps the modules of every spec stands still for longer and longer to collect its garbage.
   workerIdleMemoryLimit: '512MB',
+  // Disconnecting a socket that is already closed leaves a two-second timer in ioredis. Longer-lived handles are still reported.
+  workerGracefulExitTimeout: 5_000,
   testSequencer: './test/support/jest/sequencer.mjs',
   roots: ['<rootDir>/test'],
   testMatch: ['**/*.spec.ts'],

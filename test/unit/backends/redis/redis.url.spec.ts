@@ -1,14 +1,22 @@
+import { jest } from '@jest/globals';
 import { clientOf } from '../../../../lib/backends/redis/client/redis.url.js';
 import { redis } from '../../../../lib/backends/redis/index.js';
 import * as ioredis from 'ioredis';
 
-/** What a client was made for; nothing is connected, because nobody waits for it. */
+/*
+ * A Sentinel client starts to connect in its constructor. After the failed attempt, ioredis leaves
+ * a two-second timer that keeps the Jest worker alive.
+ */
+beforeAll(() => {
+  jest.spyOn(ioredis.Redis.prototype, 'connect').mockResolvedValue();
+  jest.spyOn(ioredis.Cluster.prototype, 'connect').mockResolvedValue();
+});
+
+afterAll(() => jest.restoreAllMocks());
+
 function madeFrom(url: string): { client: ioredis.Redis | ioredis.Cluster; isCluster: boolean } {
   const { make, isCluster } = clientOf(url, ioredis);
-  const client = make() as unknown as ioredis.Redis | ioredis.Cluster;
-  client.on('error', () => undefined);
-  client.disconnect();
-  return { client, isCluster };
+  return { client: make() as unknown as ioredis.Redis | ioredis.Cluster, isCluster };
 }
 
 function optionsOf(url: string): Record<string, unknown> {
