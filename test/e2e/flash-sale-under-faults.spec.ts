@@ -15,7 +15,7 @@ const {
   SALE_SEED = '1',
 } = process.env;
 
-/** In full: `SALE_BUYERS=20000 SALE_STOCK=1000 SALE_ACCIDENTS=6 node scripts/jest.mjs flash-sale-under-faults`. */
+/** In full: `SALE_BUYERS=20000 SALE_STOCK=1000 SALE_ACCIDENTS=6 npx jest flash-sale-under-faults`. */
 const SCALE: Scale = {
   buyers: Number(SALE_BUYERS),
   stock: Number(SALE_STOCK),

@@ -10,7 +10,7 @@ import { boundOfRounds, rounds, SEED, some } from '../support/rounds.js';
 import { CONTENDED_STORES, type ContendedStore } from '../support/stages/contended.store.js';
 
 const CHILD = join(process.cwd(), 'test/faults/jobs.child.mjs');
-/** `JOB_TICKS=1000 node scripts/jest.mjs test/faults/jobs` for a long look. */
+/** `JOB_TICKS=1000 npx jest test/faults/jobs` for a long look. */
 const TICKS = Number(process.env['JOB_TICKS'] ?? rounds('ticks'));
 const INSTANCES = 4;
 /** How far the clocks of the instances are ahead, in ms. */

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import type { SuiteRunner } from '../../lib/testing/conformance/backend-suite.js';
 
-/** How often tests repeat their work: the first number is for `npm test`, the second one for `npm run test:all`. */
+/** How often tests repeat their work: the first number is the default, the second one for `npm run test:all`. */
 const ROUNDS = {
   /** Holders that are killed on each store. */
   killedHolders: [3, 100],
@@ -72,7 +72,7 @@ export function rounds(what: keyof typeof ROUNDS): number {
   return ROUNDS[what][isWhole ? 1 : 0];
 }
 
-/** How long a test of such rounds may take before it is taken to hang, in ms; `quick` is meant for `npm test`. */
+/** How long a test of such rounds may take before it is taken to hang, in ms; `quick` is the limit with the default rounds. */
 export function boundOfRounds(quick: number): number {
   return isWhole ? 5 * quick : quick;
 }

@@ -15,7 +15,7 @@ export function runsOf(env: NodeJS.ProcessEnv, usual: number): { numRuns: number
 export function assertPassed<T>(spec: string, name: string, details: fc.RunDetails<T>): void {
   if (!details.failed) return;
   const { seed, counterexamplePath: path, numRuns, counterexample, errorInstance } = details;
-  const replay = `MODEL_SEED=${seed} MODEL_PATH=${path ?? ''} node scripts/jest.mjs ${spec} -t '${name}'`;
+  const replay = `MODEL_SEED=${seed} MODEL_PATH=${path ?? ''} npx jest ${spec} -t '${name}'`;
   const smallest = JSON.stringify(counterexample);
   const cause = errorInstance instanceof Error ? errorInstance.message : String(errorInstance);
   throw new Error(`Failed after ${numRuns} runs: ${cause}\nAgain: ${replay}\nTo keep: ${smallest}`, {

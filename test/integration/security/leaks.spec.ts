@@ -3,7 +3,7 @@ import { askUntil } from '../../support/timing/ask-until.js';
 import { type OwnStore, STORE_NAMES, STORES } from './stores.js';
 import { rounds } from '../../support/rounds.js';
 
-/** `LOCKED_LEAK_CYCLES=100000 node scripts/jest.mjs test/integration/security/leaks` for a long look. */
+/** `LOCKED_LEAK_CYCLES=100000 npx jest test/integration/security/leaks` for a long look. */
 const CYCLES = Number(process.env['LOCKED_LEAK_CYCLES'] ?? rounds('leakCycles'));
 /** 1 MB in 100,000 cycles. */
 const MOST_BYTES_PER_CYCLE = 1024 ** 2 / 100_000;

@@ -13,7 +13,7 @@ npm run faults -- --backend redis --fault pause --seed 7 --minutes 1   # one fau
 npm run faults -- --all --report                                       # the whole matrix; generates this page
 \`\`\`
 
-\`npm test\` runs each fault briefly on one backend, and \`npm run test:all\` on every backend it applies to. A failed run prints the
+\`npm run test:faults\` runs each fault briefly on one backend, and \`npm run test:all\` on every backend it applies to. A failed run prints the
 command that repeats it. The harness is in \`test/faults/harness\`.`;
 
 export const METHOD = `## How a run works
@@ -32,7 +32,7 @@ on SQL. Short leases do not exercise this, so F70 to F74 use the default lease o
 
 Each fault starts when a process has just received one key from the queue and still waits for the other. It lasts 1 s longer than the
 provisional grant, and no lease may be lost. The harness also reads the queue on the server. A **handoff** is a grant to a waiter that was
-seen there, after another process held the key. A run with fewer than ${MIN_HANDOFFS} handoffs fails. \`npm test\` includes all of these runs.`;
+seen there, after another process held the key. A run with fewer than ${MIN_HANDOFFS} handoffs fails. \`npm run test:faults\` includes all of these runs.`;
 
 export const RULES = `## Rules
 
