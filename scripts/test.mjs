@@ -16,6 +16,7 @@ const CHECKS = {
   'lint and types': ['oxlint'],
   format: ['oxfmt', '--check', '.'],
   imports: ['depcruise', 'lib', 'sample-app'],
+  'unused code': ['knip', '--no-progress'],
   'public API': ['node', 'scripts/api.mjs'],
 };
 

@@ -43,7 +43,7 @@ export function ourField(run: Run): Readonly<Record<string, Measure>> {
   };
 }
 
-export function controlField(run: Run): Readonly<Record<string, Measure>> {
+function controlField(run: Run): Readonly<Record<string, Measure>> {
   return { 'no lock': (scale) => run({ module: CONTROL, retryMs: 10 }, scale) };
 }
 

@@ -49,7 +49,7 @@ export function startChild<Input>(module: string, work: Work<Input, unknown>, in
   return fork(entry, [module, work.name, JSON.stringify(input)], { serialization: 'advanced' });
 }
 
-export function ended(child: ChildProcess): Promise<void> {
+function ended(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve();
   return new Promise((resolve) =>
     child.once('exit', () => {

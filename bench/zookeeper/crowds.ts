@@ -7,9 +7,9 @@ import { StartingLine } from '../support/starting-line.js';
 import { crowd } from './crowd.work.js';
 import { FOREIGN, foreignCrowd } from './foreign.js';
 
-export const WAIT_MS = 15_000;
+const WAIT_MS = 15_000;
 /** For Java to compile what it runs often, the server too. */
-export const WARM_UP_MS = 6_000;
+const WARM_UP_MS = 6_000;
 
 export interface Crowds {
   readonly processes: number;

@@ -43,6 +43,7 @@ describe('a process that stood still while the store answered', () => {
     const held = await stage.locker().acquire(key, { lease: 60_000 });
     await stage.admin.call('CLIENT', 'PAUSE', String(ANSWER_AFTER_MS), 'ALL');
     const asked = locker.acquire(key, { wait: 2 * ANSWER_AFTER_MS });
+    // oxlint-disable-next-line jest/valid-expect -- awaited below
     const refused = expect(asked).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
     await standStill(15 * ANSWER_AFTER_MS);
     await refused;

@@ -36,7 +36,7 @@ describe('model: any commands to several processes on a store in memory, in any 
   }
 
   test.each(FOUND)('found before: $what', async ({ order, commands: list }) => {
-    for (const kind of Object.keys(KINDS) as Kind[]) await run(kind, order, list);
+    for (const kind of Object.keys(KINDS) as Kind[]) await expect(run(kind, order, list)).resolves.toBeDefined();
   });
 
   test.each([

@@ -42,7 +42,7 @@ describe('redis: an answer that was spoilt on its way', () => {
     return asked as [Promise<Lease>, Promise<Lease>];
   }
 
-  async function isHeldAndGivenBack(lease: Lease): Promise<void> {
+  async function expectHeldAndReleased(lease: Lease): Promise<void> {
     lease.assertHeld();
     expect(await lease.release()).toEqual({ released: true });
   }
@@ -50,12 +50,12 @@ describe('redis: an answer that was spoilt on its way', () => {
   it('fails the call that asked for it, and no other', async () => {
     const [unread, beside] = await ask(0);
     await expect(unread).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown' });
-    await isHeldAndGivenBack(await beside);
+    await expectHeldAndReleased(await beside);
     await askUntil('it is taken back', async () => (await stage.leftovers()).length === 0);
   });
 
   it('is asked for again by who waits, and found', async () => {
-    for (const lease of await Promise.all(await ask(5_000))) await isHeldAndGivenBack(lease);
+    for (const lease of await Promise.all(await ask(5_000))) await expectHeldAndReleased(lease);
   });
 
   it('is no loss of what it was to renew', async () => {
@@ -71,7 +71,7 @@ describe('redis: an answer that was spoilt on its way', () => {
       return Buffer.from(chunk.toString('latin1').replace(DONE, UNREADABLE), 'latin1');
     });
     await askUntil('it is renewed again', () => Promise.resolve(renewals > 1));
-    await isHeldAndGivenBack(lease);
+    await expectHeldAndReleased(lease);
     expect(spoilt).toBe(1);
   });
 });

@@ -64,6 +64,7 @@ describe.each(SQLITE_DRIVER_NAMES)('transactions of one process on SQLite, by %s
       await sell(id)(manager);
       await Promise.all([
         sleep(5).then(() => Promise.reject(new Error('changed my mind'))),
+        // oxlint-disable-next-line jest/valid-expect -- awaited by Promise.all
         sleep(20).then(() => expect(sell(id)(manager)).rejects.toThrow('released')),
       ]);
     });

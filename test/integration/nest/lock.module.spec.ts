@@ -287,6 +287,7 @@ describe('shutdown', () => {
         lease.signal.addEventListener('abort', resolve);
       });
     });
+    // oxlint-disable-next-line jest/valid-expect -- awaited below
     const lost = expect(work).rejects.toMatchObject({ code: 'LOCK_LOST', reason: 'shutdown' });
     await gate.opened;
     await app.close();

@@ -112,7 +112,9 @@ function EventsHandler(): ClassDecorator {
 
 describe('@UseLock takes', () => {
   it('a handler of a class that has others without interceptors', async () => {
-    await (await boot({ controllers: [Both] })).close();
+    const booting = boot({ controllers: [Both] });
+    await expect(booting).resolves.toBeDefined();
+    await (await booting).close();
   });
 });
 

@@ -28,7 +28,7 @@ function base64Inside(shift: number): string[] {
   return [whole, whole.replaceAll('+', '-').replaceAll('/', '_')];
 }
 
-export function shows(text: string, forms: readonly string[] = FORMS): boolean {
+function shows(text: string, forms: readonly string[] = FORMS): boolean {
   return forms.some((form) => text.includes(form));
 }
 

@@ -43,7 +43,7 @@ describe('a credential in the URL of a store never shows', () => {
 
   it(`in ${WELL_FORMED.length} URLs of stores where nobody listens`, async () => {
     const [redis = 0, postgres = 0, mariadb = 0, zookeeper = 0] = await freePorts(4);
-    await nobodyGetsIn({ redis, postgres, mariadb, zookeeper });
+    await expectRefusals({ redis, postgres, mariadb, zookeeper });
   });
 
   it(`in ${WELL_FORMED.length} URLs of stores that refuse the credentials`, async () => {
@@ -52,7 +52,7 @@ describe('a credential in the URL of a store never shows', () => {
     ]);
     try {
       const [redis = 0, postgres = 0, mariadb = 0, zookeeper = 0] = servers.map(({ port }) => port);
-      await nobodyGetsIn({ redis, postgres, mariadb, zookeeper });
+      await expectRefusals({ redis, postgres, mariadb, zookeeper });
     } finally {
       await stopAll(servers);
     }
@@ -65,7 +65,7 @@ describe('a credential in the URL of a store never shows', () => {
   });
 });
 
-async function nobodyGetsIn(ports: Ports): Promise<void> {
+async function expectRefusals(ports: Ports): Promise<void> {
   const tried = await tryAll(WELL_FORMED.map((shape) => shape(ports)));
   // Each was tried in earnest: by hand and by an application.
   expect(tried.filter(({ seen }) => !isLockError(seen['ping']) || !isLockError(seen['acquire']))).toEqual([]);

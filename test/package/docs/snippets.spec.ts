@@ -53,7 +53,7 @@ describe('a snippet that needs no server runs:', () => {
   it.each(runnable.map((program) => [`${program.snippet.page}:${program.snippet.line}`, program] as const))(
     '%s',
     async (_, program) => {
-      await run(program);
+      await expect(run(program)).resolves.toBeUndefined();
     },
   );
 });

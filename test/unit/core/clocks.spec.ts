@@ -152,11 +152,9 @@ describe('clocks that disagree', () => {
       stage = new Stage();
       const lease = await stage.locker.acquire('k');
       stage.clock.sleep(asleepMs);
-      const asked = expect(() => {
-        lease.assertHeld();
-      });
-      if (isHeld) asked.not.toThrow();
-      else asked.toThrow(LockLostError);
+      const assertHeld = () => lease.assertHeld();
+      if (isHeld) expect(assertHeld).not.toThrow();
+      else expect(assertHeld).toThrow(LockLostError);
     }
   });
 

@@ -209,11 +209,9 @@ describe('the end of a lease', () => {
   test('a released lease says so, and is not called lost', async () => {
     const lease = await stage.locker.acquire('k');
     await lease.release();
-    const ask = expect(() => {
-      lease.assertHeld();
-    });
-    ask.toThrow(expect.objectContaining({ code: 'LOCK_USAGE', key: 'k', backend: 'memory' }));
-    ask.toThrow('released already. Do the work before the release.');
+    const assertHeld = () => lease.assertHeld();
+    expect(assertHeld).toThrow(expect.objectContaining({ code: 'LOCK_USAGE', key: 'k', backend: 'memory' }));
+    expect(assertHeld).toThrow('released already. Do the work before the release.');
     expect([lease.state, lease.remainingMs, lease.signal.aborted]).toEqual(['released', 0, false]);
     await stage.clock.advance(60_000);
     expect([lease.state, lease.signal.aborted]).toEqual(['released', false]);

@@ -91,7 +91,7 @@ describe('locks in opposite orders', () => {
       await locker.using(['a', 'b'], () => undefined);
     });
     await nest(locker, ['b', 'c', 'b']);
-    await nest(locker, ['b', 'c']);
+    await expect(nest(locker, ['b', 'c'])).resolves.not.toThrow();
   });
 
   test('what was released, or belongs to others, is not held', async () => {
@@ -99,7 +99,7 @@ describe('locks in opposite orders', () => {
     await locker.using('b', async (lease) => {
       await detached(() => locker.using('a', () => undefined));
       await lease.release();
-      await locker.using('a', () => undefined);
+      expect(await locker.using('a', () => 'granted')).toBe('granted');
     });
   });
 

@@ -171,12 +171,9 @@ describe('options', () => {
   test('no message repeats a long text that was pasted into the wrong place', () => {
     const secret = 'redis://user:hunter2@host/'.repeat(5);
     for (const name of DURATIONS) {
-      try {
-        locker.prepare(nested(name, secret));
-        throw new Error('accepted');
-      } catch (error) {
-        expect((error as Error).message).not.toContain('hunter2');
-      }
+      expect(() => locker.prepare(nested(name, secret))).toThrow(
+        expect.objectContaining({ code: 'LOCK_OPTIONS', message: expect.not.stringContaining('hunter2') }),
+      );
     }
   });
 });

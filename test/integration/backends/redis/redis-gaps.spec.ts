@@ -26,7 +26,7 @@ describe('keys that are left free for clients that poll', () => {
     'a key is free at once that nobody has had for long: %j',
     async (mode) => {
       locks = new Locker(redis({ ...mode, url: server.url, foreignRetry: '10ms' }));
-      for (let i = 0; i < 3; i++) await locks.using('quiet', { wait: 0 }, () => Promise.resolve());
+      for (let i = 0; i < 3; i++) expect(await locks.using('quiet', { wait: 0 }, () => i)).toBe(i);
     },
   );
 

@@ -161,6 +161,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: how it is given', (engine) =
     const proxy = await stage.proxy();
     const backend = typeorm({ url: proxy.url });
     proxy.refuse();
+    // oxlint-disable-next-line jest/valid-expect -- awaited below
     const asked = expect(backend.ping()).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied' });
     await backend.close?.();
     await proxy.heal();

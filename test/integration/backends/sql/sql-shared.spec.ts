@@ -232,7 +232,7 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
     await granted(one!, { key, ...SHARED });
     // Who comes together with the first one is let in anyway.
     await sleep(100);
-    await granted(two!, { key, ...SHARED });
+    await expect(granted(two!, { key, ...SHARED })).resolves.toBeDefined();
     patience.abort();
   });
 

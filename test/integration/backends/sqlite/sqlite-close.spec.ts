@@ -30,6 +30,7 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: close()', (engine) => {
   });
 
   it('refuses what waited while the file was opened', async () => {
+    // oxlint-disable-next-line jest/valid-expect -- awaited below
     const acquiring = expect(backend.acquire(request())).rejects.toMatchObject({ outcome: 'not-applied' });
     await backend.close?.();
     await acquiring;

@@ -103,7 +103,7 @@ describe('sqlite: wake files', () => {
     const woken: string[] = [];
     const listener = ours!.listen('other', () => woken.push('other'));
     for (let round = 0; round < 20; round++)
-      await heard('order', () => {
+      await untilNotified('order', () => {
         theirs!.tell('order');
       });
     expect(woken).toEqual([]);
@@ -120,11 +120,11 @@ describe('sqlite: wake files', () => {
   });
 
   it('are made again when somebody removed their folder', async () => {
-    await heard('order', () => {
+    await untilNotified('order', () => {
       theirs!.tell('order');
     });
-    await heard('order', () => rename(`${file.path}-wake`, `${file.path}-gone`));
-    await heard('order', () => {
+    await untilNotified('order', () => rename(`${file.path}-wake`, `${file.path}-gone`));
+    await untilNotified('order', () => {
       theirs!.tell('order');
     });
   });
@@ -138,7 +138,7 @@ describe('sqlite: wake files', () => {
     nowhere.close();
   });
 
-  function heard(key: string, tell: () => unknown): Promise<void> {
+  function untilNotified(key: string, tell: () => unknown): Promise<void> {
     return new Promise((resolve) => {
       const listener = ours!.listen(key, () => {
         listener.close();

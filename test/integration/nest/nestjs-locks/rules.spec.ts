@@ -54,7 +54,7 @@ describe.each(MARKED_STORES)('the rules of a store of @nestjs/locks, on $name', 
 
     it('gives a key that was released', async () => {
       await tokenOf(one, 'a');
-      await one.release(key, 'a');
+      expect(await one.release(key, 'a')).toBe(true);
       await tokenOf(two, 'b');
     });
 

@@ -51,6 +51,7 @@ describe('many operations at once on one Redis', () => {
   it.each([[[]], [[null]], [[7]]])('an answer that was spoilt on its way ends its call: %j', async (spoilt) => {
     const released = release();
     await turn();
+    // oxlint-disable-next-line jest/valid-expect -- awaited below
     const refusal = expect(released).rejects.toThrow('What Redis answered was spoilt on its way.');
     await server.answer(spoilt);
     await refusal;

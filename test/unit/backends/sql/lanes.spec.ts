@@ -85,6 +85,7 @@ describe('lanes to the lock store', () => {
     const lanes = new Lanes(2, 1_000);
     const busy = start(lanes, 'seeker', 'busy');
     const late = start(lanes, 'seeker', 'late');
+    // oxlint-disable-next-line jest/valid-expect -- awaited below
     const refused = expect(late.done).rejects.toMatchObject({
       code: 'LOCK_BACKEND',
       outcome: 'not-applied',

@@ -22,7 +22,7 @@ export const never = (): Promise<never> => new Promise(() => undefined);
 export const pause = (clock: Clock, ms: number): Promise<void> => new Promise((resolve) => clock.setTimer(resolve, ms));
 
 /** The request never arrives. */
-export const blackhole: Fault = never;
+export const blackhole: Fault = () => never();
 /** Applied; the answer never arrives. */
 export const replyLost: Fault = async (apply) => {
   await apply();
