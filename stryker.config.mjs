@@ -24,7 +24,7 @@ export default {
   maxTestRunnerReuse: 100,
   // For code that runs in circles, not for a machine that is busy; what waits in vain fails its test before.
   timeoutMS: 60_000,
-  ignorePatterns: ['.nodes', '.tmp', 'bench', 'coverage', 'dist', 'docs', 'sample-app', 'tools'],
+  ignorePatterns: ['.nodes', '.tmp', 'bench', 'coverage', 'docs', 'sample-app', 'tools'],
   tempDirName: 'coverage/stryker/sandbox',
   reporters: ['clear-text', 'progress-append-only', 'html', 'json'],
   clearTextReporter: { allowColor: false, reportTests: false },

@@ -5,6 +5,7 @@ import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import Table from 'cli-table3';
 import config from '../stryker.config.mjs';
+import { build } from './support/build.mjs';
 import { install } from './support/install.mjs';
 import { run } from './support/run.mjs';
 import { main, ROOT } from './support/script.mjs';
@@ -17,6 +18,8 @@ await main(async () => {
   setPriority(10);
   rmSync(REPORT, { force: true });
   install('tools/stryker');
+  // Some specs start processes that load the built package.
+  await build();
   const stryker = ['tools/stryker/node_modules/@stryker-mutator/core/bin/stryker.js', 'run', ...process.argv.slice(2)];
   const code = await run(process.execPath, stryker);
   if (!existsSync(REPORT)) return code || 1;

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildForTests } from '../../../scripts/support/build.mjs';
@@ -34,8 +34,8 @@ function sharePreparedData() {
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
 }
 
-/** Unit tests only import sources. Other specs may start processes that load `dist`. */
-function needsBuild({ testPathPatterns: { patterns } }) {
+/** Specs may start processes that load `dist`. To keep them quick, unit tests reuse any existing build. */
+function needsBuild({ rootDir, testPathPatterns: { patterns } }) {
   const onlyUnitTests = patterns.length > 0 && patterns.every((pattern) => pattern.includes('test/unit'));
-  return !onlyUnitTests && !process.env.LOCKED_SKIP_BUILD;
+  return !(onlyUnitTests && existsSync(join(rootDir, 'dist/lib'))) && !process.env.LOCKED_SKIP_BUILD;
 }
