@@ -5,7 +5,7 @@ const LINES_PER_FAILURE = 20;
  * @property {number} passed
  * @property {number} failed
  * @property {string[]} problems lines to print before the total; any problem fails the command
- * @property {string[]} retries one line for each round that was retried after a machine stall
+ * @property {string[]} retries one line for each retry, or run with excused checks, after a machine stall
  */
 
 /** @returns {Outcome} a stage that failed without test results, which counts as one failure */
@@ -47,7 +47,7 @@ export function verdict(outcomes) {
   const [problems, retries] = ['problems', 'retries'].map((field) => outcomes.flatMap((outcome) => outcome[field]));
   const lines = [
     ...problems,
-    `Rounds retried after a machine stall: ${retries.length}`,
+    `Retries and excused checks after a machine stall: ${retries.length}`,
     ...retries.map((retry) => `  ${retry}`),
     `${sum('passed')} passed, ${sum('failed')} failed`,
   ];

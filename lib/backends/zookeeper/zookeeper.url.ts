@@ -6,7 +6,7 @@ const FORM =
   /^zookeeper:\/\/(?:(?<user>[^:@/]*):(?<password>[^@/]*)@)?(?<hosts>[^/?#@]+)(?<chroot>\/[^?#]*)?(?:\?(?<query>[^#]*))?$/i;
 const DEFAULT_PORT = 2181;
 
-export const URL_FORM = 'zookeeper://user:password@host:2181,host:2181/chroot?session=10s';
+const URL_FORM = 'zookeeper://user:password@host:2181,host:2181/chroot?session=10s';
 
 /** What a URL says. */
 export interface ZookeeperTarget {

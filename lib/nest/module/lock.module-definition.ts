@@ -13,7 +13,7 @@ import { LockShutdown } from '../lifecycle/lock.shutdown.js';
 import { LOCKERS, openStores } from './lock.stores.js';
 import { DataSourceTransactions } from './lock.transactions.js';
 
-export const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModuleBuilder<LockModuleOptions>({
+const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModuleBuilder<LockModuleOptions>({
   moduleName: 'Lock',
 })
   .setClassMethodName('forRoot')
@@ -59,3 +59,5 @@ function complete(definition: DynamicModule, extras: LockModuleExtras & LockModu
     exports: names.map(getLocksToken),
   };
 }
+
+export { ConfigurableModuleClass };

@@ -19,7 +19,7 @@ export const ANOTHER_COPY =
   'and let all code of the application either import it or require it.';
 
 /** The LockService that `value` is, or is a Proxy of; `undefined` when it is none of ours, but a mock for example. */
-export let serviceOf: (value: unknown) => LockService | undefined;
+let serviceOf: (value: unknown) => LockService | undefined;
 
 /**
  * The Locker of one store behind an injected LockService; `undefined` when `value` is none of ours. `user` is who asks, for

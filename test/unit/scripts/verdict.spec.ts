@@ -15,7 +15,7 @@ const results = (counts: Record<string, number>) => ({
 
 const run = (code: number, counts: Record<string, number>) => ({ code, results: results(counts) });
 
-const NO_RETRIES = 'Rounds retried after a machine stall: 0';
+const NO_RETRIES = 'Retries and excused checks after a machine stall: 0';
 
 describe('the verdict of npm test', () => {
   it('is green when every test passed', () => {
@@ -74,7 +74,7 @@ describe('the verdict of npm test', () => {
     }));
     expect(verdictOn(runs)).toEqual({
       lines: [
-        'Rounds retried after a machine stall: 2',
+        'Retries and excused checks after a machine stall: 2',
         '  a.spec.ts: late',
         '  b.spec.ts: slow',
         '2 passed, 0 failed',

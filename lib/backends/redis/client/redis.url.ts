@@ -10,7 +10,7 @@ const FORM =
 /** What several hosting services tell people to append: which addresses of a host are looked for, 0 = all. */
 const FAMILY = /^family=([046])$/;
 
-export const URL_FORMS =
+const URL_FORMS =
   'redis://user:password@host:6379/0, rediss://… (TLS), redis+sentinel://host:26379,host:26379/master-name/0, ' +
   'redis+cluster://host:6379,host:6379';
 
