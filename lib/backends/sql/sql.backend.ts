@@ -35,10 +35,11 @@ export class SqlBackend implements LockBackend {
     this.name = dialect.name;
   }
 
-  /** Short leases stay out of the queue. Its grant lasts 2.5 s, so a dead holder would keep the key for longer than its lease. */
-  keepsPlaces(leaseMs: number): boolean {
-    return this.#hasQueue && leaseMs > GRANT_MS;
-  }
+  /**
+   * Short leases stay out of the queue, because its provisional grant would outlast them. This is an arrow function, so that it also
+   * works on a wrapper that inherits from this backend with `Object.create`.
+   */
+  readonly keepsPlaces = (leaseMs: number): boolean => this.#hasQueue && leaseMs > GRANT_MS;
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {
     const { key, owner, turns, leaseMs } = request;

@@ -113,7 +113,7 @@ describe('TLS: certificates are verified unless somebody says otherwise', () => 
     });
     try {
       const lockOnce = `
-        import { openStore } from './test/support/open-store.mjs';
+        import { openStore } from './test/support/processes/open-store.mjs';
         const store = await openStore(process.argv[1]);
         await store.ping();
         await store.close();

@@ -1,0 +1,42 @@
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../timing/retry-on-stall.js';
+import { flashSale, SALE_BOUND_MS } from './flash-sale.js';
+
+export const SMALL = ['--buyers', '300', '--stock', '30', '--workers', '2', '--json'];
+
+/** The timeout of a test that runs a sale, including its retries and its servers. */
+export const BOUND_MS = MAX_ATTEMPTS * SALE_BOUND_MS + 60_000;
+
+/** A shorter delay can neither end the shop's lease (2 s) nor exhaust a buyer's wait timeout (5 s). */
+const FATAL_DELAY_MS = 1_000;
+
+/** Gives the enclosing `describe` block a temporary folder, and functions that run the flash sale in it. */
+export function useSale() {
+  let folder: string;
+
+  beforeAll(async () => {
+    folder = await mkdtemp(join(tmpdir(), 'flash-sale-spec-'));
+  });
+
+  afterAll(() => rm(folder, { recursive: true, force: true }));
+
+  const sale = (...args: string[]) => flashSale(folder, args);
+
+  const saleInTime = (...args: string[]) =>
+    retryOnStall(async () => {
+      const ended = await sale(...args);
+      const [, locked] = ended.runs();
+      const { sold = NaN, left = NaN, errors = NaN, staleWrites = [] } = locked ?? {};
+      expect(locked).toMatchObject({ oversold: 0, duplicates: 0 });
+      expect(sold + left).toBe(Number(args[args.indexOf('--stock') + 1]));
+      expect(staleWrites).not.toContain('written');
+      // The order of a stopped worker is expected to fail.
+      const failed = errors - staleWrites.length;
+      if (failed > 0) throw new TimingFailure(`${failed} orders failed with the lock`, { delayMs: FATAL_DELAY_MS });
+      return ended;
+    });
+
+  return { sale, saleInTime, leftoverFiles: () => readdir(folder) };
+}
