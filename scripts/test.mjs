@@ -22,7 +22,7 @@ const CHECKS = {
 
 const FAULTS = 'test/faults/';
 /** With all rounds, each spec in these folders keeps every core busy, so they run one at a time. */
-const CPU_BOUND = ['test/faults/harness/', 'test/e2e/'];
+const CPU_BOUND = ['test/faults/harness/', 'test/faults/samples/', 'test/e2e/'];
 /** Specs that only `test:all` runs. */
 const ONLY_IN_ALL = [
   'old-drivers.spec.ts', // Installs old versions of all drivers.

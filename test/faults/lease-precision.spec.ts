@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { loadBackend } from '../../../lib/backends/backend.loader.js';
-import { type Hold, isBusy, type LockBackend } from '../../../lib/core/contract/backend.js';
-import { LEASING_STORES, type LeasingStore } from '../../support/stages/contended.store.js';
-import { request } from '../../support/stages/sqlite.lock-file.js';
+import { loadBackend } from '../../lib/backends/backend.loader.js';
+import { type Hold, isBusy, type LockBackend } from '../../lib/core/contract/backend.js';
+import { LEASING_STORES, type LeasingStore } from '../support/stages/contended.store.js';
+import { request } from '../support/stages/sqlite.lock-file.js';
 
 const SECOND_MS = 1_000;
 /** Of what is told in whole ms. */

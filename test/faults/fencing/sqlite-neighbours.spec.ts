@@ -6,7 +6,15 @@ import { fenceTableDdl } from '../../../lib/fencing/index.js';
 import { askUntil } from '../../support/timing/ask-until.js';
 import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
 import { SQLITE_DRIVER_NAMES } from '../../support/clients/sqlite-engines.js';
-import { FencedStage, newLocker, rivals, sell, sold, someStock, Stock } from './fenced.stage.js';
+import {
+  FencedStage,
+  newLocker,
+  rivals,
+  sell,
+  sold,
+  someStock,
+  Stock,
+} from '../../integration/fencing/fenced.stage.js';
 
 const RUNS = 1_000;
 const AT_ONCE = 20;

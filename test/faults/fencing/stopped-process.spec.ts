@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
-import { FencedStage, newLocker, sell, sold, someStock } from './fenced.stage.js';
+import { FencedStage, newLocker, sell, sold, someStock } from '../../integration/fencing/fenced.stage.js';
 
 const LEASE_MS = 2_000;
 
@@ -25,7 +25,7 @@ describe.each(['postgres', 'mariadb'] as const)(
       const dataSource = await stage.open();
       const { id, key } = await someStock(dataSource);
       child = fork(
-        join(process.cwd(), 'test/integration/fencing/stopped-process.child.mjs'),
+        join(process.cwd(), 'test/faults/fencing/stopped-process.child.mjs'),
         [engine, stage.url, key, `${LEASE_MS}ms`],
         {
           execArgv: [],

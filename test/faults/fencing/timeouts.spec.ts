@@ -5,7 +5,7 @@ import { Locker } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { startHandoffStage } from '../../support/stages/handoff.stage.js';
 import { storeOf } from '../../support/clients/store-of.js';
-import { FencedStage, sell, sold, someStock } from './fenced.stage.js';
+import { FencedStage, sell, sold, someStock } from '../../integration/fencing/fenced.stage.js';
 
 const LONG = { lease: '60s', wait: '60s' } as const;
 

@@ -64,7 +64,7 @@ export const ELSEWHERE: readonly Elsewhere[] = [
   {
     id: 'F61',
     what: 'thousands of keys are locked in sequence',
-    specs: onAll('test/integration/security/leaks.spec.ts'),
+    specs: onAll('test/faults/security/leaks.spec.ts'),
   },
   {
     id: 'F62',

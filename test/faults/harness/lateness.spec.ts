@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
-import { seeded } from '../random.js';
-import { askUntil } from '../timing/ask-until.js';
-import { EchoStage, overhear, say } from './echo.stage.js';
-import { bandwidth, latency, packetLoss, slicer, slowClose } from './toxics.js';
+import { seeded } from '../../support/random.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { EchoStage, overhear, say } from '../../support/proxy/echo.stage.js';
+import { bandwidth, latency, packetLoss, slicer, slowClose } from '../../support/proxy/toxics.js';
 
 describe('toxics that make things late', () => {
   let stage: EchoStage;

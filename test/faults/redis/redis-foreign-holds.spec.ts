@@ -1,12 +1,12 @@
 import { Redis } from 'ioredis';
-import { askUntil } from '../../../support/timing/ask-until.js';
-import type { ClientSettings, LockProcess } from '../../../support/lock-clients/lock-process.js';
-import { LockProcesses } from '../../../support/lock-clients/lock-processes.js';
-import { monitorRedis } from '../../../support/clients/monitor-redis.js';
-import { oneEach } from '../../../support/rounds.js';
-import { withSchedulerDelay } from '../../../support/timing/scheduler-delay.js';
-import { type Server, startServer } from '../../../support/servers/start-server.js';
-import { untilHeard } from '../../../support/clients/until-heard.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import type { ClientSettings, LockProcess } from '../../support/lock-clients/lock-process.js';
+import { LockProcesses } from '../../support/lock-clients/lock-processes.js';
+import { monitorRedis } from '../../support/clients/monitor-redis.js';
+import { oneEach } from '../../support/rounds.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { type Server, startServer } from '../../support/servers/start-server.js';
+import { untilHeard } from '../../support/clients/until-heard.js';
 
 const FOREIGNERS: readonly Omit<ClientSettings, 'url'>[] = [
   { client: 'redlock', retryMs: 50 },

@@ -1,7 +1,7 @@
-import type { ClientSettings, Demand } from '../../../support/lock-clients/lock-process.js';
-import { LockProcesses } from '../../../support/lock-clients/lock-processes.js';
-import { rounds, some } from '../../../support/rounds.js';
-import { type Server, startServer } from '../../../support/servers/start-server.js';
+import type { ClientSettings, Demand } from '../../support/lock-clients/lock-process.js';
+import { LockProcesses } from '../../support/lock-clients/lock-processes.js';
+import { rounds, some } from '../../support/rounds.js';
+import { type Server, startServer } from '../../support/servers/start-server.js';
 
 const RETRY_MS = 50;
 /** By so much a try of theirs may come late on a busy machine. */

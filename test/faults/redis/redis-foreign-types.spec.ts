@@ -1,8 +1,8 @@
 import { Redis } from 'ioredis';
-import { redis, type RedisLockOptions } from '../../../../lib/backends/redis/index.js';
-import { LockBackendError, Locker } from '../../../../lib/core/index.js';
-import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
-import { withSchedulerDelay } from '../../../support/timing/scheduler-delay.js';
+import { redis, type RedisLockOptions } from '../../../lib/backends/redis/index.js';
+import { LockBackendError, Locker } from '../../../lib/core/index.js';
+import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 
 /** Puts something under the name that is no string. Redisson's locks are hashes: client and thread, how often it holds. */
 const KINDS: Readonly<Record<string, (admin: Redis, name: string) => Promise<unknown>>> = {

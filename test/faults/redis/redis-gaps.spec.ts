@@ -1,9 +1,9 @@
 import { Redis } from 'ioredis';
-import { redis, type RedisLockOptions } from '../../../../lib/backends/redis/index.js';
-import { Locker } from '../../../../lib/core/index.js';
-import { askUntil } from '../../../support/timing/ask-until.js';
-import { withSchedulerDelay } from '../../../support/timing/scheduler-delay.js';
-import { type Server, startServer } from '../../../support/servers/start-server.js';
+import { redis, type RedisLockOptions } from '../../../lib/backends/redis/index.js';
+import { Locker } from '../../../lib/core/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { type Server, startServer } from '../../support/servers/start-server.js';
 
 describe('keys that are left free for clients that poll', () => {
   let server: Server;

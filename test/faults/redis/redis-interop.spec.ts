@@ -1,9 +1,9 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ClientSettings } from '../../../support/lock-clients/lock-process.js';
-import { LockProcesses } from '../../../support/lock-clients/lock-processes.js';
-import { type Server, startServer } from '../../../support/servers/start-server.js';
+import type { ClientSettings } from '../../support/lock-clients/lock-process.js';
+import { LockProcesses } from '../../support/lock-clients/lock-processes.js';
+import { type Server, startServer } from '../../support/servers/start-server.js';
 
 const WORKERS = 2;
 const TIMES = 20;

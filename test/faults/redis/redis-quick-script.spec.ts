@@ -1,9 +1,9 @@
 import { Redis } from 'ioredis';
-import { SOURCE } from '../../../../lib/backends/redis/lua/lock.script.js';
-import { QUICK_SOURCE } from '../../../../lib/backends/redis/lua/quick.script.js';
-import { seeded } from '../../../support/random.js';
-import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
-import { rounds, SEED } from '../../../support/rounds.js';
+import { SOURCE } from '../../../lib/backends/redis/lua/lock.script.js';
+import { QUICK_SOURCE } from '../../../lib/backends/redis/lua/quick.script.js';
+import { seeded } from '../../support/random.js';
+import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
+import { rounds, SEED } from '../../support/rounds.js';
 
 /** The clock of the server, as the test sets it. */
 const CLOCK = "redis.call('TIME')";

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
-import { type LockBackend, Locker } from '../../../../lib/core/index.js';
-import { redis } from '../../../../lib/backends/redis/index.js';
-import { ADMIN, type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
-import { askUntil } from '../../../support/timing/ask-until.js';
+import { type LockBackend, Locker } from '../../../lib/core/index.js';
+import { redis } from '../../../lib/backends/redis/index.js';
+import { ADMIN, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
+import { askUntil } from '../../support/timing/ask-until.js';
 
 describe('redis with minReplicas', () => {
   let master: RedisServer;

@@ -2,11 +2,11 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { type CacheRun, FRESH_MS } from '../../sample-app/demos/cache/report.js';
-import { flashSale as npmStart, SALE_BOUND_MS } from '../support/processes/flash-sale.js';
-import { startRedis } from '../support/servers/redis-server.js';
-import { some } from '../support/rounds.js';
-import { startSqlServer } from '../support/servers/sql-server.js';
+import { type CacheRun, FRESH_MS } from '../../../sample-app/demos/cache/report.js';
+import { flashSale as npmStart, SALE_BOUND_MS } from '../../support/processes/flash-sale.js';
+import { startRedis } from '../../support/servers/redis-server.js';
+import { some } from '../../support/rounds.js';
+import { startSqlServer } from '../../support/servers/sql-server.js';
 
 const REQUESTS = 500;
 

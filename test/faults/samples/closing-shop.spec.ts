@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runNode } from '../support/processes/run-node.js';
+import { runNode } from '../../support/processes/run-node.js';
 
 it('a shop of the sample that closes while a worker is replaced leaves no process behind', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'closing-shop-'));
@@ -11,7 +11,7 @@ it('a shop of the sample that closes while a worker is replaced leaves no proces
     LOCK_URL: `sqlite:${join(folder, 'locks.db')}`,
   };
   try {
-    const { code, output } = await runNode(['test/e2e/closing-shop.child.mjs'], { env });
+    const { code, output } = await runNode(['test/faults/samples/closing-shop.child.mjs'], { env });
     expect({ code, output }).toEqual({ code: 0, output: 'closed\n' });
   } finally {
     await rm(folder, { recursive: true, force: true });

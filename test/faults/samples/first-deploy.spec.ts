@@ -1,5 +1,5 @@
-import { runNode } from '../support/processes/run-node.js';
-import { type SqlServer, startPostgres } from '../support/servers/sql-server.js';
+import { runNode } from '../../support/processes/run-node.js';
+import { type SqlServer, startPostgres } from '../../support/servers/sql-server.js';
 
 const PROCESSES = 3;
 
@@ -11,7 +11,7 @@ describe('the first deploy to an empty PostgreSQL, where each process runs the m
   afterEach(() => server.stop());
 
   const start = (migrates: 'yes' | 'no'): ReturnType<typeof runNode> =>
-    runNode(['test/e2e/first-deploy.child.mjs', server.adminUrl, migrates]);
+    runNode(['test/faults/samples/first-deploy.child.mjs', server.adminUrl, migrates]);
 
   it('all start, although the locks look for their table before it is there', async () => {
     const ends = await Promise.all(Array.from({ length: PROCESSES }, () => start('yes')));

@@ -1,8 +1,8 @@
-import { BOUND_MS, SMALL, useSale } from '../support/processes/sale.fixture.js';
-import { some } from '../support/rounds.js';
-import { startRedis } from '../support/servers/redis-server.js';
-import { startSqlServer } from '../support/servers/sql-server.js';
-import { ZookeeperServer } from '../support/servers/zookeeper-server.js';
+import { BOUND_MS, SMALL, useSale } from '../../support/processes/sale.fixture.js';
+import { some } from '../../support/rounds.js';
+import { startRedis } from '../../support/servers/redis-server.js';
+import { startSqlServer } from '../../support/servers/sql-server.js';
+import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 
 /** Enough for every worker to sell some. */
 const SOME_EACH = ['--buyers', '300', '--stock', '120', '--workers', '2', '--json'];

@@ -2,9 +2,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
-import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
-import { isWhole, rounds, some } from '../support/rounds.js';
-import type { SaleRun } from '../support/processes/flash-sale.js';
+import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
+import { isWhole, rounds, some } from '../../support/rounds.js';
+import type { SaleRun } from '../../support/processes/flash-sale.js';
 import { SALE_STORES, type SaleStoreKind } from './sale.stores.js';
 import { boundOf, type Scale, sellUnderFaults, type SaleUnderFaults } from './sale.under-faults.js';
 

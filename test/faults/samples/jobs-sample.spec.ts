@@ -2,9 +2,9 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import type { Results } from '../../sample-app/demos/jobs/result.js';
-import { flashSale as npmStart, SALE_BOUND_MS } from '../support/processes/flash-sale.js';
-import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
+import type { Results } from '../../../sample-app/demos/jobs/result.js';
+import { flashSale as npmStart, SALE_BOUND_MS } from '../../support/processes/flash-sale.js';
+import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 
 /** With the fewest ticks an instance is killed at one, and another one stopped at one. */
 const TICKS = 4;

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import type { OwnServer } from '../support/servers/own-server.js';
-import { startRedis } from '../support/servers/redis-server.js';
-import { ShopDatabase } from '../support/clients/shop-database.js';
-import type { SqlEngine } from '../support/servers/sql-engines.js';
-import { startSqlServer } from '../support/servers/sql-server.js';
-import { ZookeeperServer } from '../support/servers/zookeeper-server.js';
+import type { OwnServer } from '../../support/servers/own-server.js';
+import { startRedis } from '../../support/servers/redis-server.js';
+import { ShopDatabase } from '../../support/clients/shop-database.js';
+import type { SqlEngine } from '../../support/servers/sql-engines.js';
+import { startSqlServer } from '../../support/servers/sql-server.js';
+import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 
 /** Where a sale has its locks and its orders. */
 export interface SaleStore {

@@ -1,7 +1,7 @@
-import { askUntil } from '../support/timing/ask-until.js';
-import { flashSale, type SaleRun } from '../support/processes/flash-sale.js';
-import { seeded } from '../support/random.js';
-import type { Books } from '../support/clients/shop-database.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { flashSale, type SaleRun } from '../../support/processes/flash-sale.js';
+import { seeded } from '../../support/random.js';
+import type { Books } from '../../support/clients/shop-database.js';
 import type { SaleStore } from './sale.stores.js';
 
 export interface Scale {

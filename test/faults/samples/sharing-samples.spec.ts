@@ -2,10 +2,10 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import type { LimitRun } from '../../sample-app/demos/limit/report.js';
-import type { SyncRun } from '../../sample-app/demos/sync/report.js';
-import { flashSale as npmStart, SALE_BOUND_MS } from '../support/processes/flash-sale.js';
-import { some } from '../support/rounds.js';
+import type { LimitRun } from '../../../sample-app/demos/limit/report.js';
+import type { SyncRun } from '../../../sample-app/demos/sync/report.js';
+import { flashSale as npmStart, SALE_BOUND_MS } from '../../support/processes/flash-sale.js';
+import { some } from '../../support/rounds.js';
 import { SALE_STORES, type SaleStoreKind } from './sale.stores.js';
 
 const REQUESTS = 200;

@@ -1,6 +1,6 @@
 import { askUntil } from '../../support/timing/ask-until.js';
 import { runNode } from '../../support/processes/run-node.js';
-import { STORE_NAMES, STORES } from './stores.js';
+import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
 
 interface Report {
   readonly refused: string;
@@ -15,7 +15,7 @@ interface Report {
 const WITHIN_MS = 1_000;
 
 async function closeAppOn(url: string): Promise<Report> {
-  const { code, output } = await runNode(['test/integration/security/exit.child.mjs', url]);
+  const { code, output } = await runNode(['test/faults/security/exit.child.mjs', url]);
   if (code !== 0) throw new Error(`The process ended with ${code}. It said:\n${output}`);
   return JSON.parse(output.trim().split('\n').at(-1) ?? '') as Report;
 }

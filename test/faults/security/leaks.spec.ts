@@ -1,6 +1,6 @@
 import { runNode } from '../../support/processes/run-node.js';
 import { askUntil } from '../../support/timing/ask-until.js';
-import { type OwnStore, STORE_NAMES, STORES } from './stores.js';
+import { type OwnStore, STORE_NAMES, STORES } from '../../integration/security/stores.js';
 import { rounds } from '../../support/rounds.js';
 
 /** `LOCKED_LEAK_CYCLES=100000 npx jest test/integration/security/leaks` for a long look. */
@@ -29,7 +29,7 @@ interface Report {
 
 async function cyclesOn(url: string): Promise<Report> {
   const bounds = [String(CYCLES), String(MOST_BYTES_PER_CYCLE)];
-  const { code, output } = await runNode([...STEADY_HEAP, 'test/integration/security/leaks.child.mjs', url, ...bounds]);
+  const { code, output } = await runNode([...STEADY_HEAP, 'test/faults/security/leaks.child.mjs', url, ...bounds]);
   if (code !== 0) throw new Error(`The process ended with ${code}. It said:\n${output}`);
   return JSON.parse(output.trim().split('\n').at(-1) ?? '') as Report;
 }

@@ -5,7 +5,7 @@ import { connected } from '../../support/clients/connected.js';
 import { boundOfRounds, rounds } from '../../support/rounds.js';
 import { seeded } from '../../support/random.js';
 import { askUntil } from '../../support/timing/ask-until.js';
-import { type OwnStore, STORES } from './stores.js';
+import { type OwnStore, STORES } from '../../integration/security/stores.js';
 
 /** For each store, of every kind; `LOCKED_FLIPS=5000` for a long look. */
 const FLIPS = Number(process.env['LOCKED_FLIPS'] ?? rounds('spoiltAnswers'));

@@ -4,8 +4,8 @@ import { type AcquireRequest, type LockBackend, lockChannels, Locker } from '../
 import { hear } from '../../support/hear.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { spills } from './canary.js';
-import { STORE_NAMES, STORES } from './stores.js';
+import { spills } from '../../integration/security/canary.js';
+import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
 
 /** Short, and still held on a machine that stands still for a moment. */
 const LEASE = { lease: 3_000 } as const;

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { typeorm } from '../../../../lib/backends/typeorm/index.js';
-import { SqlStage } from '../../../support/stages/sql.stage.js';
-import { granted } from '../../../support/stages/sqlite.lock-file.js';
+import { typeorm } from '../../../lib/backends/typeorm/index.js';
+import { SqlStage } from '../../support/stages/sql.stage.js';
+import { granted } from '../../support/stages/sqlite.lock-file.js';
 
 const WISH = { key: 'catalog', mode: 'shared', leaseMs: 60_000 } as const;
 

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { GRANT_MS } from '../../../../lib/backends/sql/table/lock-row.js';
-import { type Lease, LockError, type Locker } from '../../../../lib/core/index.js';
-import { connected } from '../../../support/clients/connected.js';
-import { latency } from '../../../support/proxy/toxics.js';
-import { type Engine, SqlStage } from '../../../support/stages/sql.stage.js';
+import { GRANT_MS } from '../../../lib/backends/sql/table/lock-row.js';
+import { type Lease, LockError, type Locker } from '../../../lib/core/index.js';
+import { connected } from '../../support/clients/connected.js';
+import { latency } from '../../support/proxy/toxics.js';
+import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
 
 const LEASE_MS = 20_000;
 const SHORT_MS = 1_000;

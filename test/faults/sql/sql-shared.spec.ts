@@ -1,15 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isGrant, type LockTable } from '../../../../lib/backends/sql/table/lock-table.js';
-import { firstSharer, Sharers } from '../../../../lib/backends/sql/shared-locks/sharers.js';
-import { type AcquireRequest, isBusy, type LockBackend, Locker } from '../../../../lib/core/index.js';
-import { askUntil } from '../../../support/timing/ask-until.js';
-import { COUNTER, countAndRead, READER } from '../../../support/processes/count-together.js';
-import { assertInTime, retryOnStall } from '../../../support/timing/retry-on-stall.js';
-import { boundOfRounds, oneEach, rounds } from '../../../support/rounds.js';
-import { withSchedulerDelay } from '../../../support/timing/scheduler-delay.js';
-import { SHARED_STORE_NAMES, SHARED_STORES, type SharedStore } from '../shared.stores.js';
-import { granted, request } from '../../../support/stages/sqlite.lock-file.js';
+import { isGrant, type LockTable } from '../../../lib/backends/sql/table/lock-table.js';
+import { firstSharer, Sharers } from '../../../lib/backends/sql/shared-locks/sharers.js';
+import { type AcquireRequest, isBusy, type LockBackend, Locker } from '../../../lib/core/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { COUNTER, countAndRead, READER } from '../../support/processes/count-together.js';
+import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
+import { boundOfRounds, oneEach, rounds } from '../../support/rounds.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { SHARED_STORE_NAMES, SHARED_STORES, type SharedStore } from '../../integration/backends/shared.stores.js';
+import { granted, request } from '../../support/stages/sqlite.lock-file.js';
 
 const LEASE_MS = 60_000;
 const SHARED = { mode: 'shared' } as const;

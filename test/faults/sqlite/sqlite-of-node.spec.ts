@@ -1,14 +1,16 @@
-import { installNode } from '../../../../scripts/support/other-node.mjs';
-import { nodeSqlite } from '../../../../lib/backends/sql/sqlite/engines/node-sqlite.engine.js';
-import { runNode } from '../../../support/processes/run-node.js';
-import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
+import { installNode } from '../../../scripts/support/other-node.mjs';
+import { nodeSqlite } from '../../../lib/backends/sql/sqlite/engines/node-sqlite.engine.js';
+import { runNode } from '../../support/processes/run-node.js';
+import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 
 /** What a lock file must do, whoever opens it. */
 const SPECS = [
-  ...['sqlite.spec', 'sqlite-close', 'sqlite-keys', 'sqlite-options', 'sqlite-purge', 'sqlite-waiting'].map(
+  ...['sqlite.spec', 'sqlite-close', 'sqlite-keys', 'sqlite-options', 'sqlite-purge'].map(
     (name) => `test/integration/backends/sqlite/${name}`,
   ),
-  ...['sqlite/sqlite-aftermath', 'sqlite/sqlite-full', 'threads'].map((name) => `test/faults/${name}`),
+  ...['sqlite/sqlite-waiting', 'sqlite/sqlite-aftermath', 'sqlite/sqlite-full', 'threads'].map(
+    (name) => `test/faults/${name}`,
+  ),
 ];
 
 describe('the SQLite in Node itself', () => {

@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { WakeFiles } from '../../../../lib/backends/sql/sqlite/wake-files.js';
-import { Contender } from '../../../support/processes/contender.js';
-import { withSchedulerDelay } from '../../../support/timing/scheduler-delay.js';
-import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
-import { LockFile, granted, request } from '../../../support/stages/sqlite.lock-file.js';
+import { WakeFiles } from '../../../lib/backends/sql/sqlite/wake-files.js';
+import { Contender } from '../../support/processes/contender.js';
+import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
+import { LockFile, granted, request } from '../../support/stages/sqlite.lock-file.js';
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: waiters are woken', (engine) => {
   const ROUNDS = 200;

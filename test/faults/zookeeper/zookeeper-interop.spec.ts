@@ -1,12 +1,12 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ClientSettings, LockProcess } from '../../../support/lock-clients/lock-process.js';
-import { LockProcesses } from '../../../support/lock-clients/lock-processes.js';
-import { askUntil } from '../../../support/timing/ask-until.js';
-import { ZookeeperAdmin } from '../../../support/clients/zookeeper-admin.js';
-import { ZookeeperServer } from '../../../support/servers/zookeeper-server.js';
-import { boundOfRounds, rounds } from '../../../support/rounds.js';
+import type { ClientSettings, LockProcess } from '../../support/lock-clients/lock-process.js';
+import { LockProcesses } from '../../support/lock-clients/lock-processes.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
+import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
+import { boundOfRounds, rounds } from '../../support/rounds.js';
 
 const RUNS = rounds('foreignRounds');
 const MOST_RUNS = 10;

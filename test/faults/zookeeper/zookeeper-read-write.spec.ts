@@ -1,11 +1,11 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { askUntil } from '../../../support/timing/ask-until.js';
-import { LockProcess } from '../../../support/lock-clients/lock-process.js';
-import { boundOfRounds, rounds } from '../../../support/rounds.js';
-import { ZookeeperAdmin } from '../../../support/clients/zookeeper-admin.js';
-import { ZookeeperServer } from '../../../support/servers/zookeeper-server.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { LockProcess } from '../../support/lock-clients/lock-process.js';
+import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
+import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 
 const RUNS = rounds('foreignRounds');
 const MOST_RUNS = 10;

@@ -25,7 +25,7 @@ export function sqliteDriver(name: SqliteDriverName = DEFAULT_SQLITE_DRIVER): ty
   return (name === 'libsql' ? Libsql : require(name)) as typeof BetterSqlite3;
 }
 
-/** Node 20 has none of its own; `test/integration/backends/sqlite/sqlite-of-node.spec.ts` runs what is missing here. */
+/** Node 20 has none of its own; `test/faults/sqlite/sqlite-of-node.spec.ts` runs what is missing here. */
 export const SQLITE_ENGINES: readonly SqliteEngineName[] = nodeSqlite()
   ? [...SQLITE_DRIVER_NAMES, 'node:sqlite']
   : SQLITE_DRIVER_NAMES;

@@ -3,6 +3,7 @@ import Sequencer from '@jest/test-sequencer';
 /** Folders whose specs start many processes and servers. */
 const LONG = [
   'faults/harness',
+  'faults/samples',
   'e2e',
   'integration/security',
   'faults',
