@@ -90,7 +90,7 @@ export class Acquirer {
   async #tryTogether(keys: readonly string[], trial: Settings, mayJoin: boolean): Promise<LiveLease[] | undefined> {
     const tries = await Promise.allSettled(keys.map(async (key) => await this.enter(key, trial, mayJoin)));
     const leases = tries.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
-    if (leases.length === keys.length && leases.every((lease) => lease.findLoss() === undefined)) return leases;
+    if (leases.length === keys.length && leases.every((lease) => lease.isSafe)) return leases;
     await returnUnused(leases);
     return undefined;
   }

@@ -48,7 +48,9 @@ function end(lease: LiveLease, { awaitRelease }: Settings): Promise<LiveLease | 
       return undefined;
     },
   );
-  return isAwaited ? ended : Promise.resolve(lease.findLoss() && lease);
+  if (isAwaited) return ended;
+  const loss = (): LiveLease | undefined => lease.findLoss() && lease;
+  return lease.verify()?.then(loss) ?? Promise.resolve(loss());
 }
 
 /** For who did the work, and had lost a lease meanwhile. */

@@ -18,9 +18,11 @@ export abstract class BaseLease implements LiveLease {
   abstract readonly remainingMs: number;
   abstract readonly lengthMs: number;
   abstract readonly isStale: boolean;
+  abstract readonly isSafe: boolean;
   abstract readonly lostReason: LostReason | undefined;
   protected ended = false;
   protected isUnused = false;
+  #isEnding = false;
   #siblings: Siblings | undefined;
   #release: Promise<ReleaseResult> | undefined;
 
@@ -41,11 +43,16 @@ export abstract class BaseLease implements LiveLease {
 
   abstract assertHeld(): void;
   abstract findLoss(): LostReason | undefined;
+  abstract verify(): Promise<void> | undefined;
   /** The actual end; called once. */
   protected abstract end(): Promise<ReleaseResult>;
 
   get isLive(): boolean {
     return !this.ended && this.state !== 'lost';
+  }
+
+  get isJoinable(): boolean {
+    return !this.#isEnding && this.isLive;
   }
 
   get isShared(): boolean {
@@ -70,7 +77,7 @@ export abstract class BaseLease implements LiveLease {
         'The work that has joined this lease would wait for its own end. Release it outside of that work.';
       return Promise.reject(new LockUsageError(message, { key: this.storeKey, backend: this.backend }));
     }
-    return (this.#release ??= this.#siblings ? this.#endAfterSiblings(this.#siblings) : this.end());
+    return (this.#release ??= this.#siblings ? this.#endAfterSiblings(this.#siblings) : this.#verifyAndEnd());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -98,7 +105,14 @@ export abstract class BaseLease implements LiveLease {
   async #endAfterSiblings(siblings: Siblings): Promise<ReleaseResult> {
     // Others may join between the end of the last one and this line.
     while (!siblings.isIdle) await siblings.idle();
-    return await this.end();
+    return await this.#verifyAndEnd();
+  }
+
+  #verifyAndEnd(): Promise<ReleaseResult> {
+    this.#isEnding = true;
+    // No work has run in an unused lease, so it is released immediately even if it has expired.
+    const verifying = this.isUnused ? undefined : this.verify();
+    return verifying ? verifying.then(() => this.end()) : this.end();
   }
 
   protected usageError(): LockUsageError {

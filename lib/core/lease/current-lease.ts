@@ -26,7 +26,7 @@ export function leasesAround(): LeaseScope | undefined {
 
 /** The live lease on this key of this locker that the running work holds, if any. */
 export function findOwnLease(locker: object, storeKey: string): LiveLease | undefined {
-  return find((scope) => scope.locker === locker && scope.lease.storeKey === storeKey && scope.lease.isLive);
+  return find((scope) => scope.locker === locker && scope.lease.storeKey === storeKey && scope.lease.isJoinable);
 }
 
 /** Whether the running work takes part in `lease` by having joined it, at whatever depth. */

@@ -130,22 +130,11 @@ export class HeldLease extends BaseLease {
     return this.lostReason;
   }
 
+  verify(): Promise<void> | undefined {
+    return this.isSafe || this.ended ? undefined : this.#kept.verify();
+  }
+
   protected end(): Promise<ReleaseResult> {
-    // No work has run in an unused lease, so it can be released immediately even if it has expired.
-    if (this.isUnused || this.isSafe || this.ended) return this.#release();
-    return this.#verifyAndRelease();
-  }
-
-  /** The machine may have slept past the deadline. Only the backend knows whether the lease has lasted. */
-  async #verifyAndRelease(): Promise<ReleaseResult> {
-    await this.#kept.verify();
-    // A reentrant call may have joined meanwhile.
-    while (this.isShared) await this.siblings.idle();
-    this.findLoss();
-    return await this.#release();
-  }
-
-  #release(): Promise<ReleaseResult> {
     const reason = this.lostReason;
     if (reason) return Promise.resolve({ released: false, reason });
     this.#over();

@@ -9,6 +9,8 @@ import type { Settings } from '../contract/options.js';
 export async function join(outer: LiveLease, key: string, settings: Settings): Promise<LiveLease> {
   const { siblings } = outer;
   await siblings.enter(key, settings);
+  const verifying = outer.verify();
+  if (verifying) await verifying;
   if (!outer.isLive) {
     siblings.leave();
     outer.assertHeld();
@@ -69,6 +71,10 @@ class JoinedLease extends BaseLease {
     return this.#outer.lengthMs;
   }
 
+  get isSafe(): boolean {
+    return !this.ended && this.#outer.isSafe;
+  }
+
   get lostReason(): LostReason | undefined {
     return this.ended ? this.#loss : this.#outer.lostReason;
   }
@@ -80,6 +86,10 @@ class JoinedLease extends BaseLease {
 
   findLoss(): LostReason | undefined {
     return this.ended ? this.#loss : this.#outer.findLoss();
+  }
+
+  verify(): Promise<void> | undefined {
+    return this.ended ? undefined : this.#outer.verify();
   }
 
   protected end(): Promise<ReleaseResult> {

@@ -16,9 +16,13 @@ export interface LiveLease extends Lease {
   readonly lengthMs: number;
   /** Whether work must not start with this lease, because it is lost or less than half of it is left. */
   readonly isStale: boolean;
+  /** Whether it is valid right now, also if the machine has slept. */
+  readonly isSafe: boolean;
   readonly lostReason: LostReason | undefined;
-  /** Whether calls in its async context may still join it. */
+  /** Whether it is neither released nor lost. */
   readonly isLive: boolean;
+  /** Whether calls in its async context may still join it. */
+  readonly isJoinable: boolean;
   /** Whether somebody below it is at work or waits to be. */
   readonly isShared: boolean;
   /** Those who take part in it. */
@@ -27,6 +31,12 @@ export interface LiveLease extends Lease {
   isBelow(lease: LiveLease): boolean;
   /** Why it is lost, also when a stop of the process has kept everybody from being told. */
   findLoss(): LostReason | undefined;
+  /**
+   * Asks the backend whether the lease has lasted, if the machine may have slept past its deadline. Afterwards `findLoss` is reliable.
+   *
+   * @returns `undefined` if there is no such doubt, so that the usual case needs no promise
+   */
+  verify(): Promise<void> | undefined;
   /** Nobody gets a turn below it any more, at any depth. */
   dismissSiblings(error: unknown): void;
   /** Gives it back at once, whatever `minHold` says: no work was done in it. */

@@ -63,8 +63,8 @@ export class Leadership {
   async #runOnce(): Promise<void> {
     const lease = await this.#wait.forLease(this.candidacy);
     if (!lease) return;
-    // Other work can block the event loop between the grant and this line.
-    if (lease.isStale) {
+    // Other work can block the event loop or call `stop` between the grant and this line.
+    if (lease.isStale || this.#stop.signal.aborted) {
       await lease.returnUnused();
       return;
     }

@@ -54,13 +54,14 @@ describe('zookeeper: what proves that a session lives', () => {
       const lease = await locker.acquire(key, { wait: '20s' });
       const handshakes = handshakesOf(proxy);
       // Longer than it may be relied on, and shorter than the session.
-      block(lease.remainingMs + SESSION_MS / 30);
+      block(lease.remainingMs + 1);
       expect(await lost(lease)).toMatchObject({ code: 'LOCK_LOST' });
       const next = await stage.locker().acquire(key, { wait: '20s' });
       expect(next.token).toBeGreaterThan(lease.token);
       expect(await next.release()).toEqual({ released: true });
-      // The session outlasts the lease by a third of its timeout. The block above and the next heartbeat use part of that.
-      if (handshakes() > 0) throw new TimingFailure('The session ended with the lease', { pauseMs: SESSION_MS / 6 });
+      // The client gives the session up unless a heartbeat is answered within the safety margin, a fifteenth of the session.
+      // The client and the server can each use half of that.
+      if (handshakes() > 0) throw new TimingFailure('The session ended with the lease', { delayMs: SESSION_MS / 30 });
     });
   }, 120_000);
 
