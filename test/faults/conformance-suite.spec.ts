@@ -1,16 +1,16 @@
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
-import type { LockBackend } from '../../../lib/core/contract/backend.js';
-import { describeLockBackend } from '../../../lib/testing/index.js';
-import type { Fault } from './fault.js';
-import { FifoStore } from './fifo-store.js';
-import { grantFaults } from './grant-faults.js';
-import { holdFaults } from './hold-faults.js';
-import { markFaults } from './mark-faults.js';
-import { placeFaults } from './place-faults.js';
-import { PlaceStore } from './place-store.js';
-import { queueFaults } from './queue-faults.js';
-import { sharedFaults } from './shared-faults.js';
-import { storeFaults } from './store-faults.js';
+import { MemoryBackend } from '../../lib/backends/memory/index.js';
+import type { LockBackend } from '../../lib/core/contract/backend.js';
+import { describeLockBackend } from '../../lib/testing/index.js';
+import type { Fault } from '../unit/testing/fault.js';
+import { FifoStore } from '../unit/testing/fifo-store.js';
+import { grantFaults } from '../unit/testing/grant-faults.js';
+import { holdFaults } from '../unit/testing/hold-faults.js';
+import { markFaults } from '../unit/testing/mark-faults.js';
+import { placeFaults } from '../unit/testing/place-faults.js';
+import { PlaceStore } from '../unit/testing/place-store.js';
+import { queueFaults } from '../unit/testing/queue-faults.js';
+import { sharedFaults } from '../unit/testing/shared-faults.js';
+import { storeFaults } from '../unit/testing/store-faults.js';
 
 const FAULTS = {
   ...grantFaults,

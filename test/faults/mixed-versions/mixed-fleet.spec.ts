@@ -8,8 +8,8 @@ import { boundOfRounds, rounds } from '../../support/rounds.js';
 import { stopAll } from '../../support/servers/start-together.js';
 import { contend, type Contention, findStaleToken } from './fleet/contention.js';
 import { type Caller, TICK_MS, Worker, WORKER_SCRIPT } from './fleet/worker.js';
-import { Project } from './project.js';
-import { tarballOf } from './releases.js';
+import { Project } from '../../package/released/project.js';
+import { tarballOf } from '../../package/released/releases.js';
 
 const TIMEOUT_MS = boundOfRounds(120_000);
 const PERMITS = 3;

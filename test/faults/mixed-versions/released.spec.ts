@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
 import { COUNTER, countTogether, expectTurnsForAll } from '../../support/processes/count-together.js';
 import { everySecond, rounds } from '../../support/rounds.js';
-import { Project } from './project.js';
-import { tarballOf, worksInFirstRelease } from './releases.js';
+import { Project } from '../../package/released/project.js';
+import { tarballOf, worksInFirstRelease } from '../../package/released/releases.js';
 
 describe('a mixed fleet with release ad8d57a', () => {
   let released: Project;

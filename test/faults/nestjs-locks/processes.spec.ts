@@ -1,6 +1,6 @@
-import { countTogether } from '../../../support/processes/count-together.js';
-import { MARKED_STORES } from '../../../support/clients/marked-stores.js';
-import { boundOfRounds, everySecond, rounds } from '../../../support/rounds.js';
+import { countTogether } from '../../support/processes/count-together.js';
+import { MARKED_STORES } from '../../support/clients/marked-stores.js';
+import { boundOfRounds, everySecond, rounds } from '../../support/rounds.js';
 
 const CHILD = 'test/support/processes/marks-counter.child.mjs';
 /** They ask again and again, as Nest's module does: how fast that is says nothing of the locks. */

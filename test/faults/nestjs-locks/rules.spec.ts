@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MarkLocks } from '../../../../lib/nest/nestjs-locks/mark-locks.js';
-import { HOSTILE_KEYS } from '../../../../lib/testing/conformance/backend-suite.keys.js';
-import { MARKED_STORES, type MarkedStore } from '../../../support/clients/marked-stores.js';
+import { MarkLocks } from '../../../lib/nest/nestjs-locks/mark-locks.js';
+import { HOSTILE_KEYS } from '../../../lib/testing/conformance/backend-suite.keys.js';
+import { MARKED_STORES, type MarkedStore } from '../../support/clients/marked-stores.js';
 
 const CALLERS = 32;
 /** Of leases that do not end while a test runs. */

@@ -1,16 +1,16 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Cluster, type RedisOptions } from 'ioredis';
-import { redis } from '../../../../lib/backends/redis/index.js';
-import { WakeChannel } from '../../../../lib/backends/redis/wake-channel.js';
-import { Locker } from '../../../../lib/core/index.js';
-import { describeLockBackend } from '../../../../lib/testing/index.js';
-import { askUntil } from '../../../support/timing/ask-until.js';
-import { leftovers } from '../../../support/clients/leftovers.js';
-import { RedisCluster } from '../../../support/servers/redis-cluster.js';
-import { LOCKER, type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
-import { everyThird } from '../../../support/rounds.js';
-import { SentinelServer } from '../../../support/servers/sentinel-server.js';
-import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
+import { redis } from '../../../lib/backends/redis/index.js';
+import { WakeChannel } from '../../../lib/backends/redis/wake-channel.js';
+import { Locker } from '../../../lib/core/index.js';
+import { describeLockBackend } from '../../../lib/testing/index.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { leftovers } from '../../support/clients/leftovers.js';
+import { RedisCluster } from '../../support/servers/redis-cluster.js';
+import { LOCKER, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
+import { everyThird } from '../../support/rounds.js';
+import { SentinelServer } from '../../support/servers/sentinel-server.js';
+import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
 /** What LockModule is told at boot: an error, or nothing. */
 async function bootOf(options: Parameters<typeof redis>[0], warnings: string[] = []): Promise<unknown> {

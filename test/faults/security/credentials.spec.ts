@@ -8,11 +8,11 @@ import { hear } from '../../support/hear.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import { startMariadb, startPostgres } from '../../support/servers/sql-server.js';
 import { stopAll, startTogether } from '../../support/servers/start-together.js';
-import { attempt, leaksOf, type Tried } from './attempt.js';
-import { spills } from './canary.js';
-import { MALFORMED, type Ports, WELL_FORMED } from './credential-shapes.js';
-import { LogRecorder } from './log.recorder.js';
-import { startGuardedZookeeper } from './guarded.zookeeper.js';
+import { attempt, leaksOf, type Tried } from '../../integration/security/attempt.js';
+import { spills } from '../../integration/security/canary.js';
+import { MALFORMED, type Ports, WELL_FORMED } from '../../integration/security/credential-shapes.js';
+import { LogRecorder } from '../../integration/security/log.recorder.js';
+import { startGuardedZookeeper } from '../../integration/security/guarded.zookeeper.js';
 
 const recorder = new LogRecorder();
 const events: unknown[] = [];

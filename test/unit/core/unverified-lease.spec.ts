@@ -16,7 +16,7 @@ describe('a lease that has expired without its timers having fired', () => {
   }
 
   test.each([
-    ['a blocked event loop', () => stage.clock.block(2 * LEASE.ms)],
+    ['a blocked event loop', async () => stage.clock.block(2 * LEASE.ms)],
     ['a sleep', sleepPastDeadline],
   ])('starts no reentrant work after %s', async (_, expire) => {
     let hasStarted = false;
@@ -82,7 +82,9 @@ test('a leader steps down however soon after its grant it is asked to', async ()
   for (let microtasks = 0; microtasks < 30; microtasks++) {
     const stage = new Stage();
     const leading = watch(
-      stage.locker.lead('k', async ({ signal }) => void (signal.aborted || (await once(signal, 'abort')))),
+      stage.locker.lead('k', async ({ signal }) => {
+        if (!signal.aborted) await once(signal, 'abort');
+      }),
     );
     for (let i = 0; i < microtasks; i++) await Promise.resolve();
     stage.locker.stepDown();

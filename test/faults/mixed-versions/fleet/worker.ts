@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import type { LockOptions } from '../../../../lib/core/index.js';
 
-export const WORKER_SCRIPT = 'test/package/released/fleet/worker.child.mjs';
+export const WORKER_SCRIPT = 'test/faults/mixed-versions/fleet/worker.child.mjs';
 
 /** The interval of the workers' job schedule. */
 export const TICK_MS = 1_000;
