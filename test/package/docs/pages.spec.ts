@@ -49,7 +49,11 @@ const HEADLINES: readonly Headline[] = [
     figures: [/│ stock +│ +([\d,]+)/, /│ sold +│ +([\d,]+)/, /│ sold +│[^│]+│ +([\d,]+)/],
   },
   { bullet: /µs/, page: 'docs/performance.md', figures: [/^\| `decorator`.*?([\d.]+) µs/m] },
-  { bullet: /SET NX PX/, page: 'docs/performance.md', figures: [/^\| `redis-contended`.*?([\d.]+) × the grants/m] },
+  {
+    bullet: /SET NX PX/,
+    page: 'docs/performance.md',
+    figures: [/processes with (\d+) workers each/, /^\| `redis-contended`.*?([\d.]+) × the grants/m],
+  },
   {
     bullet: /faults\.md/,
     page: 'docs/faults.md',
