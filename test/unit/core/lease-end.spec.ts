@@ -138,8 +138,9 @@ describe('the end of a lease', () => {
     stage.store.always.renew = arrivesAfter(6_000);
     await stage.clock.advance(LEASE.safe);
     expect(lease.state).toBe('lost');
+    const renewals = stage.store.count('renew');
     await stage.clock.advance(LEASE.deadline - LEASE.safe - 1);
-    expect(lease.state).toBe('lost');
+    expect([lease.state, stage.store.count('renew')]).toEqual(['lost', renewals]);
     expect(stage.store.count('release')).toBe(0);
     await stage.clock.advance(1);
     expect(stage.store.count('release')).toBe(1);
