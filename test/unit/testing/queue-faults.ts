@@ -168,7 +168,7 @@ export const queueFaults: Faults = {
           patience.abort();
         };
         request.signal.addEventListener('abort', giveUp);
-        setTimeout(giveUp, request.leaseMs);
+        setTimeout(giveUp, request.leaseMs).unref();
         return queue.acquire({ ...request, signal: patience.signal });
       },
     })),
