@@ -58,7 +58,7 @@ class Waiter {
 /** Settles when the store knows that somebody waits for the key alone: then no share is granted any more. */
 async function untilNoted(scene: Scene, client: LockBackend): Promise<void> {
   const noted = async (): Promise<void> => {
-    for (;;) {
+    while (!scene.over.aborted) {
       const answer = await scene.ask(client, SHARED);
       if (isBusy(answer)) return;
       await answer.release({ used: 1 });
