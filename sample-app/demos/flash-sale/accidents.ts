@@ -13,7 +13,7 @@ export interface Accidents {
 }
 
 /** What came of a stopped worker is told soon after its last buyer was answered; of one that never sold, nothing is. */
-const LAST_WORD_MS = 5_000;
+const LAST_WORD_MS = 20_000;
 
 /** Beyond the lease that it had. */
 const SHORTEST_PAUSE_MS = 1.5 * LEASE_MS;

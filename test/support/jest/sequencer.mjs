@@ -3,7 +3,6 @@ import Sequencer from '@jest/test-sequencer';
 /** Folders whose specs start many processes and servers. */
 const LONG = [
   'faults/harness',
-  'faults/samples',
   'e2e',
   'integration/security',
   'faults',
