@@ -1,6 +1,6 @@
 import { memory } from './memory/index.js';
 import type { LockBackend } from '../core/contract/backend.js';
-import { refuseUnloaded } from '../core/backend/driver-package.js';
+import { throwDriverLoadError } from '../core/backend/driver-package.js';
 import { LockOptionsError } from '../core/contract/errors.js';
 
 type Load = (url: string) => LockBackend | Promise<LockBackend>;
@@ -50,7 +50,7 @@ async function ioredis() {
   try {
     return await import('ioredis');
   } catch (cause) {
-    return refuseUnloaded(cause, 'backend', 'ioredis');
+    return throwDriverLoadError(cause, 'backend', 'ioredis');
   }
 }
 
@@ -63,7 +63,7 @@ async function pg() {
   try {
     return (await import('pg')).default;
   } catch (cause) {
-    return refuseUnloaded(cause, 'backend', 'pg');
+    return throwDriverLoadError(cause, 'backend', 'pg');
   }
 }
 
@@ -76,7 +76,7 @@ async function mysql2() {
   try {
     return (await import('mysql2')).default;
   } catch (cause) {
-    return refuseUnloaded(cause, 'backend', 'mysql2');
+    return throwDriverLoadError(cause, 'backend', 'mysql2');
   }
 }
 
@@ -90,7 +90,7 @@ async function createZookeeperClient() {
     const { default: client } = await import('node-zookeeper-client');
     return client.createClient;
   } catch (cause) {
-    return refuseUnloaded(cause, 'backend', 'node-zookeeper-client@1.1.3');
+    return throwDriverLoadError(cause, 'backend', 'node-zookeeper-client@1.1.3');
   }
 }
 

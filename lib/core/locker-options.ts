@@ -19,7 +19,7 @@ export interface LockerOptions extends ConfiguredLockOptions {
 const OF_CALLS = ['onBusy', 'onLost', 'awaitRelease', 'signal', 'label', 'permits'];
 
 /** What only a Locker has, given without types too. */
-export function checkOwn(backend: Partial<LockBackend> | undefined, options: LockerOptions | null): void {
+export function validateLockerOptions(backend: Partial<LockBackend> | undefined, options: LockerOptions | null): void {
   if (typeof backend?.acquire !== 'function') {
     throw new LockOptionsError('backend', 'must be a lock store: what memory() or another backend factory returns.');
   }
@@ -38,7 +38,7 @@ export function checkOwn(backend: Partial<LockBackend> | undefined, options: Loc
 }
 
 /** Limits that were not given are the defaults. */
-export function quotaOf(quota: unknown = {}): Quota {
+export function parseQuota(quota: unknown = {}): Quota {
   if (typeof quota !== 'object' || quota === null) throw new LockOptionsError('quota', 'must be an object.');
   for (const [name, limit] of Object.entries(quota) as [string, unknown][]) {
     if (!Object.hasOwn(DEFAULT_QUOTA, name)) throw new LockOptionsError(`quota.${name}`, 'is unknown here.');

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { Acquirer, isList } from './acquirer.js';
-import { answerBusy, endAll, lossOf } from './after-work.js';
-import { Store } from './backend/store.js';
-import { waitStrategyOf } from './backend/wait-strategy.js';
+import { Acquirer, isKeyList } from './acquirer.js';
+import { handleBusy, releaseAll, createLostError } from './after-work.js';
+import { BackendClient } from './backend/store.js';
+import { createWaitStrategy } from './backend/wait-strategy.js';
 import type { LockBackend } from './contract/backend.js';
 import { type ConfiguredDuration, parseDuration } from './contract/duration.js';
 import { LockBusyError, LockUsageError } from './contract/errors.js';
-import { storeKeyOf } from './contract/key.js';
+import { toStoreKey } from './contract/key.js';
 import type { MarkStore } from './contract/marks.js';
 import type {
   CallOptions,
@@ -18,29 +18,29 @@ import type {
   UsingOptions,
 } from './contract/options.js';
 import { prepare, prepareForReuse } from './contract/prepare.js';
-import { LockOrder } from './diagnostics/lock-order.js';
+import { LockOrderChecker } from './diagnostics/lock-order.js';
 import { Telemetry } from './diagnostics/telemetry.js';
 import type { LockerContext } from './lease/context.js';
-import { runHolding } from './lease/current-lease.js';
+import { runWithLeases } from './lease/current-lease.js';
 import type { HeldLease } from './lease/held-lease.js';
 import type { Lease } from './lease/lease.js';
 import { LeaseSet } from './lease/lease-set.js';
-import type { LiveLease } from './lease/live-lease.js';
-import { checkOwn, type LockerOptions, quotaOf } from './locker-options.js';
-import { LineRegistry } from './queue/line-registry.js';
+import type { InternalLease } from './lease/live-lease.js';
+import { validateLockerOptions, type LockerOptions, parseQuota } from './locker-options.js';
+import { KeyQueueRegistry } from './queue/line-registry.js';
 import type { LeaderWork } from './recipes/leadership.js';
 import type { Job } from './recipes/once/job.js';
-import { type JobStatus, statusOf } from './recipes/once/job.status.js';
-import { MarkRegister } from './recipes/once/mark.register.js';
+import { type JobStatus, toJobStatus } from './recipes/once/job.status.js';
+import { JobRecordRepository } from './recipes/once/mark.register.js';
 import { Once } from './recipes/once/once.js';
 import type { Schedule } from './recipes/once/schedule.js';
 import { prepareJob, prepareLead, prepareOnce } from './recipes/recipe-options.js';
 import { RecipeRegistry } from './recipes/recipe-registry.js';
 import type { RefreshCache } from './recipes/refresh/refresh.cache.js';
-import { checkRefresh, prepareRefresh, type RefreshOptions } from './recipes/refresh/refresh.options.js';
+import { assertRefreshArguments, prepareRefresh, type RefreshOptions } from './recipes/refresh/refresh.options.js';
 import { Refresher } from './recipes/refresh/refresher.js';
-import { areStale, Retakes } from './retake.js';
-import { AlarmClock } from './util/alarm-clock.js';
+import { hasStaleLease, StaleLeaseRetry } from './retake.js';
+import { TimerQueue } from './util/alarm-clock.js';
 import { systemClock } from './util/clock.js';
 
 type Work<L, T> = (lease: L) => T | Promise<T>;
@@ -57,7 +57,7 @@ export class Locker {
   readonly name: string;
   readonly #context: LockerContext;
   readonly #defaults: Settings;
-  readonly #lines: LineRegistry;
+  readonly #lines: KeyQueueRegistry;
   readonly #acquirer: Acquirer;
   readonly #recipes: RecipeRegistry;
   readonly #refresher: Refresher;
@@ -68,27 +68,31 @@ export class Locker {
     readonly backend: LockBackend,
     options: LockerOptions = {},
   ) {
-    checkOwn(backend, options);
+    validateLockerOptions(backend, options);
     const { name = 'default', quota, clock: machine = systemClock, checkOrder, ...defaults } = options;
-    const clock = new AlarmClock(machine);
+    const clock = new TimerQueue(machine);
     this.name = name;
     this.#defaults = prepare(defaults);
     this.#context = {
       backend,
-      store: new Store(backend, clock),
-      waitStrategy: waitStrategyOf(backend),
+      client: new BackendClient(backend, clock),
+      waitStrategy: createWaitStrategy(backend),
       clock,
       telemetry: new Telemetry(clock, { locker: this.id, name, backend: backend.name }),
-      quota: quotaOf(quota),
+      quota: parseQuota(quota),
       order:
-        (checkOrder ?? process.env['NODE_ENV'] !== 'production') ? new LockOrder(this.id, backend.name) : undefined,
-      tally: { held: 0, waiting: 0 },
-      longestWaitMs: Infinity,
+        (checkOrder ?? process.env['NODE_ENV'] !== 'production')
+          ? new LockOrderChecker(this.id, backend.name)
+          : undefined,
+      counts: { held: 0, waiting: 0 },
+      maxWaitMs: Infinity,
     };
-    this.#lines = new LineRegistry(this.#context);
+    this.#lines = new KeyQueueRegistry(this.#context);
     this.#acquirer = new Acquirer(this.#context, this, this.#lines);
     this.#recipes = new RecipeRegistry(this.#context, this, this.#lines);
-    this.#refresher = new Refresher(this.#context, this, (key, settings) => this.#acquirer.enter(key, settings, true));
+    this.#refresher = new Refresher(this.#context, this, (key, settings) =>
+      this.#acquirer.joinOrEnqueue(key, settings, true),
+    );
   }
 
   /**
@@ -131,28 +135,30 @@ export class Locker {
     settings: Settings,
     work: Work<Lease | LeaseSet, unknown>,
   ): Promise<unknown> {
-    let leases: LiveLease[];
+    let leases: InternalLease[];
     try {
       const { clock } = this.#context;
       const acquirer = this.#acquirer;
-      const retakes = new Retakes(settings, clock.mono(), clock);
-      for (let next = settings; ; next = await retakes.prepare(leases)) {
-        leases = isList(keys) ? await acquirer.takeAll(keys, next, true) : [await acquirer.take(keys, next, true)];
-        if (!areStale(leases)) break;
+      const retakes = new StaleLeaseRetry(settings, clock.mono(), clock);
+      for (let next = settings; ; next = await retakes.prepareNextAttempt(leases)) {
+        leases = isKeyList(keys)
+          ? await acquirer.acquireAll(keys, next, true)
+          : [await acquirer.acquire(keys, next, true)];
+        if (!hasStaleLease(leases)) break;
       }
     } catch (error) {
-      return await answerBusy(error, settings);
+      return await handleBusy(error, settings);
     }
     let result: unknown;
     try {
-      result = await runHolding(this, leases, () => work(viewOf(keys, leases)));
+      result = await runWithLeases(this, leases, () => work(viewOf(keys, leases)));
     } catch (error) {
       // The work's own error always wins.
-      await endAll(leases, settings);
+      await releaseAll(leases, settings);
       throw error;
     }
-    const lost = await endAll(leases, settings);
-    if (lost && settings.onLost === 'throw') throw lossOf(lost, result);
+    const lost = await releaseAll(leases, settings);
+    if (lost && settings.onLost === 'throw') throw createLostError(lost, result);
     return result;
   }
 
@@ -202,19 +208,19 @@ export class Locker {
     if (typeof work !== 'function')
       throw new LockUsageError('lead() takes a key, options if there are any, and a function.');
     const settings = prepareLead(options, this.#defaults);
-    const storeKey = storeKeyOf(settings.namespace, key);
+    const storeKey = toStoreKey(settings.namespace, key);
     this.#acquirer.assertOpen(storeKey);
     await this.#recipes.lead(key, storeKey, settings, work);
   }
 
   /** Whether this process leads at this very moment. */
   leads(key: string, { namespace }: Pick<LeadOptions, 'namespace'> = {}): boolean {
-    return this.#recipes.leads(storeKeyOf(prepare({ namespace }, this.#defaults).namespace, key));
+    return this.#recipes.isLeader(toStoreKey(prepare({ namespace }, this.#defaults).namespace, key));
   }
 
   /** The marks of the store, each call with a bound; `undefined` where it keeps none. */
   get marks(): MarkStore | undefined {
-    const { store } = this.#context;
+    const { client: store } = this.#context;
     if (!this.backend.marks) return undefined;
     return {
       read: (key) => store.readMark(key),
@@ -237,8 +243,8 @@ export class Locker {
     if (typeof work !== 'function')
       throw new LockUsageError('once() takes a key, options if there are any, and a function.');
     const { settings, keepMs } = prepareOnce(options as OnceOptions | undefined, this.#defaults);
-    const storeKey = storeKeyOf(settings.namespace, key);
-    const take = (): Promise<HeldLease> => this.#acquirer.takeExclusive(key, storeKey, settings);
+    const storeKey = toStoreKey(settings.namespace, key);
+    const take = (): Promise<HeldLease> => this.#acquirer.acquireExclusive(key, storeKey, settings);
     return await new Once(this.#context, this, storeKey, settings.label, keepMs, take).run(work);
   }
 
@@ -250,7 +256,7 @@ export class Locker {
    * @throws what `load` throws when there is no value; LockAbortedError, LockShutdownError, LockOptionsError, LockKeyError
    */
   async refresh<T>(cache: RefreshCache, key: string, options: RefreshOptions, load: () => T | Promise<T>): Promise<T> {
-    checkRefresh(cache, load);
+    assertRefreshArguments(cache, load);
     return (await this.#refresher.get(cache, key, prepareRefresh(options, this.#defaults), load)) as T;
   }
 
@@ -261,7 +267,7 @@ export class Locker {
    */
   job(key: string, schedule: Schedule, options?: JobOptions): Job {
     const settings = prepareJob(options, this.#defaults);
-    return this.#recipes.job(key, storeKeyOf(settings.namespace, key), settings, schedule);
+    return this.#recipes.getOrCreateJob(key, toStoreKey(settings.namespace, key), settings, schedule);
   }
 
   /**
@@ -270,13 +276,13 @@ export class Locker {
    * @throws LockBackendError; LockOptionsError when the store cannot remember what was done, as a Redis quorum
    */
   async jobStatus(key: string, { namespace }: Pick<JobOptions, 'namespace'> = {}): Promise<JobStatus> {
-    const storeKey = storeKeyOf(prepare({ namespace }, this.#defaults).namespace, key);
-    return statusOf(await new MarkRegister(this.#context, storeKey).look());
+    const storeKey = toStoreKey(prepare({ namespace }, this.#defaults).namespace, key);
+    return toJobStatus(await new JobRecordRepository(this.#context, storeKey).read());
   }
 
   /** How many leases are held and how many callers wait in this process. */
   counts(): { readonly held: number; readonly waiting: number } {
-    return { ...this.#context.tally };
+    return { ...this.#context.counts };
   }
 
   /** Whether {@link close} was called. */
@@ -286,7 +292,7 @@ export class Locker {
 
   /** @throws LockBackendError when the store does not answer */
   async ping(): Promise<void> {
-    await this.#context.store.ping();
+    await this.#context.client.ping();
   }
 
   /**
@@ -313,26 +319,26 @@ export class Locker {
   async #close(drainMs: number): Promise<void> {
     this.stepDown();
     await this.#lines.drain(drainMs);
-    await this.#context.store.close();
+    await this.#context.client.close();
     this.#context.clock.close();
   }
 
   async #takeByHand(keys: string | readonly string[], settings: Settings): Promise<Lease | LeaseSet> {
     const { clock } = this.#context;
     const acquirer = this.#acquirer;
-    const retakes = new Retakes(settings, clock.mono(), clock);
+    const retakes = new StaleLeaseRetry(settings, clock.mono(), clock);
     for (let next = settings; ;) {
-      const leases = isList(keys)
-        ? await acquirer.takeAll(keys, next, false)
-        : [await acquirer.take(keys, next, false)];
-      if (!areStale(leases)) return viewOf(keys, leases);
-      next = await retakes.prepare(leases);
+      const leases = isKeyList(keys)
+        ? await acquirer.acquireAll(keys, next, false)
+        : [await acquirer.acquire(keys, next, false)];
+      if (!hasStaleLease(leases)) return viewOf(keys, leases);
+      next = await retakes.prepareNextAttempt(leases);
     }
   }
 }
 
 /** One key, one lease; a list of keys, a set, also when it is a list of one. */
-function viewOf(keys: string | readonly string[], leases: readonly LiveLease[]): Lease | LeaseSet {
+function viewOf(keys: string | readonly string[], leases: readonly InternalLease[]): Lease | LeaseSet {
   const [first] = leases;
-  return !isList(keys) && first ? first : new LeaseSet(leases);
+  return !isKeyList(keys) && first ? first : new LeaseSet(leases);
 }

@@ -5,26 +5,26 @@
 
 import type { Clock } from './util/clock.js';
 import { LockLostError } from './contract/errors.js';
-import type { LiveLease } from './lease/live-lease.js';
+import type { InternalLease } from './lease/live-lease.js';
 import type { Settings } from './contract/options.js';
 
 /** Only the newest grant must have half of its lease left. Earlier keys of a list are between two renewals, and only have to be valid. */
-export function areStale(leases: readonly LiveLease[]): boolean {
+export function hasStaleLease(leases: readonly InternalLease[]): boolean {
   return leases.some((lease, i) => lease.isStale && (i === leases.length - 1 || lease.remainingMs === 0));
 }
 
-export async function returnUnused(leases: readonly LiveLease[]): Promise<void> {
-  await Promise.all(leases.toReversed().map((lease) => lease.returnUnused()));
+export async function releaseUnused(leases: readonly InternalLease[]): Promise<void> {
+  await Promise.all(leases.toReversed().map((lease) => lease.releaseUnused()));
 }
 
 /** The retakes of one call. They share its wait timeout, but the first one is always allowed. */
-export class Retakes {
+export class StaleLeaseRetry {
   #isFirst = true;
 
-  /** @param since when the call began, in monotonic ms */
+  /** @param startedAt when the call began, in monotonic ms */
   constructor(
     private readonly settings: Settings,
-    private readonly since: number,
+    private readonly startedAt: number,
     private readonly clock: Pick<Clock, 'mono'>,
   ) {}
 
@@ -34,10 +34,10 @@ export class Retakes {
    * @returns the settings for the next attempt
    * @throws LockLostError if no attempt is left
    */
-  async prepare(stale: readonly LiveLease[]): Promise<Settings> {
-    await returnUnused(stale);
+  async prepareNextAttempt(stale: readonly InternalLease[]): Promise<Settings> {
+    await releaseUnused(stale);
     const { waitMs } = this.settings;
-    const leftMs = this.since + waitMs - this.clock.mono();
+    const leftMs = this.startedAt + waitMs - this.clock.mono();
     if (leftMs <= 0 && !this.#isFirst) {
       const lease = stale.at(-1);
       throw new LockLostError('expired', { key: lease?.storeKey, backend: lease?.backend });

@@ -8,7 +8,7 @@ import type { Statement } from './statement.js';
 export type FenceExecutor = (sql: string, params: string[]) => Promise<number | null>;
 
 /** @throws LockUsageError when the executor answers no number: what it did could not be judged */
-export function runWith(execute: FenceExecutor): (statement: Statement) => Promise<number> {
+export function createStatementRunner(execute: FenceExecutor): (statement: Statement) => Promise<number> {
   return async ({ sql, params }) => {
     const affected: unknown = (await execute(sql, params.map(String))) ?? 0;
     if (typeof affected === 'number' && affected >= 0) return affected;

@@ -1,5 +1,5 @@
-import { engineNamed, type SqlEngine, type SqlEngineName } from '../sql-common/engine.js';
-import { fenceTable } from './fence.options.js';
+import { parseEngineName, type SqlEngine, type SqlEngineName } from '../sql-common/engine.js';
+import { quoteFenceTable } from './fence.options.js';
 
 /** Types of the columns. Keys are compared byte by byte: an engine's default collation may fold case and accents. */
 const TYPES: Readonly<Record<SqlEngine, { readonly resource: string; readonly end: string }>> = {
@@ -18,9 +18,9 @@ const TYPES: Readonly<Record<SqlEngine, { readonly resource: string; readonly en
  * @throws LockOptionsError for an unknown engine, or a name that is no plain identifier
  */
 export function fenceTableDdl(engine: SqlEngineName, table?: string, schema?: string): string {
-  const { resource, end } = TYPES[engineNamed(engine)];
+  const { resource, end } = TYPES[parseEngineName(engine)];
   // `raised` counts successful updates: each changes its row, so that no driver can take it for one that had no effect.
-  return `CREATE TABLE IF NOT EXISTS ${fenceTable({ engine, table, schema })} (
+  return `CREATE TABLE IF NOT EXISTS ${quoteFenceTable({ engine, table, schema })} (
   resource ${resource} NOT NULL PRIMARY KEY,
   backend varchar(32) NOT NULL,
   token bigint NOT NULL,

@@ -1,7 +1,7 @@
-import { checkKnown } from '../core/contract/check-known.js';
+import { assertKnownOptions } from '../core/contract/check-known.js';
 import { LockOptionsError } from '../core/contract/errors.js';
-import { engineNamed, quoted, type SqlEngineName } from '../sql-common/engine.js';
-import { checkedTable } from '../sql-common/table-name.js';
+import { parseEngineName, quoteIdentifier, type SqlEngineName } from '../sql-common/engine.js';
+import { validateTableName } from '../sql-common/table-name.js';
 
 export const DEFAULT_FENCE_TABLE = 'nestjs_locked_fences';
 
@@ -18,14 +18,14 @@ export interface FenceOptions {
 }
 
 /** The fence table's name as it goes into SQL. */
-export function fenceTable({ engine, table, schema }: FenceOptions): string {
-  const path = schema === undefined ? [] : [checkedTable(schema, 'schema')];
-  return quoted(engineNamed(engine), ...path, checkedTable(table ?? DEFAULT_FENCE_TABLE));
+export function quoteFenceTable({ engine, table, schema }: FenceOptions): string {
+  const path = schema === undefined ? [] : [validateTableName(schema, 'schema')];
+  return quoteIdentifier(parseEngineName(engine), ...path, validateTableName(table ?? DEFAULT_FENCE_TABLE));
 }
 
 /** @throws LockOptionsError naming the option that is unknown or out of bounds */
-export function checkedOptions(options: FenceOptions): FenceOptions {
-  checkKnown(options, ['engine', 'table', 'schema', 'placeholder']);
+export function validateFenceOptions(options: FenceOptions): FenceOptions {
+  assertKnownOptions(options, ['engine', 'table', 'schema', 'placeholder']);
   const { placeholder } = options;
   if (placeholder !== undefined && placeholder !== '?' && (placeholder as unknown) !== '$') {
     throw new LockOptionsError('placeholder', "must be '?' or '$'.");

@@ -1,7 +1,7 @@
-import { engineNamed } from '../sql-common/engine.js';
-import { type FenceOptions, fenceTable } from './fence.options.js';
+import { parseEngineName } from '../sql-common/engine.js';
+import { type FenceOptions, quoteFenceTable } from './fence.options.js';
 import type { FencingToken } from './fencing-token.js';
-import { asBigInt, type Bind, type Statement, statement } from './statement.js';
+import { castToBigInt, type Bind, type Statement, buildStatement } from './statement.js';
 
 /** SQL of a fence. Each statement locks the resource's row until the transaction ends. */
 export interface FenceStatements {
@@ -12,19 +12,19 @@ export interface FenceStatements {
    */
   raise(fence: FencingToken, from?: (bind: Bind) => string): Statement;
   /** Changes the row only if it holds a larger token of the same kind. */
-  outdated(fence: FencingToken): Statement;
+  detectStale(fence: FencingToken): Statement;
   /** Makes the row where it is missing, as one that lets every token in. */
   insert(fence: FencingToken): Statement;
   /** Makes the row one that lets every token of this kind in, and none of another. */
   reset(resource: string, backend: string): Statement;
 }
 
-export function fenceStatements(options: FenceOptions): FenceStatements {
-  const engine = engineNamed(options.engine);
+export function createFenceStatements(options: FenceOptions): FenceStatements {
+  const engine = parseEngineName(options.engine);
   const { placeholder = engine === 'postgres' ? '$' : '?' } = options;
-  const table = fenceTable(options);
-  const write = (text: (bind: Bind) => string): Statement => statement(placeholder, text);
-  const token = (bind: Bind, value: bigint): string => asBigInt(engine, bind(String(value)));
+  const table = quoteFenceTable(options);
+  const write = (text: (bind: Bind) => string): Statement => buildStatement(placeholder, text);
+  const token = (bind: Bind, value: bigint): string => castToBigInt(engine, bind(String(value)));
   const row = ({ storeKey, backend }: Omit<FencingToken, 'token'>, bind: Bind): string =>
     `INSERT INTO ${table} (resource, backend, token, raised) VALUES (${bind(storeKey)}, ${bind(backend)}, 0, 0)`;
   const hasConflictClause = engine === 'postgres' || engine === 'sqlite';
@@ -36,7 +36,7 @@ export function fenceStatements(options: FenceOptions): FenceStatements {
           `UPDATE ${table} SET token = ${token(bind, fence.token)}, raised = raised + 1${from?.(bind) ?? ''} ` +
           `WHERE resource = ${bind(fence.storeKey)} AND backend = ${bind(fence.backend)} AND token <= ${token(bind, fence.token)}`,
       ),
-    outdated: (fence) =>
+    detectStale: (fence) =>
       write(
         (bind) =>
           `UPDATE ${table} SET raised = raised + 1 ` +

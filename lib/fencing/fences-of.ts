@@ -2,7 +2,7 @@ import { LockUsageError } from '../core/contract/errors.js';
 import type { Lease } from '../core/lease/lease.js';
 import type { LeaseSet } from '../core/lease/lease-set.js';
 import type { FencingToken } from './fencing-token.js';
-import { checkedKind, parseFencingToken } from './parse-fencing-token.js';
+import { validateBackendKind, parseFencingToken } from './parse-fencing-token.js';
 
 /** What a guard takes: one token or lease, or several. */
 export type Fence = FencingToken | LeaseSet | readonly FencingToken[];
@@ -12,7 +12,7 @@ export type Fence = FencingToken | LeaseSet | readonly FencingToken[];
  *
  * @throws LockLostError or LockUsageError of a lease that is not held any more; LockUsageError for what is no token
  */
-export function fencesOf(fence: Fence): FencingToken[] {
+export function toFencingTokens(fence: Fence): FencingToken[] {
   const given = listOf(fence);
   if (given.length === 0) throw new LockUsageError('There is no token to guard by: the list is empty.');
   return given.map(checked).sort(inLockingOrder);
@@ -33,7 +33,7 @@ function checked(fence: FencingToken): FencingToken {
     throw new LockUsageError(message, { key: fence.storeKey, backend: fence.backend });
   }
   fence.assertHeld();
-  return { storeKey: fence.storeKey, token: fence.token, backend: checkedKind(fence.backend) };
+  return { storeKey: fence.storeKey, token: fence.token, backend: validateBackendKind(fence.backend) };
 }
 
 /** What was read from JSON never is: it has no methods. */

@@ -1,8 +1,8 @@
-import { checkedOptions, type FenceOptions } from './fence.options.js';
-import { fenceStatements } from './fence.statements.js';
-import { fencesOfTick } from '../core/recipes/once/tick-fence.js';
-import { type Fence, fencesOf } from './fences-of.js';
-import { type FenceExecutor, runWith } from './executor.js';
+import { validateFenceOptions, type FenceOptions } from './fence.options.js';
+import { createFenceStatements } from './fence.statements.js';
+import { createTickFences } from '../core/recipes/once/tick-fence.js';
+import { type Fence, toFencingTokens } from './fences-of.js';
+import { type FenceExecutor, createStatementRunner } from './executor.js';
 import { raiseFences } from './raise-fences.js';
 
 export interface GuardOptions extends FenceOptions {
@@ -29,11 +29,11 @@ export interface GuardOptions extends FenceOptions {
  * @throws LockOptionsError
  */
 export async function guard(fence: Fence, execute: FenceExecutor, { tick, ...options }: GuardOptions): Promise<void> {
-  const statements = fenceStatements(checkedOptions(options));
-  const run = runWith(execute);
-  const fences = fencesOf(fence);
+  const statements = createFenceStatements(validateFenceOptions(options));
+  const run = createStatementRunner(execute);
+  const fences = toFencingTokens(fence);
   const [first] = fences;
-  const ofTick = tick && first ? fencesOfTick(first.storeKey, tick.getTime()) : [];
+  const ofTick = tick && first ? createTickFences(first.storeKey, tick.getTime()) : [];
   await raiseFences([...fences, ...ofTick], {
     statements,
     run,

@@ -1,6 +1,6 @@
 import { systemClock } from '../core/util/clock.js';
 import { LockUsageError } from '../core/contract/errors.js';
-import { storeKeyOf } from '../core/contract/key.js';
+import { toStoreKey } from '../core/contract/key.js';
 import type { FencingToken } from './fencing-token.js';
 
 /** How far a token may lie ahead of this machine's clock, in µs: an hour. */
@@ -23,7 +23,7 @@ const KIND = /^[a-z][a-z0-9_-]{0,31}$/;
  */
 export function parseFencingToken(value: unknown): FencingToken {
   const { storeKey, backend, token } = fieldsOf(value);
-  const checked = { storeKey: storeKeyOf('', storeKey), backend: checkedKind(backend), token: tokenOf(token) };
+  const checked = { storeKey: toStoreKey('', storeKey), backend: validateBackendKind(backend), token: tokenOf(token) };
   // The wall clock, not the monotonic one: it is compared with another machine's.
   const latest = BigInt(Math.ceil(systemClock.wall() * 1000)) + BigInt(SLACK_US);
   if (checked.backend !== 'zookeeper' && checked.token > latest) {
@@ -33,7 +33,7 @@ export function parseFencingToken(value: unknown): FencingToken {
 }
 
 /** @throws LockUsageError when it is no short lower-case identifier, as a lock store names its kind */
-export function checkedKind(backend: unknown): string {
+export function validateBackendKind(backend: unknown): string {
   if (typeof backend === 'string' && KIND.test(backend)) return backend;
   const what = 'a short name of lower-case letters, digits, - and _';
   throw new LockUsageError(`The kind of store of a fencing token (\`backend\`) must be ${what}.`);

@@ -33,6 +33,6 @@ export async function raiseFences(fences: readonly FencingToken[], access: Fence
 async function isRaised(fence: FencingToken, { statements, run }: FenceAccess): Promise<boolean> {
   if ((await run(statements.raise(fence))) > 0) return true;
   // By a condition of its own: a row that came into being since then must not pass for a newer holder's.
-  if ((await run(statements.outdated(fence))) === 0) return false;
+  if ((await run(statements.detectStale(fence))) === 0) return false;
   throw new StaleTokenError({ key: fence.storeKey, backend: fence.backend });
 }

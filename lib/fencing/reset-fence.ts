@@ -1,8 +1,8 @@
-import { storeKeyOf } from '../core/contract/key.js';
-import { type FenceExecutor, runWith } from './executor.js';
-import { checkedOptions, type FenceOptions } from './fence.options.js';
-import { fenceStatements } from './fence.statements.js';
-import { checkedKind } from './parse-fencing-token.js';
+import { toStoreKey } from '../core/contract/key.js';
+import { type FenceExecutor, createStatementRunner } from './executor.js';
+import { validateFenceOptions, type FenceOptions } from './fence.options.js';
+import { createFenceStatements } from './fence.statements.js';
+import { validateBackendKind } from './parse-fencing-token.js';
 
 /**
  * Moves a resource to another lock store, or has it accept smaller tokens again after the store was restored with its
@@ -27,6 +27,6 @@ export async function resetFence(
   execute: FenceExecutor,
   options: FenceOptions,
 ): Promise<void> {
-  const statements = fenceStatements(checkedOptions(options));
-  await runWith(execute)(statements.reset(storeKeyOf('', resource), checkedKind(backend)));
+  const statements = createFenceStatements(validateFenceOptions(options));
+  await createStatementRunner(execute)(statements.reset(toStoreKey('', resource), validateBackendKind(backend)));
 }

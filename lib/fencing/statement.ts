@@ -10,7 +10,7 @@ export interface Statement {
 export type Bind = (value: unknown) => string;
 
 /** Collects the values while the text is written, in the order of their placeholders. */
-export function statement(placeholder: '?' | '$', write: (bind: Bind) => string): Statement {
+export function buildStatement(placeholder: '?' | '$', write: (bind: Bind) => string): Statement {
   const params: unknown[] = [];
   const sql = write((value) => {
     params.push(value);
@@ -20,7 +20,7 @@ export function statement(placeholder: '?' | '$', write: (bind: Bind) => string)
 }
 
 /** Turns a decimal string into a number on the server: exact up to 2^63, which a number of JavaScript's is not. */
-export function asBigInt(engine: SqlEngine, placeholder: string): string {
+export function castToBigInt(engine: SqlEngine, placeholder: string): string {
   // PostgreSQL: twice, so that clients which ask the server for the type of a parameter send a string as a string.
   if (engine === 'postgres') return `CAST(CAST(${placeholder} AS text) AS bigint)`;
   return `CAST(${placeholder} AS ${engine === 'sqlite' ? 'INTEGER' : 'SIGNED'})`;

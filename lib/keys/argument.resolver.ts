@@ -1,12 +1,12 @@
 import type { LockKeyError } from '../core/contract/errors.js';
-import { classOf, isStatic, type KeySite } from './key.site.js';
-import { findMember } from './class.reader.js';
+import { getDeclaringClass, isStatic, type DecoratedMethod } from './key.site.js';
+import { findMemberParameters } from './class.reader.js';
 import { type Parameter, readParameters } from './parameter.reader.js';
 import { tokenize } from './source.tokenizer.js';
 import type { Placeholder } from './template.parser.js';
 
 /** Where a placeholder's value stands in the arguments of a call. */
-export interface Argument extends Placeholder {
+export interface ResolvedPlaceholder extends Placeholder {
   readonly position: number;
   /** It stands for all the arguments from `position` on. */
   readonly rest: boolean;
@@ -17,11 +17,11 @@ const POSITION = /^(?:0|[1-9]\d*)$/;
 /** Marks first, then positions, then the names of the parameters in the source. */
 export function resolveArgument(
   placeholder: Placeholder,
-  site: KeySite,
+  site: DecoratedMethod,
   refuse: (fault: string) => LockKeyError,
-): Argument {
+): ResolvedPlaceholder {
   const { name, path, text } = placeholder;
-  const marked = site.marked.get(name);
+  const marked = site.lockKeyPositions.get(name);
   if (marked !== undefined) return { ...placeholder, position: marked, rest: false };
   if (POSITION.test(name)) return { ...placeholder, position: Number(name), rest: false };
   const parameters = declaredParameters(site, name);
@@ -37,15 +37,15 @@ export function resolveArgument(
 const BRACES = /\{([^{}]*)\}/g;
 
 /** `{tag}` is for clusters of Redis, but with the name of a parameter it was meant to be a placeholder. */
-export function refuseBracedParameters(
+export function assertNoBracedParameters(
   literals: readonly string[],
-  site: KeySite,
+  site: DecoratedMethod,
   refuse: (fault: string) => LockKeyError,
 ): void {
   for (const [text, content = ''] of literals.flatMap((literal) => [...literal.matchAll(BRACES)])) {
     const [name = ''] = content.split('.');
     const isParameter = declaredParameters(site, name)?.some((parameter) => parameter.name === name) ?? false;
-    if (isParameter || site.marked.has(name)) {
+    if (isParameter || site.lockKeyPositions.has(name)) {
       throw refuse(`has ${text}, which stands for itself. Write <${content}> for the value of the parameter.`);
     }
   }
@@ -55,12 +55,12 @@ export function refuseBracedParameters(
  * Parameters as the user wrote them. The method's own source has them, unless a decorator below put a function of its
  * own in its place; then the source of the class still does.
  */
-function declaredParameters(site: KeySite, name: string): readonly Parameter[] | undefined {
+function declaredParameters(site: DecoratedMethod, name: string): readonly Parameter[] | undefined {
   const own = sourceOf(site.method);
-  const whole = sourceOf(classOf(site));
+  const whole = sourceOf(getDeclaringClass(site));
   const parameters = readParameters(tokenize(own) ?? []);
   if (whole.includes(own) && parameters?.some((parameter) => parameter.name === name)) return parameters;
-  return findMember(tokenize(whole) ?? [], site.property, isStatic(site)) ?? parameters;
+  return findMemberParameters(tokenize(whole) ?? [], site.property, isStatic(site)) ?? parameters;
 }
 
 function sourceOf(value: unknown): string {

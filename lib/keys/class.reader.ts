@@ -1,4 +1,4 @@
-import { type Parameter, readList, readParameters } from './parameter.reader.js';
+import { type Parameter, readParameterList, readParameters } from './parameter.reader.js';
 import type { Token } from './source.tokenizer.js';
 
 interface Member {
@@ -18,7 +18,7 @@ const GO_ON = new Set(['in', 'instanceof', 'extends']);
  * Finds a method, or a field that holds a function, in the tokens of a class and reads its parameters. What is not
  * understood to the end gives `undefined`: better no name than a wrong one.
  */
-export function findMember(
+export function findMemberParameters(
   tokens: readonly Token[],
   name: string | symbol,
   isStatic: boolean,
@@ -26,7 +26,7 @@ export function findMember(
   if (tokens[0]?.text !== 'class') return undefined;
   const end = tokens.length - 1;
   // Braces may stand in the `extends` expression too: the body is the pair that ends the source.
-  let at = tokens.findIndex((token) => token.close === end) + 1;
+  let at = tokens.findIndex((token) => token.closeIndex === end) + 1;
   let found: Parameter[] | undefined;
   while (at < end) {
     const member = readMember(tokens, at, end);
@@ -47,20 +47,20 @@ function readMember(tokens: readonly Token[], from: number, end: number): Member
   const isStatic = modifiers.has('static');
   const nameless = { name: undefined, isStatic, parameters: undefined };
   if (key.text === ';') return { ...nameless, next: at + 1 };
-  if (key.text === '{') return { ...nameless, next: key.close + 1 };
+  if (key.text === '{') return { ...nameless, next: key.closeIndex + 1 };
   if (key.kind === 'mark' && key.text !== '[') return undefined;
 
   const name = nameOf(tokens, at);
-  const value = key.close + 1;
+  const value = key.closeIndex + 1;
   const next = tokens[value];
   if (next?.text === '(') {
-    const body = tokens[next.close + 1];
+    const body = tokens[next.closeIndex + 1];
     return body?.text === '{'
-      ? { name, isStatic, parameters: readList(tokens, value), next: body.close + 1 }
+      ? { name, isStatic, parameters: readParameterList(tokens, value), next: body.closeIndex + 1 }
       : undefined;
   }
   if (next?.text !== '=') {
-    const ended = next?.newline === true || next?.text === ';' || value === end;
+    const ended = next?.followsNewline === true || next?.text === ';' || value === end;
     return ended ? { ...nameless, next: value } : undefined;
   }
   const stop = fieldEnd(tokens, value, end);
@@ -77,7 +77,7 @@ function isModifier(tokens: readonly Token[], at: number): boolean {
 function nameOf(tokens: readonly Token[], at: number): string | undefined {
   const key = tokens[at];
   // Only a text tells a computed name: ['pay'](id) {}.
-  const inside = key?.text === '[' && key.close === at + 2 ? tokens[at + 1] : undefined;
+  const inside = key?.text === '[' && key.closeIndex === at + 2 ? tokens[at + 1] : undefined;
   const literal = inside?.kind === 'string' ? inside : key;
   if (literal?.kind === 'string') return literal.text.includes('\\') ? undefined : literal.text.slice(1, -1);
   return key?.kind === 'word' && !key.text.startsWith('#') ? key.text : undefined;
@@ -85,12 +85,12 @@ function nameOf(tokens: readonly Token[], at: number): string | undefined {
 
 /** A field ends with `;`, or where a new line begins with what cannot go on with its value. */
 function fieldEnd(tokens: readonly Token[], from: number, end: number): number {
-  for (let at = from; at < end; at = (tokens[at]?.close ?? at) + 1) {
+  for (let at = from; at < end; at = (tokens[at]?.closeIndex ?? at) + 1) {
     const token = tokens[at];
     const before = tokens[at - 1];
     if (token?.text === ';') return at + 1;
-    const ended = before?.operand === true || before?.text === '}';
-    if (token?.newline === true && ended && token.kind !== 'mark' && !GO_ON.has(token.text)) return at;
+    const ended = before?.endsOperand === true || before?.text === '}';
+    if (token?.followsNewline === true && ended && token.kind !== 'mark' && !GO_ON.has(token.text)) return at;
   }
   return end;
 }

@@ -1,3 +1,3 @@
 export { compileKey, type CompiledKey } from './key.compiler.js';
-export type { KeySite } from './key.site.js';
-export { checkMadeKeys } from './made.key.js';
+export type { DecoratedMethod } from './key.site.js';
+export { validateKeyFunctionResult } from './made.key.js';

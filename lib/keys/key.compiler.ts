@@ -1,7 +1,7 @@
 import { LockKeyError } from '../core/contract/errors.js';
-import { refuseBracedParameters, resolveArgument } from './argument.resolver.js';
-import { type KeySite, nameOf } from './key.site.js';
-import { partEncoder } from './part.encoder.js';
+import { assertNoBracedParameters, resolveArgument } from './argument.resolver.js';
+import { type DecoratedMethod, getMethodName } from './key.site.js';
+import { createPartEncoder } from './part.encoder.js';
 import { readPart } from './part.reader.js';
 import { parseTemplate } from './template.parser.js';
 
@@ -24,14 +24,14 @@ export interface CompiledKey {
  *
  * @throws LockKeyError when the template is malformed or a placeholder belongs to no parameter; the message has the cure
  */
-export function compileKey(template: string, site: KeySite): CompiledKey {
-  const method = nameOf(site);
+export function compileKey(template: string, site: DecoratedMethod): CompiledKey {
+  const method = getMethodName(site);
   const refuse = (fault: string): LockKeyError =>
     new LockKeyError(`Key template ${JSON.stringify(template)} of ${method} ${fault}`);
   const { literals, placeholders } = parseTemplate(template, refuse);
   // Beside a placeholder, `{from}` is on purpose: it chooses the slot in a Redis cluster.
-  if (placeholders.length === 0) refuseBracedParameters(literals, site, refuse);
-  const encode = partEncoder(literals, refuse);
+  if (placeholders.length === 0) assertNoBracedParameters(literals, site, refuse);
+  const encode = createPartEncoder(literals, refuse);
   const args = placeholders.map((placeholder) => resolveArgument(placeholder, site, refuse));
   return {
     template,

@@ -1,5 +1,5 @@
 /** The method a key template stands on, as a method decorator sees it. */
-export interface KeySite {
+export interface DecoratedMethod {
   /** The prototype, or for a static method its class. */
   readonly target: object;
   readonly property: string | symbol;
@@ -9,21 +9,21 @@ export interface KeySite {
    * `@LockKey('name')`: name → position of the marked argument. A mark on a rest parameter stands for the first of its
    * arguments.
    */
-  readonly marked: ReadonlyMap<string, number>;
+  readonly lockKeyPositions: ReadonlyMap<string, number>;
 }
 
 /** The class that declares the method. */
-export function classOf(site: KeySite): unknown {
+export function getDeclaringClass(site: DecoratedMethod): unknown {
   return isStatic(site) ? site.target : site.target.constructor;
 }
 
-export function isStatic(site: KeySite): boolean {
+export function isStatic(site: DecoratedMethod): boolean {
   return typeof site.target === 'function';
 }
 
 /** `OrderService.pay`, for messages. */
-export function nameOf(site: KeySite): string {
-  const owner = classOf(site);
+export function getMethodName(site: DecoratedMethod): string {
+  const owner = getDeclaringClass(site);
   // A class may have a static member called `name`.
   const name: unknown = typeof owner === 'function' ? owner.name : undefined;
   return `${typeof name === 'string' && name !== '' ? name : '(anonymous)'}.${String(site.property)}`;

@@ -13,7 +13,7 @@ const MOST_VALUES = 10_000;
  *
  * @throws LockKeyError when it is no key and no list of some
  */
-export function checkMadeKeys(made: unknown, args: readonly unknown[]): string | readonly string[] {
+export function validateKeyFunctionResult(made: unknown, args: readonly unknown[]): string | readonly string[] {
   if (typeof made !== 'string' && !Array.isArray(made)) {
     throw new LockKeyError(`A key function must return a string or a list of strings, got ${typeof made}.`);
   }

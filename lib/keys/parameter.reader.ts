@@ -17,22 +17,22 @@ export function readParameters(tokens: readonly Token[], from = 0, to = tokens.l
     if (text === '=>' && at > from) return [parameterFrom(tokens, at - 1)];
     if (token === undefined) return undefined;
     if (text === '(') {
-      const after = tokens[token.close + 1]?.text;
-      return after === '=>' || after === '{' ? readList(tokens, at) : undefined;
+      const after = tokens[token.closeIndex + 1]?.text;
+      return after === '=>' || after === '{' ? readParameterList(tokens, at) : undefined;
     }
-    if (text === '[') at = token.close;
+    if (text === '[') at = token.closeIndex;
     else if (token.kind === 'mark' && text !== '*') return undefined;
   }
   return undefined;
 }
 
 /** The parameters in the parentheses that open at `open`. */
-export function readList(tokens: readonly Token[], open: number): Parameter[] {
-  const end = tokens[open]?.close ?? open;
+export function readParameterList(tokens: readonly Token[], open: number): Parameter[] {
+  const end = tokens[open]?.closeIndex ?? open;
   const parameters: Parameter[] = [];
   for (let at = open + 1; at < end; at++) {
     parameters.push(parameterFrom(tokens, at));
-    while (at < end && tokens[at]?.text !== ',') at = (tokens[at]?.close ?? at) + 1;
+    while (at < end && tokens[at]?.text !== ',') at = (tokens[at]?.closeIndex ?? at) + 1;
   }
   return parameters;
 }

@@ -1,7 +1,7 @@
 import type { LockKeyError } from '../core/contract/errors.js';
 
 /** Control characters (C0, DEL, C1) and lone surrogates: stores refuse them or do not keep them apart. */
-export const UNFIT = /[\p{Cc}\p{Cs}]/u;
+export const INVALID_KEY_CHARACTER = /[\p{Cc}\p{Cs}]/u;
 
 /** What %XX itself is written with. */
 const ESCAPE_ALPHABET = /[%0-9A-F]/;
@@ -16,7 +16,7 @@ const ESCAPE_ALPHABET = /[%0-9A-F]/;
  * c of the key ends e(v1) p; p is of fixed length, which gives e(v1); and L1 is fixed, so that the rest can be read in
  * the same way up to the last value, which ends where Ln begins. e itself can be undone, because `%` is always escaped.
  */
-export function partEncoder(
+export function createPartEncoder(
   literals: readonly string[],
   refuse: (fault: string) => LockKeyError,
 ): (text: string) => string {

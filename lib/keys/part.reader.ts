@@ -1,6 +1,6 @@
 import { LockKeyError, LockUsageError } from '../core/contract/errors.js';
-import type { Argument } from './argument.resolver.js';
-import { UNFIT } from './part.encoder.js';
+import type { ResolvedPlaceholder } from './argument.resolver.js';
+import { INVALID_KEY_CHARACTER } from './part.encoder.js';
 
 /**
  * The text of one part of a key, from the arguments of a call; not escaped yet.
@@ -8,7 +8,7 @@ import { UNFIT } from './part.encoder.js';
  * @throws LockKeyError when it is no plain value, but could have come from a client; LockUsageError when only code makes
  *   such a value. They name the placeholder and the type, never the value; the second one, which is for the log, also `method`
  */
-export function readPart(args: readonly unknown[], argument: Argument, method: string): string {
+export function readPart(args: readonly unknown[], argument: ResolvedPlaceholder, method: string): string {
   const mistake = (fault: string, cause?: unknown) =>
     new LockUsageError(`Key part ${argument.text} of ${method} ${fault}`, { cause });
   try {
@@ -24,7 +24,7 @@ export function readPart(args: readonly unknown[], argument: Argument, method: s
 type Mistake = (fault: string) => LockUsageError;
 
 /** Own properties only: nothing that a prototype, which may be polluted, has to say gets into a key. */
-function follow(start: unknown, { text, path }: Argument, mistake: Mistake): unknown {
+function follow(start: unknown, { text, path }: ResolvedPlaceholder, mistake: Mistake): unknown {
   let value = start;
   for (const segment of path) {
     if (value === undefined || value === null || !Object.hasOwn(value, segment)) {
@@ -37,7 +37,7 @@ function follow(start: unknown, { text, path }: Argument, mistake: Mistake): unk
   return value;
 }
 
-function toText(value: unknown, { text }: Argument, mistake: Mistake): string {
+function toText(value: unknown, { text }: ResolvedPlaceholder, mistake: Mistake): string {
   const type = typeOf(value);
   if (!['string', 'number', 'bigint', 'boolean'].includes(type)) {
     const fault = `must be a non-empty string, a finite number, a bigint or a boolean, but was ${type}.`;
@@ -46,7 +46,7 @@ function toText(value: unknown, { text }: Argument, mistake: Mistake): string {
       : new LockKeyError(`Key part ${text} ${fault}`);
   }
   const part = String(value);
-  if (UNFIT.test(part))
+  if (INVALID_KEY_CHARACTER.test(part))
     throw new LockKeyError(`Key part ${text} holds a control character or half of a surrogate pair.`);
   return part;
 }

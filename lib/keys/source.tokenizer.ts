@@ -3,18 +3,18 @@ export interface Token {
   readonly kind: 'word' | 'string' | 'mark';
   readonly text: string;
   /** Whether a value ends here: behind it `/` divides, elsewhere it begins a regular expression. */
-  readonly operand: boolean;
+  readonly endsOperand: boolean;
   /** Whether a line ends between the token before and this one. */
-  readonly newline: boolean;
+  readonly followsNewline: boolean;
   /** Index of the partner of an opening bracket or backtick; of any other token its own. */
-  close: number;
+  closeIndex: number;
 }
 
 interface Bracket {
   readonly index: number;
   readonly text: string;
   /** Whether a value ends where it closes: not behind `if (…)` or `{…}`. */
-  readonly operand: boolean;
+  readonly endsOperand: boolean;
 }
 
 const GAP = /\s+|\/\/.*/y;
@@ -76,7 +76,7 @@ class Tokenizer {
 
   private readMark(char: string): void {
     if (char === "'" || char === '"') this.push('string', this.endOfQuoted(char), true);
-    else if (char === '/' && this.tokens.at(-1)?.operand !== true) this.push('mark', this.endOfRegExp(), true);
+    else if (char === '/' && this.tokens.at(-1)?.endsOperand !== true) this.push('mark', this.endOfRegExp(), true);
     else if (char === '(') this.begin(char, !this.afterControl());
     // Nobody divides an object or a function, but an expression statement may follow a block.
     else if (char === '{') this.begin(char, false);
@@ -104,7 +104,7 @@ class Tokenizer {
   }
 
   private begin(text: string, operand: boolean): void {
-    this.open.push({ index: this.tokens.length, text, operand });
+    this.open.push({ index: this.tokens.length, text, endsOperand: operand });
     this.push('mark', this.at + text.length, false);
   }
 
@@ -115,13 +115,19 @@ class Tokenizer {
       this.at = Infinity;
       return;
     }
-    opening.close = this.tokens.length;
-    this.push('mark', this.at + text.length, bracket.operand);
+    opening.closeIndex = this.tokens.length;
+    this.push('mark', this.at + text.length, bracket.endsOperand);
   }
 
   private push(kind: Token['kind'], end: number, operand: boolean): void {
     const { source, at, newline, tokens } = this;
-    tokens.push({ kind, text: source.slice(at, end), operand, newline, close: tokens.length });
+    tokens.push({
+      kind,
+      text: source.slice(at, end),
+      endsOperand: operand,
+      followsNewline: newline,
+      closeIndex: tokens.length,
+    });
     this.at = end;
     this.newline = false;
   }

@@ -1,5 +1,5 @@
 import type { LockKeyError } from '../core/contract/errors.js';
-import { UNFIT } from './part.encoder.js';
+import { INVALID_KEY_CHARACTER } from './part.encoder.js';
 
 /** `<dto.orderId>`: name `dto`, path `['orderId']`. */
 export interface Placeholder {
@@ -20,7 +20,7 @@ const FORBIDDEN = new Set(['__proto__', 'constructor', 'prototype']);
 /** Reads a template; what `refuse` makes of a fault in it is thrown. */
 export function parseTemplate(template: string, refuse: (fault: string) => LockKeyError): Template {
   if (template === '') throw refuse('is empty. Write what is locked, for example `order:<id>`.');
-  if (UNFIT.test(template)) throw refuse('holds a control character or half of a surrogate pair.');
+  if (INVALID_KEY_CHARACTER.test(template)) throw refuse('holds a control character or half of a surrogate pair.');
   if (template.includes('${')) {
     throw refuse('has `${`, which stands for itself in plain quotes. Write <name> for the value of a parameter.');
   }

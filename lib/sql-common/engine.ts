@@ -16,13 +16,13 @@ const NAMES: Readonly<Record<SqlEngineName, SqlEngine>> = {
 };
 
 /** @throws LockOptionsError when no engine has that name */
-export function engineNamed(name: unknown): SqlEngine {
+export function parseEngineName(name: unknown): SqlEngine {
   if (typeof name === 'string' && Object.hasOwn(NAMES, name)) return NAMES[name as SqlEngineName];
   throw new LockOptionsError('engine', `must be one of ${Object.keys(NAMES).join(', ')}.`);
 }
 
 /** An identifier that {@link checkedTable} has let through, as the engine wants it quoted. */
-export function quoted(engine: SqlEngine, ...path: readonly (string | undefined)[]): string {
+export function quoteIdentifier(engine: SqlEngine, ...path: readonly (string | undefined)[]): string {
   const mark = engine === 'mysql' || engine === 'mariadb' ? '`' : '"';
   return path
     .filter((name) => name !== undefined)

@@ -1,16 +1,16 @@
-import { diagnose, type Diagnoses, type Diagnosis, UNTRUSTED } from './diagnosis.js';
+import { diagnose, type DiagnosisRules, type Diagnosis, UNTRUSTED_TLS_MESSAGE } from './diagnosis.js';
 
 const RIVAL = 'Others were quicker all the time. Keep transactions on this table short.';
 const CUT = 'The connection to the database was cut.';
 
 /** By the name that mysql2 gives an error, or by the server's number where mysql2 has no name for it. */
-const KNOWN: Diagnoses = [
+const KNOWN: DiagnosisRules = [
   ['ER_LOCK_DEADLOCK ER_LOCK_WAIT_TIMEOUT ER_CHECKREAD ER_XA_RBDEADLOCK', 'rival', 'not-applied', RIVAL],
   // 1927: MariaDB has killed the connection. 4031: MySQL has closed it, because it was idle for too long.
   ['PROTOCOL_CONNECTION_LOST ER_SERVER_SHUTDOWN ER_QUERY_INTERRUPTED 1927 4031', 'link', 'unknown', CUT],
   // mysql2 gives every error of a TLS handshake the same code, also that of a server which has just gone.
   [/disconnected before secure TLS|\b(ECONNRESET|EPIPE|ETIMEDOUT)\b/, 'link', 'unknown', CUT],
-  ['HANDSHAKE_SSL_ERROR', 'fault', 'not-applied', UNTRUSTED],
+  ['HANDSHAKE_SSL_ERROR', 'fault', 'not-applied', UNTRUSTED_TLS_MESSAGE],
   [
     /needs the server's RSA public key/,
     'fault',

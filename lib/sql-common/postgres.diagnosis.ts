@@ -1,4 +1,4 @@
-import { diagnose, type Diagnoses, type Diagnosis } from './diagnosis.js';
+import { diagnose, type DiagnosisRules, type Diagnosis } from './diagnosis.js';
 
 const RIVAL = 'Others were quicker all the time. Keep transactions on this table short.';
 const CUT = 'The connection to PostgreSQL was cut.';
@@ -6,7 +6,7 @@ const FULL = 'PostgreSQL accepts no connection just now.';
 const SILENT = 'PostgreSQL did not answer in time. Check its load and the network.';
 
 /** By SQLSTATE, a class of them, or a message of the driver's own, which have none. */
-const KNOWN: Diagnoses = [
+const KNOWN: DiagnosisRules = [
   [/^Query read timeout/, 'link', 'unknown', SILENT],
   [/^timeout exceeded when trying to connect|connection timeout/, 'link', 'not-applied', SILENT],
   [/^Connection terminated/, 'link', 'unknown', CUT],

@@ -1,4 +1,4 @@
-import { diagnose, type Diagnoses, type Diagnosis } from './diagnosis.js';
+import { diagnose, type DiagnosisRules, type Diagnosis } from './diagnosis.js';
 
 const BUSY =
   'Other processes kept the lock file busy all the time. Keep transactions on it short, or give locks a file of their own.';
@@ -6,7 +6,7 @@ const BUSY =
 const UNOPENED = 'The lock file cannot be opened. Check its path, and the rights on it and on its folder.';
 
 /** By the error's code; SQLite's extended codes begin with the primary one. */
-const KNOWN: Diagnoses = [
+const KNOWN: DiagnosisRules = [
   ['SQLITE_BUSY SQLITE_LOCKED', 'rival', 'not-applied', BUSY],
   // A failed write may have left its COMMIT behind; every other error rolls the statement back.
   ['SQLITE_IOERR', 'fault', 'unknown', 'The lock file cannot be read or written: the disk fails.'],

@@ -2,24 +2,24 @@ import { MemoryBackend } from '../../lib/backends/memory/index.js';
 import type { LockBackend } from '../../lib/core/contract/backend.js';
 import { describeLockBackend } from '../../lib/testing/index.js';
 import type { Fault } from '../unit/testing/fault.js';
-import { FifoStore } from '../unit/testing/fifo-store.js';
+import { FifoBackend } from '../unit/testing/fifo-store.js';
 import { grantFaults } from '../unit/testing/grant-faults.js';
 import { holdFaults } from '../unit/testing/hold-faults.js';
 import { markFaults } from '../unit/testing/mark-faults.js';
-import { placeFaults } from '../unit/testing/place-faults.js';
-import { PlaceStore } from '../unit/testing/place-store.js';
+import { queueEntryFaults } from '../unit/testing/place-faults.js';
+import { HandoffBackend } from '../unit/testing/place-store.js';
 import { queueFaults } from '../unit/testing/queue-faults.js';
 import { sharedFaults } from '../unit/testing/shared-faults.js';
-import { storeFaults } from '../unit/testing/store-faults.js';
+import { generalFaults } from '../unit/testing/store-faults.js';
 
 const FAULTS = {
   ...grantFaults,
   ...holdFaults,
   ...markFaults,
-  ...placeFaults,
+  ...queueEntryFaults,
   ...queueFaults,
   ...sharedFaults,
-  ...storeFaults,
+  ...generalFaults,
 };
 
 const CHANCES = 3;
@@ -56,7 +56,7 @@ async function isNoticed(check: () => Promise<void>): Promise<boolean> {
 
 describeLockBackend('memory, with a queue', () => {
   const memory = new MemoryBackend();
-  const queue = new FifoStore(memory);
+  const queue = new FifoBackend(memory);
   return Promise.resolve({
     open: () => queue,
     close: () => Promise.resolve(),
@@ -67,7 +67,7 @@ describeLockBackend('memory, with a queue', () => {
 
 describeLockBackend('memory, with places', () => {
   const memory = new MemoryBackend();
-  const places = new PlaceStore(memory);
+  const places = new HandoffBackend(memory);
   return Promise.resolve({
     open: () => places,
     close: () => Promise.resolve(),

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { writeDate } from '../../lib/core/recipes/refresh/value.date.js';
+import { serializeMetadata } from '../../lib/core/recipes/refresh/value.date.js';
 import { type RedisServer, startRedis } from '../support/servers/redis-server.js';
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 import { boundOfRounds, rounds, some } from '../support/rounds.js';
@@ -29,7 +29,7 @@ describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb'] as const))('one lo
   const expired = (key: string): Promise<unknown> =>
     cache.administer(async (redis) => {
       await redis.set(key, '"old"');
-      await redis.set(`${key}#date`, JSON.stringify(writeDate({ at: Date.now() - HOUR / 2 })));
+      await redis.set(`${key}#date`, JSON.stringify(serializeMetadata({ at: Date.now() - HOUR / 2 })));
     });
 
   /** Requests `count` values one after another from the same processes, and checks every one of them. */

@@ -1,12 +1,12 @@
 import { setImmediate } from 'node:timers/promises';
 import type { AcquireRequest, Busy, Hold, LockBackend, ReleaseRequest, Wish } from '../../core/contract/backend.js';
-import { checkKnown } from '../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../core/contract/check-known.js';
 import { type Clock, systemClock } from '../../core/util/clock.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { MemoryMarks } from './memory.marks.js';
-import { Sharers } from './sharers.js';
+import { SharedHolders } from './sharers.js';
 
 export interface MemoryOptions {
   /** Says that this application runs as one single process; without it `memory()` refuses to start in production. */
@@ -21,7 +21,7 @@ export interface MemoryOptions {
  *   or unfit
  */
 export function memory(options: MemoryOptions = {}): LockBackend {
-  checkKnown(options, ['singleProcess', 'clock']);
+  assertKnownOptions(options, ['singleProcess', 'clock']);
   const { singleProcess = false, clock } = options;
   if (typeof singleProcess !== 'boolean') throw new LockOptionsError('singleProcess', 'must be true or false.');
   if (clock !== undefined && typeof (clock as Clock | null)?.mono !== 'function')
@@ -47,7 +47,7 @@ interface Single {
   readonly hold: Hold;
 }
 
-type Entry = Single | Sharers;
+type Entry = Single | SharedHolders;
 
 interface Sleeper {
   readonly wake: () => void;
@@ -88,7 +88,7 @@ export class MemoryBackend implements LockBackend {
     if (request.mode === 'shared') return Promise.resolve(this.#share(request, found, now));
     const entry = found ?? this.#grant(request, now);
     return Promise.resolve(
-      !(entry instanceof Sharers) && entry.owner === request.owner ? entry.hold : busy(entry.expires - now),
+      !(entry instanceof SharedHolders) && entry.owner === request.owner ? entry.hold : busy(entry.expires - now),
     );
   }
 
@@ -113,7 +113,8 @@ export class MemoryBackend implements LockBackend {
   async abandon(key: string, owner: string): Promise<void> {
     const now = this.#clock.mono();
     const entry = this.#live(key, now);
-    const hold = entry instanceof Sharers ? entry.live(owner, now)?.hold : entry?.owner === owner && entry.hold;
+    const hold =
+      entry instanceof SharedHolders ? entry.findLive(owner, now)?.hold : entry?.owner === owner && entry.hold;
     if (hold) await hold.release({ used: hold.count });
   }
 
@@ -148,17 +149,17 @@ export class MemoryBackend implements LockBackend {
   }
 
   #share({ key, owner, leaseMs, turns, permits }: AcquireRequest, found: Entry | undefined, now: number): Hold | Busy {
-    if (found !== undefined && !(found instanceof Sharers)) return busy(found.expires - now);
-    const sharers = found ?? new Sharers(this.#floor);
-    const own = sharers.live(owner, now);
+    if (found !== undefined && !(found instanceof SharedHolders)) return busy(found.expires - now);
+    const sharers = found ?? new SharedHolders(this.#floor);
+    const own = sharers.findLive(owner, now);
     if (own) return own.hold;
     if (this.#isWantedAlone(key)) return busy(sharers.expires - now);
     const most = permits ?? Infinity;
-    const roomAt = sharers.roomAt(most, now);
+    const roomAt = sharers.availableAt(most, now);
     if (roomAt > now) return busy(roomAt - now);
     const first = this.#nextToken(sharers.last);
-    const isOurs = (at: number): boolean => this.#live(key, at) === sharers && sharers.live(owner, at) === sharer;
-    const counted = sharers.limit(most);
+    const isOurs = (at: number): boolean => this.#live(key, at) === sharers && sharers.findLive(owner, at) === sharer;
+    const counted = sharers.effectiveLimit(most);
     const hold: Hold = {
       first: BigInt(first),
       count: turns,
@@ -227,7 +228,7 @@ export class MemoryBackend implements LockBackend {
   #wake(key: string): void {
     const sleepers = this.#sleepers.get(key);
     if (!sleepers) return;
-    const isFree = !(this.#live(key, this.#clock.mono()) instanceof Sharers);
+    const isFree = !(this.#live(key, this.#clock.mono()) instanceof SharedHolders);
     for (const { wake, isAlone } of sleepers) if (isFree || (!isAlone && !this.#isWantedAlone(key))) wake();
   }
 
@@ -240,8 +241,8 @@ export class MemoryBackend implements LockBackend {
     const now = this.#clock.mono();
     const entry = this.#live(key, now);
     if (entry === undefined) return true;
-    const mayShare = mode === 'shared' && entry instanceof Sharers && !this.#isWantedAlone(key);
-    return mayShare && entry.roomAt(permits, now) <= now;
+    const mayShare = mode === 'shared' && entry instanceof SharedHolders && !this.#isWantedAlone(key);
+    return mayShare && entry.availableAt(permits, now) <= now;
   }
 
   /** Drops what expired and was never asked for again, without a timer; not again before the map has doubled. */

@@ -1,5 +1,5 @@
 import type { Hold } from '../../core/contract/backend.js';
-import { permitLimit, roomAt, type SharedHolder } from '../../core/util/permits.js';
+import { permitLimit, nextPermitAt, type SharedHolder } from '../../core/util/permits.js';
 
 interface Sharer extends SharedHolder {
   /** Monotonic ms. */
@@ -8,7 +8,7 @@ interface Sharer extends SharedHolder {
 }
 
 /** All who hold one key together, each until an end of its own. */
-export class Sharers {
+export class SharedHolders {
   /** By owner; what is kept after its release belongs to nobody. */
   readonly #sharers = new Map<string | symbol, Sharer>();
 
@@ -22,18 +22,18 @@ export class Sharers {
     return Math.max(-Infinity, ...[...this.#sharers.values()].map(({ endsAt }) => endsAt));
   }
 
-  live(owner: string, now: number): Sharer | undefined {
+  findLive(owner: string, now: number): Sharer | undefined {
     this.#drop(now);
     return this.#sharers.get(owner);
   }
 
-  limit(permits: number): number {
+  effectiveLimit(permits: number): number {
     return permitLimit([...this.#sharers.values()], permits);
   }
 
-  roomAt(permits: number, now: number): number {
+  availableAt(permits: number, now: number): number {
     this.#drop(now);
-    return roomAt([...this.#sharers.values()], permits, now);
+    return nextPermitAt([...this.#sharers.values()], permits, now);
   }
 
   add(owner: string, sharer: Sharer): void {

@@ -3,23 +3,23 @@ import type { AcquireRequest, Busy, Hold, LockBackend, Wish } from '../../core/c
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { isLockError, LockBackendError } from '../../core/contract/errors.js';
 import { YoungMap } from '../../core/util/young-map.js';
-import { keyNames, type KeyNames } from './protocol/key-names.js';
-import { type Claim, LockOperations } from './protocol/lock.operations.js';
-import { checkUp, PROBE } from './protocol/redis.checkup.js';
+import { createKeyNames, type KeyNames } from './protocol/key-names.js';
+import { type AcquireArgs, LockOperations } from './protocol/lock.operations.js';
+import { runStartupChecks, PROBE_KEY } from './protocol/redis.checkup.js';
 import { RedisConnections, type ClientSource } from './client/redis.connections.js';
-import { redisError } from './client/redis.errors.js';
+import { toBackendError } from './client/redis.errors.js';
 import { RedisHold } from './redis.hold.js';
 import { RedisMarks } from './redis.marks.js';
-import { nameOfOwner } from './protocol/sharer.js';
+import { encodeOwner } from './protocol/sharer.js';
 import { WakeChannel, type WakeListener } from './wake-channel.js';
-import { Waiter } from './waiter.js';
+import { RedisWaiter } from './waiter.js';
 
 export interface RedisSettings {
   readonly source: ClientSource;
   /** The exact name of a key's lock in Redis. */
-  readonly nameOf: (key: string) => string;
+  readonly toLockName: (key: string) => string;
   /** Whether waiting processes queue in Redis; otherwise they poll. */
-  readonly queues: boolean;
+  readonly usesQueue: boolean;
   readonly gapMs: number;
   /** How many replicas must confirm every grant and renewal. */
   readonly minReplicas: number;
@@ -44,7 +44,7 @@ export class RedisBackend implements LockBackend, WakeListener {
   // Private to the language, not only to the compiler: who logs a backend must not log the client that it was given.
   readonly #settings: RedisSettings;
   readonly #connections: RedisConnections;
-  readonly #waiters = new YoungMap<string, Waiter>();
+  readonly #waiters = new YoungMap<string, RedisWaiter>();
   /** Owners of requests that Redis may still get from the driver, however late, although nobody waits for them any more. */
   readonly #owed = new Map<string, KeyNames>();
   #opened: LockOperations | undefined;
@@ -54,9 +54,9 @@ export class RedisBackend implements LockBackend, WakeListener {
   constructor(settings: RedisSettings) {
     this.#settings = settings;
     this.#connections = new RedisConnections(settings.source, settings.minReplicas, () => this.#takeBack());
-    this.ownsConnections = settings.source.given === undefined;
-    this.waits = this.shares = settings.queues;
-    this.maxTurns = settings.queues ? 2 ** 16 : 1;
+    this.ownsConnections = settings.source.userClient === undefined;
+    this.waits = this.shares = settings.usesQueue;
+    this.maxTurns = settings.usesQueue ? 2 ** 16 : 1;
     this.marks = new RedisMarks(
       () => this.#operations,
       (key) => this.#namesOf(key),
@@ -66,19 +66,19 @@ export class RedisBackend implements LockBackend, WakeListener {
   acquire(request: AcquireRequest): Promise<Hold | Busy> {
     const names = this.#namesOf(request.key);
     const { leaseMs, turns } = request;
-    const claim: Claim = { owner: nameOfOwner(request), leaseMs, turns };
+    const claim: AcquireArgs = { owner: encodeOwner(request), leaseMs, turns };
     if (!this.waits || !request.mayWait) return this.#tryOnce(names, claim);
     const channel = (this.#channel ??= this.#openChannel());
     const { owner } = claim;
-    const waiter = new Waiter(names, request, claim, this.#operations, channel, () => {
+    const waiter = new RedisWaiter(names, request, claim, this.#operations, channel, () => {
       if (this.#waiters.get(owner) === waiter) this.#waiters.delete(owner);
     });
     this.#waiters.set(owner, waiter);
-    return waiter.settled;
+    return waiter.result;
   }
 
   async abandon(key: string, owner: string, wish: Wish = { mode: 'exclusive' }): Promise<void> {
-    await this.#leave(this.#namesOf(key), nameOfOwner({ ...wish, owner }));
+    await this.#leave(this.#namesOf(key), encodeOwner({ ...wish, owner }));
   }
 
   async ping(): Promise<void> {
@@ -100,19 +100,19 @@ export class RedisBackend implements LockBackend, WakeListener {
     await this.#connections.close();
   }
 
-  onLook(owner: string, inMs: number): void {
-    this.#waiters.get(owner)?.lookIn(inMs);
+  onWake(owner: string, inMs: number): void {
+    this.#waiters.get(owner)?.schedulePoll(inMs);
   }
 
-  onLive(): void {
-    for (const waiter of this.#waiters.values()) waiter.look();
+  onSubscribed(): void {
+    for (const waiter of this.#waiters.values()) waiter.poll();
   }
 
-  onRefused(): void {
+  onSubscribeDenied(): void {
     this.#settings.onWarning(
       'The Redis user may not subscribe to nestjs-locked:wake:*, so waiters poll. SECURITY.md has the rights that locks need.',
     );
-    this.onLive();
+    this.onSubscribed();
   }
 
   async #leave(names: KeyNames, owner: string): Promise<void> {
@@ -126,20 +126,20 @@ export class RedisBackend implements LockBackend, WakeListener {
   }
 
   get #operations(): LockOperations {
-    return (this.#opened ??= new LockOperations((lane) => this.#connections.lane(lane), {
+    return (this.#opened ??= new LockOperations((lane) => this.#connections.clientFor(lane), {
       isCluster: this.#connections.isCluster,
-      hasLanes: this.#settings.minReplicas > 0,
+      hasSeparateConnections: this.#settings.minReplicas > 0,
       gapMs: this.#settings.gapMs,
-      trouble: () => this.#connections.trouble,
-      address: () => this.#channel?.address ?? '',
-      cuts: () => this.#connections.cuts,
+      connectionError: () => this.#connections.connectionError,
+      wakeAddress: () => this.#channel?.address ?? '',
+      disconnectCount: () => this.#connections.disconnectCount,
     }));
   }
 
-  async #tryOnce(names: KeyNames, claim: Claim): Promise<Hold | Busy> {
+  async #tryOnce(names: KeyNames, claim: AcquireArgs): Promise<Hold | Busy> {
     const answer = await this.#operations.acquire(names, claim, 0);
     if (!answer.granted) return { busy: true, remainingMs: answer.remainingMs < 0 ? undefined : answer.remainingMs };
-    const { value, permits, sent } = answer;
+    const { value, permits, sentAt: sent } = answer;
     return new RedisHold(names, this.#operations, { value, permits, deadline: deadlineOf(sent, claim.leaseMs) });
   }
 
@@ -158,14 +158,20 @@ export class RedisBackend implements LockBackend, WakeListener {
     const client = this.#connections.commands;
     try {
       await this.#connections.ready();
-      await checkUp({ client, operations: this.#operations, probe: this.#namesOf(PROBE), strict, onWarning });
+      await runStartupChecks({
+        client,
+        operations: this.#operations,
+        probe: this.#namesOf(PROBE_KEY),
+        strict,
+        onWarning,
+      });
     } catch (error) {
       this.#checked = undefined;
-      throw isLockError(error) ? error : redisError(error, undefined, this.#connections.trouble);
+      throw isLockError(error) ? error : toBackendError(error, undefined, this.#connections.connectionError);
     }
   }
 
   #namesOf(key: string): KeyNames {
-    return keyNames(key, this.#settings.nameOf(key), this.#connections);
+    return createKeyNames(key, this.#settings.toLockName(key), this.#connections);
   }
 }

@@ -1,11 +1,11 @@
 import type { LockBackend } from '../../core/contract/backend.js';
-import { checkKnown } from '../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../core/contract/check-known.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { RedisBackend } from './redis.backend.js';
 import type { Ioredis } from './client/redis.connections.js';
-import { type RedisTarget, sourceOf, TARGETS } from './client/redis.target.js';
-import { readShared, SHARED_OPTIONS, type SharedOptions } from './client/shared.options.js';
+import { type RedisTarget, createClientSource, TARGET_OPTIONS } from './client/redis.target.js';
+import { parseSharedOptions, SHARED_OPTIONS, type SharedOptions } from './client/shared.options.js';
 
 export type RedisLockOptions = RedisTarget &
   SharedOptions & {
@@ -30,7 +30,7 @@ export type RedisLockOptions = RedisTarget &
     readonly strict?: boolean | undefined;
   };
 
-const OPTIONS = [...TARGETS, ...SHARED_OPTIONS, 'compat', 'foreignRetry', 'minReplicas', 'strict'];
+const OPTIONS = [...TARGET_OPTIONS, ...SHARED_OPTIONS, 'compat', 'foreignRetry', 'minReplicas', 'strict'];
 
 /** Of redlock by default: 200 ± 100. */
 const REDLOCK_RETRY_MS = 300;
@@ -39,7 +39,7 @@ const LATENESS_MS = 10;
 
 /** Does what `redis()` promises. */
 export function openRedis(options: RedisLockOptions, ioredis: Ioredis): LockBackend {
-  checkKnown(options, OPTIONS);
+  assertKnownOptions(options, OPTIONS);
   const { compat, minReplicas = 0, strict = false } = options;
   if (compat !== undefined && (compat as unknown) !== 'redlock')
     throw new LockOptionsError('compat', "must be 'redlock'.");
@@ -49,8 +49,15 @@ export function openRedis(options: RedisLockOptions, ioredis: Ioredis): LockBack
   if (!Number.isInteger(minReplicas) || minReplicas < 0)
     throw new LockOptionsError('minReplicas', 'must be a whole number from 0.');
   if (typeof strict !== 'boolean') throw new LockOptionsError('strict', 'must be true or false.');
-  const source = sourceOf(options, ioredis);
+  const source = createClientSource(options, ioredis);
   if (minReplicas > 0 && source.isCluster)
     throw new LockOptionsError('minReplicas', 'is not for clusters: no connection knows which master to ask.');
-  return new RedisBackend({ ...readShared(options), source, queues: compat === undefined, gapMs, minReplicas, strict });
+  return new RedisBackend({
+    ...parseSharedOptions(options),
+    source,
+    usesQueue: compat === undefined,
+    gapMs,
+    minReplicas,
+    strict,
+  });
 }

@@ -2,8 +2,8 @@ import type { AcquireRequest, Busy, Hold } from '../../core/contract/backend.js'
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { systemClock } from '../../core/util/clock.js';
 import type { KeyNames } from './protocol/key-names.js';
-import type { Answer, Claim, LockOperations, Refused } from './protocol/lock.operations.js';
-import { LONGEST_ALIVE_MS } from './lua/lock.script.js';
+import type { AcquireReply, AcquireArgs, LockOperations, BusyReply } from './protocol/lock.operations.js';
+import { MAX_WAITER_TTL_MS } from './lua/lock.script.js';
 import { RedisHold } from './redis.hold.js';
 import type { WakeChannel } from './wake-channel.js';
 
@@ -19,8 +19,8 @@ const GRID_MS = 20;
  * current lease ends. Usually a message wakes it earlier. A message is only a hint: the grant, its token and its deadline always come
  * from the reply to a poll, which also extends a provisional grant to the full lease.
  */
-export class Waiter {
-  readonly settled: Promise<Hold | Busy>;
+export class RedisWaiter {
+  readonly result: Promise<Hold | Busy>;
   #settle!: (answer: Hold | Busy | Promise<Hold | Busy>) => void;
   #fail!: (error: unknown) => void;
   readonly #aliveMs: number;
@@ -36,21 +36,21 @@ export class Waiter {
   constructor(
     private readonly names: KeyNames,
     private readonly request: AcquireRequest,
-    private readonly claim: Claim,
+    private readonly claim: AcquireArgs,
     private readonly operations: LockOperations,
     private readonly channel: WakeChannel,
     private readonly onSettled: () => void,
   ) {
-    this.#aliveMs = Math.min(request.leaseMs, LONGEST_ALIVE_MS);
-    this.settled = new Promise((resolve, reject) => {
+    this.#aliveMs = Math.min(request.leaseMs, MAX_WAITER_TTL_MS);
+    this.result = new Promise((resolve, reject) => {
       this.#settle = resolve;
       this.#fail = reject;
     });
-    this.look();
+    this.poll();
   }
 
   /** Asks for the key, and says that somebody still waits; idempotent. */
-  look(): void {
+  poll(): void {
     if (this.#isSettled) return;
     if (this.#isLooking) {
       this.#looksAgain = true;
@@ -67,14 +67,14 @@ export class Waiter {
   }
 
   /** Also when the look was asked for: who does not look in time is taken for dead. */
-  lookIn(ms: number): void {
+  schedulePoll(ms: number): void {
     if (this.#isSettled) return;
     if (ms <= 0) {
-      this.look();
+      this.poll();
       return;
     }
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.look(), Math.min(ms, this.#aliveMs / 3)).unref();
+    this.#timer = setTimeout(() => this.poll(), Math.min(ms, this.#aliveMs / 3)).unref();
   }
 
   fail(error: unknown): void {
@@ -83,19 +83,19 @@ export class Waiter {
     this.#fail(error);
   }
 
-  #answered(answer: Answer): void {
+  #answered(answer: AcquireReply): void {
     if (this.#isSettled) return;
     this.#isLooking = false;
     if (this.#isLeaving) {
       this.#leave();
     } else if (answer.granted) {
-      const { value, permits, sent } = answer;
+      const { value, permits, sentAt: sent } = answer;
       const deadline = deadlineOf(sent, this.request.leaseMs);
       this.#end();
       this.#settle(new RedisHold(this.names, this.operations, { value, deadline, permits }));
     } else {
       if (!this.#isQueued) this.#queued();
-      this.lookIn(this.#looksAgain ? 0 : this.#pauseMs(answer));
+      this.schedulePoll(this.#looksAgain ? 0 : this.#pauseMs(answer));
     }
   }
 
@@ -109,10 +109,10 @@ export class Waiter {
     if (signal.aborted) leave();
   }
 
-  #pauseMs({ remainingMs, isHeadBehindForeigner }: Refused): number {
+  #pauseMs({ remainingMs, isHeadBehindForeignLock: isHeadBehindForeigner }: BusyReply): number {
     const untilEnd = remainingMs < 0 ? Infinity : remainingMs + 1;
     if (isHeadBehindForeigner) return Math.min(untilEnd, between(...FOREIGN_MS));
-    if (!this.channel.isLive) return Math.min(untilEnd, between(...UNHEARD_MS));
+    if (!this.channel.isSubscribed) return Math.min(untilEnd, between(...UNHEARD_MS));
     const now = systemClock.mono();
     const due = now + this.#aliveMs / 3;
     return Math.min(untilEnd, Math.max(1, due - (due % GRID_MS) - now));

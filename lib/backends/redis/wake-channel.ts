@@ -1,17 +1,17 @@
 import { randomUUID } from 'node:crypto';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
-import { watchdog } from '../../core/util/watchdog.js';
+import { startWatchdog } from '../../core/util/watchdog.js';
 import { systemClock } from '../../core/util/clock.js';
-import { COUNTED } from './lua/queue.script.js';
+import { COUNTED_SUFFIX } from './lua/queue.script.js';
 import type { RedisClient } from './client/redis.client.js';
 
 export interface WakeListener {
   /** Somebody ought to look at its key again, in so many ms. */
-  onLook(owner: string, inMs: number): void;
+  onWake(owner: string, inMs: number): void;
   /** From now on every message arrives; what was sent before may have been missed. */
-  onLive(): void;
+  onSubscribed(): void;
   /** Messages will not come. */
-  onRefused(error: unknown): void;
+  onSubscribeDenied(error: unknown): void;
 }
 
 /** How often the connection is made sure of while somebody waits. */
@@ -47,14 +47,14 @@ export class WakeChannel {
   }
 
   /** Whether a message sent now would be heard; a waiter looks more often where it would not. */
-  get isLive(): boolean {
+  get isSubscribed(): boolean {
     return this.#isLive;
   }
 
   /** Where grants are announced; nowhere if this process cannot hear. */
   get address(): string {
     if (this.#isRefused) return '';
-    return this.#isLive && this.#isCounted ? this.name + COUNTED : this.name;
+    return this.#isLive && this.#isCounted ? this.name + COUNTED_SUFFIX : this.name;
   }
 
   /**
@@ -68,19 +68,19 @@ export class WakeChannel {
   }
 
   async #subscribe(): Promise<void> {
-    const stopWatching = watchdog(OPERATION_TIMEOUT_MS, () => this.client.disconnect(true));
+    const stopWatching = startWatchdog(OPERATION_TIMEOUT_MS, () => this.client.disconnect(true));
     try {
-      await this.client.subscribe(this.name, this.name + COUNTED);
+      await this.client.subscribe(this.name, this.name + COUNTED_SUFFIX);
       // Each time: this connection may have been left with a replica, where a message from the master is not counted.
-      this.#isCounted = (await this.countOf(this.name + COUNTED)) > 0;
+      this.#isCounted = (await this.countOf(this.name + COUNTED_SUFFIX)) > 0;
       this.#isLive = true;
       this.#isRefused = false;
       this.#verifiedAt = systemClock.mono();
-      this.listener.onLive();
+      this.listener.onSubscribed();
     } catch (error) {
       if (String(error).includes('NOPERM')) {
         this.#isRefused = true;
-        this.listener.onRefused(error);
+        this.listener.onSubscribeDenied(error);
       } else if (this.client.status === 'ready') {
         // A cut connection comes back, and then it is tried again; this one is not cut.
         setTimeout(() => void this.#subscribe(), REPEAT_MS).unref();
@@ -92,8 +92,8 @@ export class WakeChannel {
 
   #hear(message: string): void {
     const [, grantee] = GRANTED.exec(message) ?? [];
-    if (grantee !== undefined) this.listener.onLook(grantee, 0);
+    if (grantee !== undefined) this.listener.onWake(grantee, 0);
     const [, inMs, sleeper] = LOOK.exec(message) ?? [];
-    if (sleeper !== undefined) this.listener.onLook(sleeper, Number(inMs));
+    if (sleeper !== undefined) this.listener.onWake(sleeper, Number(inMs));
   }
 }

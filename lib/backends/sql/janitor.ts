@@ -5,7 +5,7 @@ const ROUND_EVERY_MS = 60 * 60 * 1000;
 const SLICE_EVERY_MS = 250;
 
 /** Walks through the table once an hour, slice by slice, and has idle rows forgotten. Never keeps the process alive. */
-export class Janitor {
+export class PurgeScheduler {
   #timer: ClockTimer | undefined;
 
   /** @param purge forgets idle rows in the slice behind a key, and returns where the next one begins */

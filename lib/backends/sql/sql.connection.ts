@@ -2,8 +2,8 @@ import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { isLockError, LockBackendError } from '../../core/contract/errors.js';
 import { systemClock } from '../../core/util/clock.js';
 import { backOff } from '../../sql-common/back-off.js';
-import { Janitor } from './janitor.js';
-import type { Dialect, LockTable, Operate, Operation } from './table/lock-table.js';
+import { PurgeScheduler } from './janitor.js';
+import type { Dialect, LockTable, RunOperation, Operation } from './table/lock-table.js';
 
 /** Shorter than the caller's timeout, after which the caller must treat the outcome as unknown. */
 const TIMEOUT_MS = 0.9 * OPERATION_TIMEOUT_MS;
@@ -11,8 +11,8 @@ const TIMEOUT_MS = 0.9 * OPERATION_TIMEOUT_MS;
 /** Opens the lock table on first use, retries transient failures, and purges old rows while the table is open. */
 export class SqlConnection {
   readonly #janitors = [
-    new Janitor((after) => this.run((table) => table.purge(after))),
-    new Janitor((after) => this.run((table) => table.marks.purge(after))),
+    new PurgeScheduler((after) => this.run((table) => table.purge(after))),
+    new PurgeScheduler((after) => this.run((table) => table.marks.purge(after))),
   ];
   // A `#` field, so that logging a backend does not print its credentials.
   readonly #dialect: Dialect;
@@ -26,12 +26,12 @@ export class SqlConnection {
   }
 
   /** Runs operations on a key, and reopens the table if it was closed. */
-  reopening(key: string): Operate {
+  reopening(key: string): RunOperation {
     return (operation, timeoutMs) => this.run(operation, key, timeoutMs);
   }
 
   /** Runs operations on a key, and rejects them after the next `close`. */
-  untilClosed(key: string): Operate {
+  untilClosed(key: string): RunOperation {
     const generation = this.#generation;
     return (operation, timeoutMs) => this.run(operation, key, timeoutMs, generation);
   }
@@ -60,7 +60,7 @@ export class SqlConnection {
         return await operation(table, mayBeDone);
       } catch (cause) {
         if (isLockError(cause)) throw cause;
-        const { trouble, outcome, message } = this.#dialect.diagnose(cause);
+        const { kind: trouble, outcome, message } = this.#dialect.diagnose(cause);
         // Nothing was sent if the table could not be opened.
         mayBeDone ||= table !== undefined && outcome === 'unknown';
         const transient = trouble === 'rival' || trouble === 'link';

@@ -1,15 +1,15 @@
-import { engineNamed, quoted, type SqlEngine, type SqlEngineName } from '../../sql-common/engine.js';
-import { checkedTable } from '../../sql-common/table-name.js';
+import { parseEngineName, quoteIdentifier, type SqlEngine, type SqlEngineName } from '../../sql-common/engine.js';
+import { validateTableName } from '../../sql-common/table-name.js';
 import { markTableName } from './marks/mark-table.name.js';
-import { ddlOfMarks, type MarkDialect } from './marks/mark.statements.js';
-import { lockTableDdl as mysqlDdl, mysqlMarks } from './mysql/mysql.statements.js';
-import { lockTableDdl as postgresDdl, postgresMarks } from './postgres/postgres.statements.js';
-import { lockTableDdl as sqliteDdl, sqliteMarks } from './sqlite/sqlite.statements.js';
+import { buildMarkTableDdl, type MarkDialect } from './marks/mark.statements.js';
+import { lockTableDdl as mysqlDdl, mysqlMarkDialect } from './mysql/mysql.statements.js';
+import { lockTableDdl as postgresDdl, postgresMarkDialect } from './postgres/postgres.statements.js';
+import { lockTableDdl as sqliteDdl, sqliteMarkDialect } from './sqlite/sqlite.statements.js';
 
 const DDL: Readonly<Record<SqlEngine, (table: string, schema?: string) => string>> = {
-  postgres: (table, schema) => postgresDdl(quoted('postgres', schema, table)),
-  mysql: (table) => mysqlDdl(quoted('mysql', table)),
-  mariadb: (table) => mysqlDdl(quoted('mariadb', table)),
+  postgres: (table, schema) => postgresDdl(quoteIdentifier('postgres', schema, table)),
+  mysql: (table) => mysqlDdl(quoteIdentifier('mysql', table)),
+  mariadb: (table) => mysqlDdl(quoteIdentifier('mariadb', table)),
   sqlite: sqliteDdl,
 };
 
@@ -21,15 +21,15 @@ const DDL: Readonly<Record<SqlEngine, (table: string, schema?: string) => string
  * @throws LockOptionsError for an engine that is not supported, or a name that is no plain identifier
  */
 export function lockTableDdl(engine: SqlEngineName | (string & {}), table?: string, schema?: string): string {
-  const ddl = DDL[engineNamed(engine)];
-  return ddl(checkedTable(table), schema === undefined ? undefined : checkedTable(schema, 'schema'));
+  const ddl = DDL[parseEngineName(engine)];
+  return ddl(validateTableName(table), schema === undefined ? undefined : validateTableName(schema, 'schema'));
 }
 
 const MARK_DIALECTS: Readonly<Record<SqlEngine, MarkDialect>> = {
-  postgres: postgresMarks,
-  mysql: mysqlMarks,
-  mariadb: mysqlMarks,
-  sqlite: sqliteMarks,
+  postgres: postgresMarkDialect,
+  mysql: mysqlMarkDialect,
+  mariadb: mysqlMarkDialect,
+  sqlite: sqliteMarkDialect,
 };
 
 /**
@@ -42,8 +42,11 @@ const MARK_DIALECTS: Readonly<Record<SqlEngine, MarkDialect>> = {
  * @throws LockOptionsError for an engine that is not supported, or a name that is no plain identifier
  */
 export function markTableDdl(engine: SqlEngineName | (string & {}), table?: string, schema?: string): string {
-  const kind = engineNamed(engine);
+  const kind = parseEngineName(engine);
   const isThere = kind === 'postgres' && schema !== undefined;
-  const path = isThere ? [checkedTable(schema, 'schema')] : [];
-  return ddlOfMarks(quoted(kind, ...path, markTableName(checkedTable(table))), MARK_DIALECTS[kind]);
+  const path = isThere ? [validateTableName(schema, 'schema')] : [];
+  return buildMarkTableDdl(
+    quoteIdentifier(kind, ...path, markTableName(validateTableName(table))),
+    MARK_DIALECTS[kind],
+  );
 }

@@ -1,8 +1,8 @@
 import type { Hold, ReleaseRequest } from '../../core/contract/backend.js';
 import { systemClock } from '../../core/util/clock.js';
 import { deadlineOf, renewTimeoutMs } from '../../core/contract/deadline.js';
-import type { Grant, Operate, Operation, Sent } from './table/lock-table.js';
-import type { StandBack } from './waiting/stand-back.js';
+import type { Grant, RunOperation, Operation, SentAt } from './table/lock-table.js';
+import type { FairnessDelay } from './waiting/stand-back.js';
 
 /** A granted row, known to the table by its owner: the row holds the block's tokens, a turn's token would not match. */
 export class SqlHold implements Hold {
@@ -15,8 +15,8 @@ export class SqlHold implements Hold {
     private readonly owner: string,
     grant: Grant,
     readonly deadline: number,
-    private readonly operate: Operate,
-    private readonly standBack: StandBack,
+    private readonly operate: RunOperation,
+    private readonly standBack: FairnessDelay,
   ) {
     this.grantedAt = grant.sent;
     this.first = grant.first;
@@ -24,7 +24,7 @@ export class SqlHold implements Hold {
   }
 
   async renew(leaseMs: number): Promise<number | false> {
-    const renewing: Operation<Sent | undefined> = (table) => table.renew(this.key, this.owner, leaseMs);
+    const renewing: Operation<SentAt | undefined> = (table) => table.renew(this.key, this.owner, leaseMs);
     const sent = await this.operate(renewing, renewTimeoutMs(leaseMs));
     return sent !== undefined && deadlineOf(sent, leaseMs);
   }
@@ -33,8 +33,8 @@ export class SqlHold implements Hold {
     const sent = systemClock.mono();
     return await this.operate(async (table, mayBeDone) => {
       const returned = await table.release(this.key, this.owner, { first: this.first, used, keepMs, again });
-      if (returned?.isPassedOn === true && again !== undefined) this.standBack.queued(again);
-      if (returned?.wanted === true) {
+      if (returned?.isHandedOff === true && again !== undefined) this.standBack.recordQueued(again);
+      if (returned?.hasWaiters === true) {
         const last = this.first + BigInt(used) - 1n;
         this.standBack.start(this.key, last, sent - this.grantedAt, systemClock.mono() - sent);
       }

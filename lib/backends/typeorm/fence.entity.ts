@@ -1,7 +1,7 @@
 import { EntitySchema } from 'typeorm';
 import { DEFAULT_FENCE_TABLE } from '../../fencing/fence.options.js';
-import { engineNamed, type SqlEngineName } from '../../sql-common/engine.js';
-import { checkedTable } from '../../sql-common/table-name.js';
+import { parseEngineName, type SqlEngineName } from '../../sql-common/engine.js';
+import { validateTableName } from '../../sql-common/table-name.js';
 
 /** A row of the fence table. */
 export interface FenceRow {
@@ -25,7 +25,7 @@ const TEXT = { from: (value: string | Buffer) => value.toString(), to: (value: u
  * @throws LockOptionsError for an unknown engine, or a name that is no plain identifier
  */
 export function fenceEntity(engine: SqlEngineName, table?: string): EntitySchema<FenceRow> {
-  const kind = engineNamed(engine);
+  const kind = parseEngineName(engine);
   const resource = {
     postgres: { type: 'text', collation: 'C' },
     mysql: { type: 'varbinary', length: 512 },
@@ -34,7 +34,7 @@ export function fenceEntity(engine: SqlEngineName, table?: string): EntitySchema
   } as const;
   return new EntitySchema<FenceRow>({
     name: 'Fence',
-    tableName: checkedTable(table ?? DEFAULT_FENCE_TABLE),
+    tableName: validateTableName(table ?? DEFAULT_FENCE_TABLE),
     withoutRowid: kind === 'sqlite',
     columns: {
       resource: { ...resource[kind], primary: true, transformer: TEXT },

@@ -1,5 +1,5 @@
 import type { DataSource } from 'typeorm';
-import { refuseUnloaded } from '../../core/backend/driver-package.js';
+import { throwDriverLoadError } from '../../core/backend/driver-package.js';
 
 /** TypeORM's `DataSource` class. Modules receive it as a parameter, because TypeORM is an optional peer dependency. */
 export type DataSourceClass = typeof DataSource;
@@ -14,11 +14,11 @@ export async function loadTypeOrm(option: string, packages: string): Promise<typ
   try {
     return await import('typeorm');
   } catch (cause) {
-    return refuseUnloaded(cause, option, packages);
+    return throwDriverLoadError(cause, option, packages);
   }
 }
 
 /** Returns the injection token that `@nestjs/typeorm` uses for a data source. The class itself is the token of the default one. */
-export function tokenOf(type: DataSourceClass, name: string): DataSourceClass | string {
+export function getDataSourceToken(type: DataSourceClass, name: string): DataSourceClass | string {
   return name === 'default' ? type : `${name}DataSource`;
 }

@@ -1,6 +1,6 @@
 import { EntitySchema, type EntitySchemaColumnOptions } from 'typeorm';
-import { engineNamed, type SqlEngine, type SqlEngineName } from '../../sql-common/engine.js';
-import { checkedTable } from '../../sql-common/table-name.js';
+import { parseEngineName, type SqlEngine, type SqlEngineName } from '../../sql-common/engine.js';
+import { validateTableName } from '../../sql-common/table-name.js';
 
 /** A row of the lock table. Times are ms since the epoch by the database's clock. */
 export interface LockRow {
@@ -34,11 +34,11 @@ type Column = Omit<EntitySchemaColumnOptions, 'primary'>;
  * @throws LockOptionsError for an unknown engine, or a name that is no plain identifier
  */
 export function lockEntity(engine: SqlEngineName | (string & {}), table?: string): EntitySchema<LockRow> {
-  const kind = engineNamed(engine);
+  const kind = parseEngineName(engine);
   const names = NAMES[kind];
   return new EntitySchema<LockRow>({
     name: 'Lock',
-    tableName: checkedTable(table),
+    tableName: validateTableName(table),
     withoutRowid: kind === 'sqlite',
     columns: {
       name: { ...names.name, primary: true },

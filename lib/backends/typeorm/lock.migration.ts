@@ -1,7 +1,7 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
-import { checkedTable } from '../../sql-common/table-name.js';
+import { validateTableName } from '../../sql-common/table-name.js';
 import { lockTableDdl } from '../sql/sql.ddl.js';
-import { dataSourceOf } from '../../fencing/typeorm/data-source-of.js';
+import { getDataSource } from '../../fencing/typeorm/data-source-of.js';
 
 /** Creates the lock table as one of the application's own migrations: list it in the DataSource's `migrations`. */
 export class CreateLocks1767225600000 implements MigrationInterface {
@@ -10,13 +10,13 @@ export class CreateLocks1767225600000 implements MigrationInterface {
   protected readonly table: string | undefined = undefined;
 
   async up(runner: QueryRunner): Promise<void> {
-    const { type, schema } = dataSourceOf(runner).options as { readonly type: string; readonly schema?: string };
+    const { type, schema } = getDataSource(runner).options as { readonly type: string; readonly schema?: string };
     await runner.query(lockTableDdl(type, this.table, schema));
   }
 
   async down(runner: QueryRunner): Promise<void> {
-    const { schema } = dataSourceOf(runner).options as { readonly schema?: string };
-    const table = checkedTable(this.table);
+    const { schema } = getDataSource(runner).options as { readonly schema?: string };
+    const table = validateTableName(this.table);
     await runner.dropTable(schema === undefined ? table : `${schema}.${table}`, true);
   }
 }

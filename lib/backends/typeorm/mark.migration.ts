@@ -1,8 +1,8 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
-import { checkedTable } from '../../sql-common/table-name.js';
+import { validateTableName } from '../../sql-common/table-name.js';
 import { markTableDdl } from '../sql/sql.ddl.js';
 import { markTableName } from '../sql/marks/mark-table.name.js';
-import { dataSourceOf } from '../../fencing/typeorm/data-source-of.js';
+import { getDataSource } from '../../fencing/typeorm/data-source-of.js';
 
 /**
  * A migration that creates the second table, `nestjs_locked_marks`. `once` and the store for `@nestjs/locks` need it, and
@@ -14,13 +14,13 @@ export class CreateMarks1767225600002 implements MigrationInterface {
   protected readonly table: string | undefined = undefined;
 
   async up(runner: QueryRunner): Promise<void> {
-    const { type, schema } = dataSourceOf(runner).options as { readonly type: string; readonly schema?: string };
+    const { type, schema } = getDataSource(runner).options as { readonly type: string; readonly schema?: string };
     await runner.query(markTableDdl(type, this.table, schema));
   }
 
   async down(runner: QueryRunner): Promise<void> {
-    const { schema } = dataSourceOf(runner).options as { readonly schema?: string };
-    const table = markTableName(checkedTable(this.table));
+    const { schema } = getDataSource(runner).options as { readonly schema?: string };
+    const table = markTableName(validateTableName(this.table));
     await runner.dropTable(schema === undefined ? table : `${schema}.${table}`, true);
   }
 }

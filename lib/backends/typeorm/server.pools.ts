@@ -3,17 +3,17 @@ import type { Mysql2Pool } from '../sql/mysql/mysql.pool.js';
 import type { PgPool } from '../sql/postgres/postgres.pool.js';
 import type { DriverOptions } from '../sql/pool/server.js';
 import type { Server } from '../sql/config/server.options.js';
-import { checkNameIsChecked, checkSqlDriver } from '../sql/config/sql.drivers.js';
-import type { ReadUrl } from '../sql/config/sql.url.js';
+import { checkVerifyIdentitySupport, checkTypeOrmDriver } from '../sql/config/sql.drivers.js';
+import type { ParsedServerUrl } from '../sql/config/sql.url.js';
 import type { DataSourceClass } from './load-typeorm.js';
 
 export type ServerOptions = Extract<DataSourceOptions, { type: 'postgres' | 'mysql' | 'mariadb' }>;
 
 /** Has TypeORM open the pools, because only TypeORM can read all that its options may say: TLS, `extra`, replication. */
-export function serverOf(connection: ServerOptions, type: DataSourceClass): Server {
+export function createTypeOrmServer(connection: ServerOptions, type: DataSourceClass): Server {
   if (connection.type === 'postgres') {
     const openPool = async (own: DriverOptions): Promise<PgPool> => {
-      checkSqlDriver('pg', 'postgres', connection.driver);
+      checkTypeOrmDriver('pg', 'postgres', connection.driver);
       // An idle connection that was cut: the next statement opens another.
       const options = { ...forLocks(connection, own), poolErrorHandler: () => undefined };
       return ((await opened(type, options)) as { master: PgPool }).master;
@@ -21,8 +21,8 @@ export function serverOf(connection: ServerOptions, type: DataSourceClass): Serv
     return { engine: 'postgres', openPool };
   }
   const openPool = async (own: DriverOptions): Promise<Mysql2Pool> => {
-    checkSqlDriver('mysql2', 'mysql', connection.driver);
-    checkNameIsChecked(connection.ssl, 'mysql');
+    checkTypeOrmDriver('mysql2', 'mysql', connection.driver);
+    checkVerifyIdentitySupport(connection.ssl, 'mysql');
     // TypeORM 0.3 would rather take the package `mysql`, which prepares no statements.
     const options = { ...forLocks(connection, own), connectorPackage: 'mysql2' };
     return ((await opened(type, options)) as { pool: Mysql2Pool }).pool;
@@ -31,7 +31,7 @@ export function serverOf(connection: ServerOptions, type: DataSourceClass): Serv
 }
 
 /** What a URL says, as options of a DataSource. */
-export function connectionAt({ engine, way }: ReadUrl): ServerOptions {
+export function toDataSourceOptions({ engine, driverOptions: way }: ParsedServerUrl): ServerOptions {
   const { host, port, user: username, password, database, ssl, ...extra } = way;
   return { type: engine, host, port, username, password, database, ssl, extra } as ServerOptions;
 }

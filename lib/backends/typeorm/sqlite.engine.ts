@@ -1,18 +1,18 @@
 import { checkBetterSqlite3 } from '../sql/sqlite/engines/better-sqlite3.engine.js';
-import { type DriverOptions, engineOf } from '../sql/sqlite/engines/driver.engine.js';
+import { type SqliteDriverOptions, createDriverEngine } from '../sql/sqlite/engines/driver.engine.js';
 import type { SqliteDriver } from '../sql/sqlite/engines/sqlite.driver.js';
 import type { SqliteEngine } from '../sql/sqlite/engines/sqlite.handle.js';
 import type { DataSourceClass } from './load-typeorm.js';
 
 /** What options of a DataSource say about how to open its file. */
-export interface SqliteSource extends DriverOptions {
+export interface SqliteDataSourceOptions extends SqliteDriverOptions {
   /** Default: better-sqlite3. */
   readonly driver?: SqliteDriver | undefined;
 }
 
 /** The engine that a DataSource has: two of them in one process do not see each other's locks on a file. */
-export function engineOfSource(source: SqliteSource, DataSource: DataSourceClass): SqliteEngine {
-  return engineOf(source.driver ?? defaultDriver(DataSource), source);
+export function createDataSourceEngine(source: SqliteDataSourceOptions, DataSource: DataSourceClass): SqliteEngine {
+  return createDriverEngine(source.driver ?? defaultDriver(DataSource), source);
 }
 
 /** As TypeORM finds it, by its own ways; nothing is opened by that. */

@@ -1,6 +1,6 @@
 import { DataSource } from 'typeorm';
 import type { LockBackend } from '../../core/contract/backend.js';
-import { tokenOf } from './load-typeorm.js';
+import { getDataSourceToken } from './load-typeorm.js';
 import { openTypeOrm, type TypeOrmOptions } from './typeorm.options.js';
 
 /**
@@ -15,5 +15,5 @@ export function typeorm(options: TypeOrmOptions): LockBackend {
 
 /** Returns the injection token under which `@nestjs/typeorm` provides a DataSource. Custom providers can use the same token. */
 export function dataSourceToken(name: string): typeof DataSource | string {
-  return tokenOf(DataSource, name);
+  return getDataSourceToken(DataSource, name);
 }

@@ -1,17 +1,17 @@
 import type { DataSource } from 'typeorm';
 import type { LockBackend } from '../../core/contract/backend.js';
-import { checkKnown } from '../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../core/contract/check-known.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { checkedTable } from '../../sql-common/table-name.js';
-import { serverDialect, SERVER_SETTINGS, type ServerOwnOptions } from '../sql/config/server.options.js';
+import { validateTableName } from '../../sql-common/table-name.js';
+import { createServerDialect, SERVER_SETTINGS, type ServerOwnOptions } from '../sql/config/server.options.js';
 import { SqlBackend } from '../sql/sql.backend.js';
-import { readServerUrl, URL_FORMS } from '../sql/config/sql.url.js';
-import { checkedFile } from '../sql/sqlite/sqlite.options.js';
+import { parseServerUrl, URL_FORMS } from '../sql/config/sql.url.js';
+import { validateFilePath } from '../sql/sqlite/sqlite.options.js';
 import { openSqliteUrl } from '../sql/sqlite/sqlite.url.js';
 import { SqliteDialect } from '../sql/sqlite/sqlite.dialect.js';
 import type { DataSourceClass } from './load-typeorm.js';
-import { connectionAt, type ServerOptions, serverOf } from './server.pools.js';
-import { engineOfSource, type SqliteSource } from './sqlite.engine.js';
+import { toDataSourceOptions, type ServerOptions, createTypeOrmServer } from './server.pools.js';
+import { createDataSourceEngine, type SqliteDataSourceOptions } from './sqlite.engine.js';
 
 export type TypeOrmOptions = ServerOwnOptions &
   (
@@ -42,7 +42,7 @@ const SUPPORTED = 'Supported are PostgreSQL, MySQL, MariaDB and SQLite (better-s
 
 /** Does what `typeorm()` promises. */
 export function openTypeOrm(options: TypeOrmOptions, DataSource: DataSourceClass): LockBackend {
-  checkKnown(options, [...SOURCES, ...SERVER_SETTINGS, 'onWarning']);
+  assertKnownOptions(options, [...SOURCES, ...SERVER_SETTINGS, 'onWarning']);
   const given = options as unknown as ServerOwnOptions & Readonly<Record<string, unknown>>;
   const [source, ...more] = SOURCES.filter((name) => given[name] !== undefined);
   if (source === undefined || more.length > 0) {
@@ -63,26 +63,32 @@ function fromOptions(
   const { type, database } = Object(options) as Record<string, unknown>;
   if (typeof type !== 'string') throw new LockOptionsError(source, 'must be of TypeORM.');
   if (SERVERS.includes(type)) {
-    const server = serverOf(options as ServerOptions, DataSource);
+    const server = createTypeOrmServer(options as ServerOptions, DataSource);
     const { schema } = options as { readonly schema?: string };
     const inSchema = server.engine === 'postgres' ? { ...own, schema: own.schema ?? schema } : own;
-    return new SqlBackend(serverDialect(server, inSchema));
+    return new SqlBackend(createServerDialect(server, inSchema));
   }
   if (type !== 'better-sqlite3') throw new LockOptionsError(source, `is for ${type}. ${SUPPORTED}`);
-  checkKnown(own, ['table']);
+  assertKnownOptions(own, ['table']);
   const dialect = new SqliteDialect({
-    file: checkedFile(database, source),
-    table: checkedTable(own.table),
+    file: validateFilePath(database, source),
+    table: validateTableName(own.table),
     synchronous: 'normal',
-    engine: () => engineOfSource(options as SqliteSource, DataSource),
+    engine: () => createDataSourceEngine(options as SqliteDataSourceOptions, DataSource),
   });
   return new SqlBackend(dialect);
 }
 
 function fromUrl(url: unknown, own: ServerOwnOptions, DataSource: DataSourceClass): LockBackend {
   if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string.');
-  const read = readServerUrl(url);
-  if (read) return new SqlBackend(serverDialect(serverOf(connectionAt(read), DataSource), { ...read.own, ...own }));
+  const read = parseServerUrl(url);
+  if (read)
+    return new SqlBackend(
+      createServerDialect(createTypeOrmServer(toDataSourceOptions(read), DataSource), {
+        ...read.backendOptions,
+        ...own,
+      }),
+    );
   if (/^sqlite:/i.test(url)) return openSqliteUrl(url, own);
   // Not the URL itself: it may carry a password.
   const [, scheme] = /^([a-z][a-z0-9+.-]*):/i.exec(url) ?? [];

@@ -20,7 +20,7 @@ PRIVATE.addSubnet('fe80::', 10, 'ipv6');
 const PRIVATE_NAME = /^[^.]+$|\.(localhost|local|internal|lan|home\.arpa|svc|cluster)$/i;
 
 /** Servers that are reached over a public network, as far as their names tell: the client has no TLS. */
-export function exposed(servers: readonly Server[]): readonly Server[] {
+export function findPublicServers(servers: readonly Server[]): readonly Server[] {
   return servers.filter(({ host }) => {
     const family = isIP(host);
     if (family === 0) return !PRIVATE_NAME.test(host);

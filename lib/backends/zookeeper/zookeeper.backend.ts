@@ -2,9 +2,9 @@ import { setImmediate } from 'node:timers/promises';
 import type { AcquireRequest, Busy, Hold, LockBackend } from '../../core/contract/backend.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { type Layout, LockParent } from './recipe/parent.js';
-import { Place } from './recipe/place.js';
+import { Acquisition } from './recipe/place.js';
 import type { SessionSettings } from './session/session.js';
-import { Sessions } from './session/sessions.js';
+import { SessionManager } from './session/sessions.js';
 import { MAX_TURNS } from './recipe/zookeeper.hold.js';
 import { ZookeeperMarks } from './zookeeper.marks.js';
 
@@ -16,37 +16,37 @@ export class ZookeeperBackend implements LockBackend {
   readonly ownsConnections = true;
   readonly maxTurns = MAX_TURNS;
   readonly marks: ZookeeperMarks;
-  readonly #sessions: Sessions;
+  readonly #sessions: SessionManager;
   /** By owner: who asks again is told the same. */
-  readonly #places = new YoungMap<string, Place>();
+  readonly #places = new YoungMap<string, Acquisition>();
 
   constructor(
     settings: SessionSettings,
     private readonly layout: Layout,
   ) {
-    this.#sessions = new Sessions(settings);
+    this.#sessions = new SessionManager(settings);
     this.marks = new ZookeeperMarks(this.#sessions, layout.pathOf);
   }
 
   acquire(request: AcquireRequest): Promise<Hold | Busy> {
     const { key, owner } = request;
     const known = this.#places.get(owner);
-    if (known) return known.settled;
-    const place = new Place(this.#sessions, this.#parentOf(key), request, () => {
+    if (known) return known.result;
+    const place = new Acquisition(this.#sessions, this.#parentOf(key), request, () => {
       if (this.#places.get(owner) === place) this.#places.delete(owner);
     });
     this.#places.set(owner, place);
-    return place.settled;
+    return place.result;
   }
 
   async abandon(key: string, owner: string): Promise<void> {
     const place = this.#places.get(owner);
-    if (place) await place.leave();
-    else await this.#parentOf(key).sweep(this.#sessions.present, owner);
+    if (place) await place.abandon();
+    else await this.#parentOf(key).removeOwnerNodes(this.#sessions.current, owner);
   }
 
   async ping(): Promise<void> {
-    await this.#sessions.present.beat();
+    await this.#sessions.current.sendHeartbeat();
   }
 
   async close(): Promise<void> {

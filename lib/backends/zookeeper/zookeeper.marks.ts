@@ -2,11 +2,11 @@ import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import type { MarkStore, ReadMark } from '../../core/contract/marks.js';
 import { systemClock } from '../../core/util/clock.js';
 import type { Connection } from './client/connection.js';
-import { makePersistent } from './client/nodes.js';
+import { ensurePath } from './client/nodes.js';
 import { CODES } from './client/raw-client.js';
-import { isCut, isRefusal, Refusal } from './client/refusal.js';
-import type { Sessions } from './session/sessions.js';
-import { zookeeperError } from './client/zookeeper.errors.js';
+import { isConnectionLoss, isKeeperError, KeeperError } from './client/refusal.js';
+import type { SessionManager } from './session/sessions.js';
+import { toLockError } from './client/zookeeper.errors.js';
 
 /** Holds the marks of the locks beside it, under a name that no key can have. */
 const FOLDER = '%marks';
@@ -29,11 +29,11 @@ interface FoundMark extends ReadMark {
  * version 0 again, and somebody who has read the old one could replace what he has not read.
  */
 export class ZookeeperMarks implements MarkStore {
-  readonly #sessions: Sessions;
+  readonly #sessions: SessionManager;
   readonly #pathOf: (key: string) => string;
 
   /** @param pathOf where the lock of a key stands */
-  constructor(sessions: Sessions, pathOf: (key: string) => string) {
+  constructor(sessions: SessionManager, pathOf: (key: string) => string) {
     this.#sessions = sessions;
     this.#pathOf = pathOf;
   }
@@ -60,16 +60,17 @@ export class ZookeeperMarks implements MarkStore {
   async #answered<T>(key: string, ask: (connection: Connection, node: MarkNode) => Promise<T>): Promise<T> {
     const node = nodeBeside(this.#pathOf(key));
     const until = systemClock.mono() + OPERATION_TIMEOUT_MS;
-    let session = this.#sessions.present;
-    let lost: Refusal | undefined;
+    let session = this.#sessions.current;
+    let lost: KeeperError | undefined;
     for (;;) {
       try {
-        return await ask(await session.live(), node);
+        return await ask(await session.getConnection(), node);
       } catch (error) {
-        if (isCut(error) || isRefusal(error, 'sessionExpired'))
-          lost = new Refusal(CODES.connectionLoss, 'The connection was cut before the answer came.', error);
-        const successor = this.#sessions.successorOf(session);
-        if ((!successor && !isCut(error)) || systemClock.mono() > until) throw zookeeperError(lost ?? error, key);
+        if (isConnectionLoss(error) || isKeeperError(error, 'sessionExpired'))
+          lost = new KeeperError(CODES.connectionLoss, 'The connection was cut before the answer came.', error);
+        const successor = this.#sessions.getSuccessor(session);
+        if ((!successor && !isConnectionLoss(error)) || systemClock.mono() > until)
+          throw toLockError(lost ?? error, key);
         session = successor ?? session;
       }
     }
@@ -89,14 +90,14 @@ function nodeBeside(lock: string): MarkNode {
 async function look(connection: Connection, { folder, path }: MarkNode): Promise<FoundMark> {
   const looking = Promise.all([connection.touch(folder), connection.read(path)]);
   try {
-    const [{ modified: now }, written] = await looking;
+    const [{ mtime: now }, written] = await looking;
     if (!written) return { text: undefined, now };
     const [, keepMs, text] = FORM.exec(written.text) ?? [];
-    const isOver = Boolean(keepMs) && written.modified + Number(keepMs) <= now;
+    const isOver = Boolean(keepMs) && written.mtime + Number(keepMs) <= now;
     return { text: isOver ? undefined : text, now, version: written.version };
   } catch (error) {
-    if (!isRefusal(error, 'noNode')) throw error;
-    await makePersistent(connection, folder);
+    if (!isKeeperError(error, 'noNode')) throw error;
+    await ensurePath(connection, folder);
     return await look(connection, { folder, path });
   }
 }
@@ -107,7 +108,8 @@ async function put(connection: Connection, { path }: MarkNode, data: string, ver
     await connection.put(path, data, version);
     return true;
   } catch (error) {
-    if (isRefusal(error, 'nodeExists') || isRefusal(error, 'badVersion') || isRefusal(error, 'noNode')) return false;
+    if (isKeeperError(error, 'nodeExists') || isKeeperError(error, 'badVersion') || isKeeperError(error, 'noNode'))
+      return false;
     throw error;
   }
 }

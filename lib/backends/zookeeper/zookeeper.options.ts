@@ -1,16 +1,16 @@
 import type { LockBackend } from '../../core/contract/backend.js';
-import { checkKnown } from '../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../core/contract/check-known.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
-import { checkDriver } from '../../core/backend/driver-package.js';
+import { checkDriverVersion } from '../../core/backend/driver-package.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { warn } from '../../core/util/warn.js';
-import { exposed } from './exposure.js';
+import { findPublicServers } from './exposure.js';
 import { type Recipe, RECIPES } from './recipe/lock-node.js';
-import { component } from './client/nodes.js';
+import { encodePathSegment } from './client/nodes.js';
 import type { CreateClient } from './client/raw-client.js';
-import { ANYBODY, CREATOR } from './client/wire.js';
+import { OPEN_ACL, CREATOR_ACL } from './client/wire.js';
 import { ZookeeperBackend } from './zookeeper.backend.js';
-import { checkedPath, readUrl } from './zookeeper.url.js';
+import { validatePath, parseZookeeperUrl } from './zookeeper.url.js';
 
 export interface ZookeeperLockOptions {
   /** `zookeeper://user:password@host:2181,host:2181/chroot?session=10s`. */
@@ -63,8 +63,8 @@ export function openZookeeper(
   highestSequence = HIGHEST_SEQUENCE,
 ): LockBackend {
   // Exactly: what our connections are made of is not in its public interface.
-  checkDriver('node-zookeeper-client', { exactly: '1.1.3' }, 'zookeeper');
-  checkKnown(options, OPTIONS);
+  checkDriverVersion('node-zookeeper-client', { exact: '1.1.3' }, 'zookeeper');
+  assertKnownOptions(options, OPTIONS);
   const { url, root = '/locks', pathOf, containers = true, onWarning = (text) => warn('ZOOKEEPER', text) } = options;
   if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string.');
   if (typeof root !== 'string') throw new LockOptionsError('root', 'must be a string.');
@@ -72,8 +72,8 @@ export function openZookeeper(
     throw new LockOptionsError('pathOf', 'must be a function from a key to a path.');
   if (typeof containers !== 'boolean') throw new LockOptionsError('containers', 'must be true or false.');
   if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
-  const { servers, chroot, credentials, session } = readUrl(url);
-  const open = exposed(servers);
+  const { servers, chroot, credentials, session } = parseZookeeperUrl(url);
+  const open = findPublicServers(servers);
   if (open.length > 0) {
     onWarning(
       `Nothing is encrypted on the way to ${open.map(({ host }) => host).join(', ')}: the client has no TLS. ` +
@@ -81,20 +81,20 @@ export function openZookeeper(
     );
   }
   const names = RECIPES[recipeOf(options)];
-  const home = below(chroot, checkedPath('root', root));
+  const home = below(chroot, validatePath('root', root));
   const settings = {
     createClient,
     servers,
     sessionMs: sessionOf(options.session ?? session),
     credentials,
-    access: isOpen(options, credentials) ? ANYBODY : CREATOR,
+    acl: isOpen(options, credentials) ? OPEN_ACL : CREATOR_ACL,
     root: home,
     onWarning,
   };
   const nameOf = pathOf
     ? (key: string) => below(chroot, checkedLockPath(pathOf(key)))
-    : (key: string) => below(home, `/${component(key)}`);
-  return new ZookeeperBackend(settings, { pathOf: nameOf, names, containers, highestSequence });
+    : (key: string) => below(home, `/${encodePathSegment(key)}`);
+  return new ZookeeperBackend(settings, { pathOf: nameOf, names, containers, maxSequence: highestSequence });
 }
 
 function sessionOf(session: ConfiguredDuration | undefined): number {
@@ -123,7 +123,7 @@ function isOpen({ access }: ZookeeperLockOptions, credentials: string | undefine
 /** @throws LockOptionsError */
 function checkedLockPath(path: string): string {
   if (path === '/') throw new LockOptionsError('pathOf', 'must name a node below the root, as /locks/order-7.');
-  return checkedPath('pathOf', path);
+  return validatePath('pathOf', path);
 }
 
 function below(parent: string, path: string): string {

@@ -1,5 +1,5 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { decoded, hostAndPort } from '../../core/backend/url-text.js';
+import { decodeUrlPart, parseHostAndPort } from '../../core/backend/url-text.js';
 import type { Server } from './client/raw-client.js';
 
 const FORM =
@@ -22,7 +22,7 @@ export interface ZookeeperTarget {
  *
  * @throws LockOptionsError, which never contains the URL: it may carry a password
  */
-export function readUrl(url: string): ZookeeperTarget {
+export function parseZookeeperUrl(url: string): ZookeeperTarget {
   const { user, password, hosts, chroot = '', query = '' } = FORM.exec(url)?.groups ?? {};
   // With an @ the query is the rest of a password in which a ? was not encoded: nothing of it is to be repeated.
   if (hosts === undefined || /@|%40/.test(query))
@@ -34,14 +34,14 @@ export function readUrl(url: string): ZookeeperTarget {
     throw refusal(`has ${JSON.stringify(unknown.slice(0, 50))} in its query; known is session`);
   return {
     servers: hosts.split(',').map(serverOf),
-    chroot: checkedPath('url', chroot.replace(/\/+$/, '') || '/').replace(/^\/$/, ''),
-    ...(user ? { credentials: `${decoded(user)}:${decoded(password ?? '')}` } : {}),
+    chroot: validatePath('url', chroot.replace(/\/+$/, '') || '/').replace(/^\/$/, ''),
+    ...(user ? { credentials: `${decodeUrlPart(user)}:${decodeUrlPart(password ?? '')}` } : {}),
     ...(session === null ? {} : { session }),
   };
 }
 
 /** @throws LockOptionsError when ZooKeeper would not take it */
-export function checkedPath(option: string, path: string): string {
+export function validatePath(option: string, path: string): string {
   const parts = path.split('/').slice(1);
   const isFit = path === '/' || (path.startsWith('/') && parts.every((part) => /^(?!\.\.?$)[!-~]+$/.test(part)));
   if (isFit) return path;
@@ -52,7 +52,7 @@ export function checkedPath(option: string, path: string): string {
 }
 
 function serverOf(text: string): Server {
-  const server = hostAndPort(text, DEFAULT_PORT);
+  const server = parseHostAndPort(text, DEFAULT_PORT);
   if (!server) throw refusal('has a host that cannot be read');
   return server;
 }

@@ -40,7 +40,7 @@ export class BackgroundWork {
         if (isLast || !isLockError(error) || error.code !== 'LOCK_BACKEND') throw error;
         onFailure(error);
         // A caller awaits the result, so the process must not exit during the delay.
-        await this.pause(retryDelay(retry), true);
+        await this.delay(retryDelay(retry), true);
       }
     }
   }
@@ -49,7 +49,7 @@ export class BackgroundWork {
   async retryUntil(attempt: () => Promise<unknown>, until: number): Promise<void> {
     const isAllowed = (retry: number): boolean => !this.isClosing() && this.clock.mono() + retryDelay(retry) < until;
     for (let retry = 0; isAllowed(retry); retry++) {
-      await this.pause(retryDelay(retry));
+      await this.delay(retryDelay(retry));
       try {
         await attempt();
         return;
@@ -60,7 +60,7 @@ export class BackgroundWork {
   }
 
   /** Resolves after `ms`, or at shutdown. */
-  pause(ms: number, keepAlive = false): Promise<void> {
+  delay(ms: number, keepAlive = false): Promise<void> {
     return sleep(ms, { signal: this.#closing.signal, keepAlive, clock: this.clock });
   }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { LockBackendError, LockOptionsError } from '../contract/errors.js';
 
 /** Versions of a driver that a store works with. */
-export type Needed = { readonly least: string } | { readonly exactly: string };
+export type VersionRequirement = { readonly minimum: string } | { readonly exact: string };
 
 /**
  * Looks at the version of a driver that is installed. The ranges in package.json cannot: an optional package that fits none of
@@ -12,12 +12,12 @@ export type Needed = { readonly least: string } | { readonly exactly: string };
  *
  * @throws LockBackendError which names the version that is needed
  */
-export function checkDriver(name: string, needed: Needed, backend: string): void {
+export function checkDriverVersion(name: string, needed: VersionRequirement, backend: string): void {
   const version = installedVersion(name);
   if (version === undefined) return;
-  const fits = 'exactly' in needed ? version === needed.exactly : !isOlder(version, needed.least);
+  const fits = 'exact' in needed ? version === needed.exact : !isOlder(version, needed.minimum);
   if (fits) return;
-  const wanted = 'exactly' in needed ? `exactly ${needed.exactly}` : `${needed.least} or newer`;
+  const wanted = 'exact' in needed ? `exactly ${needed.exact}` : `${needed.minimum} or newer`;
   throw new LockBackendError(`${name} ${version} is installed, but locks need ${wanted}.`, {
     backend,
     outcome: 'not-applied',
@@ -29,8 +29,8 @@ export function checkDriver(name: string, needed: Needed, backend: string): void
  *
  * @throws LockOptionsError with the command that installs `packages`, when one is missing; else `cause`
  */
-export function refuseUnloaded(cause: unknown, option: string, packages: string): never {
-  if (!isMissing(cause)) throw cause;
+export function throwDriverLoadError(cause: unknown, option: string, packages: string): never {
+  if (!isModuleNotFound(cause)) throw cause;
   throw new LockOptionsError(option, `needs packages that are not installed: npm install ${packages}`, { cause });
 }
 
@@ -53,7 +53,7 @@ function installedVersion(name: string): string | undefined {
 }
 
 /** Whether an import failed because there is no such package. */
-export function isMissing(error: unknown): boolean {
+export function isModuleNotFound(error: unknown): boolean {
   const { code } = Object(error) as { code?: unknown };
   return code === 'ERR_MODULE_NOT_FOUND' || code === 'MODULE_NOT_FOUND';
 }

@@ -2,7 +2,7 @@ import type { AcquireRequest, LockMode, Wish } from '../contract/backend.js';
 import type { LazyAbort } from '../util/lazy-abort.js';
 
 /** A line's request, whose signal is made only for the stores that look at it. */
-export class LineRequest implements AcquireRequest {
+export class KeyQueueRequest implements AcquireRequest {
   constructor(
     readonly key: string,
     readonly owner: string,
@@ -13,20 +13,20 @@ export class LineRequest implements AcquireRequest {
     readonly mayWait: boolean,
     readonly joinsQueue: boolean,
     readonly since: number,
-    readonly cancelled: LazyAbort,
-    private readonly contender: { refused(): void },
+    readonly cancellation: LazyAbort,
+    private readonly listener: { onQueued(): void },
   ) {}
 
   onQueued(): void {
-    this.contender.refused();
+    this.listener.onQueued();
   }
 
   /** Without the owner. */
-  get wish(): Wish {
+  get access(): Wish {
     return { mode: this.mode, permits: this.permits };
   }
 
   get signal(): AbortSignal {
-    return this.cancelled.signal;
+    return this.cancellation.signal;
   }
 }

@@ -1,17 +1,17 @@
-import type { AlarmClock } from '../util/alarm-clock.js';
+import type { TimerQueue } from '../util/alarm-clock.js';
 import type { ClockTimer } from '../util/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import { isLockError, LockBackendError, type LockError } from '../contract/errors.js';
 
 /** Callbacks in place of a promise: under AsyncLocalStorage, promises are the largest cost of a lock. They must not throw. */
-export interface Outcome<T> {
+export interface CallHandlers<T> {
   resolve(value: T): void;
   reject(error: LockError): void;
 }
 
 /** One call to a store. It tells its outcome once, and never synchronously. */
-export class StoreCall<T> {
-  #outcome: Outcome<T> | undefined;
+export class BackendCall<T> {
+  #outcome: CallHandlers<T> | undefined;
   #timer: ClockTimer | undefined;
 
   constructor(
@@ -19,17 +19,17 @@ export class StoreCall<T> {
     private readonly operation: string,
     private readonly key: string | undefined,
     answer: Promise<T>,
-    outcome: Outcome<T>,
+    outcome: CallHandlers<T>,
   ) {
     this.#outcome = outcome;
     answer.then(
       (value) => this.#end()?.resolve(value),
-      (cause: unknown) => this.#end()?.reject(storeError(backend, operation, key, cause)),
+      (cause: unknown) => this.#end()?.reject(toLockError(backend, operation, key, cause)),
     );
   }
 
   /** The call fails if the store does not answer within 2 s from now. */
-  bound(clock: AlarmClock, onSilence?: () => void): void {
+  startTimeout(clock: TimerQueue, onSilence?: () => void): void {
     if (!this.#outcome) return;
     const fallSilent = (): void => {
       const { backend, operation, key } = this;
@@ -37,10 +37,10 @@ export class StoreCall<T> {
       onSilence?.();
       this.#end()?.reject(new LockBackendError(message, { key, backend, outcome: 'unknown' }));
     };
-    this.#timer = clock.at(clock.mono() + OPERATION_TIMEOUT_MS, fallSilent, { afterReading: true });
+    this.#timer = clock.at(clock.mono() + OPERATION_TIMEOUT_MS, fallSilent, { afterIo: true });
   }
 
-  #end(): Outcome<T> | undefined {
+  #end(): CallHandlers<T> | undefined {
     const outcome = this.#outcome;
     this.#outcome = undefined;
     this.#timer?.cancel();
@@ -49,7 +49,7 @@ export class StoreCall<T> {
 }
 
 /** Turns whatever a driver throws into a LockError. */
-export function storeError(backend: string, operation: string, key: string | undefined, cause: unknown): LockError {
+export function toLockError(backend: string, operation: string, key: string | undefined, cause: unknown): LockError {
   if (isLockError(cause)) return cause;
   const message = `The lock store failed to ${operation}. Check that it is reachable and healthy.`;
   return new LockBackendError(message, { key, backend, cause, outcome: 'unknown' });

@@ -7,12 +7,12 @@ import {
   type ReleaseRequest,
   type Wish,
 } from '../contract/backend.js';
-import type { AlarmClock } from '../util/alarm-clock.js';
+import type { TimerQueue } from '../util/alarm-clock.js';
 import { BackgroundWork } from './background-work.js';
-import type { LineRequest } from './line-request.js';
+import type { KeyQueueRequest } from './line-request.js';
 import type { MarkStore, ReadMark } from '../contract/marks.js';
 import { LockOptionsError, LockShutdownError } from '../contract/errors.js';
-import { type Outcome, StoreCall, storeError } from './store-call.js';
+import { type CallHandlers, BackendCall, toLockError } from './store-call.js';
 
 /** A store that fails is asked for so long to take a place back. */
 const PLACE_MS = 10_000;
@@ -21,13 +21,13 @@ const PLACE_MS = 10_000;
  * Wraps a backend so that every call has a timeout, because drivers can hang, and every driver error becomes a LockBackendError.
  * Releases and cancellations that fail are retried in the background.
  */
-export class Store {
+export class BackendClient {
   readonly background: BackgroundWork;
   #closed = false;
 
   constructor(
     readonly backend: LockBackend,
-    private readonly clock: AlarmClock,
+    private readonly clock: TimerQueue,
   ) {
     this.background = new BackgroundWork(clock);
   }
@@ -36,42 +36,42 @@ export class Store {
    * A grant that comes after the bound is given back. A store that queues waits as long as the signal lets it, and has
    * to answer within the bound from then on.
    */
-  acquire(request: LineRequest, outcome: Outcome<Hold | Busy>): void {
+  acquire(request: KeyQueueRequest, outcome: CallHandlers<Hold | Busy>): void {
     const { key } = request;
     const answer = this.#start(key, () => this.backend.acquire(request));
-    const call = new StoreCall(this.backend.name, 'acquire', key, answer, outcome);
+    const call = new BackendCall(this.backend.name, 'acquire', key, answer, outcome);
     if (this.backend.hasTimeouts) return;
     const bound = (): void => {
-      call.bound(this.clock, () => {
+      call.startTimeout(this.clock, () => {
         const undo = async (late: Hold | Busy): Promise<void> => {
           if (!isBusy(late)) await this.release(key, late, { used: 0 });
-          else if (request.joinsQueue) await this.leavePlace(key, request.owner);
+          else if (request.joinsQueue) await this.cancelQueueEntry(key, request.owner);
         };
         void this.background.track(answer.then(undo).catch(() => undefined));
       });
     };
-    if (this.backend.waits && request.mayWait) request.cancelled.onAbort(bound);
+    if (this.backend.waits && request.mayWait) request.cancellation.onAbort(bound);
     else bound();
   }
 
   /** Settles when the key may be free. Who gives up takes back its word in the store: that, too, ends before the store is closed. */
-  freed(key: string, signal: AbortSignal, since: number, wish?: Wish | AcquireRequest): Promise<void> {
+  waitForRelease(key: string, signal: AbortSignal, since: number, wish?: Wish | AcquireRequest): Promise<void> {
     const none = (): Promise<void> => Promise.reject(new Error('no hints'));
     return this.background.track(this.#start(key, () => this.backend.freed?.(key, signal, since, wish) ?? none()));
   }
 
   release(key: string, hold: Hold, how: ReleaseRequest): Promise<boolean> {
-    return new Promise((resolve, reject) => this.releaseAndTell(key, hold, how, { resolve, reject }));
+    return new Promise((resolve, reject) => this.releaseWithHandlers(key, hold, how, { resolve, reject }));
   }
 
   /** As {@link release}, without a promise. */
-  releaseAndTell(key: string, hold: Hold, how: ReleaseRequest, outcome: Outcome<boolean>): void {
+  releaseWithHandlers(key: string, hold: Hold, how: ReleaseRequest, outcome: CallHandlers<boolean>): void {
     const answer = this.#start(key, () => hold.release(how));
     this.#tell('release', key, answer, outcome);
   }
 
   /** Repeats a release whose outcome is unknown, until the lease has ended by itself; once more when all closes. */
-  async releaseLater(key: string, hold: Hold, how: () => ReleaseRequest, until: number): Promise<void> {
+  async retryRelease(key: string, hold: Hold, how: () => ReleaseRequest, until: number): Promise<void> {
     await this.background.track(this.background.retryUntil(() => this.release(key, hold, how()), until));
   }
 
@@ -79,7 +79,7 @@ export class Store {
   releaseAt(key: string, hold: Hold, how: ReleaseRequest, at: number, until: number): Promise<void> {
     const attempt = (): Promise<boolean> => this.release(key, hold, how);
     const releaseWhenDue = async (): Promise<void> => {
-      await this.background.pause(at - this.clock.mono());
+      await this.background.delay(at - this.clock.mono());
       if (!this.background.isClosing()) await attempt().catch(() => this.background.retryUntil(attempt, until));
     };
     return this.background.track(releaseWhenDue());
@@ -94,7 +94,7 @@ export class Store {
   confirm(key: string, hold: Hold, leaseMs: number, sent?: Promise<number | false>): Promise<number | false> {
     const attempt = (renewal = this.renew(key, hold, leaseMs)): Promise<number | false> =>
       new Promise((resolve, reject) => {
-        new StoreCall(this.backend.name, 'renew', key, renewal, { resolve, reject }).bound(this.clock);
+        new BackendCall(this.backend.name, 'renew', key, renewal, { resolve, reject }).startTimeout(this.clock);
       });
     return attempt(sent).catch(() => attempt());
   }
@@ -110,7 +110,7 @@ export class Store {
   }
 
   /** Takes back the place of `owner` in the queue, and what was granted to it. */
-  leavePlace(key: string, owner: string): Promise<void> {
+  cancelQueueEntry(key: string, owner: string): Promise<void> {
     return this.abandon(key, owner, PLACE_MS, { mode: 'exclusive' });
   }
 
@@ -148,12 +148,12 @@ export class Store {
         return hold.deadline;
       });
     } catch (cause) {
-      throw storeError(this.backend.name, 'renew', key, cause);
+      throw toLockError(this.backend.name, 'renew', key, cause);
     }
   }
 
   /** Whether further readers may begin in a hold that this process has. */
-  admits(key: string, hold: Hold): Promise<boolean> {
+  admitsReaders(key: string, hold: Hold): Promise<boolean> {
     if (!hold.admits) return Promise.resolve(false);
     return this.#call('say whether others wait', key, () => hold.admits?.() ?? Promise.resolve(false));
   }
@@ -181,9 +181,9 @@ export class Store {
     return new Promise((resolve, reject) => this.#tell(operation, key, answer, { resolve, reject }));
   }
 
-  #tell<T>(operation: string, key: string | undefined, answer: Promise<T>, outcome: Outcome<T>): void {
-    const call = new StoreCall(this.backend.name, operation, key, answer, outcome);
+  #tell<T>(operation: string, key: string | undefined, answer: Promise<T>, outcome: CallHandlers<T>): void {
+    const call = new BackendCall(this.backend.name, operation, key, answer, outcome);
     // The backend's own time-outs cover only calls for a key.
-    if (key === undefined || !this.backend.hasTimeouts) call.bound(this.clock);
+    if (key === undefined || !this.backend.hasTimeouts) call.startTimeout(this.clock);
   }
 }

@@ -3,7 +3,7 @@ import { LockOptionsError } from '../contract/errors.js';
 /* Parts of a store's URL as they are written: what WHATWG's URL cannot read, a list of hosts, is read by hand. */
 
 /** @throws LockOptionsError when a % encodes nothing */
-export function decoded(text: string): string {
+export function decodeUrlPart(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch (cause) {
@@ -12,7 +12,7 @@ export function decoded(text: string): string {
 }
 
 /** @returns `undefined` when it is no `host`, `host:port` or `[IPv6]:port` */
-export function hostAndPort(text: string, defaultPort: number): { host: string; port: number } | undefined {
+export function parseHostAndPort(text: string, defaultPort: number): { host: string; port: number } | undefined {
   const { host, port } = /^(?<host>\[[0-9a-f:.]+\]|[^:[\]\s]+)(?::(?<port>\d{1,5}))?$/i.exec(text)?.groups ?? {};
   if (host === undefined || Number(port ?? 1) > 65_535) return undefined;
   return { host: host.replace(/^\[|\]$/g, ''), port: port === undefined ? defaultPort : Number(port) };

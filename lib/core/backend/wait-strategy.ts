@@ -1,5 +1,5 @@
 import type { LockBackend } from '../contract/backend.js';
-import type { LineRequest } from './line-request.js';
+import type { KeyQueueRequest } from './line-request.js';
 
 /** The polling interval when the backend cannot notify waiters of a release. */
 export const POLL_MS = 100;
@@ -11,19 +11,19 @@ export interface WaitStrategy {
   /** The longest pause after a busy reply, before jitter. */
   pollMs(leaseMs: number): number;
   /** Whether the next attempt follows the busy reply to this request without a pause. */
-  skipsPause(request: LineRequest): boolean;
+  skipsDelay(request: KeyQueueRequest): boolean;
   /** When the retry period begins, for a request that has just failed. */
   failingSince(sentAt: number, now: number): number;
   /** Whether the backend keeps a queue entry between the attempts of an owner. Core must cancel an entry that it no longer needs. */
-  keepsPlace(leaseMs: number): boolean;
+  keepsQueueEntry(leaseMs: number): boolean;
 }
 
 const POLLING: WaitStrategy = {
   overlapsRelease: false,
   pollMs: () => POLL_MS,
-  skipsPause: () => false,
+  skipsDelay: () => false,
   failingSince: (sentAt) => sentAt,
-  keepsPlace: () => false,
+  keepsQueueEntry: () => false,
 };
 
 /** `freed`: a notification ends the pause. It can be lost with its connection, so waiters still poll as often as holders renew. */
@@ -33,12 +33,12 @@ const NOTIFIED: Partial<WaitStrategy> = { pollMs: (leaseMs) => leaseMs / 3 };
 const BLOCKING: Partial<WaitStrategy> = {
   overlapsRelease: true,
   // The reply is busy only because the request was told not to wait. The remaining callers must join the queue now.
-  skipsPause: (request) => request.cancelled.aborted || !request.mayWait,
+  skipsDelay: (request) => request.cancellation.aborted || !request.mayWait,
   // The request may have been in the queue for a long time before it failed.
   failingSince: (_sentAt, now) => now,
 };
 
-export function waitStrategyOf(backend: LockBackend): WaitStrategy {
+export function createWaitStrategy(backend: LockBackend): WaitStrategy {
   const reserving = { keepsPlace: (leaseMs: number) => backend.keepsPlaces?.(leaseMs) === true };
   return {
     ...POLLING,

@@ -12,7 +12,7 @@ const CONTROL = /\p{Cc}/u;
  *
  * @throws LockKeyError when it is no string, empty, longer than 512 bytes, or has control characters or lone surrogates
  */
-export function storeKeyOf(namespace: string, key: unknown): string {
+export function toStoreKey(namespace: string, key: unknown): string {
   if (typeof key !== 'string')
     throw new LockKeyError(`A key must be a string, got ${key === null ? 'null' : typeof key}.`);
   if (key === '') throw new LockKeyError('A key must not be empty.');
@@ -30,7 +30,7 @@ export function storeKeyOf(namespace: string, key: unknown): string {
 }
 
 /** Without doubles, in the order of their bytes: everybody takes several keys in the same order, so nobody deadlocks. */
-export function inLockingOrder(keys: readonly string[]): string[] {
+export function sortInLockOrder(keys: readonly string[]): string[] {
   if (keys.length === 0) throw new LockUsageError('A list of keys must not be empty.');
   return [...new Set(keys)].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
 }

@@ -3,7 +3,7 @@ import { parseDuration } from './duration.js';
 import { LockOptionsError } from './errors.js';
 import type { HandOver, Settings, UsingOptions } from './options.js';
 
-export const DEFAULTS: Settings = {
+export const DEFAULT_SETTINGS: Settings = {
   waitMs: 15_000,
   leaseMs: 10_000,
   minHoldMs: 0,
@@ -73,7 +73,7 @@ const prepared = new WeakSet<object>();
  *
  * @throws LockOptionsError naming the option that is unknown or out of bounds
  */
-export function prepare(options: unknown, defaults: Settings = DEFAULTS): Settings {
+export function prepare(options: unknown, defaults: Settings = DEFAULT_SETTINGS): Settings {
   if (options === undefined) return defaults;
   if (typeof options !== 'object' || options === null) throw new LockOptionsError('options', 'must be an object.');
   if (prepared.has(options)) return options as Settings;

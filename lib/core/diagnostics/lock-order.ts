@@ -1,13 +1,13 @@
 import type { LockMode } from '../contract/backend.js';
 import type { HeldLocks } from '../contract/options.js';
 import { CallSite } from './call-site.js';
-import { takenTheOtherWayRound } from '../contract/refusals.js';
+import { createLockOrderError } from '../contract/refusals.js';
 
 /** So many keys of earlier calls are kept in mind. The oldest calls are forgotten first. */
 const MOST_KEYS = 4_000;
 
 /** Full keys of those that are still held. */
-export function keysOf(held: HeldLocks | undefined): string[] {
+export function getHeldKeys(held: HeldLocks | undefined): string[] {
   const keys = new Set<string>();
   for (let scope = held; scope; scope = scope.outer) if (scope.lease.isLive) keys.add(scope.lease.storeKey);
   return [...keys];
@@ -21,7 +21,7 @@ interface Step {
   readonly at: number;
   readonly mode: LockMode;
   /** Knows who has waited for it. */
-  readonly order: LockOrder;
+  readonly order: LockOrderChecker;
 }
 
 /** A call that waited for a lock while it had another one. */
@@ -37,7 +37,7 @@ interface Call {
  * Finds dead-locks before they happen. Who holds `a` and waits for `b` can wait for ever for somebody who holds `b` and waits for `a`.
  * The two need not meet for that: the second one is refused. This costs time and memory, so it is for development.
  */
-export class LockOrder {
+export class LockOrderChecker {
   /** The oldest first. */
   readonly #calls = new Map<string, Call>();
   /** Calls by the keys that they waited for. */
@@ -57,7 +57,7 @@ export class LockOrder {
    */
   check(
     keys: readonly string[],
-    around: HeldLocks<LockOrder> | undefined,
+    around: HeldLocks<LockOrderChecker> | undefined,
     { mode, label }: { readonly mode: LockMode; readonly label: string },
   ): void {
     const steps = this.#stepsOf(keys, around, mode);
@@ -74,13 +74,17 @@ export class LockOrder {
         const second = seconds.find(({ id }) => areOpposite(call, earlier, first.id, id));
         if (!second) continue;
         const where = { key: second.key, backend: this.backend, held: [first.key] };
-        throw takenTheOtherWayRound(placeOf(call), placeOf(earlier), where);
+        throw createLockOrderError(placeOf(call), placeOf(earlier), where);
       }
     }
     this.#remember(name, call);
   }
 
-  #stepsOf(keys: readonly string[], around: HeldLocks<LockOrder> | undefined, mode: LockMode): Map<string, Step> {
+  #stepsOf(
+    keys: readonly string[],
+    around: HeldLocks<LockOrderChecker> | undefined,
+    mode: LockMode,
+  ): Map<string, Step> {
     const steps = new Map<string, Step>();
     const add = (step: Omit<Step, 'id'>): void => {
       const id = `${step.order.id} ${step.key}`;

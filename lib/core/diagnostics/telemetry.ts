@@ -45,7 +45,7 @@ export class Telemetry {
     lockChannels.suspect.publish({ locker, name, backend, label, error });
   }
 
-  trouble(label: string, error: unknown): void {
+  backgroundError(label: string, error: unknown): void {
     if (!lockChannels.trouble.hasSubscribers) return;
     const { locker, name, backend } = this.source;
     lockChannels.trouble.publish({ locker, name, backend, label, error });

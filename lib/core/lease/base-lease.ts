@@ -1,18 +1,18 @@
 import type { LockMode } from '../contract/backend.js';
 import type { LockerContext } from './context.js';
-import { runsBelow } from './current-lease.js';
+import { isInsideReentrantCall } from './current-lease.js';
 import { LockUsageError, type LostReason } from '../contract/errors.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
-import type { LiveLease } from './live-lease.js';
+import type { InternalLease } from './live-lease.js';
 import type { Settings } from '../contract/options.js';
-import { Siblings } from './siblings.js';
+import { ReentrantCalls } from './siblings.js';
 
 /** What leases of a turn and leases joined below them have in common: an end, once, after everybody below has ended. */
-export abstract class BaseLease implements LiveLease {
+export abstract class BaseLease implements InternalLease {
   abstract readonly storeKey: string;
   abstract readonly token: bigint;
   abstract readonly mode: LockMode;
-  abstract readonly isForMany: boolean;
+  abstract readonly isReadLock: boolean;
   abstract readonly state: LeaseState;
   abstract readonly signal: AbortSignal;
   abstract readonly remainingMs: number;
@@ -23,7 +23,7 @@ export abstract class BaseLease implements LiveLease {
   protected ended = false;
   protected isUnused = false;
   #isEnding = false;
-  #siblings: Siblings | undefined;
+  #siblings: ReentrantCalls | undefined;
   #release: Promise<ReleaseResult> | undefined;
 
   // Private to the language, not only to the compiler: who logs a lease must not log a store's configuration.
@@ -42,7 +42,7 @@ export abstract class BaseLease implements LiveLease {
   }
 
   abstract assertHeld(): void;
-  abstract findLoss(): LostReason | undefined;
+  abstract detectLoss(): LostReason | undefined;
   abstract verify(): Promise<void> | undefined;
   /** The actual end; called once. */
   protected abstract end(): Promise<ReleaseResult>;
@@ -55,24 +55,24 @@ export abstract class BaseLease implements LiveLease {
     return !this.#isEnding && this.isLive;
   }
 
-  get isShared(): boolean {
+  get hasReentrantCalls(): boolean {
     return this.#siblings?.isIdle === false;
   }
 
-  isBelow(_lease: LiveLease): boolean {
+  isNestedIn(_lease: InternalLease): boolean {
     return false;
   }
 
-  get siblings(): Siblings {
-    return (this.#siblings ??= new Siblings(this.context, this.storeKey, this.isForMany));
+  get reentrantCalls(): ReentrantCalls {
+    return (this.#siblings ??= new ReentrantCalls(this.context, this.storeKey, this.isReadLock));
   }
 
-  dismissSiblings(error: unknown): void {
-    this.#siblings?.dismiss(error);
+  rejectReentrantWaiters(error: unknown): void {
+    this.#siblings?.rejectWaiters(error);
   }
 
   release(): Promise<ReleaseResult> {
-    if (this.isShared && !this.#release && runsBelow(this)) {
+    if (this.hasReentrantCalls && !this.#release && isInsideReentrantCall(this)) {
       const message =
         'The work that has joined this lease would wait for its own end. Release it outside of that work.';
       return Promise.reject(new LockUsageError(message, { key: this.storeKey, backend: this.backend }));
@@ -81,10 +81,10 @@ export abstract class BaseLease implements LiveLease {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.release().catch((error: unknown) => this.report(error));
+    await this.release().catch((error: unknown) => this.reportError(error));
   }
 
-  async returnUnused(): Promise<void> {
+  async releaseUnused(): Promise<void> {
     this.isUnused = true;
     await this[Symbol.asyncDispose]();
   }
@@ -94,17 +94,17 @@ export abstract class BaseLease implements LiveLease {
     return { key, storeKey, backend, token: String(token), state };
   }
 
-  report(error: unknown): void {
-    this.context.telemetry.trouble(this.settings.label, error);
+  reportError(error: unknown): void {
+    this.context.telemetry.backgroundError(this.settings.label, error);
   }
 
   get backend(): string {
     return this.context.backend.name;
   }
 
-  async #endAfterSiblings(siblings: Siblings): Promise<ReleaseResult> {
+  async #endAfterSiblings(siblings: ReentrantCalls): Promise<ReleaseResult> {
     // Others may join between the end of the last one and this line.
-    while (!siblings.isIdle) await siblings.idle();
+    while (!siblings.isIdle) await siblings.waitUntilIdle();
     return await this.#verifyAndEnd();
   }
 
@@ -115,7 +115,7 @@ export abstract class BaseLease implements LiveLease {
     return verifying ? verifying.then(() => this.end()) : this.end();
   }
 
-  protected usageError(): LockUsageError {
+  protected createReleasedError(): LockUsageError {
     const where = { key: this.storeKey, backend: this.backend };
     return new LockUsageError('This lease was released already. Do the work before the release.', where);
   }

@@ -1,6 +1,6 @@
-import type { AlarmClock } from '../util/alarm-clock.js';
-import type { LockOrder } from '../diagnostics/lock-order.js';
-import type { Store } from '../backend/store.js';
+import type { TimerQueue } from '../util/alarm-clock.js';
+import type { LockOrderChecker } from '../diagnostics/lock-order.js';
+import type { BackendClient } from '../backend/store.js';
 import type { WaitStrategy } from '../backend/wait-strategy.js';
 import type { Telemetry } from '../diagnostics/telemetry.js';
 
@@ -19,14 +19,14 @@ export const DEFAULT_QUOTA: Quota = { held: 10_000, waiting: 10_000, waitingPerK
 /** What all lines of one Locker share. */
 export interface LockerContext {
   readonly backend: { readonly name: string };
-  readonly store: Store;
+  readonly client: BackendClient;
   readonly waitStrategy: WaitStrategy;
-  readonly clock: AlarmClock;
+  readonly clock: TimerQueue;
   readonly telemetry: Telemetry;
   readonly quota: Quota;
   /** Only in development. */
-  readonly order: LockOrder | undefined;
-  readonly tally: { held: number; waiting: number };
+  readonly order: LockOrderChecker | undefined;
+  readonly counts: { held: number; waiting: number };
   /** Caps every wait; infinite until the application begins to shut down. */
-  longestWaitMs: number;
+  maxWaitMs: number;
 }

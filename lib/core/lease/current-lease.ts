@@ -1,37 +1,37 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { LockUsageError } from '../contract/errors.js';
 import type { Lease } from './lease.js';
-import type { LiveLease } from './live-lease.js';
+import type { InternalLease } from './live-lease.js';
 
 /** One lease of the running work, and those around it. */
 export interface LeaseScope {
   readonly locker: object;
-  readonly lease: LiveLease;
+  readonly lease: InternalLease;
   readonly outer: LeaseScope | undefined;
 }
 
 const scopes = new AsyncLocalStorage<LeaseScope | undefined>();
 
 /** Runs `work` as the one that holds `leases`. */
-export function runHolding<T>(locker: object, leases: readonly LiveLease[], work: () => T): T {
+export function runWithLeases<T>(locker: object, leases: readonly InternalLease[], work: () => T): T {
   let scope = scopes.getStore();
   for (const lease of leases) scope = { locker, lease, outer: scope };
   return scopes.run(scope, work);
 }
 
 /** The leases of the running work, those included that have ended. */
-export function leasesAround(): LeaseScope | undefined {
+export function getLeaseScope(): LeaseScope | undefined {
   return scopes.getStore();
 }
 
 /** The live lease on this key of this locker that the running work holds, if any. */
-export function findOwnLease(locker: object, storeKey: string): LiveLease | undefined {
+export function findJoinableLease(locker: object, storeKey: string): InternalLease | undefined {
   return find((scope) => scope.locker === locker && scope.lease.storeKey === storeKey && scope.lease.isJoinable);
 }
 
 /** Whether the running work takes part in `lease` by having joined it, at whatever depth. */
-export function runsBelow(lease: LiveLease): boolean {
-  return find((scope) => scope.lease.isBelow(lease)) !== undefined;
+export function isInsideReentrantCall(lease: InternalLease): boolean {
+  return find((scope) => scope.lease.isNestedIn(lease)) !== undefined;
 }
 
 /**
@@ -59,12 +59,12 @@ export function detached<T>(work: () => T): T {
 }
 
 /** What `of` knows about the innermost lease of the running work that it knows anything about. */
-export function findInLeases<T>(of: (lease: Lease) => T | undefined): T | undefined {
+export function findInLeaseScope<T>(of: (lease: Lease) => T | undefined): T | undefined {
   const lease = find((scope) => of(scope.lease) !== undefined);
   return lease && of(lease);
 }
 
-function find(wanted: (scope: LeaseScope) => boolean): LiveLease | undefined {
+function find(wanted: (scope: LeaseScope) => boolean): InternalLease | undefined {
   for (let scope = scopes.getStore(); scope; scope = scope.outer) if (wanted(scope)) return scope.lease;
   return undefined;
 }

@@ -13,7 +13,7 @@ export function isProvisional(hold: Hold, leaseMs: number): boolean {
 }
 
 /** The length of a confirmed hold in ms. A hold without `renew` lasts as long as a session, whatever lease was requested. */
-export function lengthOf(hold: Hold, leaseMs: number): number {
+export function getHoldLengthMs(hold: Hold, leaseMs: number): number {
   return hold.renew ? leaseMs : (hold.grantedMs ?? leaseMs);
 }
 

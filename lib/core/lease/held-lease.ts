@@ -2,23 +2,23 @@ import type { LockMode } from '../contract/backend.js';
 import type { LockerContext } from './context.js';
 import { detached } from './current-lease.js';
 import { type HolderHere, LockLostError, type LockShutdownError, type LostReason } from '../contract/errors.js';
-import type { KeptHold } from './kept-hold.js';
+import type { HoldMonitor } from './kept-hold.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
 import { BaseLease } from './base-lease.js';
 import type { ClockTimer } from '../util/clock.js';
-import type { Turn } from './waiting-room.js';
+import type { Waiter } from './waiting-room.js';
 
 /** What a lease asks of its line when it ends. */
-export interface LeaseHome {
+export interface LeaseIssuer {
   /** Passes the hold on, or gives it back and keeps the key away from everybody for `keepMs`. */
-  passOn(keepMs: number, lease: HeldLease): Promise<ReleaseResult>;
+  endTurn(keepMs: number, lease: HeldLease): Promise<ReleaseResult>;
 }
 
 /** The lease of one turn. Final by itself: what happens to it later never reaches the turns after it. */
 export class HeldLease extends BaseLease {
   readonly token: bigint;
-  readonly #kept: KeptHold;
-  readonly #home: LeaseHome;
+  readonly #kept: HoldMonitor;
+  readonly #home: LeaseIssuer;
   readonly #since: number;
   readonly #byHand: boolean;
   readonly #maxHoldTimer: ClockTimer | undefined;
@@ -26,14 +26,14 @@ export class HeldLease extends BaseLease {
   #controller: AbortController | undefined;
   #isSignalUsed = false;
 
-  constructor(context: LockerContext, turn: Turn<HeldLease>, kept: KeptHold, home: LeaseHome) {
+  constructor(context: LockerContext, turn: Waiter<HeldLease>, kept: HoldMonitor, home: LeaseIssuer) {
     super(context, turn.key, turn.settings);
     this.#kept = kept;
     this.#home = home;
-    this.#byHand = turn.byHand;
+    this.#byHand = turn.isManual;
     this.token = kept.nextToken();
     this.#since = context.clock.mono();
-    context.tally.held++;
+    context.counts.held++;
     if (this.settings.maxHoldMs < Infinity) {
       this.#maxHoldTimer = context.clock.at(this.#since + this.settings.maxHoldMs, () => this.revoke('maxHold'));
     }
@@ -47,8 +47,8 @@ export class HeldLease extends BaseLease {
     return this.settings.mode;
   }
 
-  get isForMany(): boolean {
-    return this.#kept.servesMany;
+  get isReadLock(): boolean {
+    return this.#kept.isReadLock;
   }
 
   get state(): LeaseState {
@@ -79,25 +79,25 @@ export class HeldLease extends BaseLease {
   }
 
   assertHeld(): void {
-    if (this.state === 'released') throw this.usageError();
+    if (this.state === 'released') throw this.createReleasedError();
     // Not safe and not lost: the machine may have slept, and the store has not answered yet.
     if (this.ended || !this.#kept.isSafe()) throw this.#lostError(this.lostReason ?? 'expired');
   }
 
   /** For a caller who has waited for it since then; nothing if it was granted later. */
-  heldSince(since: number): HolderHere | undefined {
+  describeIfHeldSince(since: number): HolderHere | undefined {
     if (this.#since > since) return undefined;
     return { heldMs: this.context.clock.mono() - this.#since, byHand: this.#byHand };
   }
 
   /** The hold is gone; the line has moved on. */
-  lost(reason: LostReason): void {
+  markLost(reason: LostReason): void {
     if (this.ended) return;
     this.#over();
     this.lostReason = reason;
     this.context.telemetry.lost(this.settings.label, this.token, reason);
     const error = this.#lostError(reason);
-    this.dismissSiblings(error);
+    this.rejectReentrantWaiters(error);
     // Whoever's timer it was: the handlers are not part of that one's work.
     detached(() => this.#controller?.abort(error));
   }
@@ -105,12 +105,12 @@ export class HeldLease extends BaseLease {
   /** Takes the lease away from its holder, although the hold itself is fine. */
   revoke(reason: LostReason): void {
     if (this.ended) return;
-    this.lost(reason);
-    this.#home.passOn(0, this).catch((error: unknown) => this.report(error));
+    this.markLost(reason);
+    this.#home.endTurn(0, this).catch((error: unknown) => this.reportError(error));
   }
 
   /** The holder is to end its work soon; until then the lease stays its own. */
-  askToEnd(error: LockShutdownError): void {
+  requestStop(error: LockShutdownError): void {
     const controller = (this.#controller ??= new AbortController());
     detached(() => controller.abort(error));
   }
@@ -125,7 +125,7 @@ export class HeldLease extends BaseLease {
     return !this.ended && this.#kept.isSafe();
   }
 
-  findLoss(): LostReason | undefined {
+  detectLoss(): LostReason | undefined {
     if (!this.ended) this.#kept.isSafe();
     return this.lostReason;
   }
@@ -141,17 +141,17 @@ export class HeldLease extends BaseLease {
     this.context.telemetry.released(this.settings.label, this.token, this.#since);
     const { minHoldMs } = this.settings;
     const isKept = minHoldMs > 0 && !this.isUnused;
-    return this.#home.passOn(isKept ? this.#since + minHoldMs - this.context.clock.mono() : 0, this);
+    return this.#home.endTurn(isKept ? this.#since + minHoldMs - this.context.clock.mono() : 0, this);
   }
 
   #over(): void {
     this.ended = true;
-    this.context.tally.held--;
+    this.context.counts.held--;
     this.#maxHoldTimer?.cancel();
   }
 
   #lostError(reason: LostReason): LockLostError {
-    const cause = reason === 'expired' || reason === 'session' ? this.#kept.doubt : undefined;
+    const cause = reason === 'expired' || reason === 'session' ? this.#kept.suspectCause : undefined;
     return new LockLostError(reason, { key: this.storeKey, backend: this.backend, cause });
   }
 }

@@ -2,12 +2,12 @@ import type { LockMode } from '../contract/backend.js';
 import type { LostReason } from '../contract/errors.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
 import { BaseLease } from './base-lease.js';
-import type { LiveLease } from './live-lease.js';
+import type { InternalLease } from './live-lease.js';
 import type { Settings } from '../contract/options.js';
 
 /** Takes part in `outer`: same token, and one at a time, except for readers. */
-export async function join(outer: LiveLease, key: string, settings: Settings): Promise<LiveLease> {
-  const { siblings } = outer;
+export async function joinLease(outer: InternalLease, key: string, settings: Settings): Promise<InternalLease> {
+  const { reentrantCalls: siblings } = outer;
   await siblings.enter(key, settings);
   const verifying = outer.verify();
   if (verifying) await verifying;
@@ -15,26 +15,26 @@ export async function join(outer: LiveLease, key: string, settings: Settings): P
     siblings.leave();
     outer.assertHeld();
   }
-  const joined = new JoinedLease(outer, key, settings);
-  siblings.began(joined);
+  const joined = new ReentrantLease(outer, key, settings);
+  siblings.markRunning(joined);
   return joined;
 }
 
 /** A part in an outer lease of the same async context. */
-class JoinedLease extends BaseLease {
+class ReentrantLease extends BaseLease {
   /** The outer work has already started, and a reentrant call cannot get a newer lease. */
   readonly isStale = false;
-  readonly #outer: LiveLease;
+  readonly #outer: InternalLease;
   /** Why it was lost when it ended: what happens to the outer lease later does not reach it. */
   #loss: LostReason | undefined;
 
-  constructor(outer: LiveLease, key: string, settings: Settings) {
+  constructor(outer: InternalLease, key: string, settings: Settings) {
     super(outer.context, key, settings);
     this.#outer = outer;
   }
 
-  override isBelow(lease: LiveLease): boolean {
-    return this.#outer === lease || this.#outer.isBelow(lease);
+  override isNestedIn(lease: InternalLease): boolean {
+    return this.#outer === lease || this.#outer.isNestedIn(lease);
   }
 
   get storeKey(): string {
@@ -45,8 +45,8 @@ class JoinedLease extends BaseLease {
     return this.#outer.mode;
   }
 
-  get isForMany(): boolean {
-    return this.#outer.isForMany;
+  get isReadLock(): boolean {
+    return this.#outer.isReadLock;
   }
 
   get token(): bigint {
@@ -80,12 +80,12 @@ class JoinedLease extends BaseLease {
   }
 
   assertHeld(): void {
-    if (this.state === 'released') throw this.usageError();
+    if (this.state === 'released') throw this.createReleasedError();
     this.#outer.assertHeld();
   }
 
-  findLoss(): LostReason | undefined {
-    return this.ended ? this.#loss : this.#outer.findLoss();
+  detectLoss(): LostReason | undefined {
+    return this.ended ? this.#loss : this.#outer.detectLoss();
   }
 
   verify(): Promise<void> | undefined {
@@ -93,9 +93,9 @@ class JoinedLease extends BaseLease {
   }
 
   protected end(): Promise<ReleaseResult> {
-    const reason = (this.#loss = this.findLoss());
+    const reason = (this.#loss = this.detectLoss());
     this.ended = true;
-    this.#outer.siblings.leave(this);
+    this.#outer.reentrantCalls.leave(this);
     return Promise.resolve(reason === undefined ? { released: true } : { released: false, reason });
   }
 }

@@ -1,11 +1,11 @@
 import type { Hold, HoldWatcher } from '../contract/backend.js';
-import type { AlarmClock } from '../util/alarm-clock.js';
+import type { TimerQueue } from '../util/alarm-clock.js';
 import type { ClockTimer } from '../util/clock.js';
 import { driftMs, marginMs, renewEveryMs, renewTimeoutMs } from '../contract/deadline.js';
 import type { LostReason } from '../contract/errors.js';
-import { type ConfirmedGrant, hasHalfLeft, lengthOf } from './grant.js';
+import { type ConfirmedGrant, hasHalfLeft, getHoldLengthMs } from './grant.js';
 import type { Settings } from '../contract/options.js';
-import type { Store } from '../backend/store.js';
+import type { BackendClient } from '../backend/store.js';
 import { exponentialDelay } from '../util/retry.js';
 
 /** Renewals fall on a grid, so that a store can do many in one call: of 5 ms, or of this part of a long lease. */
@@ -15,7 +15,7 @@ const GRID_PART = 1 / 250;
 export type LeaseState = 'held' | 'suspect' | 'lost' | 'released';
 
 /** Both clocks at the moment a request was sent. */
-export interface Stamp {
+export interface ClockReading {
   readonly mono: number;
   readonly wall: number;
 }
@@ -25,27 +25,27 @@ export interface HoldListener {
   onLost(reason: LostReason): void;
   onSuspect(error: unknown): void;
   /** Reports the failure of background work that no caller awaits. */
-  report(work: Promise<unknown>): void;
+  reportFailure(work: Promise<unknown>): void;
 }
 
 /**
  * One hold and the truth about it: `held` → `suspect` → `held` or `lost`; `lost` and `released` are final. It renews
  * itself, and is lost at deadline − margin at the latest, before it can end at the store.
  */
-export class KeptHold implements HoldWatcher {
+export class HoldMonitor implements HoldWatcher {
   state: LeaseState = 'held';
   lostReason: LostReason | undefined;
   /** What put it in doubt last: if it ends by that, its holder is told. */
-  doubt: unknown;
+  suspectCause: unknown;
   /** Tokens handed out so far. */
-  used = 0;
+  usedTokens = 0;
   readonly hold: Hold;
   readonly lengthMs: number;
   #listener: HoldListener | undefined;
   #timer: ClockTimer | undefined;
   #renewedUntil: number;
   #mayLastUntil = -Infinity;
-  #stamp: Stamp;
+  #stamp: ClockReading;
   /** The bound of the one that is under way. */
   #renewal: ClockTimer | undefined;
   #renewAt: number;
@@ -57,14 +57,14 @@ export class KeptHold implements HoldWatcher {
     { hold, deadline }: ConfirmedGrant,
     readonly storeKey: string,
     readonly settings: Settings,
-    sent: Stamp,
+    sent: ClockReading,
     now: number,
-    private readonly store: Store,
-    private readonly clock: AlarmClock,
+    private readonly client: BackendClient,
+    private readonly clock: TimerQueue,
   ) {
     this.#servesSince = now;
     this.hold = hold;
-    this.lengthMs = lengthOf(hold, settings.leaseMs);
+    this.lengthMs = getHoldLengthMs(hold, settings.leaseMs);
     this.#renewedUntil = deadline;
     this.#stamp = sent;
     // When its lease began: long after the request in a store that queues, and before it, if an earlier one whose answer
@@ -74,7 +74,7 @@ export class KeptHold implements HoldWatcher {
   }
 
   ended(reason: 'session' | 'taken'): void {
-    this.lose(reason);
+    this.markLost(reason);
   }
 
   /** A renewal that is under way already does not count: it was sent before the doubt arose. */
@@ -85,7 +85,7 @@ export class KeptHold implements HoldWatcher {
   }
 
   /** From now on it is looked after, and whoever relies on it is told. */
-  keepFor(listener: HoldListener): void {
+  start(listener: HoldListener): void {
     this.#listener = listener;
     this.#schedule();
     // Its session ended before anybody listened.
@@ -107,7 +107,7 @@ export class KeptHold implements HoldWatcher {
   }
 
   /** Until then the store may keep it for us, also if the last renewal was never answered. */
-  get endsBy(): number {
+  get mayBeHeldUntil(): number {
     return Math.max(this.safeUntil, this.#mayLastUntil);
   }
 
@@ -132,7 +132,7 @@ export class KeptHold implements HoldWatcher {
     if (this.isFinal) return false;
     const now = this.clock.mono();
     if (now >= this.safeUntil) {
-      this.lose('expired');
+      this.markLost('expired');
       return false;
     }
     const slept = this.#slept(now);
@@ -142,30 +142,31 @@ export class KeptHold implements HoldWatcher {
   /** Asks the backend whether the hold is still valid, and loses it unless the backend confirms that. */
   async verify(): Promise<void> {
     try {
-      if ((await this.store.confirm(this.storeKey, this.hold, this.settings.leaseMs)) === false) this.lose('taken');
+      if ((await this.client.confirm(this.storeKey, this.hold, this.settings.leaseMs)) === false)
+        this.markLost('taken');
     } catch (error) {
-      this.doubt = error;
-      this.lose('expired');
+      this.suspectCause = error;
+      this.markLost('expired');
     }
   }
 
   /** Whether several callers have it at the same time: readers. */
-  get servesMany(): boolean {
+  get isReadLock(): boolean {
     const { mode, permits } = this.settings;
     return mode === 'shared' && permits === Infinity;
   }
 
   /** Whether the next caller of this process may have it without a round trip. */
-  canServe(next: Settings): boolean {
-    return this.clock.mono() - this.#servesSince < this.settings.handOverMs && this.couldServe(next);
+  canHandOver(next: Settings): boolean {
+    return this.clock.mono() - this.#servesSince < this.settings.handOverMs && this.isReusableFor(next);
   }
 
   /** The same, if the store is asked first. */
-  couldServe(next: Settings): boolean {
+  isReusableFor(next: Settings): boolean {
     const { settings } = this;
     const turns = Math.min(this.hold.count, settings.turns);
     return (
-      (this.servesMany ? turns > 1 : this.used < turns) &&
+      (this.isReadLock ? turns > 1 : this.usedTokens < turns) &&
       next.leaseMs === settings.leaseMs &&
       next.mode === settings.mode &&
       next.turns > 1 &&
@@ -176,14 +177,14 @@ export class KeptHold implements HoldWatcher {
   }
 
   /** The store has been asked, at that time. */
-  serveFrom(at: number): void {
+  resetHandoverWindow(at: number): void {
     this.#servesSince = at;
   }
 
   /** Handed out in order, each larger than the one before. Readers all get the same: there is no order among them. */
   nextToken(): bigint {
-    if (!this.servesMany) return this.hold.first + BigInt(this.used++);
-    this.used = 1;
+    if (!this.isReadLock) return this.hold.first + BigInt(this.usedTokens++);
+    this.usedTokens = 1;
     return this.hold.first;
   }
 
@@ -197,14 +198,14 @@ export class KeptHold implements HoldWatcher {
 
   /** Loses what is over, renews when it is due. */
   #look(now: number): void {
-    if (now >= this.safeUntil) this.lose('expired');
+    if (now >= this.safeUntil) this.markLost('expired');
     if (this.isFinal) return;
     this.#slept(now);
     if (!this.#renewal && now >= this.#renewAt) this.#renew(now);
     this.#schedule();
   }
 
-  lose(reason: LostReason): void {
+  markLost(reason: LostReason): void {
     if (this.isFinal) return;
     this.lostReason = reason;
     this.#end('lost');
@@ -218,12 +219,14 @@ export class KeptHold implements HoldWatcher {
    */
   #releaseAtDeadline(): void {
     const deadline = this.#deadline;
-    const how = { used: this.used };
-    this.#listener?.report(this.store.releaseAt(this.storeKey, this.hold, how, deadline, deadline + this.lengthMs));
+    const how = { used: this.usedTokens };
+    this.#listener?.reportFailure(
+      this.client.releaseAt(this.storeKey, this.hold, how, deadline, deadline + this.lengthMs),
+    );
   }
 
   /** The line gives it back; nothing that arrives later changes it any more. */
-  finish(): void {
+  markReleased(): void {
     if (!this.isFinal) this.#end('released');
   }
 
@@ -244,13 +247,13 @@ export class KeptHold implements HoldWatcher {
 
   #renew(now: number): void {
     const fallSilent = (): void => this.#failed(new Error('the renewal was not answered in time'));
-    const renewal = this.clock.at(now + renewTimeoutMs(this.lengthMs), fallSilent, { afterReading: true });
+    const renewal = this.clock.at(now + renewTimeoutMs(this.lengthMs), fallSilent, { afterIo: true });
     const sent = { mono: now, wall: this.clock.wall() };
     this.#renewal?.cancel();
     this.#renewal = renewal;
     this.#schedule();
     this.#mayLastUntil = now + this.settings.leaseMs;
-    this.store.renew(this.storeKey, this.hold, this.settings.leaseMs).then(
+    this.client.renew(this.storeKey, this.hold, this.settings.leaseMs).then(
       (deadline) => this.#answered(deadline, sent, renewal),
       (error: unknown) => {
         if (this.#renewal === renewal) this.#failed(error);
@@ -258,10 +261,10 @@ export class KeptHold implements HoldWatcher {
     );
   }
 
-  #answered(deadline: number | false, sent: Stamp, renewal: ClockTimer): void {
+  #answered(deadline: number | false, sent: ClockReading, renewal: ClockTimer): void {
     if (this.isFinal) return;
     if (deadline === false) {
-      this.lose('taken');
+      this.markLost('taken');
       return;
     }
     renewal.cancel();
@@ -273,7 +276,7 @@ export class KeptHold implements HoldWatcher {
     // One that was sent later is under way: it was sent because of a doubt that this answer cannot end.
     if (!this.#renewal) {
       this.state = 'held';
-      this.doubt = undefined;
+      this.suspectCause = undefined;
     }
     this.#schedule();
   }
@@ -297,7 +300,7 @@ export class KeptHold implements HoldWatcher {
   }
 
   #doubt(error: unknown): void {
-    this.doubt = error;
+    this.suspectCause = error;
     if (this.state !== 'held') return;
     this.state = 'suspect';
     this.#listener?.onSuspect(error);

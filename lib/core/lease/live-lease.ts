@@ -3,15 +3,15 @@ import type { LockerContext } from './context.js';
 import type { LostReason } from '../contract/errors.js';
 import type { Lease } from './lease.js';
 import type { Settings } from '../contract/options.js';
-import type { Siblings } from './siblings.js';
+import type { ReentrantCalls } from './siblings.js';
 
 /** A lease as core sees it: work inside of it may join it. */
-export interface LiveLease extends Lease {
+export interface InternalLease extends Lease {
   readonly context: LockerContext;
   /** In which the key is held, whatever calls inside have asked for. */
   readonly mode: LockMode;
   /** Whether others have the key with it, without a number: what joins it need not take turns. */
-  readonly isForMany: boolean;
+  readonly isReadLock: boolean;
   readonly settings: Settings;
   readonly lengthMs: number;
   /** Whether work must not start with this lease, because it is lost or less than half of it is left. */
@@ -24,13 +24,13 @@ export interface LiveLease extends Lease {
   /** Whether calls in its async context may still join it. */
   readonly isJoinable: boolean;
   /** Whether somebody below it is at work or waits to be. */
-  readonly isShared: boolean;
+  readonly hasReentrantCalls: boolean;
   /** Those who take part in it. */
-  readonly siblings: Siblings;
+  readonly reentrantCalls: ReentrantCalls;
   /** Whether it is a part of `lease`. */
-  isBelow(lease: LiveLease): boolean;
+  isNestedIn(lease: InternalLease): boolean;
   /** Why it is lost, also when a stop of the process has kept everybody from being told. */
-  findLoss(): LostReason | undefined;
+  detectLoss(): LostReason | undefined;
   /**
    * Asks the backend whether the lease has lasted, if the machine may have slept past its deadline. Afterwards `findLoss` is reliable.
    *
@@ -38,9 +38,9 @@ export interface LiveLease extends Lease {
    */
   verify(): Promise<void> | undefined;
   /** Nobody gets a turn below it any more, at any depth. */
-  dismissSiblings(error: unknown): void;
+  rejectReentrantWaiters(error: unknown): void;
   /** Gives it back at once, whatever `minHold` says: no work was done in it. */
-  returnUnused(): Promise<void>;
+  releaseUnused(): Promise<void>;
   /** For what goes wrong where no caller may be told. */
-  report(error: unknown): void;
+  reportError(error: unknown): void;
 }

@@ -1,25 +1,25 @@
 import type { LockerContext } from './context.js';
 import type { Settings } from '../contract/options.js';
-import { WaitingRoom } from './waiting-room.js';
+import { WaiterList } from './waiting-room.js';
 
-interface SiblingAtWork {
-  dismissSiblings(error: unknown): void;
+interface RunningCall {
+  rejectReentrantWaiters(error: unknown): void;
 }
 
 /** Calls that joined the same lease: they take turns below it, in order. Readers do not. */
-export class Siblings {
-  readonly #room: WaitingRoom<void>;
+export class ReentrantCalls {
+  readonly #room: WaiterList<void>;
   /** Those who have just been called, and have no lease yet. */
   #called = 0;
-  readonly #atWork = new Set<SiblingAtWork>();
+  readonly #atWork = new Set<RunningCall>();
   #whenIdle: (() => void)[] = [];
 
   constructor(
     context: LockerContext,
     storeKey: string,
-    private readonly sideBySide: boolean,
+    private readonly allowsConcurrency: boolean,
   ) {
-    this.#room = new WaitingRoom(context, storeKey, () => undefined);
+    this.#room = new WaiterList(context, storeKey, () => undefined);
   }
 
   get isIdle(): boolean {
@@ -31,41 +31,41 @@ export class Siblings {
   }
 
   async enter(key: string, settings: Settings): Promise<void> {
-    if (settings.waitMs === 0 && !this.sideBySide && !this.isIdle)
-      throw this.#room.busyError(settings, 0, { busy: true });
-    const turn = this.#room.enter(key, settings);
+    if (settings.waitMs === 0 && !this.allowsConcurrency && !this.isIdle)
+      throw this.#room.createBusyError(settings, 0, { busy: true });
+    const turn = this.#room.enqueue(key, settings);
     this.#advance();
     await turn.promise;
   }
 
   /** One that was called works below `lease` now. */
-  began(lease: SiblingAtWork): void {
+  markRunning(lease: RunningCall): void {
     this.#called--;
     this.#atWork.add(lease);
   }
 
   /** The lease around them is lost: who still waits for a turn gets none. */
-  dismiss(error: unknown): void {
-    this.#room.dismiss(error);
-    for (const lease of this.#atWork) lease.dismissSiblings(error);
+  rejectWaiters(error: unknown): void {
+    this.#room.rejectAll(error);
+    for (const lease of this.#atWork) lease.rejectReentrantWaiters(error);
   }
 
   /** @param lease without it: one that was called, and did not begin */
-  leave(lease?: SiblingAtWork): void {
+  leave(lease?: RunningCall): void {
     if (lease) this.#atWork.delete(lease);
     else this.#called--;
     this.#advance();
   }
 
   /** Settles when nobody is at work and nobody waits. */
-  idle(): Promise<void> {
+  waitUntilIdle(): Promise<void> {
     if (this.isIdle) return Promise.resolve();
     return new Promise((resolve) => this.#whenIdle.push(resolve));
   }
 
   #advance(): void {
-    while (this.sideBySide || !this.#isAtWork) {
-      const next = this.#room.callNext();
+    while (this.allowsConcurrency || !this.#isAtWork) {
+      const next = this.#room.dequeue();
       if (!next) break;
       this.#called++;
       next.resolve();

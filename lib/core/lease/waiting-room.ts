@@ -11,7 +11,7 @@ import {
   LockTimeoutError,
 } from '../contract/errors.js';
 import { Fifo, type FifoEntry } from '../util/fifo.js';
-import { keysOf } from '../diagnostics/lock-order.js';
+import { getHeldKeys } from '../diagnostics/lock-order.js';
 import type { Settings } from '../contract/options.js';
 
 /** A last try that began before the deadline may answer so long after it. */
@@ -20,14 +20,14 @@ const GRACE_MS = 50;
 const BUSY: Busy = { busy: true };
 
 /** One caller's place in a line. */
-export class Turn<Granted> implements FifoEntry<Turn<Granted>> {
-  ahead: Turn<Granted> | undefined = undefined;
-  behind: Turn<Granted> | undefined = undefined;
+export class Waiter<Granted> implements FifoEntry<Waiter<Granted>> {
+  previous: Waiter<Granted> | undefined = undefined;
+  next: Waiter<Granted> | undefined = undefined;
   isWaiting = true;
   readonly promise: Promise<Granted>;
   resolve!: (granted: Granted) => void;
   reject!: (error: unknown) => void;
-  stopListening: (() => void) | undefined = undefined;
+  removeAbortListener: (() => void) | undefined = undefined;
   /** When the caller has waited long enough. */
   deadline: number;
 
@@ -37,7 +37,7 @@ export class Turn<Granted> implements FifoEntry<Turn<Granted>> {
     readonly settings: Settings,
     readonly since: number,
     /** Who gets the lease has to give it back itself. */
-    readonly byHand: boolean,
+    readonly isManual: boolean,
   ) {
     this.deadline = since + settings.waitMs;
     this.promise = new Promise<Granted>((resolve, reject) => {
@@ -52,7 +52,7 @@ export class Turn<Granted> implements FifoEntry<Turn<Granted>> {
   }
 
   /** When it is sent away even if a try is still under way. */
-  get endsAt(): number {
+  get hardDeadline(): number {
     const { trialUntil = Infinity } = this.settings;
     return (this.triesOnce ? trialUntil : this.deadline) + GRACE_MS;
   }
@@ -62,11 +62,11 @@ export class Turn<Granted> implements FifoEntry<Turn<Granted>> {
  * Callers of this process who wait for one key, in order. Each has its own bound and its own signal; the whole room
  * has one timer, because a timer per caller would cost more than the hand-over it guards.
  */
-export class WaitingRoom<Granted> {
+export class WaiterList<Granted> {
   /** Since then the store is asked, and has not answered. */
   #askedSince = Infinity;
   #heardAt = -Infinity;
-  readonly #turns = new Fifo<Turn<Granted>>();
+  readonly #turns = new Fifo<Waiter<Granted>>();
   #alarm: ClockTimer | undefined;
   #alarmAt = Infinity;
 
@@ -74,12 +74,12 @@ export class WaitingRoom<Granted> {
     private readonly context: LockerContext,
     private readonly storeKey: string,
     /** Told when a caller gave up, so that whoever contends for the room can stop when it is empty. */
-    private readonly onLeft: () => void,
+    private readonly onWaiterLeft: () => void,
     /** Whoever of this process has held the key since then. */
-    private readonly holderSince: (since: number) => HolderHere | undefined = () => undefined,
+    private readonly describeLocalHolder: (since: number) => HolderHere | undefined = () => undefined,
   ) {}
 
-  get head(): Turn<Granted> | undefined {
+  get head(): Waiter<Granted> | undefined {
     return this.#turns.head;
   }
 
@@ -88,57 +88,57 @@ export class WaitingRoom<Granted> {
   }
 
   /** @throws LockQuotaError, LockAbortedError at once; the turn's promise carries everything later */
-  enter(key: string, settings: Settings, byHand = false): Turn<Granted> {
-    const { clock, tally, telemetry } = this.context;
+  enqueue(key: string, settings: Settings, byHand = false): Waiter<Granted> {
+    const { clock, counts: tally, telemetry } = this.context;
     const { signal } = settings;
     const refusal = this.#refusal(signal);
     if (refusal) {
       telemetry.refused(settings, refusal, clock.mono());
       throw refusal;
     }
-    const turn = new Turn<Granted>(key, settings, clock.mono(), byHand);
-    turn.deadline = Math.min(turn.deadline, turn.since + this.context.longestWaitMs);
+    const turn = new Waiter<Granted>(key, settings, clock.mono(), byHand);
+    turn.deadline = Math.min(turn.deadline, turn.since + this.context.maxWaitMs);
     if (signal) {
       const abort = (): void => {
         // `once` has removed this listener already. Removing it again would search through all the others.
-        turn.stopListening = undefined;
+        turn.removeAbortListener = undefined;
         this.#refuse(turn, new LockAbortedError(this.#where(signal.reason)));
-        this.onLeft();
+        this.onWaiterLeft();
       };
       // Many may wait with one signal: that of a request, of a shutdown. Each listener is removed in the end.
       setMaxListeners(0, signal);
       signal.addEventListener('abort', abort, { once: true });
-      turn.stopListening = () => signal.removeEventListener('abort', abort);
+      turn.removeAbortListener = () => signal.removeEventListener('abort', abort);
     }
     this.#turns.push(turn);
     tally.waiting++;
-    this.#setAlarm(turn.endsAt);
+    this.#setAlarm(turn.hardDeadline);
     return turn;
   }
 
   /** The store is asked for the key. */
-  asked(at: number): void {
+  recordRequest(at: number): void {
     this.#askedSince = Math.min(this.#askedSince, at);
   }
 
   /** The store has answered, or has queued who asks: its silence from now on says that the key is taken. */
-  heard(at: number): void {
+  recordReply(at: number): void {
     this.#askedSince = Infinity;
     this.#heardAt = at;
   }
 
   /** Takes the head out of the room; its promise is the caller's business now. */
-  callNext(): Turn<Granted> | undefined {
+  dequeue(): Waiter<Granted> | undefined {
     const turn = this.#turns.head;
     if (turn) this.#leave(turn);
     return turn;
   }
 
   /** A try that began at `triedAt` brought nothing: whoever's time was up by then has had the last one. */
-  turnAway(triedAt: number, answer: Busy | LockBackendError): void {
+  rejectExpired(triedAt: number, answer: Busy | LockBackendError): void {
     for (const turn of [...this.#turns]) {
       if (turn.deadline > triedAt) continue;
-      this.#refuse(turn, isBusy(answer) ? this.busyError(turn.settings, turn.since, answer) : answer);
+      this.#refuse(turn, isBusy(answer) ? this.createBusyError(turn.settings, turn.since, answer) : answer);
     }
   }
 
@@ -147,45 +147,45 @@ export class WaitingRoom<Granted> {
    *
    * @param isHeadToo it does not ask either
    */
-  turnTrialsAway(isHeadToo = false): void {
+  rejectTryOnce(isHeadToo = false): void {
     for (const turn of [...this.#turns]) {
       if (turn.triesOnce && (isHeadToo || turn !== this.head))
-        this.#refuse(turn, this.busyError(turn.settings, turn.since, BUSY));
+        this.#refuse(turn, this.createBusyError(turn.settings, turn.since, BUSY));
     }
   }
 
   /** Sends everybody away. */
-  dismiss(error: unknown): void {
+  rejectAll(error: unknown): void {
     for (const turn of [...this.#turns]) this.#refuse(turn, error);
   }
 
   /** Nobody waits longer than until `until`. */
-  cap(until: number): void {
+  capWaits(until: number): void {
     for (const turn of this.#turns) {
       turn.deadline = Math.min(turn.deadline, until);
-      this.#setAlarm(turn.endsAt);
+      this.#setAlarm(turn.hardDeadline);
     }
   }
 
-  busyError(settings: Settings, since: number, busy: Busy): LockBusyError | LockTimeoutError {
+  createBusyError(settings: Settings, since: number, busy: Busy): LockBusyError | LockTimeoutError {
     return settings.waitMs === 0
       ? new LockBusyError({ ...busy, ...this.#where(undefined) })
       : new LockTimeoutError(this.context.clock.mono() - since, {
           ...this.#where(undefined),
-          holderHere: this.holderSince(since),
-          held: keysOf(settings.held).filter((key) => key !== this.storeKey),
+          holderHere: this.describeLocalHolder(since),
+          held: getHeldKeys(settings.held).filter((key) => key !== this.storeKey),
         });
   }
 
   /** Why a caller may not even wait. */
   #refusal(signal: AbortSignal | undefined): LockQuotaError | LockAbortedError | undefined {
-    const { tally, quota } = this.context;
+    const { counts: tally, quota } = this.context;
     if (this.size >= quota.waitingPerKey) return this.#tooMany('callers waiting for this key', quota.waitingPerKey);
     if (tally.waiting >= quota.waiting) return this.#tooMany('callers waiting for locks', quota.waiting);
     return signal?.aborted ? new LockAbortedError(this.#where(signal.reason)) : undefined;
   }
 
-  #refuse(turn: Turn<Granted>, error: unknown): void {
+  #refuse(turn: Waiter<Granted>, error: unknown): void {
     // Told of another's refusal, a subscriber may have had this one leave.
     if (!turn.isWaiting) return;
     this.#leave(turn);
@@ -193,11 +193,11 @@ export class WaitingRoom<Granted> {
     turn.reject(error);
   }
 
-  #leave(turn: Turn<Granted>): void {
+  #leave(turn: Waiter<Granted>): void {
     turn.isWaiting = false;
     this.#turns.remove(turn);
-    this.context.tally.waiting--;
-    turn.stopListening?.();
+    this.context.counts.waiting--;
+    turn.removeAbortListener?.();
     if (this.size === 0) this.#clearAlarm();
   }
 
@@ -208,7 +208,7 @@ export class WaitingRoom<Granted> {
     const { clock } = this.context;
     const ring = (now: number): void => this.#ring(now);
     // Somebody awaits the outcome: a script that does nothing else must not end before.
-    this.#alarm = clock.at(at, ring, { isAwaited: true, afterReading: true });
+    this.#alarm = clock.at(at, ring, { keepAlive: true, afterIo: true });
   }
 
   #clearAlarm(): void {
@@ -221,20 +221,20 @@ export class WaitingRoom<Granted> {
     this.#clearAlarm();
     let left = false;
     for (const turn of [...this.#turns]) {
-      if (turn.endsAt > now) this.#setAlarm(turn.endsAt);
+      if (turn.hardDeadline > now) this.#setAlarm(turn.hardDeadline);
       else {
         this.#refuse(
           turn,
-          this.#isUnanswered(turn) ? this.#silence() : this.busyError(turn.settings, turn.since, BUSY),
+          this.#isUnanswered(turn) ? this.#silence() : this.createBusyError(turn.settings, turn.since, BUSY),
         );
         left = true;
       }
     }
-    if (left) this.onLeft();
+    if (left) this.onWaiterLeft();
   }
 
   /** The store was asked during its wait, and was not heard in all of it: nobody knows whether the key was taken. */
-  #isUnanswered({ since, deadline }: Turn<Granted>): boolean {
+  #isUnanswered({ since, deadline }: Waiter<Granted>): boolean {
     return this.#askedSince <= deadline && this.#heardAt < since;
   }
 

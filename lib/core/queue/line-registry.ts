@@ -1,33 +1,34 @@
 import { LockQuotaError, LockShutdownError } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
-import { DEFAULTS } from '../contract/prepare.js';
-import { sharesNothing } from '../contract/refusals.js';
+import { DEFAULT_SETTINGS } from '../contract/prepare.js';
+import { createSharedUnsupportedError } from '../contract/refusals.js';
 import type { LockerContext } from '../lease/context.js';
 import { YoungMap } from '../util/young-map.js';
-import { ExclusiveLine } from './exclusive-line.js';
-import type { Line } from './line.js';
-import { SharedLine } from './shared-line.js';
+import { ExclusiveKeyQueue } from './exclusive-line.js';
+import type { KeyQueue } from './line.js';
+import { SharedKeyQueue } from './shared-line.js';
 
 /** The lines of one Locker, one per key and mode. A line exists while its key is held or waited for. */
-export class LineRegistry {
-  readonly #lines = new YoungMap<string, Line>();
+export class KeyQueueRegistry {
+  readonly #lines = new YoungMap<string, KeyQueue>();
   #onEmpty: (() => void) | undefined;
 
   constructor(private readonly context: LockerContext) {}
 
   /** Returns the line of a key, and creates it if there is none. */
-  get(storeKey: string, { mode, permits }: Pick<Settings, 'mode' | 'permits'> = DEFAULTS): Line {
+  getOrCreate(storeKey: string, { mode, permits }: Pick<Settings, 'mode' | 'permits'> = DEFAULT_SETTINGS): KeyQueue {
     // Keys contain no control characters, so the names cannot collide.
     const name = mode === 'exclusive' ? storeKey : `${storeKey}\n${String(permits)}`;
     let line = this.#lines.get(name);
     if (!line) {
       const { quota } = this.context;
-      const { backend } = this.context.store;
+      const { backend } = this.context.client;
       // Counting lines instead of leases enforces the quota even when many callers acquire concurrently.
       if (this.#lines.size >= quota.held)
         throw new LockQuotaError('keys held or waited for', quota.held, { key: storeKey, backend: backend.name });
-      if (mode === 'shared' && backend.shares !== true) throw sharesNothing({ key: storeKey, backend: backend.name });
-      line = new (mode === 'shared' ? SharedLine : ExclusiveLine)(this.context, storeKey, () => {
+      if (mode === 'shared' && backend.shares !== true)
+        throw createSharedUnsupportedError({ key: storeKey, backend: backend.name });
+      line = new (mode === 'shared' ? SharedKeyQueue : ExclusiveKeyQueue)(this.context, storeKey, () => {
         this.#lines.delete(name);
         if (this.#lines.size === 0) this.#onEmpty?.();
       });
@@ -38,14 +39,14 @@ export class LineRegistry {
 
   /** Shortens all current and future waits to at most `ms`. */
   capWaits(ms: number): void {
-    this.context.longestWaitMs = ms;
+    this.context.maxWaitMs = ms;
     const until = this.context.clock.mono() + ms;
-    for (const line of this.#lines.values()) line.cap(until);
+    for (const line of this.#lines.values()) line.capWaits(until);
   }
 
   /** Rejects all waiters, and resolves when no key is held any more. Leases that are still held after `drainMs` are revoked. */
   async drain(drainMs: number): Promise<void> {
-    for (const line of this.#lines.values()) line.dismiss(new LockShutdownError());
+    for (const line of this.#lines.values()) line.rejectWaiters(new LockShutdownError());
     const empty = new Promise<void>((resolve) => {
       this.#onEmpty = resolve;
       if (this.#lines.size === 0) resolve();

@@ -1,17 +1,17 @@
 import type { LostReason } from '../contract/errors.js';
-import type { HeldLease, LeaseHome } from '../lease/held-lease.js';
-import type { HoldListener, KeptHold } from '../lease/kept-hold.js';
+import type { HeldLease, LeaseIssuer } from '../lease/held-lease.js';
+import type { HoldListener, HoldMonitor } from '../lease/kept-hold.js';
 import type { ReleaseResult } from '../lease/lease.js';
 
-interface SharingLine {
-  left(hold: SharedHold, lease: HeldLease, keepMs: number): Promise<ReleaseResult>;
-  lost(hold: SharedHold, reason: LostReason): void;
-  suspected(hold: SharedHold, error: unknown): void;
-  report(work: Promise<unknown>): void;
+interface SharedHoldListener {
+  endTurn(hold: SharedHold, lease: HeldLease, keepMs: number): Promise<ReleaseResult>;
+  onHoldLost(hold: SharedHold, reason: LostReason): void;
+  onHoldSuspect(hold: SharedHold, error: unknown): void;
+  reportFailure(work: Promise<unknown>): void;
 }
 
 /** A hold that others have beside it. Readers of one process share it; a permit serves one caller after another. */
-export class SharedHold implements HoldListener, LeaseHome {
+export class SharedHold implements HoldListener, LeaseIssuer {
   readonly leases = new Set<HeldLease>();
   /** Monotonic time until which `minHold` keeps it. */
   keepUntil = -Infinity;
@@ -19,23 +19,23 @@ export class SharedHold implements HoldListener, LeaseHome {
   isClosed = false;
 
   constructor(
-    readonly kept: KeptHold,
-    private readonly line: SharingLine,
+    readonly monitor: HoldMonitor,
+    private readonly queue: SharedHoldListener,
   ) {}
 
-  passOn(keepMs: number, lease: HeldLease): Promise<ReleaseResult> {
-    return this.line.left(this, lease, keepMs);
+  endTurn(keepMs: number, lease: HeldLease): Promise<ReleaseResult> {
+    return this.queue.endTurn(this, lease, keepMs);
   }
 
   onLost(reason: LostReason): void {
-    this.line.lost(this, reason);
+    this.queue.onHoldLost(this, reason);
   }
 
   onSuspect(error: unknown): void {
-    this.line.suspected(this, error);
+    this.queue.onHoldSuspect(this, error);
   }
 
-  report(work: Promise<unknown>): void {
-    this.line.report(work);
+  reportFailure(work: Promise<unknown>): void {
+    this.queue.reportFailure(work);
   }
 }

@@ -1,9 +1,9 @@
 import type { LockerContext } from '../lease/context.js';
-import { detached, runHolding } from '../lease/current-lease.js';
+import { detached, runWithLeases } from '../lease/current-lease.js';
 import { LockLostError, LockShutdownError } from '../contract/errors.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { Lease } from '../lease/lease.js';
-import { type Candidacy, LongWait } from './long-wait.js';
+import { type Candidacy, RetryLoop } from './long-wait.js';
 import { exponentialDelay } from '../util/retry.js';
 import { warn } from '../util/warn.js';
 
@@ -15,9 +15,9 @@ const SHORTEST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 30_000;
 
 /** One role that this process has or wants to have. Terms follow each other, never two at a time. */
-export class Leadership {
+export class LeaderElection {
   readonly #stop = new AbortController();
-  readonly #wait: LongWait;
+  readonly #wait: RetryLoop;
   #term: HeldLease | undefined;
   /** Consecutive terms that the leader's function ended by itself. */
   #earlyEnds = 0;
@@ -32,7 +32,7 @@ export class Leadership {
     private readonly candidacy: Candidacy,
     private readonly work: LeaderWork,
   ) {
-    this.#wait = new LongWait(context, label, this.#stop.signal);
+    this.#wait = new RetryLoop(context, label, this.#stop.signal);
   }
 
   /** Whether the role can be relied on at this very moment. */
@@ -57,26 +57,26 @@ export class Leadership {
   stop(): void {
     const error = new LockShutdownError({ key: this.key, backend: this.context.backend.name });
     this.#stop.abort(error);
-    this.#term?.askToEnd(error);
+    this.#term?.requestStop(error);
   }
 
   async #runOnce(): Promise<void> {
-    const lease = await this.#wait.forLease(this.candidacy);
+    const lease = await this.#wait.acquire(this.candidacy);
     if (!lease) return;
     // Other work can block the event loop or call `stop` between the grant and this line.
     if (lease.isStale || this.#stop.signal.aborted) {
-      await lease.returnUnused();
+      await lease.releaseUnused();
       return;
     }
     const since = this.context.clock.mono();
     this.#term = lease;
     const failure = await this.#serve(lease);
     // Whoever lost the role, or was told to end, has no choice.
-    const hadToEnd = lease.findLoss() !== undefined || this.#stop.signal.aborted;
+    const hadToEnd = lease.detectLoss() !== undefined || this.#stop.signal.aborted;
     await lease[Symbol.asyncDispose]();
     this.#term = undefined;
     if (hadToEnd) {
-      if (failure && !isEnd(failure.error, lease)) this.context.telemetry.trouble(this.label, failure.error);
+      if (failure && !isEnd(failure.error, lease)) this.context.telemetry.backgroundError(this.label, failure.error);
       return;
     }
     const ledMs = this.context.clock.mono() - since;
@@ -88,7 +88,7 @@ export class Leadership {
 
   async #serve(lease: HeldLease): Promise<{ readonly error: unknown } | undefined> {
     try {
-      await runHolding(this.locker, [lease], () => this.work(lease));
+      await runWithLeases(this.locker, [lease], () => this.work(lease));
       return undefined;
     } catch (error) {
       return { error };

@@ -14,7 +14,7 @@ const MISTAKES = new Set(['LOCK_OPTIONS', 'LOCK_KEY', 'LOCK_USAGE']);
 const RETRY_MS = 1_000;
 
 /** Waits for something for as long as it takes, in a process that may be told to stop. */
-export class LongWait {
+export class RetryLoop {
   #isWarned = false;
 
   constructor(
@@ -25,15 +25,15 @@ export class LongWait {
   ) {}
 
   /** `undefined`: it was told to stop. Also in the moment of the grant, when nobody waited any more who could have heard it. */
-  async forLease(candidacy: Candidacy): Promise<HeldLease | undefined> {
-    const lease = await this.until(() => candidacy(this.stop));
+  async acquire(candidacy: Candidacy): Promise<HeldLease | undefined> {
+    const lease = await this.retry(() => candidacy(this.stop));
     if (!lease || !this.stop.aborted) return lease;
-    await lease.returnUnused();
+    await lease.releaseUnused();
     return undefined;
   }
 
   /** Repeats what fails because of the store. `undefined`: it was told to stop. */
-  async until<T>(attempt: () => Promise<T>): Promise<T | undefined> {
+  async retry<T>(attempt: () => Promise<T>): Promise<T | undefined> {
     while (!this.#isStopped()) {
       try {
         const result = await attempt();
@@ -44,7 +44,7 @@ export class LongWait {
         if (!isLockError(error) || MISTAKES.has(error.code)) throw error;
         // The longest wait that there is has ended.
         if (error.code === 'LOCK_TIMEOUT') continue;
-        this.context.telemetry.trouble(this.label, error);
+        this.context.telemetry.backgroundError(this.label, error);
         this.#warn(error);
         await this.pause(RETRY_MS);
       }

@@ -1,4 +1,4 @@
-import { checkKnown } from '../contract/check-known.js';
+import { assertKnownOptions } from '../contract/check-known.js';
 import { MAX_LEASE_MS } from '../contract/deadline.js';
 import { parseDuration } from '../contract/duration.js';
 import type { OnceOptions, Settings } from '../contract/options.js';
@@ -11,12 +11,12 @@ const NO_HAND_OVER = { turns: 1, handOverMs: 0 };
 const LONGEST_WAIT = { waitMs: MAX_LEASE_MS };
 
 export function prepareLead(options: unknown, defaults?: Settings): Settings {
-  if (options !== undefined) checkKnown(options, ['lease', 'namespace', 'label']);
+  if (options !== undefined) assertKnownOptions(options, ['lease', 'namespace', 'label']);
   return { ...prepare(options, defaults), ...LONGEST_WAIT, ...NO_HOLD_LIMITS };
 }
 
 export function prepareJob(options: unknown, defaults?: Settings): Settings {
-  if (options !== undefined) checkKnown(options, ['lease', 'minHold', 'maxHold', 'namespace', 'label']);
+  if (options !== undefined) assertKnownOptions(options, ['lease', 'minHold', 'maxHold', 'namespace', 'label']);
   return { ...prepare(options, defaults), ...LONGEST_WAIT, ...NO_HAND_OVER };
 }
 
@@ -24,7 +24,7 @@ export function prepareOnce(
   options: OnceOptions = {},
   defaults?: Settings,
 ): { readonly settings: Settings; readonly keepMs: number | undefined } {
-  checkKnown(options, ['lease', 'namespace', 'label', 'signal', 'keep']);
+  assertKnownOptions(options, ['lease', 'namespace', 'label', 'signal', 'keep']);
   const { keep, ...ofLock } = options;
   const keepMs = keep === undefined ? undefined : parseDuration('keep', keep, { min: 1 });
   return { settings: { ...prepare(ofLock, defaults), ...LONGEST_WAIT, ...NO_HOLD_LIMITS, ...NO_HAND_OVER }, keepMs };

@@ -1,26 +1,26 @@
 import type { Settings } from '../contract/options.js';
 import type { LockerContext } from '../lease/context.js';
-import type { LineRegistry } from '../queue/line-registry.js';
-import { Leadership, type LeaderWork } from './leadership.js';
+import type { KeyQueueRegistry } from '../queue/line-registry.js';
+import { LeaderElection, type LeaderWork } from './leadership.js';
 import type { Candidacy } from './long-wait.js';
 import { Job } from './once/job.js';
 import type { Schedule } from './once/schedule.js';
 
 /** The leader elections and scheduled jobs of one Locker, which run until it steps down. */
 export class RecipeRegistry {
-  readonly #roles = new Set<Leadership>();
+  readonly #roles = new Set<LeaderElection>();
   readonly #jobs = new Map<string, Job>();
   #hasSteppedDown = false;
 
   constructor(
     private readonly context: LockerContext,
     private readonly locker: object,
-    private readonly lines: LineRegistry,
+    private readonly lines: KeyQueueRegistry,
   ) {}
 
   async lead(key: string, storeKey: string, settings: Settings, work: LeaderWork): Promise<void> {
     const candidacy = this.#candidacy(key, storeKey, settings);
-    const role = new Leadership(this.context, this.locker, storeKey, settings.label, candidacy, work);
+    const role = new LeaderElection(this.context, this.locker, storeKey, settings.label, candidacy, work);
     this.#roles.add(role);
     try {
       await role.run();
@@ -29,11 +29,11 @@ export class RecipeRegistry {
     }
   }
 
-  leads(storeKey: string): boolean {
+  isLeader(storeKey: string): boolean {
     return [...this.#roles].some((role) => role.key === storeKey && role.isLeading);
   }
 
-  job(key: string, storeKey: string, settings: Settings, schedule: Schedule): Job {
+  getOrCreateJob(key: string, storeKey: string, settings: Settings, schedule: Schedule): Job {
     let job = this.#jobs.get(storeKey);
     if (!job) {
       const candidacy = this.#candidacy(key, storeKey, settings);
@@ -51,6 +51,6 @@ export class RecipeRegistry {
   }
 
   #candidacy(key: string, storeKey: string, settings: Settings): Candidacy {
-    return (signal) => this.lines.get(storeKey).enter(key, { ...settings, signal }, false);
+    return (signal) => this.lines.getOrCreate(storeKey).enqueue(key, { ...settings, signal }, false);
   }
 }

@@ -4,18 +4,18 @@ import { Heap, type HeapEntry } from './heap.js';
 
 interface AlarmOptions {
   /** Keeps the process alive. */
-  readonly isAwaited?: boolean;
+  readonly keepAlive?: boolean;
   /**
    * It judges that nothing has arrived, so it rings a turn of the event loop after it is due: timers of a process that
    * was blocked or stopped come before what it has not yet read. One turn reads one answer: an exchange of several is
    * still judged by where it has come to, and drivers have bounds of their own.
    */
-  readonly afterReading?: boolean;
+  readonly afterIo?: boolean;
 }
 
 class Alarm implements HeapEntry, ClockTimer {
-  place = -1;
-  order = 0;
+  index = -1;
+  sequence = 0;
   isSet = true;
   /** When one that rings after reading was found to be due: what had arrived by then has been read once it rings. */
   dueAt: number | undefined;
@@ -37,7 +37,7 @@ class Alarm implements HeapEntry, ClockTimer {
  * Many timers on one of the machine's. Nearly all bounds of a lock are cancelled long before they are due, so the
  * machine's timer is left as it is when that happens: it fires early, for nothing, and is set again for what is left.
  */
-export class AlarmClock implements Clock {
+export class TimerQueue implements Clock {
   readonly #alarms = new Heap<Alarm>();
   /** How many of them somebody awaits. */
   #awaited = 0;
@@ -57,14 +57,14 @@ export class AlarmClock implements Clock {
   }
 
   setTimer(callback: () => void, delayMs: number, keepAlive = false): ClockTimer {
-    return this.at(this.mono() + delayMs, callback, { isAwaited: keepAlive });
+    return this.at(this.mono() + delayMs, callback, { keepAlive });
   }
 
   /** Rings once, at that monotonic time, and tells the time that it judges by. */
   at(
     time: number,
     ring: (now: number) => void,
-    { isAwaited = false, afterReading = false }: AlarmOptions = {},
+    { keepAlive: isAwaited = false, afterIo: afterReading = false }: AlarmOptions = {},
   ): ClockTimer {
     const alarm = new Alarm(this, time, ring, isAwaited, afterReading);
     this.#alarms.add(alarm);
@@ -114,7 +114,7 @@ export class AlarmClock implements Clock {
       }
     } finally {
       // Whatever one of them throws: the others are set, and their leases have to be renewed.
-      for (const alarm of due) if (alarm.isSet) this.#alarms.putBack(alarm);
+      for (const alarm of due) if (alarm.isSet) this.#alarms.reinsert(alarm);
       const next = this.#alarms.first?.at ?? Infinity;
       if (next < this.#timerAt) this.#set(next);
     }

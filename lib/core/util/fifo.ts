@@ -1,7 +1,7 @@
 /** What can stand in a {@link Fifo}: it carries its own links, so that leaving from the middle costs nothing. */
 export interface FifoEntry<T> {
-  ahead: T | undefined;
-  behind: T | undefined;
+  previous: T | undefined;
+  next: T | undefined;
 }
 
 /** First in, first out; anybody may leave early. */
@@ -19,8 +19,8 @@ export class Fifo<T extends FifoEntry<T>> {
   }
 
   push(entry: T): void {
-    entry.ahead = this.#tail;
-    if (this.#tail) this.#tail.behind = entry;
+    entry.previous = this.#tail;
+    if (this.#tail) this.#tail.next = entry;
     else this.#head = entry;
     this.#tail = entry;
     this.#size++;
@@ -28,8 +28,8 @@ export class Fifo<T extends FifoEntry<T>> {
 
   /** Puts the entry before all others. */
   unshift(entry: T): void {
-    entry.behind = this.#head;
-    if (this.#head) this.#head.ahead = entry;
+    entry.next = this.#head;
+    if (this.#head) this.#head.previous = entry;
     else this.#tail = entry;
     this.#head = entry;
     this.#size++;
@@ -37,12 +37,12 @@ export class Fifo<T extends FifoEntry<T>> {
 
   /** The entry must stand in this queue. */
   remove(entry: T): void {
-    const { ahead, behind } = entry;
-    if (ahead) ahead.behind = behind;
+    const { previous: ahead, next: behind } = entry;
+    if (ahead) ahead.next = behind;
     else this.#head = behind;
-    if (behind) behind.ahead = ahead;
+    if (behind) behind.previous = ahead;
     else this.#tail = ahead;
-    entry.ahead = entry.behind = undefined;
+    entry.previous = entry.next = undefined;
     this.#size--;
   }
 
@@ -50,7 +50,7 @@ export class Fifo<T extends FifoEntry<T>> {
   *[Symbol.iterator](): IterableIterator<T> {
     for (let next = this.#head; next;) {
       const entry = next;
-      next = entry.behind;
+      next = entry.next;
       yield entry;
     }
   }

@@ -2,9 +2,9 @@
 export interface HeapEntry {
   readonly at: number;
   /** Set by the heap; -1 outside of it. */
-  place: number;
+  index: number;
   /** Set by the heap: of two entries with the same moment, the one that was added first comes first. */
-  order: number;
+  sequence: number;
 }
 
 /** A binary heap: the earliest entry is at hand, and adding or removing one costs O(log n). */
@@ -21,20 +21,20 @@ export class Heap<T extends HeapEntry> {
   }
 
   add(entry: T): void {
-    entry.order = this.#added++;
-    this.putBack(entry);
+    entry.sequence = this.#added++;
+    this.reinsert(entry);
   }
 
   /** Adds one that was here before, with the order that it had. */
-  putBack(entry: T): void {
+  reinsert(entry: T): void {
     this.#rise(entry, this.#entries.length);
   }
 
   /** Does nothing when the entry is not here. */
   remove(entry: T): void {
-    const { place } = entry;
+    const { index: place } = entry;
     if (place < 0) return;
-    entry.place = -1;
+    entry.index = -1;
     const last = this.#entries.pop();
     if (last === undefined || last === entry) return;
     // The last one fills the gap, and moves from there to where it belongs.
@@ -62,7 +62,7 @@ export class Heap<T extends HeapEntry> {
       const right = this.#entries[2 * place + 2];
       const child = left && right && isBefore(right, left) ? right : left;
       if (child === undefined || !isBefore(child, entry)) break;
-      const below = child.place;
+      const below = child.index;
       this.#put(child, place);
       place = below;
     }
@@ -71,10 +71,10 @@ export class Heap<T extends HeapEntry> {
 
   #put(entry: T, place: number): void {
     this.#entries[place] = entry;
-    entry.place = place;
+    entry.index = place;
   }
 }
 
 function isBefore(one: HeapEntry, other: HeapEntry): boolean {
-  return one.at < other.at || (one.at === other.at && one.order < other.order);
+  return one.at < other.at || (one.at === other.at && one.sequence < other.sequence);
 }

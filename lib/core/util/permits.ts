@@ -10,7 +10,7 @@ export function permitLimit(holders: readonly SharedHolder[], permits: number): 
 }
 
 /** When enough of the live holders have expired to admit a caller that asks for `permits`; `now` if there is room already. */
-export function roomAt(holders: readonly SharedHolder[], permits: number, now: number): number {
+export function nextPermitAt(holders: readonly SharedHolder[], permits: number, now: number): number {
   const excess = holders.length + 1 - permitLimit(holders, permits);
   return excess <= 0 ? now : (holders.map(({ endsAt }) => endsAt).sort((a, b) => a - b)[excess - 1] ?? now);
 }

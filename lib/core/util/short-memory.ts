@@ -1,10 +1,10 @@
 import { systemClock } from './clock.js';
 
 /** Remembers things until a time, or until they are taken. Times are monotonic ms. */
-export class ShortMemory<T> {
+export class ExpiringMap<T> {
   readonly #all = new Map<string, { readonly thing: T; readonly until: number }>();
 
-  keep(name: string, thing: T, until: number): void {
+  set(name: string, thing: T, until: number): void {
     const now = systemClock.mono();
     // Oldest first: nobody has taken what has run out.
     for (const [old, kept] of this.#all) {

@@ -4,7 +4,7 @@
  *
  * @returns a function that cancels the timeout
  */
-export function watchdog(ms: number, onSilence: () => void): () => void {
+export function startWatchdog(ms: number, onSilence: () => void): () => void {
   let isCalledOff = false;
   const timer = setTimeout(() => {
     setImmediate(() => {

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
-import { dataSourceOf, ownDataSource } from './data-source-of.js';
+import { getDataSource, unwrapDataSource } from './data-source-of.js';
 
 /** One open transaction of the running work, and those around it. */
 interface TransactionScope {
@@ -9,23 +9,23 @@ interface TransactionScope {
   readonly dataSource: DataSource;
   readonly manager: EntityManager;
   readonly outer: TransactionScope | undefined;
-  over: boolean;
+  hasEnded: boolean;
 }
 
 const scopes = new AsyncLocalStorage<TransactionScope>();
 
 /** Runs `work` as the one inside the transaction of `manager`. */
-export async function runInside<T>(
+export async function runInTransactionScope<T>(
   dataSource: DataSource,
   manager: EntityManager,
   work: (manager: EntityManager) => Promise<T>,
 ): Promise<T> {
-  const scope: TransactionScope = { dataSource, manager, outer: scopes.getStore(), over: false };
+  const scope: TransactionScope = { dataSource, manager, outer: scopes.getStore(), hasEnded: false };
   try {
     return await scopes.run(scope, () => work(manager));
   } finally {
     // Whoever was not waited for must not find a transaction that has ended.
-    scope.over = true;
+    scope.hasEnded = true;
   }
 }
 
@@ -34,7 +34,7 @@ export async function runInside<T>(
  * manager of a test database or one that only notes what it is asked.
  */
 export function insideTransaction<T>(manager: EntityManager, work: () => Promise<T>): Promise<T> {
-  return runInside(dataSourceOf(manager), manager, work);
+  return runInTransactionScope(getDataSource(manager), manager, work);
 }
 
 /**
@@ -55,20 +55,21 @@ export function findCurrentTransaction(): EntityManager | undefined {
 }
 
 /** Whether the running code is part of a transaction's work on this runner, and whether that work is over. */
-export function workOn(runner: QueryRunner): 'open' | 'over' | undefined {
+export function getCallbackState(runner: QueryRunner): 'open' | 'over' | undefined {
   for (let scope = scopes.getStore(); scope; scope = scope.outer) {
-    if (scope.manager.queryRunner === runner) return scope.over ? 'over' : 'open';
+    if (scope.manager.queryRunner === runner) return scope.hasEnded ? 'over' : 'open';
   }
   return undefined;
 }
 
 /** @throws LockUsageError when a transaction of this DataSource is open already in the running work */
-export function refuseNested(dataSource: DataSource): void {
+export function assertNoOpenTransaction(dataSource: DataSource): void {
   // typeorm-transactional puts the manager of its transaction there.
   const { queryRunner } = dataSource.manager;
-  const own = ownDataSource(dataSource);
+  const own = unwrapDataSource(dataSource);
   // On SQLite the transaction's manager belongs to a DataSource of ours.
-  const isOpen = find(({ dataSource: outer, manager }) => outer === own || dataSourceOf(manager) === own) !== undefined;
+  const isOpen =
+    find(({ dataSource: outer, manager }) => outer === own || getDataSource(manager) === own) !== undefined;
   if (!isOpen && queryRunner?.isTransactionActive !== true) return;
   throw new LockUsageError(
     'A transaction of this DataSource is open here already. The lock would go back before that one commits, and the next ' +
@@ -77,6 +78,6 @@ export function refuseNested(dataSource: DataSource): void {
 }
 
 function find(wanted: (scope: TransactionScope) => boolean): TransactionScope | undefined {
-  for (let scope = scopes.getStore(); scope; scope = scope.outer) if (!scope.over && wanted(scope)) return scope;
+  for (let scope = scopes.getStore(); scope; scope = scope.outer) if (!scope.hasEnded && wanted(scope)) return scope;
   return undefined;
 }

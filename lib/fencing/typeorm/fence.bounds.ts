@@ -6,35 +6,35 @@ import type { SqlEngine } from '../../sql-common/engine.js';
  * How the server is told to end a transaction whose process was stopped: else its row would stay locked, and everybody
  * would wait for it. Nothing here costs a round trip: it travels with the guard's first statement.
  */
-interface Bounds {
+interface ServerTimeouts {
   /** What the raising UPDATE reads beside its row, so that its own wait is bounded too. */
-  readonly from?: (bind: Bind) => string;
+  readonly fromClause?: (bind: Bind) => string;
   /** Puts a bound on the wait of a statement; the first one also sets the bound on idleness. */
-  readonly around?: (statement: Statement, isFirst: boolean) => Statement;
+  readonly wrap?: (statement: Statement, isFirst: boolean) => Statement;
   /** Undoes what would outlive the transaction, before the connection goes to others. */
   readonly restore?: (runner: QueryRunner) => Promise<void>;
 }
 
-export function boundsOf(engine: SqlEngine, timeoutMs: number): Bounds {
+export function createServerTimeouts(engine: SqlEngine, timeoutMs: number): ServerTimeouts {
   if (engine === 'postgres') return postgresBounds(timeoutMs);
   return engine === 'mariadb' ? mariadbBounds(timeoutMs) : {};
 }
 
-function postgresBounds(timeoutMs: number): Bounds {
+function postgresBounds(timeoutMs: number): ServerTimeouts {
   const ms = String(Math.max(1, Math.floor(timeoutMs)));
   const setting = (name: string, bind: Bind): string => `set_config('${name}', ${bind(ms)}, true)`;
   return {
     // Local to the transaction, and in force for the wait of the very statement that sets it.
-    from: (bind) =>
+    fromClause: (bind) =>
       ` FROM (SELECT ${setting('lock_timeout', bind)}, ${setting('idle_in_transaction_session_timeout', bind)}) AS bounds`,
   };
 }
 
 /** MariaDB counts in seconds; both of its bounds take 0 for another meaning than "at once". */
-function mariadbBounds(timeoutMs: number): Bounds {
+function mariadbBounds(timeoutMs: number): ServerTimeouts {
   const s = Math.max(1, Math.ceil(timeoutMs / 1000));
   return {
-    around: ({ sql, params }, isFirst) => {
+    wrap: ({ sql, params }, isFirst) => {
       const bounded = `SET STATEMENT innodb_lock_wait_timeout = ${s} FOR ${sql}`;
       if (!isFirst) return { sql: bounded, params };
       const set = `SET @nestjs_locked_idle = @@idle_transaction_timeout; SET SESSION idle_transaction_timeout = ${s}`;

@@ -1,6 +1,6 @@
 import { isLockError, LockBackendError, type LockErrorContext } from '../../core/contract/errors.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
-import { type Diagnosis, driverErrorOf } from '../../sql-common/diagnosis.js';
+import { type Diagnosis, unwrapDriverError } from '../../sql-common/diagnosis.js';
 import { diagnoseMysql } from '../../sql-common/mysql.diagnosis.js';
 import { diagnosePostgres } from '../../sql-common/postgres.diagnosis.js';
 import { diagnoseSqlite } from '../../sql-common/sqlite.diagnosis.js';
@@ -39,9 +39,9 @@ const MESSAGES: readonly (readonly [code: RegExp, message: string])[] = [
 ];
 
 /** What an error of the database in a statement of ours means. */
-export function diagnoseFence(engine: SqlEngine, error: unknown): Diagnosis {
+export function diagnoseFenceError(engine: SqlEngine, error: unknown): Diagnosis {
   const diagnosis = DIAGNOSES[engine](error);
-  const { code, message } = driverErrorOf(error);
+  const { code, message } = unwrapDriverError(error);
   const told = MESSAGES.find(
     ([known]) => known.test(String(code)) || (engine === 'sqlite' && known.test(String(message))),
   );
@@ -49,14 +49,14 @@ export function diagnoseFence(engine: SqlEngine, error: unknown): Diagnosis {
 }
 
 /** An error that came out of a statement of ours, as it is told. What the database did not throw is told as it is. */
-export function toldAsOurs(engine: SqlEngine, error: unknown, context: LockErrorContext): unknown {
+export function toFenceError(engine: SqlEngine, error: unknown, context: LockErrorContext): unknown {
   if (isLockError(error) || !isOfDatabase(error)) return error;
-  const { message, outcome, trouble } = diagnoseFence(engine, error);
+  const { message, outcome, kind: trouble } = diagnoseFenceError(engine, error);
   return new LockBackendError(message, { ...context, outcome, transient: trouble !== 'fault', cause: error });
 }
 
 /** TypeORM wraps what a statement failed with; a connection that could not be made fails with the driver's own error. */
 function isOfDatabase(error: unknown): boolean {
-  const { code, errno } = driverErrorOf(error);
+  const { code, errno } = unwrapDriverError(error);
   return typeof code === 'string' || typeof errno === 'number';
 }

@@ -1,14 +1,14 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { checkKnown } from '../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../core/contract/check-known.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
-import { refuseNested, runInside } from './current-transaction.js';
-import { toldAsOurs } from './fence.diagnosis.js';
-import { contextOf, GuardedBeginning } from './guarded.beginning.js';
-import { ownDataSource } from './data-source-of.js';
-import { placeOf } from './place.js';
-import { connect } from './pool.js';
-import { complete, type FencedTransactionOptions } from './transaction.js';
+import { assertNoOpenTransaction, runInTransactionScope } from './current-transaction.js';
+import { toFenceError } from './fence.diagnosis.js';
+import { getErrorContext, FencedTransactionStarter } from './guarded.beginning.js';
+import { unwrapDataSource } from './data-source-of.js';
+import { createEngineAdapter } from './place.js';
+import { connectFromPool } from './pool.js';
+import { runAndCommit, type FencedTransactionOptions } from './transaction.js';
 
 type Work<T> = (manager: EntityManager) => Promise<T>;
 
@@ -43,30 +43,30 @@ export async function fencedTransaction<T>(
   ...rest: readonly [Work<T>] | readonly [FencedTransactionOptions, Work<T>]
 ): Promise<T> {
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
-  checkKnown(options, ['isolation', 'table', 'tick']);
+  assertKnownOptions(options, ['isolation', 'table', 'tick']);
   lease.assertHeld();
-  refuseNested(given);
-  const dataSource = ownDataSource(given);
-  const context = contextOf(lease);
+  assertNoOpenTransaction(given);
+  const dataSource = unwrapDataSource(given);
+  const context = getErrorContext(lease);
   const isHeld = (): boolean => {
     lease.assertHeld();
     return true;
   };
-  const connectInTime = (runner: QueryRunner): Promise<void> => connect(runner, isHeld, context);
-  const place = await placeOf(dataSource, connectInTime).catch((error: unknown) => {
+  const connectInTime = (runner: QueryRunner): Promise<void> => connectFromPool(runner, isHeld, context);
+  const place = await createEngineAdapter(dataSource, connectInTime).catch((error: unknown) => {
     // Only MySQL and MariaDB are asked what they are.
-    throw toldAsOurs('mysql', error, context);
+    throw toFenceError('mysql', error, context);
   });
-  const beginning = new GuardedBeginning(place, lease, options);
+  const beginning = new FencedTransactionStarter(place, lease, options);
   const mayWait = (): boolean => beginning.mayWait();
   const progress = { begun: false };
   try {
     return await place.run(mayWait, async (source) => {
       const opened = await beginning.begin(source);
       progress.begun = true;
-      return await complete(
+      return await runAndCommit(
         opened,
-        (manager) => runInside(dataSource, manager, work),
+        (manager) => runInTransactionScope(dataSource, manager, work),
         async (runner) => {
           lease.assertHeld();
           await place.commit(runner, mayWait);
@@ -74,6 +74,6 @@ export async function fencedTransaction<T>(
       );
     });
   } catch (error) {
-    throw progress.begun ? error : toldAsOurs(place.engine, error, context);
+    throw progress.begun ? error : toFenceError(place.engine, error, context);
   }
 }

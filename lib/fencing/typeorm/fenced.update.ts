@@ -9,11 +9,11 @@ import {
   type SelectQueryBuilder,
 } from 'typeorm';
 import { LockUsageError, StaleTokenError } from '../../core/contract/errors.js';
-import { fencesOf } from '../fences-of.js';
+import { toFencingTokens } from '../fences-of.js';
 import type { FencingToken } from '../fencing-token.js';
-import { asBigInt } from '../statement.js';
+import { castToBigInt } from '../statement.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
-import { dataSourceOf } from './data-source-of.js';
+import { getDataSource } from './data-source-of.js';
 
 export interface FencedUpdateOptions {
   /** The entity's property that keeps the token: a nullable `bigint` column. Default `fence`. */
@@ -39,10 +39,10 @@ export async function fencedUpdate<E extends ObjectLiteral>(
   changes: QueryDeepPartialEntity<E>,
   { column = 'fence' }: FencedUpdateOptions = {},
 ): Promise<number> {
-  const [fence] = fencesOf(lease) as [FencingToken];
-  const { property, name } = columnOf(dataSourceOf(manager).getMetadata(entity), column);
-  const escaped = dataSourceOf(manager).driver.escape(name);
-  const token = asBigInt(engineOf(manager), ':fencingToken');
+  const [fence] = toFencingTokens(lease) as [FencingToken];
+  const { property, name } = columnOf(getDataSource(manager).getMetadata(entity), column);
+  const escaped = getDataSource(manager).driver.escape(name);
+  const token = castToBigInt(engineOf(manager), ':fencingToken');
   const { affected } = await manager
     .createQueryBuilder()
     .update(entity)
@@ -66,7 +66,7 @@ export async function fencedUpdate<E extends ObjectLiteral>(
 /** Reads where the UPDATE was: TypeORM would ask a replica, which may not know the newer token yet. */
 async function onMaster<T>(manager: EntityManager, read: (runner: QueryRunner) => Promise<T>): Promise<T> {
   if (manager.queryRunner) return await read(manager.queryRunner);
-  const runner = dataSourceOf(manager).createQueryRunner('master');
+  const runner = getDataSource(manager).createQueryRunner('master');
   try {
     return await read(runner);
   } finally {
@@ -81,7 +81,7 @@ function columnOf(metadata: EntityMetadata, property: string): { property: strin
 }
 
 function engineOf(manager: EntityManager): SqlEngine {
-  const { type } = dataSourceOf(manager).options;
+  const { type } = getDataSource(manager).options;
   return type === 'postgres' ? 'postgres' : type === 'better-sqlite3' ? 'sqlite' : 'mysql';
 }
 

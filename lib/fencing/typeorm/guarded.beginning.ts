@@ -2,18 +2,18 @@ import type { DataSource, QueryRunner } from 'typeorm';
 import type { LockErrorContext } from '../../core/contract/errors.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
-import { fencesOfTick } from '../../core/recipes/once/tick-fence.js';
-import { fenceStatements, type FenceStatements } from '../fence.statements.js';
-import { fencesOf } from '../fences-of.js';
+import { createTickFences } from '../../core/recipes/once/tick-fence.js';
+import { createFenceStatements, type FenceStatements } from '../fence.statements.js';
+import { toFencingTokens } from '../fences-of.js';
 import type { FencingToken } from '../fencing-token.js';
 import { raiseFences } from '../raise-fences.js';
 import type { Statement } from '../statement.js';
 import { backOff } from '../../sql-common/back-off.js';
-import { boundsOf } from './fence.bounds.js';
-import { diagnoseFence } from './fence.diagnosis.js';
-import type { Place } from './place.js';
-import { connect } from './pool.js';
-import { begin, type FencedTransactionOptions, type Opened } from './transaction.js';
+import { createServerTimeouts } from './fence.bounds.js';
+import { diagnoseFenceError } from './fence.diagnosis.js';
+import type { EngineAdapter } from './place.js';
+import { connectFromPool } from './pool.js';
+import { beginTransaction, type FencedTransactionOptions, type OpenTransaction } from './transaction.js';
 
 /** Thrown inside a transaction to have a row inserted outside of it. */
 class MissingFence extends Error {
@@ -23,19 +23,19 @@ class MissingFence extends Error {
 }
 
 /** Begins a transaction with the guard, as often as it takes while the lease is held. */
-export class GuardedBeginning {
+export class FencedTransactionStarter {
   readonly #statements: FenceStatements;
   readonly #leases: readonly Lease[];
   /** Those whose row is sure to be there. */
   readonly #made = new Set<string>();
 
   constructor(
-    private readonly place: Place,
+    private readonly place: EngineAdapter,
     private readonly lease: Lease | LeaseSet,
     private readonly options: FencedTransactionOptions,
   ) {
     const { engine, schema } = place;
-    this.#statements = fenceStatements({ engine, schema, table: options.table });
+    this.#statements = createFenceStatements({ engine, schema, table: options.table });
     this.#leases = leasesOf(lease);
   }
 
@@ -46,7 +46,7 @@ export class GuardedBeginning {
   }
 
   /** @throws what the last attempt failed with */
-  async begin(source: DataSource): Promise<Opened> {
+  async begin(source: DataSource): Promise<OpenTransaction> {
     for (let failed = 1; ; failed++) {
       try {
         return await this.#attempt(source);
@@ -65,28 +65,28 @@ export class GuardedBeginning {
   }
 
   #isRival(error: unknown): boolean {
-    return diagnoseFence(this.place.engine, error).trouble === 'rival';
+    return diagnoseFenceError(this.place.engine, error).kind === 'rival';
   }
 
-  async #attempt(source: DataSource): Promise<Opened> {
+  async #attempt(source: DataSource): Promise<OpenTransaction> {
     const { engine } = this.place;
-    const fences = [...fencesOf(this.lease), ...this.#fencesOfTick()];
-    const bounds = boundsOf(engine, this.#timeoutMs);
+    const fences = [...toFencingTokens(this.lease), ...this.#fencesOfTick()];
+    const bounds = createServerTimeouts(engine, this.#timeoutMs);
     const isolation = engine === 'sqlite' ? undefined : this.options.isolation;
     let sent = 0;
     const first = async (runner: QueryRunner): Promise<void> => {
-      await this.place.enter(() => this.mayWait());
+      await this.place.acquireWriteLock(() => this.mayWait());
       await raiseFences(fences, {
-        statements: { ...this.#statements, raise: (fence) => this.#statements.raise(fence, bounds.from) },
-        run: (statement) => run(runner, bounds.around?.(statement, sent++ === 0) ?? statement),
+        statements: { ...this.#statements, raise: (fence) => this.#statements.raise(fence, bounds.fromClause) },
+        run: (statement) => run(runner, bounds.wrap?.(statement, sent++ === 0) ?? statement),
         insert: (fence) => this.#insert(fence, runner),
       });
     };
     // SQLite's own connection is there already.
     const connectFirst = (runner: QueryRunner): Promise<void> =>
-      connect(runner, () => this.mayWait(), contextOf(this.lease));
-    return await begin(source, {
-      ...{ isolation, first, restore: bounds.restore },
+      connectFromPool(runner, () => this.mayWait(), getErrorContext(this.lease));
+    return await beginTransaction(source, {
+      ...{ isolation, afterBegin: first, restore: bounds.restore },
       connect: engine === 'sqlite' ? undefined : connectFirst,
     });
   }
@@ -95,7 +95,7 @@ export class GuardedBeginning {
   #fencesOfTick(): readonly FencingToken[] {
     const { tick } = this.options;
     const [lease] = this.#leases;
-    return tick && lease ? fencesOfTick(lease.storeKey, tick.getTime()) : [];
+    return tick && lease ? createTickFences(lease.storeKey, tick.getTime()) : [];
   }
 
   /** Not in the transaction: two that saw the same gap and insert into it would be in a deadlock (MySQL). */
@@ -117,7 +117,7 @@ export class GuardedBeginning {
 }
 
 /** What an error of ours is about. */
-export function contextOf(lease: Lease | LeaseSet): LockErrorContext {
+export function getErrorContext(lease: Lease | LeaseSet): LockErrorContext {
   const [first] = leasesOf(lease);
   return { key: first?.storeKey, backend: first?.backend };
 }

@@ -1,11 +1,11 @@
 import type { DataSource, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
-import { sqliteGateOf } from './sqlite.gate.js';
-import { commitBy } from './transaction.js';
+import { getSqliteTransactionQueue } from './sqlite.gate.js';
+import { commitWith } from './transaction.js';
 
 /** Where the transactions of a DataSource run. */
-export interface Place {
+export interface EngineAdapter {
   readonly engine: SqlEngine;
   /** What the fence table's name is qualified with. */
   readonly schema: string | undefined;
@@ -16,7 +16,7 @@ export interface Place {
    */
   run<T>(mayWait: () => boolean, work: (source: DataSource) => Promise<T>): Promise<T>;
   /** First of all in a transaction that has begun: has the database's write lock, where there is but one. */
-  enter(mayWait: () => boolean): Promise<void>;
+  acquireWriteLock(mayWait: () => boolean): Promise<void>;
   commit(runner: QueryRunner, mayWait: () => boolean): Promise<void>;
 }
 
@@ -26,26 +26,29 @@ type Connect = (runner: QueryRunner) => Promise<unknown>;
  * @param connect waits for a connection, where the server has to be asked what it is
  * @throws LockUsageError for an engine that is not supported
  */
-export async function placeOf(dataSource: DataSource, connect: Connect = (runner) => runner.connect()): Promise<Place> {
+export async function createEngineAdapter(
+  dataSource: DataSource,
+  connect: Connect = (runner) => runner.connect(),
+): Promise<EngineAdapter> {
   const { type } = dataSource.options;
   if (type === 'better-sqlite3') {
-    const gate = sqliteGateOf(dataSource);
+    const gate = getSqliteTransactionQueue(dataSource);
     return {
       engine: 'sqlite',
       schema: undefined,
       run: (mayWait, work) => gate.run(mayWait, work),
-      enter: (mayWait) => gate.enter(mayWait),
+      acquireWriteLock: (mayWait) => gate.acquireWriteLock(mayWait),
       commit: (runner, mayWait) => gate.commit(runner, mayWait),
     };
   }
   const pooled = {
     run: <T>(_mayWait: () => boolean, work: (source: DataSource) => Promise<T>) => work(dataSource),
-    enter: () => Promise.resolve(),
+    acquireWriteLock: () => Promise.resolve(),
     commit: (runner: QueryRunner) => runner.commitTransaction(),
   };
   if (type === 'postgres') {
     // After an error it answers COMMIT with a roll-back, and does not call that an error. Here it does not get as far as that.
-    const commit = (runner: QueryRunner) => commitBy(runner, (send) => send('SELECT 1; COMMIT'));
+    const commit = (runner: QueryRunner) => commitWith(runner, (send) => send('SELECT 1; COMMIT'));
     return { engine: 'postgres', schema: dataSource.options.schema, ...pooled, commit };
   }
   if (type === 'mysql' || type === 'mariadb') {

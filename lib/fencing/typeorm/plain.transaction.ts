@@ -1,9 +1,9 @@
 import type { DataSource, EntityManager } from 'typeorm';
 import { systemClock } from '../../core/util/clock.js';
-import { refuseNested, runInside } from './current-transaction.js';
-import { ownDataSource } from './data-source-of.js';
-import { placeOf } from './place.js';
-import { begin, complete } from './transaction.js';
+import { assertNoOpenTransaction, runInTransactionScope } from './current-transaction.js';
+import { unwrapDataSource } from './data-source-of.js';
+import { createEngineAdapter } from './place.js';
+import { beginTransaction, runAndCommit } from './transaction.js';
 
 /** How long a transaction waits for the write lock of SQLite, which other processes may hold. */
 const PATIENCE_MS = 10_000;
@@ -18,15 +18,15 @@ const PATIENCE_MS = 10_000;
  * @throws what `work` or the database failed with, as it is
  */
 export async function plainTransaction<T>(given: DataSource, work: (manager: EntityManager) => Promise<T>): Promise<T> {
-  refuseNested(given);
-  const dataSource = ownDataSource(given);
-  const place = await placeOf(dataSource);
+  assertNoOpenTransaction(given);
+  const dataSource = unwrapDataSource(given);
+  const place = await createEngineAdapter(dataSource);
   const until = systemClock.mono() + PATIENCE_MS;
   const mayWait = (): boolean => systemClock.mono() < until;
   return await place.run(mayWait, async (source) =>
-    complete(
-      await begin(source, { first: () => place.enter(mayWait) }),
-      (manager) => runInside(dataSource, manager, work),
+    runAndCommit(
+      await beginTransaction(source, { afterBegin: () => place.acquireWriteLock(mayWait) }),
+      (manager) => runInTransactionScope(dataSource, manager, work),
       (runner) => place.commit(runner, mayWait),
     ),
   );

@@ -13,7 +13,11 @@ const LOOK_EVERY_MS = 250;
  * @param mayWait whether a connection is still of any use; what it throws ends the wait too
  * @throws LockBackendError when the pool has none to give
  */
-export async function connect(runner: QueryRunner, mayWait: () => boolean, context: LockErrorContext): Promise<void> {
+export async function connectFromPool(
+  runner: QueryRunner,
+  mayWait: () => boolean,
+  context: LockErrorContext,
+): Promise<void> {
   const until = performance.now() + PATIENCE_MS;
   const connection = { isThere: false };
   const connected = runner.connect().then(() => {

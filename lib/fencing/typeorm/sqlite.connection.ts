@@ -19,7 +19,7 @@ export interface SqliteConnection {
   readonly source: DataSource;
   readonly handle: TransactionHandle;
   /** Whether a transaction may begin: one that does not come through the gate must not. */
-  isOpen: boolean;
+  canBegin: boolean;
 }
 
 type SqliteDataSourceOptions = Extract<DataSourceOptions, { type: 'better-sqlite3' }>;
@@ -31,9 +31,9 @@ type SqliteDataSourceOptions = Extract<DataSourceOptions, { type: 'better-sqlite
  *
  * @throws LockUsageError when the database is no file
  */
-export async function openBeside(user: DataSource): Promise<SqliteConnection> {
+export async function openDedicatedConnection(user: DataSource): Promise<SqliteConnection> {
   const options = user.options as SqliteDataSourceOptions;
-  const connection = { isOpen: false } as { -readonly [K in keyof SqliteConnection]: SqliteConnection[K] };
+  const connection = { canBegin: false } as { -readonly [K in keyof SqliteConnection]: SqliteConnection[K] };
   const source = new (classOf(user))({
     ...options,
     database: await fileOf(user),
@@ -100,7 +100,7 @@ function leaveBeginOut(connection: SqliteConnection): void {
   };
 }
 
-function refuseUnlessOpen({ isOpen }: SqliteConnection): void {
+function refuseUnlessOpen({ canBegin: isOpen }: SqliteConnection): void {
   if (isOpen) return;
   throw new LockUsageError('This transaction is over. Begin another by fencedTransaction() or plainTransaction().');
 }

@@ -2,25 +2,25 @@ import type { DataSource, QueryRunner } from 'typeorm';
 import { type ClockTimer, systemClock } from '../../core/util/clock.js';
 import { backOff } from '../../sql-common/back-off.js';
 import { diagnoseSqlite } from '../../sql-common/sqlite.diagnosis.js';
-import { commitBy } from './transaction.js';
-import { closeConnection, openBeside, type SqliteConnection } from './sqlite.connection.js';
+import { commitWith } from './transaction.js';
+import { closeConnection, openDedicatedConnection, type SqliteConnection } from './sqlite.connection.js';
 
 /** Longer than anybody should hold the write lock. The transaction around this one would hold it for ever. */
 const PATIENCE_MS = 30_000;
 /** How long the connection stays open when nobody uses it. */
 const LINGER_MS = 1_000;
 
-const gates = new WeakMap<DataSource, SqliteGate>();
+const gates = new WeakMap<DataSource, SqliteTransactionQueue>();
 
 /** The gate of a SQLite DataSource: one per process, or two would keep each other waiting. */
-export function sqliteGateOf(dataSource: DataSource): SqliteGate {
+export function getSqliteTransactionQueue(dataSource: DataSource): SqliteTransactionQueue {
   let gate = gates.get(dataSource);
-  if (!gate) gates.set(dataSource, (gate = new SqliteGate(dataSource)));
+  if (!gate) gates.set(dataSource, (gate = new SqliteTransactionQueue(dataSource)));
   return gate;
 }
 
 /** Lets the transactions of a process through one after another, on a connection of their own. */
-class SqliteGate {
+class SqliteTransactionQueue {
   #last: Promise<unknown> = Promise.resolve();
   #users = 0;
   #connection: SqliteConnection | undefined;
@@ -28,7 +28,7 @@ class SqliteGate {
 
   constructor(private readonly dataSource: DataSource) {}
 
-  /** Runs `work` when its turn has come: it may begin a transaction, which has to {@link enter}. */
+  /** Runs `work` when its turn has come: it may begin a transaction, which has to {@link acquireWriteLock}. */
   async run<T>(mayWait: () => boolean, work: (source: DataSource) => Promise<T>): Promise<T> {
     this.#users++;
     this.#linger?.cancel();
@@ -42,7 +42,7 @@ class SqliteGate {
   }
 
   /** Takes the write lock for the transaction that TypeORM has begun in this turn. */
-  async enter(mayWait: () => boolean): Promise<void> {
+  async acquireWriteLock(mayWait: () => boolean): Promise<void> {
     const until = systemClock.mono() + PATIENCE_MS;
     const isOfUse = (): boolean => mayWait() && systemClock.mono() < until;
     await patiently(isOfUse, () => Promise.resolve(this.#connection?.handle.exec('BEGIN IMMEDIATE')));
@@ -50,17 +50,20 @@ class SqliteGate {
 
   /** Outside of WAL a commit waits for readers; the transaction stays open meanwhile, and new readers wait for it. */
   async commit(runner: QueryRunner, mayWait: () => boolean): Promise<void> {
-    await commitBy(runner, (send) => patiently(mayWait, () => send('COMMIT')));
+    await commitWith(runner, (send) => patiently(mayWait, () => send('COMMIT')));
   }
 
   async #turn<T>(mayWait: () => boolean, work: (source: DataSource) => Promise<T>): Promise<T> {
-    const connection = await patiently(mayWait, async () => (this.#connection ??= await openBeside(this.dataSource)));
-    connection.isOpen = true;
+    const connection = await patiently(
+      mayWait,
+      async () => (this.#connection ??= await openDedicatedConnection(this.dataSource)),
+    );
+    connection.canBegin = true;
     const runner = connection.source.createQueryRunner();
     try {
       return await work(connection.source);
     } finally {
-      connection.isOpen = false;
+      connection.canBegin = false;
       // A subscriber that throws can leave TypeORM in another mind about the transaction than SQLite.
       if (connection.handle.inTransaction || runner.isTransactionActive) await this.#close();
       retire(connection.source, runner);
@@ -89,7 +92,7 @@ async function patiently<T>(mayWait: () => boolean, operation: () => Promise<T>)
     try {
       return await operation();
     } catch (error) {
-      if (diagnoseSqlite(error).trouble !== 'rival' || !mayWait()) throw error;
+      if (diagnoseSqlite(error).kind !== 'rival' || !mayWait()) throw error;
     }
     await backOff(failed);
   }

@@ -1,6 +1,6 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
-import { WorkStatements } from './work.statements.js';
+import { QueryMonitor } from './work.statements.js';
 
 /** Levels that every engine but SQLite knows; SQLite's transactions are serializable whatever is asked for. */
 export type Isolation = 'READ COMMITTED' | 'REPEATABLE READ' | 'SERIALIZABLE';
@@ -18,25 +18,28 @@ export interface FencedTransactionOptions {
 }
 
 /** An open transaction on a connection of its own. */
-export interface Opened {
+export interface OpenTransaction {
   readonly runner: QueryRunner;
   /** Called once, after the end: gives the connection back. */
   readonly close: () => Promise<void>;
 }
 
 /** What a transaction begins with, and what surrounds it. */
-interface Frame {
+interface BeginOptions {
   readonly isolation?: Isolation | undefined;
   /** Before anything else: has a connection. What it fails with leaves none behind. */
   readonly connect?: ((runner: QueryRunner) => Promise<void>) | undefined;
   /** First of all in the transaction. */
-  readonly first: (runner: QueryRunner) => Promise<void>;
+  readonly afterBegin: (runner: QueryRunner) => Promise<void>;
   /** After its end, before the connection goes back. */
   readonly restore?: ((runner: QueryRunner) => Promise<void>) | undefined;
 }
 
 /** Begins a transaction. When that fails nothing stays open, and its error is what is thrown. */
-export async function begin(source: DataSource, { isolation, connect, first, restore }: Frame): Promise<Opened> {
+export async function beginTransaction(
+  source: DataSource,
+  { isolation, connect, afterBegin: first, restore }: BeginOptions,
+): Promise<OpenTransaction> {
   const runner = source.createQueryRunner();
   await connect?.(runner);
   let hasBegun = false;
@@ -60,12 +63,12 @@ export async function begin(source: DataSource, { isolation, connect, first, res
 /**
  * Runs `work` in the transaction and commits it by `commit`. Whatever fails rolls back, and is thrown as it is.
  */
-export async function complete<T>(
-  { runner, close }: Opened,
+export async function runAndCommit<T>(
+  { runner, close }: OpenTransaction,
   work: (manager: EntityManager) => Promise<T>,
   commit: (runner: QueryRunner) => Promise<void>,
 ): Promise<T> {
-  const statements = new WorkStatements(runner);
+  const statements = new QueryMonitor(runner);
   try {
     const result = await work(runner.manager);
     statements.end();
@@ -85,7 +88,7 @@ export async function complete<T>(
 type Send = (sql: string) => Promise<unknown>;
 
 /** Commits through TypeORM, but lets `commit` send the COMMIT statement. Subscribers are notified once, even if `commit` retries. */
-export async function commitBy(runner: QueryRunner, commit: (send: Send) => Promise<unknown>): Promise<void> {
+export async function commitWith(runner: QueryRunner, commit: (send: Send) => Promise<unknown>): Promise<void> {
   const query = runner.query.bind(runner) as (...args: unknown[]) => Promise<unknown>;
   const sending = (sql: unknown, ...rest: unknown[]): Promise<unknown> =>
     sql === 'COMMIT' ? commit((text) => query(text, ...rest)) : query(sql, ...rest);

@@ -1,6 +1,6 @@
 import type { QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
-import { workOn } from './current-transaction.js';
+import { getCallbackState } from './current-transaction.js';
 
 type Query = (...args: unknown[]) => Promise<unknown>;
 
@@ -11,7 +11,7 @@ type Query = (...args: unknown[]) => Promise<unknown>;
 const ENDS = new Set<unknown>([1213, 1020, 1206]);
 
 /** Looks after the statements that the work sends in its transaction: some errors end it, and the work may have caught them. */
-export class WorkStatements {
+export class QueryMonitor {
   #failure: { readonly error: unknown } | undefined;
   /** What has ended the transaction while the work goes on. */
   #ended: { readonly error: unknown } | undefined;
@@ -20,7 +20,7 @@ export class WorkStatements {
   constructor(runner: QueryRunner) {
     const send = runner.query.bind(runner) as Query;
     const query: Query = async (...args) => {
-      const work = workOn(runner);
+      const work = getCallbackState(runner);
       // Subscribers of TypeORM may use the connection after the end.
       if (work === undefined && this.#isOver) return await send(...args);
       const text = String(args[0]);

@@ -2,7 +2,7 @@
  * Puts an interceptor or filter before the others of a handler or class. Of interceptors the first is the outermost, of
  * filters the first is asked last. The list is known by its content, for Nest does not publish the name of it.
  */
-export function putFirst(handlerOrClass: object, enhancer: unknown): void {
+export function moveEnhancerFirst(handlerOrClass: object, enhancer: unknown): void {
   for (const name of Reflect.getOwnMetadataKeys(handlerOrClass) as unknown[]) {
     const list: unknown = Reflect.getOwnMetadata(name, handlerOrClass);
     if (!Array.isArray(list) || !list.includes(enhancer)) continue;
@@ -12,7 +12,7 @@ export function putFirst(handlerOrClass: object, enhancer: unknown): void {
 }
 
 /** Applies a decorator of Nest to a method or, where none is given, to a class. */
-export function decorate(
+export function applyDecorator(
   decorator: ClassDecorator & MethodDecorator,
   target: object,
   property?: string | symbol,

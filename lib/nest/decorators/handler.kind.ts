@@ -32,7 +32,7 @@ const MESSAGE_HANDLER = 1;
 const GRAPHQL_REPLIES = new Set<unknown>(['Query', 'Mutation']);
 
 /** What a handler is called whose caller waits for a reply; `undefined` for events, schedules and plain methods. */
-export function requestReplyKind(method: object): string | undefined {
+export function describeRequestHandler(method: object): string | undefined {
   const has = (key: string) => Reflect.hasMetadata(key, method);
   const value = (key: string): unknown => Reflect.getMetadata(key, method);
   if (has(HTTP_PATH) && has(HTTP_METHOD)) return 'an HTTP route';
@@ -42,7 +42,11 @@ export function requestReplyKind(method: object): string | undefined {
 }
 
 /** What a method of a class is called that Nest calls past all interceptors. */
-export function uninterceptedKind(method: object, property: string | symbol, type: object): string | undefined {
+export function describeUninterceptedMethod(
+  method: object,
+  property: string | symbol,
+  type: object,
+): string | undefined {
   const has = (key: string) => Reflect.hasMetadata(key, method);
   if (has(GRAPHQL_FIELD) && !has(GRAPHQL_RESOLVER)) return 'a GraphQL field resolver';
   for (const [key, kind] of UNINTERCEPTED_METHODS) if (has(key)) return kind;
@@ -55,12 +59,12 @@ export function isGraphqlField(method: object): boolean {
 }
 
 /** Whether it sends events to its client until that leaves. */
-export function isEventStream(method: object): boolean {
+export function isSseHandler(method: object): boolean {
   return Reflect.hasMetadata(HTTP_EVENTS, method);
 }
 
 /** Whether it is a gateway, or a controller with handlers of messages or events. */
-export function takesMessages(type: unknown): type is object {
+export function hasMessageHandlers(type: unknown): type is object {
   // A factory may be an arrow function.
   const prototype = typeof type === 'function' ? (type.prototype as Record<string, object> | undefined) : undefined;
   if (!prototype) return false;

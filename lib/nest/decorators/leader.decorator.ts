@@ -1,11 +1,11 @@
 import { LockUsageError } from '../../core/contract/errors.js';
-import { storeKeyOf } from '../../core/contract/key.js';
+import { toStoreKey } from '../../core/contract/key.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeadOptions } from '../../core/contract/options.js';
 import { prepareLead } from '../../core/recipes/recipe-options.js';
-import { DEFAULT_STORE } from '../module/default-store.js';
-import { injectLocks } from '../invocation/lock.binding.js';
-import { nameOf } from './lock.metadata.js';
+import { DEFAULT_BACKEND } from '../module/default-store.js';
+import { injectLockService } from '../invocation/lock.binding.js';
+import { formatMethodName } from './lock.metadata.js';
 
 /** Options of {@link Leader}. */
 export interface LeaderOptions extends LeadOptions {
@@ -14,12 +14,12 @@ export interface LeaderOptions extends LeadOptions {
 }
 
 /** A method that leads, as its decorator was told. */
-export interface Role {
+export interface LeaderDefinition {
   readonly property: string | symbol;
   readonly key: string;
   readonly options: LeadOptions;
   /** Name of the store. */
-  readonly store: string;
+  readonly backendName: string;
 }
 
 type LeaderMethod = (lease: Lease) => unknown;
@@ -33,20 +33,20 @@ const ROLES = Symbol('nestjs-locked:roles');
  *
  * @throws LockOptionsError, LockKeyError, LockUsageError when the class is defined and something does not fit
  */
-export function Leader(key: string, { backend = DEFAULT_STORE, ...options }: LeaderOptions = {}) {
+export function Leader(key: string, { backend = DEFAULT_BACKEND, ...options }: LeaderOptions = {}) {
   return <M extends LeaderMethod>(
     target: object,
     property: string | symbol,
     descriptor: TypedPropertyDescriptor<M>,
   ): void => {
-    const name = nameOf(target, property);
+    const name = formatMethodName(target, property);
     if (typeof descriptor.value !== 'function' || typeof target === 'function') {
       throw new LockUsageError(`@Leader stands on methods of instances only, not on ${name}.`);
     }
-    storeKeyOf('', key);
+    toStoreKey('', key);
     if (key.includes('<')) throw new LockUsageError(`The key of ${name} is plain text: a leader has no arguments.`);
     prepareLead(options);
-    injectLocks(target);
+    injectLockService(target);
     Reflect.defineMetadata(
       ROLES,
       [...ownRolesOf(target), { property, key, options: { label: key, ...options }, store: backend }],
@@ -56,8 +56,8 @@ export function Leader(key: string, { backend = DEFAULT_STORE, ...options }: Lea
 }
 
 /** The roles of a class, inherited ones too. A method that replaces one has the role only if it says so itself. */
-export function rolesOf(prototype: object): Role[] {
-  const roles: Role[] = [];
+export function getLeaderDefinitions(prototype: object): LeaderDefinition[] {
+  const roles: LeaderDefinition[] = [];
   const seen = new Set<string | symbol>();
   for (
     let at: object | null = prototype;
@@ -70,6 +70,6 @@ export function rolesOf(prototype: object): Role[] {
   return roles;
 }
 
-function ownRolesOf(prototype: object): readonly Role[] {
-  return (Reflect.getOwnMetadata(ROLES, prototype) as readonly Role[] | undefined) ?? [];
+function ownRolesOf(prototype: object): readonly LeaderDefinition[] {
+  return (Reflect.getOwnMetadata(ROLES, prototype) as readonly LeaderDefinition[] | undefined) ?? [];
 }

@@ -10,7 +10,7 @@ const MARKS = Symbol('nestjs-locked:marks');
  */
 export function LockKey(name: string): ParameterDecorator {
   return (target, property, position) => {
-    const marks = property === undefined ? undefined : marksOf(target, property);
+    const marks = property === undefined ? undefined : getLockKeyParameters(target, property);
     if (property === undefined || marks?.has(name)) {
       throw new LockUsageError(
         `@LockKey('${name}') names one parameter of a method: not two, and none of a constructor.`,
@@ -20,6 +20,6 @@ export function LockKey(name: string): ParameterDecorator {
   };
 }
 
-export function marksOf(target: object, property: string | symbol): ReadonlyMap<string, number> {
+export function getLockKeyParameters(target: object, property: string | symbol): ReadonlyMap<string, number> {
   return (Reflect.getOwnMetadata(MARKS, target, property) as ReadonlyMap<string, number> | undefined) ?? new Map();
 }

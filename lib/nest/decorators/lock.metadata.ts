@@ -8,7 +8,7 @@ export type ContextKey = (context: ExecutionContext) => string | readonly string
 /** What `@UseLock` says about a handler, or about all handlers of a class. */
 interface HandlerLock {
   readonly rule: LockRule;
-  readonly keyOf: ContextKey;
+  readonly getKey: ContextKey;
 }
 
 export interface LockedMember {
@@ -18,7 +18,7 @@ export interface LockedMember {
   readonly method: object;
   readonly rule: LockRule;
   /** Locked as all handlers of its class are. */
-  readonly ofClass: boolean;
+  readonly isClassLevel: boolean;
 }
 
 type RulesOfClass = Map<string | symbol, LockRule>;
@@ -33,11 +33,11 @@ const HANDLER_LOCK = Symbol('nestjs-locked:handler-lock');
  *
  * @throws LockUsageError when it has one already: two locks around one method are a mistake, or a deadlock
  */
-export function claimMethod(prototype: object, property: string | symbol, rule: LockRule): void {
+export function registerMethodRule(prototype: object, property: string | symbol, rule: LockRule): void {
   const rules = rulesOf(prototype) ?? new Map<string | symbol, LockRule>();
-  const ofClass = rule.decorator === '@Locked' ? handlerLockOf(prototype.constructor)?.rule : undefined;
+  const ofClass = rule.decorator === '@Locked' ? getHandlerLock(prototype.constructor)?.rule : undefined;
   const other = rules.get(property) ?? ofClass;
-  if (other) refuse(nameOf(prototype, property), rule, other);
+  if (other) refuse(formatMethodName(prototype, property), rule, other);
   rules.set(property, rule);
   Reflect.defineMetadata(METHOD_RULES, rules, prototype);
 }
@@ -45,14 +45,14 @@ export function claimMethod(prototype: object, property: string | symbol, rule: 
 /** Notes what `@UseLock` says. @throws LockUsageError when it stands above a class that has a `@Locked` method */
 export function setHandlerLock(handlerOrClass: object, lock: HandlerLock): void {
   const { prototype } = handlerOrClass as { readonly prototype?: object };
-  for (const { name, rule } of prototype ? lockedMethodsOf(prototype) : []) {
+  for (const { name, rule } of prototype ? getLockedMethods(prototype) : []) {
     if (rule.decorator === '@Locked') refuse(name, lock.rule, rule);
   }
   Reflect.defineMetadata(HANDLER_LOCK, lock, handlerOrClass);
 }
 
 /** What `@UseLock` says of a handler function; of a class, or of one that it extends. */
-export function handlerLockOf(handlerOrClass: object): HandlerLock | undefined {
+export function getHandlerLock(handlerOrClass: object): HandlerLock | undefined {
   return Reflect.getMetadata(HANDLER_LOCK, handlerOrClass) as HandlerLock | undefined;
 }
 
@@ -63,10 +63,10 @@ export function isPlainMethod(method: object): boolean {
 }
 
 /** Every method of a class that is locked, by itself or by its class, inherited ones too. */
-export function* lockedMethodsOf(prototype: unknown): Generator<LockedMember> {
+export function* getLockedMethods(prototype: unknown): Generator<LockedMember> {
   // What was given with useValue may be anything.
   if (!isObject(prototype) || typeof prototype.constructor !== 'function') return;
-  const ofClass = handlerLockOf(prototype.constructor)?.rule;
+  const ofClass = getHandlerLock(prototype.constructor)?.rule;
   for (let at: unknown = prototype; isObject(at) && at !== Object.prototype; at = Object.getPrototypeOf(at)) {
     const rules = rulesOf(at);
     for (const property of Reflect.ownKeys(at)) {
@@ -74,31 +74,31 @@ export function* lockedMethodsOf(prototype: unknown): Generator<LockedMember> {
       const own = rules?.get(property);
       const rule = own ?? ofClass;
       if (!rule || typeof method !== 'function' || property === 'constructor') continue;
-      yield { name: nameOf(prototype, property), property, method, rule, ofClass: own === undefined };
+      yield { name: formatMethodName(prototype, property), property, method, rule, isClassLevel: own === undefined };
     }
   }
 }
 
 /** Methods that replace a `@Locked` one of a class above, and neither lock nor call it: `super.pay(id)` runs under its lock. */
-export function unlockedOverridesOf(prototype: unknown): string[] {
+export function findUnlockedOverrides(prototype: unknown): string[] {
   const names: string[] = [];
   const replaced = new Set<string | symbol>();
   if (!isObject(prototype) || typeof prototype.constructor !== 'function') return names;
-  if (handlerLockOf(prototype.constructor)) return names;
+  if (getHandlerLock(prototype.constructor)) return names;
   for (let at: unknown = prototype; isObject(at) && at !== Object.prototype; at = Object.getPrototypeOf(at)) {
     const rules = rulesOf(at);
     for (const property of Reflect.ownKeys(at)) {
-      if (rules?.has(property) && replaced.has(property)) names.push(nameOf(prototype, property));
+      if (rules?.has(property) && replaced.has(property)) names.push(formatMethodName(prototype, property));
       const method: unknown = Object.getOwnPropertyDescriptor(at, property)?.value;
       if (typeof method !== 'function' || rules?.has(property)) replaced.delete(property);
-      else if (!callsReplaced(method, property)) replaced.add(property);
+      else if (!mayCallSuper(method, property)) replaced.add(property);
     }
   }
   return names;
 }
 
 /** Whether a method may call the one of this name that it replaces. */
-export function callsReplaced(method: object, property: string | symbol): boolean {
+export function mayCallSuper(method: object, property: string | symbol): boolean {
   const called = Function.prototype.toString.call(method).matchAll(/\bsuper\s*(?:\.\s*([\p{ID_Continue}$]+)|\[)/gu);
   return [...called].some(([, name]) => name === undefined || name === property);
 }
@@ -112,7 +112,7 @@ function rulesOf(prototype: object): RulesOfClass | undefined {
 }
 
 /** `OrderService.pay`, for messages. */
-export function nameOf(prototype: object, property: string | symbol): string {
+export function formatMethodName(prototype: object, property: string | symbol): string {
   return `${prototype.constructor.name}.${String(property)}`;
 }
 

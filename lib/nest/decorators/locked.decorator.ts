@@ -1,17 +1,17 @@
 import { UseInterceptors } from '@nestjs/common';
-import { CallerSignalInterceptor } from '../invocation/caller-signal.js';
+import { DisconnectSignalInterceptor } from '../invocation/caller-signal.js';
 import { LockKeyError, LockUsageError } from '../../core/contract/errors.js';
 import { returnsObservable, returnsPromise } from '../results/declared-result.js';
 import type { JobOptions } from '../../core/contract/options.js';
-import { checkMadeKeys, compileKey, type KeySite } from '../../keys/index.js';
-import { marksOf } from './lock-key.decorator.js';
-import { injectLocks } from '../invocation/lock.binding.js';
-import { claimMethod, nameOf } from './lock.metadata.js';
+import { validateKeyFunctionResult, compileKey, type DecoratedMethod } from '../../keys/index.js';
+import { getLockKeyParameters } from './lock-key.decorator.js';
+import { injectLockService } from '../invocation/lock.binding.js';
+import { registerMethodRule, formatMethodName } from './lock.metadata.js';
 import { type DecoratorOptions, LockRule, type TickOptions, type TransactionOption } from '../invocation/lock.rule.js';
 import { callLocked } from '../invocation/locked.method.js';
 import type { LockedMethod, Method } from './method.description.js';
 import type { BusyAnswer, KeySource, LockedDecorator, NoAnswer } from './locked.types.js';
-import { tellErrors } from '../invocation/tell-errors.js';
+import { addErrorHandling } from '../invocation/tell-errors.js';
 
 /** Options of {@link Locked}. */
 export type LockedOptions<
@@ -58,13 +58,18 @@ export function Locked<
   V = NoAnswer,
 >(key: K, options: LockedOptions<S, A, V> | OnceLockedOptions = {}): LockedDecorator<K, S, A, V> {
   const decorate = (target: object, property: string | symbol, descriptor?: TypedPropertyDescriptor<unknown>): void => {
-    const name = nameOf(target, property);
+    const name = formatMethodName(target, property);
     const method = descriptor?.value;
     if (!descriptor || typeof method !== 'function' || typeof target === 'function') {
       throw new LockUsageError(`@Locked stands on methods of instances only, not on ${name}.`);
     }
-    const site: KeySite = { target, property, method: method as Method, marked: marksOf(target, property) };
-    const { label, keysFor } = readKey(key, site, name);
+    const site: DecoratedMethod = {
+      target,
+      property,
+      method: method as Method,
+      lockKeyPositions: getLockKeyParameters(target, property),
+    };
+    const { label, resolveKeys: keysFor } = readKey(key, site, name);
     const rule = new LockRule('@Locked', label, options as DecoratorOptions & TransactionOption);
     const returns = resultOf(target, property, method as Method);
     if (rule.dataSource !== undefined && returns === 'observable') {
@@ -75,12 +80,12 @@ export function Locked<
     if (rule.job && (typeof key !== 'string' || key.includes('<'))) {
       throw new LockUsageError(`The key of ${name} must be one plain text: a schedule gives no arguments.`);
     }
-    claimMethod(target, property, rule);
-    injectLocks(target);
-    const locked: LockedMethod = { name, property, rule, keysFor, returns };
+    registerMethodRule(target, property, rule);
+    injectLockService(target);
+    const locked: LockedMethod = { name, property, rule, resolveKeys: keysFor, returns };
     descriptor.value = wrap(method as Method, locked);
-    UseInterceptors(new CallerSignalInterceptor(locked))(target, property, descriptor);
-    tellErrors(target, property, descriptor);
+    UseInterceptors(new DisconnectSignalInterceptor(locked))(target, property, descriptor);
+    addErrorHandling(target, property, descriptor);
   };
   return decorate as LockedDecorator<K, S, A, V>;
 }
@@ -102,18 +107,25 @@ export function composeLocked<K extends KeySource, S extends 'throw' | 'skip', A
   return decorate as unknown as LockedDecorator<K, S, A, V>;
 }
 
-function readKey(key: KeySource, site: KeySite, name: string): { label: string } & Pick<LockedMethod, 'keysFor'> {
+function readKey(
+  key: KeySource,
+  site: DecoratedMethod,
+  name: string,
+): { label: string } & Pick<LockedMethod, 'resolveKeys'> {
   if (typeof key === 'function') {
     const keyOf = key as Method;
-    return { label: name, keysFor: (self, args) => checkMadeKeys(Reflect.apply(keyOf, self, args), args) };
+    return {
+      label: name,
+      resolveKeys: (self, args) => validateKeyFunctionResult(Reflect.apply(keyOf, self, args), args),
+    };
   }
   if (typeof key === 'string') {
     const compiled = compileKey(key, site);
-    return { label: key, keysFor: (_self, args) => compiled.resolve(args) };
+    return { label: key, resolveKeys: (_self, args) => compiled.resolve(args) };
   }
   if (key.length === 0) throw new LockKeyError(`The list of keys of ${name} must not be empty.`);
   const compiled = key.map((template) => compileKey(template, site));
-  return { label: key.join(' + '), keysFor: (_self, args) => compiled.map((one) => one.resolve(args)) };
+  return { label: key.join(' + '), resolveKeys: (_self, args) => compiled.map((one) => one.resolve(args)) };
 }
 
 /** A Proxy keeps name, length and own properties; metadata of decorators below it are copied. */

@@ -1,10 +1,10 @@
 import { type ExecutionContext, UseInterceptors } from '@nestjs/common';
 import type { Taken } from '../../core/contract/options.js';
-import { decorate, putFirst } from './enhancers.js';
+import { applyDecorator, moveEnhancerFirst } from './enhancers.js';
 import { LockInterceptor } from '../invocation/lock.interceptor.js';
-import { claimMethod, type ContextKey, nameOf, setHandlerLock } from './lock.metadata.js';
+import { registerMethodRule, type ContextKey, formatMethodName, setHandlerLock } from './lock.metadata.js';
 import { type DecoratorOptions, LockRule } from '../invocation/lock.rule.js';
-import { tellErrors } from '../invocation/tell-errors.js';
+import { addErrorHandling } from '../invocation/tell-errors.js';
 
 /** Options of {@link UseLock}; a function in `onBusy` gets the ExecutionContext. */
 export type UseLockOptions = DecoratorOptions<'throw' | 'skip' | ((busy: Taken, context: ExecutionContext) => unknown)>;
@@ -24,14 +24,14 @@ export type UseLockOptions = DecoratorOptions<'throw' | 'skip' | ((busy: Taken, 
 export function UseLock(keyOf: ContextKey, options: UseLockOptions = {}): MethodDecorator & ClassDecorator {
   return (target: object, property?: string | symbol, descriptor?: PropertyDescriptor): void => {
     const onMethod = property !== undefined && descriptor !== undefined;
-    const name = onMethod ? nameOf(target, property) : (target as { readonly name: string }).name;
+    const name = onMethod ? formatMethodName(target, property) : (target as { readonly name: string }).name;
     const rule = new LockRule('@UseLock', name, options);
-    if (onMethod) claimMethod(target, property, rule);
+    if (onMethod) registerMethodRule(target, property, rule);
     const handlerOrClass = onMethod ? (descriptor.value as object) : target;
-    setHandlerLock(handlerOrClass, { rule, keyOf });
-    decorate(UseInterceptors(LockInterceptor), target, property, descriptor);
+    setHandlerLock(handlerOrClass, { rule, getKey: keyOf });
+    applyDecorator(UseInterceptors(LockInterceptor), target, property, descriptor);
     // The first is the outermost: a transaction of another one would be committed after the lock is gone.
-    putFirst(handlerOrClass, LockInterceptor);
-    tellErrors(target, property, descriptor);
+    moveEnhancerFirst(handlerOrClass, LockInterceptor);
+    addErrorHandling(target, property, descriptor);
   };
 }

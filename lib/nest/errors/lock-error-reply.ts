@@ -22,7 +22,7 @@ const GRPC_STATUS: Readonly<Record<number, number>> = {
 const GRPC_INTERNAL = 13;
 
 /** Tells the caller of a handler what happened, in the form of any transport but HTTP. */
-export function replyWith(error: LockError, host: ArgumentsHost): unknown {
+export function replyWithLockError(error: LockError, host: ArgumentsHost): unknown {
   const kind = host.getType<string>();
   logLockError(error, kind);
   const { status, body } = lockErrorToHttp(error);

@@ -1,10 +1,10 @@
 import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
 import { catchError, type Observable, throwError } from 'rxjs';
 import { LockError } from '../../core/contract/errors.js';
-import { rawResponse } from '../invocation/caller-signal.js';
+import { getRawResponse } from '../invocation/caller-signal.js';
 import { logLockError } from './lock-error.log.js';
 import { lockErrorToHttp } from './lock-error-to-http.js';
-import { toMessageError } from './message-error.js';
+import { toNonHttpLockError } from './message-error.js';
 
 /**
  * Sees lock errors leave handlers. Over HTTP it writes the headers and the log line, whichever filter will answer; for all
@@ -22,9 +22,9 @@ export class LockErrorInterceptor implements NestInterceptor {
   #see(error: LockError, context: ExecutionContext): LockError {
     const transport = context.getType<string>();
     // Gateways have global interceptors, but no global filters.
-    if (transport !== 'http') return toMessageError(error, this.isGlobal && transport !== 'ws');
+    if (transport !== 'http') return toNonHttpLockError(error, this.isGlobal && transport !== 'ws');
     logLockError(error, transport);
-    const response = rawResponse(context);
+    const response = getRawResponse(context);
     if (response?.headersSent === false) {
       for (const [name, value] of Object.entries(lockErrorToHttp(error).headers)) response.setHeader(name, value);
     }

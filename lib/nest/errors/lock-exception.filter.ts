@@ -1,7 +1,7 @@
 import { type ArgumentsHost, Catch, type ExceptionFilter } from '@nestjs/common';
 import { HttpAdapterHost } from '@nestjs/core';
 import { LockError } from '../../core/contract/errors.js';
-import { replyWith } from './lock-error-reply.js';
+import { replyWithLockError } from './lock-error-reply.js';
 import { logLockError } from './lock-error.log.js';
 import { lockErrorToHttp } from './lock-error-to-http.js';
 
@@ -14,7 +14,7 @@ export class LockExceptionFilter implements ExceptionFilter<LockError> {
   constructor(private readonly adapterHost: HttpAdapterHost) {}
 
   catch(error: LockError, host: ArgumentsHost): unknown {
-    if (host.getType() !== 'http') return replyWith(error, host);
+    if (host.getType() !== 'http') return replyWithLockError(error, host);
     logLockError(error, 'http');
     this.#answerHttp(error, host);
     return undefined;

@@ -8,17 +8,17 @@ const errors = new WeakMap<object, { readonly hasGlobalFilters: boolean }>();
  * NestJS takes the first filter that catches the type of an error, and a filter cannot decline. Over HTTP the application's
  * own filters must answer, so ours catch this type instead of LockError: only what `toMessageError` returns belongs to it.
  */
-export const MessageError = typeOf((error) => errors.has(error));
+export const NonHttpLockError = typeOf((error) => errors.has(error));
 
 /** One that no global filter will get to see. */
-export const LocalMessageError = typeOf((error) => errors.get(error)?.hasGlobalFilters === false);
+export const LocalNonHttpLockError = typeOf((error) => errors.get(error)?.hasGlobalFilters === false);
 
 function typeOf(hasInstance: (error: object) => boolean): Type<LockError> {
   return { [Symbol.hasInstance]: hasInstance } as unknown as Type<LockError>;
 }
 
 /** The error for one caller: another one, who is told of the same error, may have come over HTTP. */
-export function toMessageError(error: LockError, hasGlobalFilters: boolean): LockError {
+export function toNonHttpLockError(error: LockError, hasGlobalFilters: boolean): LockError {
   const own = errors.has(error) ? error : copyOf(error);
   errors.set(own, { hasGlobalFilters });
   return own;

@@ -11,24 +11,24 @@ interface Called {
 const calls = new AsyncLocalStorage<Called | undefined>();
 
 /** Tells one `@Locked` handler when the client has hung up, for then nobody waits for the lock any more. */
-export class CallerSignalInterceptor implements NestInterceptor {
+export class DisconnectSignalInterceptor implements NestInterceptor {
   /** @param handler by which `callerSignal` knows it */
   constructor(private readonly handler: object) {}
 
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
-    const signal = signalOfClient(context);
+    const signal = createDisconnectSignal(context);
     return signal ? calls.run({ handler: this.handler, signal }, () => next.handle()) : next.handle();
   }
 }
 
 /** Signal of the client who calls this handler. Locks that are taken by anybody else, as an interceptor, know nothing of the client. */
-export function callerSignal(handler: object): AbortSignal | undefined {
+export function getDisconnectSignal(handler: object): AbortSignal | undefined {
   const called = calls.getStore();
   return called?.handler === handler ? called.signal : undefined;
 }
 
 /** A handler runs on when its client is gone, and may call itself. */
-export function withoutCallerSignal<T>(work: () => T): T {
+export function runWithoutDisconnectSignal<T>(work: () => T): T {
   return calls.getStore() ? calls.run(undefined, work) : work();
 }
 
@@ -41,7 +41,7 @@ interface RawResponse {
 }
 
 /** `undefined` for everything that is no HTTP request. */
-export function rawResponse(context: ExecutionContext): RawResponse | undefined {
+export function getRawResponse(context: ExecutionContext): RawResponse | undefined {
   if (context.getType() !== 'http') return undefined;
   const response = context.switchToHttp().getResponse<(RawResponse & { raw?: RawResponse }) | undefined>();
   const raw = response?.raw ?? response;
@@ -49,8 +49,8 @@ export function rawResponse(context: ExecutionContext): RawResponse | undefined 
 }
 
 /** Aborts when the client of an HTTP request hangs up; `undefined` for everything that is no HTTP request. */
-export function signalOfClient(context: ExecutionContext): AbortSignal | undefined {
-  const raw = rawResponse(context);
+export function createDisconnectSignal(context: ExecutionContext): AbortSignal | undefined {
+  const raw = getRawResponse(context);
   if (!raw) return undefined;
   const hangUp = new AbortController();
   const gone = () => {

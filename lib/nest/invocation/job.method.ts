@@ -1,16 +1,16 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { LockUsageError } from '../../core/contract/errors.js';
 import { isTickCommitted } from '../../core/recipes/once/tick-fence.js';
-import { scheduleOf } from '../schedule/method.schedule.js';
-import { boundLocker } from './lock.binding.js';
+import { getMethodSchedule } from '../schedule/method.schedule.js';
+import { getBoundLocker } from './lock.binding.js';
 import type { LockRule } from './lock.rule.js';
-import type { Body, LockedMethod, Method } from '../decorators/method.description.js';
+import type { LockCallback, LockedMethod, Method } from '../decorators/method.description.js';
 
 /** The application starts: what is called now is no timer's call. */
 const starting = new AsyncLocalStorage<true>();
 
 /** Calls a method with `once` to have it do what was missed. */
-export function callAtStart(work: () => unknown): unknown {
+export function runAsCatchUp(work: () => unknown): unknown {
   return starting.run(true, work);
 }
 
@@ -21,14 +21,14 @@ export async function callJob(
   self: unknown,
   args: unknown[],
   isEarly: boolean,
-  body: Body,
+  body: LockCallback,
 ): Promise<void> {
   const { name, property, rule } = locked;
-  const locker = boundLocker(self, rule.store, name, isEarly);
-  const scheduled = scheduleOf((self as Readonly<Record<string | symbol, Method>>)[property] as Method);
-  if (!scheduled) throw unscheduled(name);
-  const job = locker.job(locked.keysFor(self, args) as string, scheduled.schedule, options);
-  const work: Body = async (held) => {
+  const locker = getBoundLocker(self, rule.backendName, name, isEarly);
+  const scheduled = getMethodSchedule((self as Readonly<Record<string | symbol, Method>>)[property] as Method);
+  if (!scheduled) throw missingScheduleError(name);
+  const job = locker.job(locked.resolveKeys(self, args) as string, scheduled.schedule, options);
+  const work: LockCallback = async (held) => {
     try {
       await body(held);
     } catch (error) {
@@ -40,7 +40,7 @@ export async function callJob(
   else await job.ring(work);
 }
 
-export function unscheduled(name: string): LockUsageError {
+export function missingScheduleError(name: string): LockUsageError {
   return new LockUsageError(
     `${name} has \`once: 'tick'\`, and no schedule. Put @Cron or @Interval above it; for work without one there is locks.once().`,
   );

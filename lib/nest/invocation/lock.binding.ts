@@ -1,13 +1,19 @@
 import { Inject } from '@nestjs/common';
 import type { Locker } from '../../core/locker.js';
 import { LockNotBoundError } from '../../core/contract/errors.js';
-import { ANOTHER_COPY, lockerOf, LockService, replacementBy, transactionsOf } from '../module/lock.service.js';
-import type { Transactions } from '../module/lock.transactions.js';
+import {
+  DUPLICATE_PACKAGE_HINT,
+  getLocker,
+  LockService,
+  describeReplacement,
+  getTransactionRunner,
+} from '../module/lock.service.js';
+import type { TransactionRunner } from '../module/lock.transactions.js';
 
 /** Nest prints the description when it cannot inject the property: it is the help text for a missing module. */
 const LOCKS = Symbol(
   'LockService for @Locked: add LockModule.forRoot({ backend }) to the imports of your root module; ' +
-    `if it is there, it is of ${ANOTHER_COPY}`,
+    `if it is there, it is of ${DUPLICATE_PACKAGE_HINT}`,
 );
 
 interface Bound {
@@ -15,16 +21,16 @@ interface Bound {
 }
 
 /** Has Nest put the module's LockService into every instance of the class, whatever its scope. */
-export function injectLocks(prototype: object): void {
+export function injectLockService(prototype: object): void {
   Inject(LockService)(prototype, LOCKS);
 }
 
 /** Does by hand what Nest does for the classes it instantiates itself. */
-export function bind(instance: object, locks: LockService): void {
+export function bindLockService(instance: object, locks: LockService): void {
   (instance as Bound)[LOCKS] = locks;
 }
 
-export function boundLocks(instance: object): unknown {
+export function getBoundLockService(instance: object): unknown {
   return (instance as Bound)[LOCKS];
 }
 
@@ -33,7 +39,7 @@ export function boundLocks(instance: object): unknown {
  * call is not far from it.
  */
 export function isUnderConstruction(instance: unknown): boolean {
-  if (instance === undefined || instance === null || boundLocks(instance) !== undefined) return false;
+  if (instance === undefined || instance === null || getBoundLockService(instance) !== undefined) return false;
   const { constructor } = instance as { readonly constructor?: { readonly name: string } };
   return constructor !== undefined && String(new Error().stack).includes(` new ${constructor.name} (`);
 }
@@ -43,9 +49,9 @@ export function isUnderConstruction(instance: unknown): boolean {
  *
  * @throws LockNotBoundError when there is none: better not to run than to run unlocked
  */
-export function boundLocker(instance: unknown, store: string, method: string, isEarly: boolean): Locker {
-  const locks = instance === undefined || instance === null ? undefined : boundLocks(instance);
-  const locker = lockerOf(locks, store, method);
+export function getBoundLocker(instance: unknown, store: string, method: string, isEarly: boolean): Locker {
+  const locks = instance === undefined || instance === null ? undefined : getBoundLockService(instance);
+  const locker = getLocker(locks, store, method);
   if (locker) return locker;
   if (!isEarly) throw notBound(locks, method);
   throw new LockNotBoundError(
@@ -55,8 +61,8 @@ export function boundLocker(instance: unknown, store: string, method: string, is
 }
 
 /** For an instance whose locks were found. */
-export function noticeOpenTransaction(instance: unknown, method: string, isJoined: () => boolean): void {
-  transactionsOf(boundLocks(Object(instance) as object))?.noticeOpen?.(method, isJoined);
+export function warnIfInTransaction(instance: unknown, method: string, isJoined: () => boolean): void {
+  getTransactionRunner(getBoundLockService(Object(instance) as object))?.warnIfInTransaction?.(method, isJoined);
 }
 
 /**
@@ -64,9 +70,9 @@ export function noticeOpenTransaction(instance: unknown, method: string, isJoine
  *
  * @throws LockNotBoundError when there is nowhere: better not to run than to run outside of one
  */
-export function boundTransactions(instance: unknown, method: string): Transactions {
-  const locks = instance === undefined || instance === null ? undefined : boundLocks(instance);
-  const transactions = transactionsOf(locks);
+export function getBoundTransactionRunner(instance: unknown, method: string): TransactionRunner {
+  const locks = instance === undefined || instance === null ? undefined : getBoundLockService(instance);
+  const transactions = getTransactionRunner(locks);
   if (transactions) return transactions;
   throw notBound(locks, method);
 }
@@ -76,6 +82,6 @@ function notBound(locks: unknown, method: string): LockNotBoundError {
     locks === undefined
       ? `${method} is @Locked, but its instance was not made by NestJS with LockModule. ` +
           "Get it from the application, or call bindLocks(instance) of 'nestjs-locked/testing'."
-      : `${method} is @Locked, but LockService was replaced by ${replacementBy(locks)}`,
+      : `${method} is @Locked, but LockService was replaced by ${describeReplacement(locks)}`,
   );
 }

@@ -1,11 +1,11 @@
 import { type CallHandler, type ExecutionContext, Injectable, type NestInterceptor } from '@nestjs/common';
 import { defaultIfEmpty, finalize, type Observable } from 'rxjs';
-import { checkMadeKeys } from '../../keys/index.js';
-import { signalOfClient } from './caller-signal.js';
-import { isEventStream } from '../decorators/handler.kind.js';
-import { type UnderLock, whileSubscribed } from '../results/held-result.js';
-import { handlerLockOf } from '../decorators/lock.metadata.js';
-import { lockerOf, LockService, replacementBy } from '../module/lock.service.js';
+import { validateKeyFunctionResult } from '../../keys/index.js';
+import { createDisconnectSignal } from './caller-signal.js';
+import { isSseHandler } from '../decorators/handler.kind.js';
+import { type RunUnderLock, lockObservable } from '../results/held-result.js';
+import { getHandlerLock } from '../decorators/lock.metadata.js';
+import { getLocker, LockService, describeReplacement } from '../module/lock.service.js';
 import { LockNotBoundError } from '../../core/contract/errors.js';
 import { returnsObservable } from '../results/declared-result.js';
 
@@ -18,32 +18,34 @@ export class LockInterceptor implements NestInterceptor {
   constructor(private readonly locks: LockService) {}
 
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
-    const lock = handlerLockOf(context.getHandler()) ?? handlerLockOf(context.getClass());
+    const lock = getHandlerLock(context.getHandler()) ?? getHandlerLock(context.getClass());
     if (!lock || this.#locked.has(context)) return next.handle();
     this.#locked.add(context);
 
-    const { rule, keyOf } = lock;
-    const client = signalOfClient(context);
-    const underLock: UnderLock = async (work, left) => {
-      const locker = lockerOf(this.locks, rule.store, context.getClass().name);
+    const { rule, getKey: keyOf } = lock;
+    const client = createDisconnectSignal(context);
+    const underLock: RunUnderLock = async (work, left) => {
+      const locker = getLocker(this.locks, rule.backendName, context.getClass().name);
       if (!locker)
-        throw new LockNotBoundError(`@UseLock cannot lock: LockService was replaced by ${replacementBy(this.locks)}`);
+        throw new LockNotBoundError(
+          `@UseLock cannot lock: LockService was replaced by ${describeReplacement(this.locks)}`,
+        );
       const signal = left && client ? AbortSignal.any([left, client]) : (left ?? client);
       const args = [context];
-      return await rule.run(locker, checkMadeKeys(keyOf(context), args), { signal, args }, work);
+      return await rule.run(locker, validateKeyFunctionResult(keyOf(context), args), { signal, args }, work);
     };
     // A handler runs on when it is let go of: its lock stays until it has settled, lost or not.
     const mayBeWork = !isSubscription(context);
-    const result = whileSubscribed(underLock, () => next.handle(), { stopsWhenLost: false, mayBeWork, client }).pipe(
+    const result = lockObservable(underLock, () => next.handle(), { stopsWhenLost: false, mayBeWork, client }).pipe(
       // An interceptor outside of this one may try again, with the same context.
       finalize(() => this.#locked.delete(context)),
     );
-    return rule.skips ? result.pipe(defaultIfEmpty(undefined)) : result;
+    return rule.skipsWhenBusy ? result.pipe(defaultIfEmpty(undefined)) : result;
   }
 }
 
 /** Whether the handler is one that ends when nobody is subscribed to it any more. */
 function isSubscription(context: ExecutionContext): boolean {
   const handler = context.getHandler();
-  return isEventStream(handler) || returnsObservable(context.getClass().prototype as object, handler.name);
+  return isSseHandler(handler) || returnsObservable(context.getClass().prototype as object, handler.name);
 }

@@ -1,7 +1,7 @@
 import type { LockMode } from '../../core/contract/backend.js';
-import { findOwnLease } from '../../core/lease/current-lease.js';
+import { findJoinableLease } from '../../core/lease/current-lease.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { storeKeyOf } from '../../core/contract/key.js';
+import { toStoreKey } from '../../core/contract/key.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import type { Locker } from '../../core/locker.js';
@@ -9,7 +9,7 @@ import { parseDuration, type Duration } from '../../core/contract/duration.js';
 import type { CallOptions, JobOptions, Settings, Taken, UsingOptions } from '../../core/contract/options.js';
 import { prepare } from '../../core/contract/prepare.js';
 import { prepareJob } from '../../core/recipes/recipe-options.js';
-import { DEFAULT_STORE } from '../module/default-store.js';
+import { DEFAULT_BACKEND } from '../module/default-store.js';
 
 /** Name of the data source that `transaction: true` means. */
 const DEFAULT_DATA_SOURCE = 'default';
@@ -60,12 +60,12 @@ interface CallDetails {
   readonly self?: unknown;
 }
 
-export type Held = Lease | LeaseSet;
+export type LeaseOrSet = Lease | LeaseSet;
 
 /** What a decorator was told: checked when the class is defined, read once per store. */
 export class LockRule {
   /** Name of the store. */
-  readonly store: string;
+  readonly backendName: string;
   /** Name of the data source in whose transaction the method runs. */
   readonly dataSource: string | undefined;
   readonly mode: LockMode;
@@ -80,7 +80,7 @@ export class LockRule {
     readonly decorator: '@Locked' | '@UseLock',
     label: string,
     {
-      backend = DEFAULT_STORE,
+      backend = DEFAULT_BACKEND,
       onBusy,
       transaction = false,
       once,
@@ -88,7 +88,7 @@ export class LockRule {
       ...options
     }: DecoratorOptions & TransactionOption & TickOptions,
   ) {
-    this.store = backend;
+    this.backendName = backend;
     this.dataSource = readTransaction(transaction);
     this.#onBusy = typeof onBusy === 'function' ? (onBusy as (busy: Taken, ...args: unknown[]) => unknown) : undefined;
     this.#options = {
@@ -106,7 +106,7 @@ export class LockRule {
     });
   }
 
-  get skips(): boolean {
+  get skipsWhenBusy(): boolean {
     return this.#options.onBusy === 'skip';
   }
 
@@ -120,26 +120,26 @@ export class LockRule {
     locker: Locker,
     keys: string | readonly string[],
     call: CallDetails,
-    work: (held: Held) => unknown,
+    work: (held: LeaseOrSet) => unknown,
   ): Promise<unknown> {
     return locker.run(keys, this.#settingsFor(locker, call), work);
   }
 
   /** Whether the running work holds all these keys already. */
-  joins(locker: Locker, keys: unknown): boolean {
-    const { namespace } = this.settingsOf(locker);
-    return [keys].flat().every((key) => findOwnLease(locker, storeKeyOf(namespace, key)) !== undefined);
+  isReentrant(locker: Locker, keys: unknown): boolean {
+    const { namespace } = this.getSettings(locker);
+    return [keys].flat().every((key) => findJoinableLease(locker, toStoreKey(namespace, key)) !== undefined);
   }
 
   /** The options, laid over the defaults of the store. */
-  settingsOf(locker: Locker): Settings {
+  getSettings(locker: Locker): Settings {
     let settings = this.#settings.get(locker);
     if (!settings) this.#settings.set(locker, (settings = locker.prepare(this.#options)));
     return settings;
   }
 
   #settingsFor(locker: Locker, { signal, args, self }: CallDetails): Settings {
-    let settings = this.settingsOf(locker);
+    let settings = this.getSettings(locker);
     const onBusy = this.#onBusy;
     if (onBusy) settings = { ...settings, onBusy: (busy) => onBusy.call(self, busy, ...args) };
     return signal ? { ...settings, signal } : settings;

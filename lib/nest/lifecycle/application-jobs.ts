@@ -1,13 +1,13 @@
 import { Injectable, Logger, type OnApplicationBootstrap, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import { LockUsageError } from '../../core/contract/errors.js';
-import { callAtStart, unscheduled } from '../invocation/job.method.js';
-import { boundLocks } from '../invocation/lock.binding.js';
-import { callsReplaced, type LockedMember, lockedMethodsOf } from '../decorators/lock.metadata.js';
-import { scheduleOf, type TimerKind } from '../schedule/method.schedule.js';
-import { instancesOf } from './instances.js';
-import { lockerOf } from '../module/lock.service.js';
-import { checkStore } from './store.check.js';
+import { runAsCatchUp, missingScheduleError } from '../invocation/job.method.js';
+import { getBoundLockService } from '../invocation/lock.binding.js';
+import { mayCallSuper, type LockedMember, getLockedMethods } from '../decorators/lock.metadata.js';
+import { getMethodSchedule, type TimerKind } from '../schedule/method.schedule.js';
+import { discoverInstances } from './instances.js';
+import { getLocker } from '../module/lock.service.js';
+import { checkBackend } from './store.check.js';
 
 /** Token of the options of ScheduleModule, which say what timers it has. */
 const SCHEDULE_MODULE_OPTIONS = 'SCHEDULE_MODULE_OPTIONS';
@@ -22,9 +22,9 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
   /** @throws LockUsageError, LockOptionsError, LockBackendError for what could only fail later */
   async onModuleInit(): Promise<void> {
     const jobs = new Map<string, string>();
-    for (const { instance, isSingleton } of instancesOf(this.discovery)) {
+    for (const { instance, isSingleton } of discoverInstances(this.discovery)) {
       const prototype = Object.getPrototypeOf(instance) as Readonly<Record<string | symbol, unknown>>;
-      for (const member of lockedMethodsOf(prototype)) {
+      for (const member of getLockedMethods(prototype)) {
         if (!member.rule.job || isReplaced(member, prototype[member.property])) continue;
         refuseTwins(jobs, member);
         await this.#check(instance, member, isSingleton);
@@ -34,7 +34,7 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
 
   onApplicationBootstrap(): void {
     for (const start of this.#starts.splice(0)) {
-      const caughtUp = callAtStart(start) as Promise<unknown>;
+      const caughtUp = runAsCatchUp(start) as Promise<unknown>;
       caughtUp.catch((error: unknown) => {
         new Logger('nestjs-locked').error(error);
       });
@@ -43,17 +43,17 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
 
   async #check(instance: object, { name, property, rule }: LockedMember, isSingleton: boolean): Promise<void> {
     const present = (instance as Readonly<Record<string | symbol, () => unknown>>)[property];
-    const scheduled = present && scheduleOf(present);
-    if (!scheduled) throw unscheduled(name);
+    const scheduled = present && getMethodSchedule(present);
+    if (!scheduled) throw missingScheduleError(name);
     if (!isSingleton) {
       throw new LockUsageError(
         `${name} has a schedule, but its class is made anew for each request. Make it a singleton.`,
       );
     }
-    const locker = lockerOf(boundLocks(instance), rule.store, name);
+    const locker = getLocker(getBoundLockService(instance), rule.backendName, name);
     // A mock: told when the method is called.
     if (!locker) return;
-    await checkStore(locker, () => locker.jobStatus(name));
+    await checkBackend(locker, () => locker.jobStatus(name));
     if (scheduled.isDisabled || !this.#hasTimers(scheduled.kind)) return;
     this.#starts.push(async () => {
       await Reflect.apply(present, instance, []);
@@ -68,12 +68,12 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
 
 /** Whether a class below has put another method in its place, which does not call it. */
 function isReplaced({ method, property }: LockedMember, present: unknown): boolean {
-  return present !== method && !(typeof present === 'function' && callsReplaced(present, property));
+  return present !== method && !(typeof present === 'function' && mayCallSuper(present, property));
 }
 
 /** What the one has done would count as done for the other. @throws LockUsageError */
 function refuseTwins(jobs: Map<string, string>, { name, rule }: LockedMember): void {
-  const key = JSON.stringify([rule.store, rule.job?.options.namespace, rule.job?.key]);
+  const key = JSON.stringify([rule.backendName, rule.job?.options.namespace, rule.job?.key]);
   const other = jobs.get(key) ?? name;
   jobs.set(key, name);
   if (other === name) return;

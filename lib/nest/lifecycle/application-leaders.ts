@@ -2,11 +2,11 @@ import { Injectable, Logger, type OnApplicationBootstrap } from '@nestjs/common'
 import { DiscoveryService } from '@nestjs/core';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { Lease } from '../../core/lease/lease.js';
-import { boundLocks } from '../invocation/lock.binding.js';
-import { nameOf } from '../decorators/lock.metadata.js';
-import { type Role, rolesOf } from '../decorators/leader.decorator.js';
-import { instancesOf } from './instances.js';
-import { lockerOf } from '../module/lock.service.js';
+import { getBoundLockService } from '../invocation/lock.binding.js';
+import { formatMethodName } from '../decorators/lock.metadata.js';
+import { type LeaderDefinition, getLeaderDefinitions } from '../decorators/leader.decorator.js';
+import { discoverInstances } from './instances.js';
+import { getLocker } from '../module/lock.service.js';
 
 type Leading = Record<string | symbol, (lease: Lease) => unknown>;
 
@@ -17,10 +17,10 @@ export class ApplicationLeaders implements OnApplicationBootstrap {
 
   /** @throws LockUsageError naming a method that nobody could call */
   onApplicationBootstrap(): void {
-    for (const { instance, isSingleton } of instancesOf(this.discovery)) {
+    for (const { instance, isSingleton } of discoverInstances(this.discovery)) {
       const prototype = Object.getPrototypeOf(instance) as object | null;
-      for (const role of prototype ? rolesOf(prototype) : []) {
-        const name = nameOf(instance, role.property);
+      for (const role of prototype ? getLeaderDefinitions(prototype) : []) {
+        const name = formatMethodName(instance, role.property);
         if (!isSingleton) {
           throw new LockUsageError(
             `${name} is a @Leader, but its class is made anew for each request. Make it a singleton.`,
@@ -31,8 +31,8 @@ export class ApplicationLeaders implements OnApplicationBootstrap {
     }
   }
 
-  #stand(instance: Leading, { property, key, options, store }: Role, name: string): void {
-    const locker = lockerOf(boundLocks(instance), store, name);
+  #stand(instance: Leading, { property, key, options, backendName: store }: LeaderDefinition, name: string): void {
+    const locker = getLocker(getBoundLockService(instance), store, name);
     if (!locker)
       throw new LockUsageError(
         `${name} is a @Leader, but its instance was not made by NestJS. Provide it with useClass.`,

@@ -1,26 +1,26 @@
 import { Injectable, Logger, Module, type OnApplicationShutdown } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import type { Locker } from '../../core/locker.js';
-import { FARTHEST, placeModules } from './module-order.js';
-import { SharedLockers } from '../module/shared-lockers.js';
+import { FARTHEST, setModuleDistance } from './module-order.js';
+import { LockerRegistry } from '../module/shared-lockers.js';
 
 /** Ends the locks of an application after all its other modules have ended: until then their work may need locks. */
 @Injectable()
 export class ApplicationLocks implements OnApplicationShutdown {
-  readonly lockers = new SharedLockers();
+  readonly lockers = new LockerRegistry();
   /** When work under the locks has had enough time to end, in monotonic ms. */
   readonly #drained = new Map<Locker, { readonly at: number; readonly timer: NodeJS.Timeout }>();
 
   constructor(modules: ModulesContainer) {
     // BullMQ's workers end in a global module.
-    placeModules(modules, ApplicationLocksModule, FARTHEST);
+    setModuleDistance(modules, ApplicationLocksModule, FARTHEST);
   }
 
   /** Work in progress has `drainMs` to end, whatever the other modules wait for. */
   drain(locker: Locker, drainMs: number): void {
     if (this.#drained.has(locker)) return;
     const timer = setTimeout(() => {
-      void closed(locker, 0);
+      void closeLocker(locker, 0);
     }, drainMs);
     this.#drained.set(locker, { at: performance.now() + drainMs, timer });
   }
@@ -28,7 +28,7 @@ export class ApplicationLocks implements OnApplicationShutdown {
   async onApplicationShutdown(): Promise<void> {
     const ends = [...this.#drained].map(async ([locker, { at, timer }]) => {
       clearTimeout(timer);
-      await closed(locker, Math.max(0, at - performance.now()));
+      await closeLocker(locker, Math.max(0, at - performance.now()));
     });
     await Promise.all(ends);
   }
@@ -39,7 +39,7 @@ export class ApplicationLocks implements OnApplicationShutdown {
 export class ApplicationLocksModule {}
 
 /** The rest of the application must close too, whatever a store says. */
-export async function closed(locker: Locker, drainMs: number): Promise<void> {
+export async function closeLocker(locker: Locker, drainMs: number): Promise<void> {
   try {
     await locker.close({ drain: drainMs });
   } catch (error) {

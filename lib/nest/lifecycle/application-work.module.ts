@@ -3,7 +3,7 @@ import { DiscoveryModule, ModulesContainer } from '@nestjs/core';
 import { ApplicationJobs } from './application-jobs.js';
 import { ApplicationLeaders } from './application-leaders.js';
 import { ApplicationLocks, ApplicationLocksModule } from './application-locks.module.js';
-import { NEAREST, placeModules } from './module-order.js';
+import { NEAREST, setModuleDistance } from './module-order.js';
 
 /** Tells leaders and jobs to end before any module ends: their work may need what the other modules have. */
 @Injectable()
@@ -12,7 +12,7 @@ class ApplicationWork implements OnModuleDestroy {
     private readonly locks: ApplicationLocks,
     modules: ModulesContainer,
   ) {
-    placeModules(modules, ApplicationWorkModule, NEAREST);
+    setModuleDistance(modules, BackgroundTasksModule, NEAREST);
   }
 
   async onModuleDestroy(): Promise<void> {
@@ -25,4 +25,4 @@ class ApplicationWork implements OnModuleDestroy {
   imports: [DiscoveryModule, ApplicationLocksModule],
   providers: [ApplicationWork, ApplicationLeaders, ApplicationJobs],
 })
-export class ApplicationWorkModule {}
+export class BackgroundTasksModule {}

@@ -1,8 +1,8 @@
 import { Logger } from '@nestjs/common';
 import type { Locker } from '../../core/locker.js';
 import type { LockedMember } from '../decorators/lock.metadata.js';
-import { replacementBy } from '../module/lock.service.js';
-import { shortestPause } from '../schedule/method.schedule.js';
+import { describeReplacement } from '../module/lock.service.js';
+import { getShortestInterval } from '../schedule/method.schedule.js';
 
 /** Runs of a schedule come a little early and late: so much of the pause between two of them is enough. */
 const LONGEST_PART = 0.9;
@@ -11,32 +11,32 @@ const LONGEST_PART = 0.9;
  * What is no error, and hardly meant. Each is told once, with all methods that it is about: an application has many instances of
  * one class.
  */
-export class BootWarnings {
+export class StartupWarnings {
   readonly #foreign = new Set<string>();
   #replacement = '';
   readonly #overridden = new Set<string>();
   readonly #keptTooLong = new Set<string>();
 
   /** LockService is a mock, perhaps: an application may be tested with one, as long as it calls nothing that is locked. */
-  foreign({ name }: LockedMember, locks: unknown): void {
+  addReplacedService({ name }: LockedMember, locks: unknown): void {
     this.#foreign.add(name);
-    this.#replacement = replacementBy(locks);
+    this.#replacement = describeReplacement(locks);
   }
 
-  overridden(name: string): void {
+  addUnlockedOverride(name: string): void {
     this.#overridden.add(name);
   }
 
   /** The next run of the schedule finds the key still kept from the one before. */
-  schedule({ name, method, rule }: LockedMember, locker: Locker): void {
-    const { minHoldMs } = rule.settingsOf(locker);
-    const pauseMs = shortestPause(method);
+  checkMinHold({ name, method, rule }: LockedMember, locker: Locker): void {
+    const { minHoldMs } = rule.getSettings(locker);
+    const pauseMs = getShortestInterval(method);
     if (pauseMs !== undefined && minHoldMs > LONGEST_PART * pauseMs) {
       this.#keptTooLong.add(`${name} (minHold ${String(minHoldMs)} ms, a run every ${String(pauseMs)} ms)`);
     }
   }
 
-  tell(): void {
+  log(): void {
     tell(
       this.#foreign,
       `LockService was replaced by ${this.#replacement} These methods will throw an error when they are called:`,

@@ -8,7 +8,7 @@ interface Instance {
 }
 
 /** All providers and controllers, each once, however many modules it is in. */
-export function* instancesOf(discovery: DiscoveryService): Generator<Instance> {
+export function* discoverInstances(discovery: DiscoveryService): Generator<Instance> {
   const seen = new Set<unknown>();
   for (const wrapper of [...discovery.getProviders(), ...discovery.getControllers()]) {
     const instance: unknown = wrapper.instance;

@@ -3,26 +3,26 @@ import { DiscoveryService } from '@nestjs/core';
 import type { Locker } from '../../core/locker.js';
 import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
 import {
-  isEventStream,
+  isSseHandler,
   isGraphqlField,
-  requestReplyKind,
-  takesMessages,
-  uninterceptedKind,
+  describeRequestHandler,
+  hasMessageHandlers,
+  describeUninterceptedMethod,
 } from '../decorators/handler.kind.js';
-import { bind, boundLocks } from '../invocation/lock.binding.js';
+import { bindLockService, getBoundLockService } from '../invocation/lock.binding.js';
 import {
-  handlerLockOf,
+  getHandlerLock,
   isPlainMethod,
   type LockedMember,
-  lockedMethodsOf,
-  unlockedOverridesOf,
+  getLockedMethods,
+  findUnlockedOverrides,
 } from '../decorators/lock.metadata.js';
-import { BootWarnings } from './boot.warnings.js';
-import { tellErrorsOfServices } from '../invocation/tell-errors.js';
+import { StartupWarnings } from './boot.warnings.js';
+import { addFallbackErrorHandling } from '../invocation/tell-errors.js';
 import { returnsPromise } from '../results/declared-result.js';
-import { DEFAULT_STORE } from '../module/default-store.js';
-import { lockerOf, LockService, transactionsOf } from '../module/lock.service.js';
-import { DataSourceTransactions } from '../module/lock.transactions.js';
+import { DEFAULT_BACKEND } from '../module/default-store.js';
+import { getLocker, LockService, getTransactionRunner } from '../module/lock.service.js';
+import { TypeOrmTransactionRunner } from '../module/lock.transactions.js';
 
 /** Token of the options of GraphQLModule. */
 const GRAPHQL_OPTIONS = 'GqlModuleOptions';
@@ -36,10 +36,10 @@ export class LockExplorer implements OnModuleInit {
   constructor(
     private readonly discovery: DiscoveryService,
     private readonly locks: LockService,
-    private readonly transactions: DataSourceTransactions,
+    private readonly transactions: TypeOrmTransactionRunner,
   ) {
     // Now: when modules are initialised, NestJS has read the filters of gateways and message handlers already.
-    for (const { metatype } of this.#all()) if (takesMessages(metatype)) tellErrorsOfServices(metatype);
+    for (const { metatype } of this.#all()) if (hasMessageHandlers(metatype)) addFallbackErrorHandling(metatype);
   }
 
   /** @throws LockOptionsError, LockUsageError naming the method */
@@ -49,26 +49,26 @@ export class LockExplorer implements OnModuleInit {
     const services = all.filter(({ token }) => token === LockService);
     const alone = new Set(services.map(({ instance }) => defaultLockerOf(instance))).size === 1;
     const graphql: unknown = all.find(({ token }) => token === GRAPHQL_OPTIONS)?.instance;
-    const warnings = new BootWarnings();
-    this.transactions.open.find(all.map(({ instance }): unknown => instance));
+    const warnings = new StartupWarnings();
+    this.transactions.detector.discover(all.map(({ instance }): unknown => instance));
     for (const { instance } of all) {
       const made: unknown = instance;
       if (typeof made !== 'object' || made === null) continue;
       const prototype: unknown = Object.getPrototypeOf(made);
-      for (const member of lockedMethodsOf(prototype)) {
+      for (const member of getLockedMethods(prototype)) {
         if (alone) this.#bind(made, member);
-        const locks = boundLocks(made);
-        const locker = lockerOf(locks, member.rule.store, member.name);
+        const locks = getBoundLockService(made);
+        const locker = getLocker(locks, member.rule.backendName, member.name);
         if (locker) {
           checkMode(member, locker);
-          warnings.schedule(member, locker);
+          warnings.checkMinHold(member, locker);
         }
-        if (!locker && locks !== undefined) warnings.foreign(member, locks);
+        if (!locker && locks !== undefined) warnings.addReplacedService(member, locks);
         await check(member, locks, { prototype: prototype as object, interceptsFields: interceptsFields(graphql) });
       }
-      for (const name of unlockedOverridesOf(prototype)) warnings.overridden(name);
+      for (const name of findUnlockedOverrides(prototype)) warnings.addUnlockedOverride(name);
     }
-    warnings.tell();
+    warnings.log();
   }
 
   #all(): ReturnType<DiscoveryService['getProviders']> {
@@ -76,20 +76,20 @@ export class LockExplorer implements OnModuleInit {
   }
 
   #bind(instance: object, { name }: LockedMember): void {
-    const locks = boundLocks(instance);
+    const locks = getBoundLockService(instance);
     const locker = defaultLockerOf(locks);
     if (locks !== undefined && locker === defaultLockerOf(this.locks)) return;
     // Made once and given to one application after another, as tests do.
     const isFree = locks === undefined || locker?.isClosed;
     if (isFree !== true) throw new LockUsageError(whyNot(name, 'has locks of another application that still runs'));
     if (!Object.isExtensible(instance)) throw new LockUsageError(whyNot(name, 'is frozen'));
-    bind(instance, this.locks);
+    bindLockService(instance, this.locks);
   }
 }
 
 /** By which it is seen whether two LockServices mean the same locks; `undefined` for what is none of ours. */
 function defaultLockerOf(locks: unknown): Locker | undefined {
-  return lockerOf(locks, DEFAULT_STORE, 'LockService');
+  return getLocker(locks, DEFAULT_BACKEND, 'LockService');
 }
 
 function whyNot(name: string, fault: string): string {
@@ -117,9 +117,9 @@ function interceptsFields(graphql: unknown): boolean {
 
 async function check(member: LockedMember, locks: unknown, surroundings: Surroundings): Promise<void> {
   const { name, method, rule } = member;
-  if (rule.dataSource !== undefined) await transactionsOf(locks)?.check(rule.dataSource, name);
+  if (rule.dataSource !== undefined) await getTransactionRunner(locks)?.checkDataSource(rule.dataSource, name);
   if (rule.decorator === '@UseLock') checkHandler(member, surroundings);
-  const kind = rule.skips ? requestReplyKind(method) : undefined;
+  const kind = rule.skipsWhenBusy ? describeRequestHandler(method) : undefined;
   if (kind === undefined) return;
   throw new LockOptionsError(
     'onBusy',
@@ -130,18 +130,20 @@ async function check(member: LockedMember, locks: unknown, surroundings: Surroun
 
 /** `@UseLock` locks what Nest calls through interceptors: anything else would run unlocked. */
 function checkHandler(
-  { name, property, method, rule, ofClass }: LockedMember,
+  { name, property, method, rule, isClassLevel: ofClass }: LockedMember,
   { prototype, interceptsFields: mayBeField }: Surroundings,
 ): void {
   const kind =
-    mayBeField && isGraphqlField(method) ? undefined : uninterceptedKind(method, property, prototype.constructor);
+    mayBeField && isGraphqlField(method)
+      ? undefined
+      : describeUninterceptedMethod(method, property, prototype.constructor);
   const refuse = (fault: string) => new LockUsageError(`@UseLock does not work on ${name}: ${fault}`);
   if (kind !== undefined) throw refuse(`it is ${kind}, which is called without interceptors. Use @Locked.`);
   // What it awaits would go on without the lock when its client leaves, and begin once more when that comes back.
-  if (isEventStream(method) && returnsPromise(prototype, property, method))
+  if (isSseHandler(method) && returnsPromise(prototype, property, method))
     throw refuse('it is an @Sse handler that returns a Promise. Use @Locked.');
   if (ofClass) return;
-  if (handlerLockOf(method)?.rule !== rule) {
+  if (getHandlerLock(method)?.rule !== rule) {
     throw refuse('a decorator above it has put another function in its place. Put @UseLock above that.');
   }
   if (isPlainMethod(method)) throw refuse('it is no handler. Use @Locked.');

@@ -3,10 +3,10 @@ import type { ModulesContainer } from '@nestjs/core';
 import { parseDuration } from '../../core/contract/duration.js';
 import type { Locker } from '../../core/locker.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { type ApplicationLocks, ApplicationLocksModule, closed } from './application-locks.module.js';
+import { type ApplicationLocks, ApplicationLocksModule, closeLocker } from './application-locks.module.js';
 import type { ShutdownOptions } from '../module/lock.options.js';
 import type { Lockers } from '../module/lock.service.js';
-import { placeImportsBeside } from './module-order.js';
+import { closeSiblingImportsLast } from './module-order.js';
 
 /** Ends the locks in two steps: first nobody waits long any more; then, when the server is closed, work under locks has some time to end. */
 export class LockShutdown implements BeforeApplicationShutdown, OnApplicationShutdown {
@@ -25,7 +25,7 @@ export class LockShutdown implements BeforeApplicationShutdown, OnApplicationShu
     this.#waitMs = parseDuration('shutdown.wait', wait);
     this.#drainMs = parseDuration('shutdown.drain', drain);
     // The module that their client comes from must not close it before the keys are back.
-    if (this.#borrowers.length > 0) placeImportsBeside(modules, ApplicationLocksModule);
+    if (this.#borrowers.length > 0) closeSiblingImportsLast(modules, ApplicationLocksModule);
   }
 
   beforeApplicationShutdown(): void {
@@ -38,7 +38,7 @@ export class LockShutdown implements BeforeApplicationShutdown, OnApplicationShu
     for (const locker of lockers) {
       if (locker.backend.ownsConnections) this.application.drain(locker, this.#drainMs);
     }
-    await Promise.all(this.#borrowers.map((locker) => closed(locker, this.#drainMs)));
+    await Promise.all(this.#borrowers.map((locker) => closeLocker(locker, this.#drainMs)));
   }
 
   /** Those on connections of the application. */

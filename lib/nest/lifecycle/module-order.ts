@@ -10,7 +10,7 @@ export const FARTHEST = Infinity;
 export const NEAREST = -Infinity;
 
 /** Gives all modules of one class this distance. */
-export function placeModules(modules: ModulesContainer, type: unknown, distance: number): void {
+export function setModuleDistance(modules: ModulesContainer, type: unknown, distance: number): void {
   for (const module of modules.values()) if (module.metatype === type) module.distance = distance;
 }
 
@@ -18,7 +18,7 @@ export function placeModules(modules: ModulesContainer, type: unknown, distance:
  * What others give to a module with this import is there before it, and after it. Global modules are imported everywhere, and keep their
  * place. So do those that have imports themselves: these would be there too late.
  */
-export function placeImportsBeside(modules: ModulesContainer, type: unknown): void {
+export function closeSiblingImportsLast(modules: ModulesContainer, type: unknown): void {
   for (const { imports } of modules.values()) {
     const given = importsOf(imports);
     if (!given.some(({ metatype }) => metatype === type)) continue;

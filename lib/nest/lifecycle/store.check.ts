@@ -8,7 +8,7 @@ const MIGRATED_WITHIN_MS = 10_000;
 const LOOK_EVERY_MS = 250;
 
 /** What cannot work is told at boot; a store that is only unreachable may be back before the first lock is wanted. */
-export async function checkStore(locker: Locker, ask: () => Promise<unknown>): Promise<void> {
+export async function checkBackend(locker: Locker, ask: () => Promise<unknown>): Promise<void> {
   try {
     await untilPrepared(locker, ask);
   } catch (error) {

@@ -1,2 +1,2 @@
 /** Name of the store that `LockService` itself stands for. */
-export const DEFAULT_STORE = 'default';
+export const DEFAULT_BACKEND = 'default';

@@ -1,13 +1,13 @@
 import { Inject, type InjectionToken } from '@nestjs/common';
-import { DEFAULT_STORE } from './default-store.js';
+import { DEFAULT_BACKEND } from './default-store.js';
 import { LockService } from './lock.service.js';
 
 /** Injection token of the LockService of one store; that of the default store is the class itself. */
-export function getLocksToken(store: string = DEFAULT_STORE): InjectionToken<LockService> {
-  return store === DEFAULT_STORE ? LockService : `LockService '${store}' (LockModule.forRootAsync: list it in names)`;
+export function getLocksToken(store: string = DEFAULT_BACKEND): InjectionToken<LockService> {
+  return store === DEFAULT_BACKEND ? LockService : `LockService '${store}' (LockModule.forRootAsync: list it in names)`;
 }
 
 /** `constructor(@InjectLocks('ledger') private readonly ledger: LockService)` */
-export function InjectLocks(store: string = DEFAULT_STORE): ParameterDecorator & PropertyDecorator {
+export function InjectLocks(store: string = DEFAULT_BACKEND): ParameterDecorator & PropertyDecorator {
   return Inject(getLocksToken(store));
 }

@@ -1,17 +1,17 @@
 import { ConfigurableModuleBuilder, type DynamicModule, type Provider } from '@nestjs/common';
 import { APP_FILTER, APP_INTERCEPTOR, DiscoveryModule, ModuleRef, ModulesContainer } from '@nestjs/core';
 import { ApplicationLocks, ApplicationLocksModule } from '../lifecycle/application-locks.module.js';
-import { ApplicationWorkModule } from '../lifecycle/application-work.module.js';
+import { BackgroundTasksModule } from '../lifecycle/application-work.module.js';
 import { getLocksToken } from './inject-locks.decorator.js';
 import { LockErrorInterceptor } from '../errors/lock-error.interceptor.js';
-import { MessageErrorFilter } from '../errors/message-error.filter.js';
+import { NonHttpErrorFilter } from '../errors/message-error.filter.js';
 import { LockExplorer } from '../lifecycle/lock.explorer.js';
 import type { LockModuleExtras, LockModuleOptions } from './lock.options.js';
-import { DEFAULT_STORE } from './default-store.js';
+import { DEFAULT_BACKEND } from './default-store.js';
 import { type Lockers, LockService } from './lock.service.js';
 import { LockShutdown } from '../lifecycle/lock.shutdown.js';
-import { LOCKERS, openStores } from './lock.stores.js';
-import { DataSourceTransactions } from './lock.transactions.js';
+import { LOCKERS, openLockers } from './lock.stores.js';
+import { TypeOrmTransactionRunner } from './lock.transactions.js';
 
 const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModuleBuilder<LockModuleOptions>({
   moduleName: 'Lock',
@@ -23,22 +23,22 @@ const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModule
 
 /** `forRoot` hands over all its options, `forRootAsync` the extras alone: hence `names`. */
 function complete(definition: DynamicModule, extras: LockModuleExtras & LockModuleOptions): DynamicModule {
-  const names = [...new Set([DEFAULT_STORE, ...(extras.names ?? Object.keys(extras.backends ?? {}))])];
+  const names = [...new Set([DEFAULT_BACKEND, ...(extras.names ?? Object.keys(extras.backends ?? {}))])];
   const lockers: Provider = {
     provide: LOCKERS,
     useFactory: (options: LockModuleOptions, application: ApplicationLocks) =>
-      openStores(options, names, application.lockers),
+      openLockers(options, names, application.lockers),
     inject: [MODULE_OPTIONS_TOKEN, ApplicationLocks],
   };
   const transactions: Provider = {
-    provide: DataSourceTransactions,
-    useFactory: (moduleRef: ModuleRef) => new DataSourceTransactions(moduleRef),
+    provide: TypeOrmTransactionRunner,
+    useFactory: (moduleRef: ModuleRef) => new TypeOrmTransactionRunner(moduleRef),
     inject: [ModuleRef],
   };
   const services = names.map((name): Provider => ({
     provide: getLocksToken(name),
-    useFactory: (all: Lockers, ours: DataSourceTransactions) => new LockService(all, name, ours),
-    inject: [LOCKERS, DataSourceTransactions],
+    useFactory: (all: Lockers, ours: TypeOrmTransactionRunner) => new LockService(all, name, ours),
+    inject: [LOCKERS, TypeOrmTransactionRunner],
   }));
   const shutdown: Provider = {
     provide: LockShutdown,
@@ -49,12 +49,12 @@ function complete(definition: DynamicModule, extras: LockModuleExtras & LockModu
   // Locks are taken in services too, where nothing of a locked handler is in the way of their errors.
   const errors: Provider[] = [
     { provide: APP_INTERCEPTOR, useFactory: () => new LockErrorInterceptor(true) },
-    { provide: APP_FILTER, useClass: MessageErrorFilter },
+    { provide: APP_FILTER, useClass: NonHttpErrorFilter },
   ];
   return {
     ...definition,
     global: extras.isGlobal ?? true,
-    imports: [...(definition.imports ?? []), DiscoveryModule, ApplicationLocksModule, ApplicationWorkModule],
+    imports: [...(definition.imports ?? []), DiscoveryModule, ApplicationLocksModule, BackgroundTasksModule],
     providers: [...(definition.providers ?? []), lockers, transactions, ...services, shutdown, ...errors, LockExplorer],
     exports: names.map(getLocksToken),
   };

@@ -1,7 +1,7 @@
 import type { Locker } from '../../core/locker.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { DEFAULT_STORE } from './default-store.js';
-import type { Transactions } from './lock.transactions.js';
+import { DEFAULT_BACKEND } from './default-store.js';
+import type { TransactionRunner } from './lock.transactions.js';
 
 export type Lockers = ReadonlyMap<string, Locker>;
 
@@ -14,7 +14,7 @@ const ITSELF = Symbol('nestjs-locked:itself');
 const OF_ANY_COPY = Symbol.for('nestjs-locked.LockService');
 
 /** How two copies come about, and what to do. */
-export const ANOTHER_COPY =
+export const DUPLICATE_PACKAGE_HINT =
   'another copy of nestjs-locked. Load one copy only: see `npm ls nestjs-locked`, ' +
   'and let all code of the application either import it or require it.';
 
@@ -27,15 +27,15 @@ let serviceOf: (value: unknown) => LockService | undefined;
  *
  * @throws LockOptionsError when the module has no such store
  */
-export let lockerOf: (value: unknown, store: string, user: string) => Locker | undefined;
+export let getLocker: (value: unknown, store: string, user: string) => Locker | undefined;
 
 /** Where its `@Locked` methods get their transactions; `undefined` when `value` is none of ours, or was given none. */
-export let transactionsOf: (value: unknown) => Transactions | undefined;
+export let getTransactionRunner: (value: unknown) => TransactionRunner | undefined;
 
 /** Takes locks by hand, where {@link Locked} does not fit. Inject it; `on('ledger')` is the store of that name. */
 export class LockService {
   readonly #lockers: Lockers;
-  readonly #transactions: Transactions | undefined;
+  readonly #transactions: TransactionRunner | undefined;
   /** Name of the store, as the module was given it. */
   readonly name: string;
 
@@ -59,7 +59,7 @@ export class LockService {
   readonly ping: Locker['ping'];
 
   /** @internal Made by LockModule. */
-  constructor(lockers: Lockers, name: string = DEFAULT_STORE, transactions?: Transactions) {
+  constructor(lockers: Lockers, name: string = DEFAULT_BACKEND, transactions?: TransactionRunner) {
     this.#lockers = lockers;
     this.#transactions = transactions;
     this.name = name;
@@ -92,11 +92,11 @@ export class LockService {
       // An auto-mock has every property that it is asked for, but no private field.
       return typeof itself === 'object' && itself !== null && #lockers in itself ? itself : undefined;
     };
-    lockerOf = (value, store, user) => {
+    getLocker = (value, store, user) => {
       const service = serviceOf(value);
       return service && find(service.#lockers, store, user);
     };
-    transactionsOf = (value) => {
+    getTransactionRunner = (value) => {
       const service = serviceOf(value);
       return service && service.#transactions;
     };
@@ -104,10 +104,10 @@ export class LockService {
 }
 
 /** Names what stands in the place of our LockService, and says what to do. */
-export function replacementBy(value: unknown): string {
+export function describeReplacement(value: unknown): string {
   // An auto-mock has every property that it is asked for, but never as `true`.
   const isOfAnotherCopy = (value as { [OF_ANY_COPY]?: unknown } | null | undefined)?.[OF_ANY_COPY] === true;
-  if (isOfAnotherCopy) return `that of ${ANOTHER_COPY}`;
+  if (isOfAnotherCopy) return `that of ${DUPLICATE_PACKAGE_HINT}`;
   return "another object, perhaps a mock. In tests, use provideFakeLocks() of 'nestjs-locked/testing'.";
 }
 

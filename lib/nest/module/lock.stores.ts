@@ -3,11 +3,11 @@ import type { LockBackend } from '../../core/contract/backend.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import type { ConfiguredLockOptions } from '../../core/contract/options.js';
 import type { Locker } from '../../core/locker.js';
-import { DEFAULT_STORE } from './default-store.js';
+import { DEFAULT_BACKEND } from './default-store.js';
 import type { Lockers } from './lock.service.js';
 import type { BackendSource, LockModuleOptions, StoreOptions } from './lock.options.js';
-import { checkStore } from '../lifecycle/store.check.js';
-import { SharedLockers } from './shared-lockers.js';
+import { checkBackend } from '../lifecycle/store.check.js';
+import { LockerRegistry } from './shared-lockers.js';
 
 const OURS = new Set(['backend', 'backends', 'quota', 'shutdown']);
 
@@ -20,10 +20,10 @@ export const LOCKERS = Symbol('nestjs-locked:lockers');
  * @throws LockOptionsError naming the option that is missing, unknown or out of bounds; LockBackendError when a store
  *   cannot work as it is configured
  */
-export async function openStores(
+export async function openLockers(
   options: LockModuleOptions,
   names: readonly string[],
-  shared = new SharedLockers(),
+  shared = new LockerRegistry(),
 ): Promise<Lockers> {
   const lockers = new Map<string, Locker>();
   try {
@@ -31,7 +31,7 @@ export async function openStores(
       const given = { ...lockOptionsOf(options), ...lockOptionsOf(store), quota: store.quota ?? options.quota };
       lockers.set(name, await shared.open({ name, source: store.backend, options: given }, open));
     }
-    await Promise.all([...lockers.values()].map((locker) => checkStore(locker, () => locker.ping())));
+    await Promise.all([...lockers.values()].map((locker) => checkBackend(locker, () => locker.ping())));
     return lockers;
   } catch (error) {
     // Nobody is left who could: their connections would keep the process, and whoever waits for its end.
@@ -48,7 +48,7 @@ function storesOf({ backend, backends }: LockModuleOptions, names: readonly stri
     );
   }
   const stores = new Map<string, StoreOptions>();
-  for (const [name, store] of Object.entries(backends ?? { [DEFAULT_STORE]: backend })) {
+  for (const [name, store] of Object.entries(backends ?? { [DEFAULT_BACKEND]: backend })) {
     if (store !== undefined) stores.set(name, isStoreOptions(store) ? store : { backend: store });
   }
   const missing = names.find((name) => !stores.has(name));

@@ -1,17 +1,17 @@
 import type { ModuleRef } from '@nestjs/core';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { tickOf } from '../../core/recipes/once/current-tick.js';
-import type { Held } from '../invocation/lock.rule.js';
-import { OpenTransactions } from './open-transactions.js';
+import { getTick } from '../../core/recipes/once/current-tick.js';
+import type { LeaseOrSet } from '../invocation/lock.rule.js';
+import { OpenTransactionDetector } from './open-transactions.js';
 
 /** Where the methods with `transaction` get theirs. */
-export interface Transactions {
+export interface TransactionRunner {
   /** Runs `work` in a fenced transaction of the application's data source of that name. */
-  run(dataSource: string, held: Held, work: () => unknown): Promise<unknown>;
+  run(dataSource: string, held: LeaseOrSet, work: () => unknown): Promise<unknown>;
   /** @throws LockOptionsError when the application has no such data source; `user` is the method that names it */
-  check(dataSource: string, user: string): Promise<void>;
+  checkDataSource(dataSource: string, user: string): Promise<void>;
   /** Warns of locks that are taken inside of a transaction; `isJoined` is whether the running work holds them already. */
-  noticeOpen?(user: string, isJoined: () => boolean): void;
+  warnIfInTransaction?(user: string, isJoined: () => boolean): void;
 }
 
 /** What is used of 'nestjs-locked/typeorm', spelled out: nobody's compiler needs TypeORM because of it. */
@@ -20,23 +20,23 @@ interface Fenced {
   findCurrentTransaction(): unknown;
   fencedTransaction(
     dataSource: never,
-    held: Held,
+    held: LeaseOrSet,
     options: { readonly tick?: Date | undefined },
     work: () => Promise<unknown>,
   ): Promise<unknown>;
 }
 
 /** Those of the DataSources that the application provides, as `@nestjs/typeorm` names them. */
-export class DataSourceTransactions implements Transactions {
-  readonly open = new OpenTransactions();
+export class TypeOrmTransactionRunner implements TransactionRunner {
+  readonly detector = new OpenTransactionDetector();
   // TypeORM is loaded when the first method asks for it: most applications have none.
   #fenced: Promise<Fenced> | undefined;
 
   constructor(private readonly moduleRef: ModuleRef) {}
 
-  async run(dataSource: string, held: Held, work: () => unknown): Promise<unknown> {
+  async run(dataSource: string, held: LeaseOrSet, work: () => unknown): Promise<unknown> {
     const fenced = await this.#load();
-    const tick = tickOf(held);
+    const tick = getTick(held);
     const options = tick === undefined ? {} : { tick: new Date(tick) };
     return await fenced.fencedTransaction(
       this.#find(fenced, dataSource, '@Locked'),
@@ -46,12 +46,12 @@ export class DataSourceTransactions implements Transactions {
     );
   }
 
-  async check(dataSource: string, user: string): Promise<void> {
+  async checkDataSource(dataSource: string, user: string): Promise<void> {
     this.#find(await this.#load(), dataSource, user);
   }
 
-  noticeOpen(user: string, isJoined: () => boolean): void {
-    this.open.notice(user, isJoined);
+  warnIfInTransaction(user: string, isJoined: () => boolean): void {
+    this.detector.warnIfInTransaction(user, isJoined);
   }
 
   #load(): Promise<Fenced> {
@@ -60,7 +60,7 @@ export class DataSourceTransactions implements Transactions {
 
   async #loadOnce(): Promise<Fenced> {
     const fenced = await loadFenced();
-    this.open.add(() => fenced.findCurrentTransaction() !== undefined);
+    this.detector.addProbe(() => fenced.findCurrentTransaction() !== undefined);
     return fenced;
   }
 
@@ -81,7 +81,7 @@ export class DataSourceTransactions implements Transactions {
 }
 
 async function loadFenced(): Promise<Fenced> {
-  const { loadTypeOrm, tokenOf } = await import('../../backends/typeorm/load-typeorm.js');
+  const { loadTypeOrm, getDataSourceToken: tokenOf } = await import('../../backends/typeorm/load-typeorm.js');
   const { DataSource } = await loadTypeOrm('transaction', 'typeorm');
   const { fencedTransaction } = await import('../../fencing/typeorm/fenced.transaction.js');
   const { findCurrentTransaction } = await import('../../fencing/typeorm/current-transaction.js');

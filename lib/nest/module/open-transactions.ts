@@ -13,24 +13,24 @@ type Witness = () => boolean;
  * Notices locks that are taken inside of a transaction: they go back before it commits, and the next holder does not see what was
  * written. Only some transactions can be seen from outside, so this is a warning and no rule.
  */
-export class OpenTransactions {
+export class OpenTransactionDetector {
   readonly #witnesses: Witness[] = [];
   readonly #told = new Set<string>();
 
   /** @param candidates whatever the application provides */
-  find(candidates: Iterable<unknown>): void {
+  discover(candidates: Iterable<unknown>): void {
     for (const candidate of new Set(candidates)) {
       const witness = attempt(() => witnessOf(candidate));
-      if (witness) this.add(witness);
+      if (witness) this.addProbe(witness);
     }
   }
 
-  add(witness: Witness): void {
+  addProbe(witness: Witness): void {
     this.#witnesses.push(witness);
   }
 
   /** @param isJoined whether the running work holds the key already: then that lock counts */
-  notice(method: string, isJoined: () => boolean): void {
+  warnIfInTransaction(method: string, isJoined: () => boolean): void {
     if (this.#witnesses.length === 0 || this.#told.has(method)) return;
     if (!this.#witnesses.some((isOpen) => attempt(isOpen)) || isJoined()) return;
     this.#told.add(method);

@@ -25,7 +25,7 @@ interface Opened extends NamedStore {
  * The Lockers of one application. LockModule may be imported by several of its modules: where they say the same they get the
  * same locks, so that a method which calls another one with the same key joins its lease.
  */
-export class SharedLockers {
+export class LockerRegistry {
   readonly #opened: Opened[] = [];
 
   /** All that could be opened. */

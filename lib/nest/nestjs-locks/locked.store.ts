@@ -2,7 +2,7 @@ import { type FactoryProvider, Inject, Injectable } from '@nestjs/common';
 import { LocksStorage } from '@nestjs/locks';
 import { LockOptionsError, LockShutdownError, LockUsageError } from '../../core/contract/errors.js';
 import type { Locker } from '../../core/locker.js';
-import { lockerOf, LockService, replacementBy } from '../module/lock.service.js';
+import { getLocker, LockService, describeReplacement } from '../module/lock.service.js';
 import { type Acquired, MarkLocks } from './mark-locks.js';
 
 /** What is used of `LocksStorage`. */
@@ -61,9 +61,9 @@ export class LockedStore {
 }
 
 function ownLockerOf(locks: LockService): Locker {
-  const locker = lockerOf(locks, locks.name, 'LockedStore');
+  const locker = getLocker(locks, locks.name, 'LockedStore');
   if (locker) return locker;
-  throw new LockUsageError(`LockedStore needs LockService, which was replaced by ${replacementBy(locks)}`);
+  throw new LockUsageError(`LockedStore needs LockService, which was replaced by ${describeReplacement(locks)}`);
 }
 
 function locksOn(locker: Locker): MarkLocks {

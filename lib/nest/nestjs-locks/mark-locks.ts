@@ -1,6 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { parseDuration } from '../../core/contract/duration.js';
-import { storeKeyOf } from '../../core/contract/key.js';
+import { toStoreKey } from '../../core/contract/key.js';
 import type { MarkStore } from '../../core/contract/marks.js';
 
 /** What `@nestjs/locks` is told when it asks for a key. */
@@ -95,9 +95,9 @@ function ownOf(owner: string, last: Grant | undefined, now: number): Grant | und
 /** Neither `@Locked` nor a namespace makes such names. A key that stores do not take as it is gets the name of its digest. */
 function markKeyOf(namespace: string, key: string): string {
   try {
-    return storeKeyOf(namespace, `@nestjs/locks:${key}`);
+    return toStoreKey(namespace, `@nestjs/locks:${key}`);
   } catch {
-    return storeKeyOf(namespace, `@nestjs/locks#${digestOf(key)}`);
+    return toStoreKey(namespace, `@nestjs/locks#${digestOf(key)}`);
   }
 }
 

@@ -1,11 +1,11 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { finished, type Readable } from 'node:stream';
 import { from, Observable, Subject, takeUntil } from 'rxjs';
-import type { Held } from '../invocation/lock.rule.js';
-import { isAsyncGenerator, isObservableResult, isReadLater, streamOf } from './result.kind.js';
+import type { LeaseOrSet } from '../invocation/lock.rule.js';
+import { isAsyncGenerator, isObservableResult, isStreamedByNest, getStream } from './result.kind.js';
 
 /** Does `work` under the lock; settles with its result when the lock is given back. */
-export type UnderLock = (work: (held: Held) => unknown, signal?: AbortSignal) => Promise<unknown>;
+export type RunUnderLock = (work: (held: LeaseOrSet) => unknown, signal?: AbortSignal) => Promise<unknown>;
 
 /** What may end the lock on a result that is read later. */
 interface Reading {
@@ -19,12 +19,12 @@ interface Reading {
  * For methods that return a Promise. A stream is handed out at once and keeps the lock until it has ended, and an
  * Observable takes the lock again for each subscription.
  */
-export function untilSettled(underLock: UnderLock, work: () => unknown, reading: Reading): Promise<unknown> {
+export function lockPromise(underLock: RunUnderLock, work: () => unknown, reading: Reading): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const whole = underLock((held) =>
       // No `async`: each promise has its price, and this is on the way of every call.
       Promise.resolve(work()).then((result) => {
-        if (isObservableResult(result)) return whileSubscribed(underLock, () => result, reading);
+        if (isObservableResult(result)) return lockObservable(underLock, () => result, reading);
         const read = untilRead(result, held, reading);
         if (!read) return result;
         resolve(isAsyncGenerator(result) ? withContext(result) : result);
@@ -46,8 +46,8 @@ interface Subscription extends Reading {
  * For methods that return an Observable: each subscription takes the lock, and keeps it until completion, error or
  * unsubscription.
  */
-export function whileSubscribed(
-  underLock: UnderLock,
+export function lockObservable(
+  underLock: RunUnderLock,
   source: () => unknown,
   { stopsWhenLost, client, mayBeWork = false }: Subscription,
 ): Observable<unknown> {
@@ -56,7 +56,7 @@ export function whileSubscribed(
     subscriber.add(() => {
       left.abort(new Error('The subscriber has left.'));
     });
-    const work = (held: Held) =>
+    const work = (held: LeaseOrSet) =>
       new Promise((resolve, reject) => {
         const readings: Promise<void>[] = [];
         const stop = new Subject<void>();
@@ -94,7 +94,7 @@ export function whileSubscribed(
           next(value) {
             isWork = false;
             if (subscriber.closed) {
-              streamOf(value)?.destroy();
+              getStream(value)?.destroy();
               stopSource();
               done();
               return;
@@ -133,11 +133,11 @@ export function whileSubscribed(
 }
 
 /** Settles when nobody reads the result any more. `undefined`: it is complete already. */
-function untilRead(result: unknown, held: Held, { stopsWhenLost, client }: Reading): Promise<void> | undefined {
-  const stream = streamOf(result);
+function untilRead(result: unknown, held: LeaseOrSet, { stopsWhenLost, client }: Reading): Promise<void> | undefined {
+  const stream = getStream(result);
   if (stream) return ended(stream, stopsWhenLost ? held.signal : undefined, client);
   // Nobody but NestJS is known to read these, and it reads no more when the response is closed.
-  if (!client || held.signal.aborted || !isReadLater(result)) return undefined;
+  if (!client || held.signal.aborted || !isStreamedByNest(result)) return undefined;
   const inside = AsyncLocalStorage.snapshot();
   return new Promise((resolve) => {
     const end = (): void => {

@@ -10,7 +10,7 @@ export function isObservableResult(result: unknown): result is Observable<unknow
 }
 
 /** The stream that a result is, or has. */
-export function streamOf(result: unknown): Readable | undefined {
+export function getStream(result: unknown): Readable | undefined {
   if (result instanceof StreamableFile) return result.getStream();
   const stream = result as Partial<Readable> | null | undefined;
   if (typeof stream !== 'object' || stream === null) return undefined;
@@ -19,7 +19,7 @@ export function streamOf(result: unknown): Readable | undefined {
 }
 
 /** Whether NestJS reads it when its handler has returned it: an async iterable, or a Response of the web. */
-export function isReadLater(result: unknown): boolean {
+export function isStreamedByNest(result: unknown): boolean {
   if (typeof result !== 'object' || result === null || isAutoMock(result)) return false;
   const { [Symbol.asyncIterator]: iterate, then } = result as Partial<AsyncIterable<unknown> & Promise<unknown>>;
   if (Object.prototype.toString.call(result) === '[object Response]') return true;

@@ -26,7 +26,7 @@ export interface CronZone {
  *
  * @throws LockOptionsError for an expression that cannot be read
  */
-export function cronSchedule(expression: string, { timeZone, utcOffset }: CronZone): Schedule {
+export function createCronSchedule(expression: string, { timeZone, utcOffset }: CronZone): Schedule {
   const pattern = expression.trim().toLowerCase();
   const cron = parse(
     NICKNAMES[pattern] ?? pattern.replaceAll(/\s+/g, ' ').replace(EVERY_DAY, '$1 *$2').replace(EVERY_WEEKDAY, '$1 *'),

@@ -1,6 +1,6 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { every, type Schedule } from '../../core/recipes/once/schedule.js';
-import { type CronZone, cronSchedule } from './cron.schedule.js';
+import { type CronZone, createCronSchedule } from './cron.schedule.js';
 
 /** Metadata of `@nestjs/schedule`, by its name: the package may not be installed. */
 const CRON = 'SCHEDULE_CRON_OPTIONS';
@@ -27,13 +27,13 @@ interface CronOptions extends CronZone {
  *
  * @throws LockOptionsError for an expression that cannot be read
  */
-export function scheduleOf(method: object): MethodSchedule | undefined {
+export function getMethodSchedule(method: object): MethodSchedule | undefined {
   const interval = Reflect.getMetadata(INTERVAL, method) as { readonly timeout: number } | undefined;
   if (interval) return { kind: 'intervals', schedule: every(interval.timeout), isDisabled: false };
   const cron = Reflect.getMetadata(CRON, method) as CronOptions | undefined;
   if (!cron) return undefined;
   const { cronTime, disabled = false } = cron;
-  const schedule = typeof cronTime === 'string' ? cronSchedule(cronTime, cron) : at(Number(cronTime.valueOf()));
+  const schedule = typeof cronTime === 'string' ? createCronSchedule(cronTime, cron) : at(Number(cronTime.valueOf()));
   return { kind: 'cronJobs', schedule, isDisabled: disabled };
 }
 
@@ -49,9 +49,9 @@ function at(instant: number): Schedule {
 const RUNS = 100;
 
 /** The shortest pause between two runs of a scheduled method, in ms; `undefined` where it has none. */
-export function shortestPause(method: object): number | undefined {
+export function getShortestInterval(method: object): number | undefined {
   try {
-    return pauseOf(scheduleOf(method)?.schedule);
+    return pauseOf(getMethodSchedule(method)?.schedule);
   } catch (error) {
     // What its own timers cannot read either, they tell.
     if (error instanceof LockOptionsError) return undefined;

@@ -1,5 +1,5 @@
 /** Keys that some store, collation, encoding or language takes for another key, or for no key at all. */
-export const HOSTILE_KEYS: readonly string[] = [
+export const EDGE_CASE_KEYS: readonly string[] = [
   // Letters a collation may fold: case, accents, width, ligatures, composed or not.
   ...[
     'order',

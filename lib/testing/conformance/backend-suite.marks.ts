@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type MarkStore, MAX_MARK_LENGTH } from '../../core/contract/marks.js';
-import { HOSTILE_KEYS } from './backend-suite.keys.js';
-import { ROUNDING_MS, type Rules, type Scene } from './backend-suite.scene.js';
+import { EDGE_CASE_KEYS } from './backend-suite.keys.js';
+import { ROUNDING_MS, type Rules, type RuleContext } from './backend-suite.scene.js';
 
-type Check = (scene: Scene, one: MarkStore, two: MarkStore) => Promise<void>;
+type Check = (scene: RuleContext, one: MarkStore, two: MarkStore) => Promise<void>;
 
 /** Only of a store that has marks. */
 function ofMarks(check: Check): Rules[string] {
   return async (scene) => {
-    const { one, two } = scene;
+    const { clientA: one, clientB: two } = scene;
     if (one.marks && two.marks) await check(scene, one.marks, two.marks);
   };
 }
@@ -69,12 +69,12 @@ export const markRules: Rules = {
 
   'a lock and the mark of its key do not touch each other': ofMarks(async (scene, one, two) => {
     const { key } = scene;
-    const hold = await scene.granted(scene.one);
+    const hold = await scene.expectGrant(scene.clientA);
     assert.equal(await two.replace(key, undefined, 'a'), true);
-    await scene.refused(scene.two);
+    await scene.expectBusy(scene.clientB);
     assert.equal(await hold.release({ used: 1 }), true);
     assert.equal((await two.read(key)).text, 'a');
-    await (await scene.granted(scene.two)).release({ used: 1 });
+    await (await scene.expectGrant(scene.clientB)).release({ used: 1 });
     assert.equal(await one.replace(key, 'a', 'b'), true);
   }),
 
@@ -93,11 +93,11 @@ export const markRules: Rules = {
   }),
 
   'keeps the marks of hostile keys apart': ofMarks(async (_scene, one, two) => {
-    for (const [i, key] of HOSTILE_KEYS.entries()) assert.equal(await one.replace(key, undefined, String(i)), true);
-    for (const [i, key] of HOSTILE_KEYS.entries()) assert.equal((await two.read(key)).text, String(i));
+    for (const [i, key] of EDGE_CASE_KEYS.entries()) assert.equal(await one.replace(key, undefined, String(i)), true);
+    for (const [i, key] of EDGE_CASE_KEYS.entries()) assert.equal((await two.read(key)).text, String(i));
   }),
 
-  'marks outlive the connection': ofMarks(async ({ key, one: client }, one, two) => {
+  'marks outlive the connection': ofMarks(async ({ key, clientA: client }, one, two) => {
     assert.equal(await one.replace(key, undefined, 'a'), true);
     await client.close?.();
     assert.equal((await one.read(key)).text, 'a');

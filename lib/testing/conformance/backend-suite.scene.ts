@@ -6,12 +6,12 @@ import { LockBackendError } from '../../core/contract/errors.js';
 import type { BackendFixture } from './backend-suite.fixture.js';
 
 /** Name of a rule → what shows that it is kept. */
-export type Rules = Readonly<Record<string, (scene: Scene) => Promise<void>>>;
+export type Rules = Readonly<Record<string, (scene: RuleContext) => Promise<void>>>;
 
 type Wish = Partial<AcquireRequest>;
 
 /** Outlasts every test. */
-export const LONG_MS = 60_000;
+export const LONG_LEASE_MS = 60_000;
 
 /** Bound on everything that ought to happen soon. */
 const SOON_MS = 2_000;
@@ -22,37 +22,37 @@ const CONNECT_TRIES = 3;
 export const ROUNDING_MS = 5;
 
 /** One test's stage: two clients of one store and a key nobody else uses. */
-export class Scene {
-  readonly one: LockBackend;
-  readonly two: LockBackend;
+export class RuleContext {
+  readonly clientA: LockBackend;
+  readonly clientB: LockBackend;
   readonly key = `suite:${randomUUID()}`;
   readonly leaseMs: number;
   readonly #silenced = new Set<() => Promise<void>>();
   readonly #over = new AbortController();
 
   constructor(readonly fixture: BackendFixture) {
-    this.one = fixture.open();
-    this.two = fixture.open();
+    this.clientA = fixture.open();
+    this.clientB = fixture.open();
     this.leaseMs = fixture.leaseMs ?? 300;
   }
 
   /** Aborts when the test ends, also when it fails: whoever still waits gives up then. */
-  get over(): AbortSignal {
+  get endSignal(): AbortSignal {
     return this.#over.signal;
   }
 
   /** So that no test counts the time in which a client connects. */
   async connect(): Promise<void> {
-    for (const client of [this.one, this.two]) await reached(client);
+    for (const client of [this.clientA, this.clientB]) await reached(client);
   }
 
   /** One attempt, with a new owner unless told; on stores that queue too. */
-  ask(client: LockBackend, wish: Wish = {}): Promise<Hold | Busy> {
+  acquire(client: LockBackend, wish: Wish = {}): Promise<Hold | Busy> {
     const { signal } = new AbortController();
     const usual = {
       key: this.key,
       owner: randomUUID(),
-      leaseMs: LONG_MS,
+      leaseMs: LONG_LEASE_MS,
       turns: 1,
       mode: 'exclusive' as const,
       mayWait: false,
@@ -61,24 +61,24 @@ export class Scene {
     return client.acquire({ ...usual, ...wish });
   }
 
-  async granted(client: LockBackend, wish?: Wish): Promise<Hold> {
-    const answer = await this.ask(client, wish);
+  async expectGrant(client: LockBackend, wish?: Wish): Promise<Hold> {
+    const answer = await this.acquire(client, wish);
     if (isBusy(answer)) assert.fail('the store answers busy though the key is free');
     return answer;
   }
 
-  async refused(client: LockBackend, wish?: Wish): Promise<Busy> {
-    const answer = await this.ask(client, wish);
+  async expectBusy(client: LockBackend, wish?: Wish): Promise<Busy> {
+    const answer = await this.acquire(client, wish);
     if (!isBusy(answer)) assert.fail('the store grants the key though it is taken');
     return answer;
   }
 
   /** Asks again and again until the key is granted; `at` is monotonic time just after. */
-  async grantedAtLast(client: LockBackend, endsInMs = this.leaseMs): Promise<{ hold: Hold; at: number }> {
+  async pollUntilGranted(client: LockBackend, endsInMs = this.leaseMs): Promise<{ hold: Hold; at: number }> {
     const boundMs = endsInMs + SOON_MS;
     const until = performance.now() + boundMs;
     do {
-      const answer = await this.ask(client);
+      const answer = await this.acquire(client);
       if (!isBusy(answer)) return { hold: answer, at: performance.now() };
       await sleep(3);
     } while (performance.now() < until);
@@ -86,8 +86,8 @@ export class Scene {
   }
 
   /** A hold that nobody renewed: its lease is over when this returns, and nobody has looked at the key since. */
-  async expired(client: LockBackend, wish?: Wish): Promise<Hold> {
-    const hold = await this.granted(client, { leaseMs: this.leaseMs, ...wish });
+  async createExpiredHold(client: LockBackend, wish?: Wish): Promise<Hold> {
+    const hold = await this.expectGrant(client, { leaseMs: this.leaseMs, ...wish });
     const heal = this.silence(client);
     await sleep(this.leaseMs + 2 * ROUNDING_MS);
     await heal();
@@ -106,14 +106,14 @@ export class Scene {
   async close(): Promise<void> {
     this.#over.abort();
     for (const heal of this.#silenced) await heal();
-    await this.one.close?.();
-    await this.two.close?.();
+    await this.clientA.close?.();
+    await this.clientB.close?.();
     await this.fixture.close();
   }
 }
 
 /** Awaits what ought to happen soon. */
-export async function soon<T>(what: string, promise: Promise<T>): Promise<T> {
+export async function expectSoon<T>(what: string, promise: Promise<T>): Promise<T> {
   const done = new AbortController();
   const late = sleep(SOON_MS, undefined, { signal: done.signal }).then(
     () => assert.fail(`${what}: not within ${String(SOON_MS)} ms`),
@@ -139,7 +139,7 @@ async function reached(client: LockBackend): Promise<void> {
 }
 
 /** Stands for a process that is stopped while an answer is under way. */
-export function block(ms: number): void {
+export function blockEventLoop(ms: number): void {
   for (const until = performance.now() + ms; performance.now() < until;);
 }
 

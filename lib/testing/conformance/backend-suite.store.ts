@@ -1,51 +1,51 @@
 import assert from 'node:assert/strict';
 import type { Hold } from '../../core/contract/backend.js';
-import { HOSTILE_KEYS } from './backend-suite.keys.js';
-import { type Rules, type Scene, soon } from './backend-suite.scene.js';
+import { EDGE_CASE_KEYS } from './backend-suite.keys.js';
+import { type Rules, type RuleContext, expectSoon } from './backend-suite.scene.js';
 
-export const storeRules: Rules = {
+export const generalRules: Rules = {
   'answers a ping': async (scene) => {
-    await scene.one.ping();
-    await scene.two.ping();
+    await scene.clientA.ping();
+    await scene.clientB.ping();
   },
 
   'works again after it was closed, and again closed': async (scene) => {
-    const hold = await scene.granted(scene.one);
+    const hold = await scene.expectGrant(scene.clientA);
     await hold.release({ used: 1 });
-    await scene.one.close?.();
-    await scene.one.close?.();
-    await scene.one.ping();
-    await scene.granted(scene.one);
-    await scene.refused(scene.two);
+    await scene.clientA.close?.();
+    await scene.clientA.close?.();
+    await scene.clientA.ping();
+    await scene.expectGrant(scene.clientA);
+    await scene.expectBusy(scene.clientB);
   },
 
   'a client that closes leaves the others at work': async (scene) => {
-    const hold = await scene.granted(scene.two);
-    await scene.one.ping();
-    await scene.one.close?.();
+    const hold = await scene.expectGrant(scene.clientB);
+    await scene.clientA.ping();
+    await scene.clientA.close?.();
     if (hold.renew !== undefined) assert.notEqual(await hold.renew(10_000), false);
     assert.equal(await hold.release({ used: 1 }), true);
   },
 
   'keeps hostile keys apart': async (scene) => {
     const holds = new Map<string, Hold>();
-    for (const key of HOSTILE_KEYS) {
-      holds.set(key, await scene.granted(scene.one, { key }));
+    for (const key of EDGE_CASE_KEYS) {
+      holds.set(key, await scene.expectGrant(scene.clientA, { key }));
     }
-    for (const key of HOSTILE_KEYS) await scene.refused(scene.two, { key });
+    for (const key of EDGE_CASE_KEYS) await scene.expectBusy(scene.clientB, { key });
     for (const hold of holds.values()) assert.equal(await hold.release({ used: 1 }), true);
-    for (const key of HOSTILE_KEYS) {
-      const hold = await scene.granted(scene.two, { key });
+    for (const key of EDGE_CASE_KEYS) {
+      const hold = await scene.expectGrant(scene.clientB, { key });
       await hold.release({ used: 1 });
     }
   },
 
   'wakes for hostile keys': async (scene) => {
-    for (const key of HOSTILE_KEYS) {
-      const hold = await scene.granted(scene.one, { key });
-      const woken = scene.two.freed?.(key, new AbortController().signal);
+    for (const key of EDGE_CASE_KEYS) {
+      const hold = await scene.expectGrant(scene.clientA, { key });
+      const woken = scene.clientB.freed?.(key, new AbortController().signal);
       await hold.release({ used: 1 });
-      if (woken !== undefined) await soon(`waking for ${JSON.stringify(key)}`, woken);
+      if (woken !== undefined) await expectSoon(`waking for ${JSON.stringify(key)}`, woken);
     }
   },
 
@@ -56,9 +56,9 @@ export const storeRules: Rules = {
   },
 };
 
-function cycles(scene: Scene, batch: number): Promise<unknown>[] {
+function cycles(scene: RuleContext, batch: number): Promise<unknown>[] {
   return Array.from({ length: 10 }, async (_, i) => {
-    const hold = await scene.granted(i % 2 === 0 ? scene.one : scene.two, {
+    const hold = await scene.expectGrant(i % 2 === 0 ? scene.clientA : scene.clientB, {
       key: `${scene.key}:${String(batch)}:${String(i)}`,
     });
     assert.equal(await hold.release({ used: 1 }), true);

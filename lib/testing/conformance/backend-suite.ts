@@ -3,12 +3,12 @@ import { freedRules } from './backend-suite.freed.js';
 import { grantRules } from './backend-suite.grants.js';
 import { leaseRules } from './backend-suite.leases.js';
 import { markRules } from './backend-suite.marks.js';
-import { placeRules } from './backend-suite.places.js';
+import { queueEntryRules } from './backend-suite.places.js';
 import { queueRules } from './backend-suite.queue.js';
 import { releaseRules } from './backend-suite.releases.js';
-import { type Rules, Scene } from './backend-suite.scene.js';
+import { type Rules, RuleContext } from './backend-suite.scene.js';
 import { sharedRules } from './backend-suite.shared.js';
-import { storeRules } from './backend-suite.store.js';
+import { generalRules } from './backend-suite.store.js';
 import { tokenRules } from './backend-suite.tokens.js';
 
 /** `describe` and `it` of jest, vitest or node:test. */
@@ -28,10 +28,10 @@ const SUBJECTS: Readonly<Record<string, Rules>> = {
   releases: releaseRules,
   freed: freedRules,
   queue: queueRules,
-  places: placeRules,
+  places: queueEntryRules,
   shared: sharedRules,
   marks: markRules,
-  store: storeRules,
+  store: generalRules,
 };
 
 /**
@@ -51,7 +51,7 @@ export function describeLockBackend(
       runner.describe(subject, () => {
         for (const [rule, check] of Object.entries(rules)) {
           runner.it(rule, async () => {
-            const scene = new Scene(await make());
+            const scene = new RuleContext(await make());
             try {
               await scene.connect();
               await check(scene);

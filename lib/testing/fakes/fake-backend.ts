@@ -13,7 +13,7 @@ import { MemoryBackend } from '../../backends/memory/index.js';
 /** What a test says about keys. */
 export interface FakeKeys {
   /** In the order in which they were taken. */
-  readonly taken: string[];
+  readonly acquired: string[];
   readonly busy: Set<string>;
 }
 
@@ -54,7 +54,7 @@ export class FakeBackend implements LockBackend {
     }
     const answer = await this.#memory.acquire(request);
     if (isBusy(answer)) return answer;
-    this.keys.taken.push(key);
+    this.keys.acquired.push(key);
     const held: Held = { key, owner };
     this.#holds.add(held);
     return {

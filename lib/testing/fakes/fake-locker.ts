@@ -1,10 +1,10 @@
 import { LockBusyError, LockTimeoutError } from '../../core/contract/errors.js';
-import { storeKeyOf } from '../../core/contract/key.js';
+import { toStoreKey } from '../../core/contract/key.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { Locker } from '../../core/locker.js';
 import type { CallOptions, Settings, Taken } from '../../core/contract/options.js';
-import { answerBusy } from '../../core/after-work.js';
+import { handleBusy } from '../../core/after-work.js';
 import type { FakeBackend, FakeKeys } from './fake-backend.js';
 
 type Keys = string | readonly string[];
@@ -23,7 +23,7 @@ export class FakeLocker extends Locker {
   }
 
   override run(keys: Keys, settings: Settings, work: (held: Lease | LeaseSet) => unknown): Promise<unknown> {
-    const outlasted = (error: Taken): Promise<unknown> => answerBusy(this.#asToldTo(settings, error), settings);
+    const outlasted = (error: Taken): Promise<unknown> => handleBusy(this.#asToldTo(settings, error), settings);
     return super.run(keys, { ...this.#impatient(keys, settings), onBusy: outlasted }, (held) => {
       this.#lose(held);
       return work(held);
@@ -60,7 +60,7 @@ export class FakeLocker extends Locker {
   }
 
   #impatient(keys: Keys, settings: Settings): Settings {
-    const busy = [keys].flat().some((key) => this.keys.busy.has(storeKeyOf(settings.namespace, key)));
+    const busy = [keys].flat().some((key) => this.keys.busy.has(toStoreKey(settings.namespace, key)));
     return busy ? { ...settings, waitMs: 0 } : settings;
   }
 

@@ -1,16 +1,16 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Provider } from '@nestjs/common';
 import { LockUsageError } from '../../core/contract/errors.js';
-import { bind } from '../../nest/invocation/lock.binding.js';
+import { bindLockService } from '../../nest/invocation/lock.binding.js';
 import { getLocksToken } from '../../nest/module/inject-locks.decorator.js';
-import { DEFAULT_STORE } from '../../nest/module/default-store.js';
+import { DEFAULT_BACKEND } from '../../nest/module/default-store.js';
 import { LockService } from '../../nest/module/lock.service.js';
-import type { Transactions } from '../../nest/module/lock.transactions.js';
+import type { TransactionRunner } from '../../nest/module/lock.transactions.js';
 import { FakeBackend } from './fake-backend.js';
 import { FakeLocker } from './fake-locker.js';
 
 /** Methods with `transaction` run as they are: what their `currentTransaction()` is, `insideTransaction()` says. */
-class NoTransactions implements Transactions {
+class NoTransactions implements TransactionRunner {
   /** Names of the data sources whose transactions would be open here. */
   readonly #open = new AsyncLocalStorage<readonly string[]>();
 
@@ -24,7 +24,7 @@ class NoTransactions implements Transactions {
     return await this.#open.run([...open, dataSource], async () => await work());
   }
 
-  check(): Promise<void> {
+  checkDataSource(): Promise<void> {
     return Promise.resolve();
   }
 }
@@ -39,7 +39,7 @@ export class FakeLocks {
   /** For services that are made by hand. */
   readonly locks: LockService;
   readonly #keys = {
-    taken: [] as string[],
+    acquired: [] as string[],
     busy: new Set<string>(),
     /** Those of the busy ones that outlast every wait. */
     outlasting: new Set<string>(),
@@ -49,17 +49,17 @@ export class FakeLocks {
 
   /** @param stores names of the stores besides the default one */
   constructor(...stores: string[]) {
-    const names = [DEFAULT_STORE, ...stores];
+    const names = [DEFAULT_BACKEND, ...stores];
     const backends = names.map((name) => [name, new FakeBackend(this.#keys)] as const);
     const lockers = new Map(backends.map(([name, backend]) => [name, new FakeLocker(name, backend, this.#keys)]));
     this.#backends = backends.map(([, backend]) => backend);
-    this.locks = new LockService(lockers, DEFAULT_STORE, new NoTransactions());
+    this.locks = new LockService(lockers, DEFAULT_BACKEND, new NoTransactions());
     this.providers = names.map((name) => ({ provide: getLocksToken(name), useValue: this.locks.on(name) }));
   }
 
   /** Keys that were taken so far, in their order. */
   get keys(): readonly string[] {
-    return [...this.#keys.taken];
+    return [...this.#keys.acquired];
   }
 
   /** Somebody else holds the key from now on: callers get LockBusyError, or what `onBusy` says, and do not wait. */
@@ -102,6 +102,6 @@ export function provideFakeLocks(...stores: string[]): FakeLocks {
  * @param locks defaults to a new {@link FakeLocks}
  */
 export function bindLocks<T extends object>(instance: T, locks: FakeLocks | LockService = new FakeLocks()): T {
-  bind(instance, locks instanceof FakeLocks ? locks.locks : locks);
+  bindLockService(instance, locks instanceof FakeLocks ? locks.locks : locks);
   return instance;
 }

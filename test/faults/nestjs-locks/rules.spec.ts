@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MarkLocks } from '../../../lib/nest/nestjs-locks/mark-locks.js';
-import { HOSTILE_KEYS } from '../../../lib/testing/conformance/backend-suite.keys.js';
+import { EDGE_CASE_KEYS } from '../../../lib/testing/conformance/backend-suite.keys.js';
 import { MARKED_STORES, type MarkedStore } from '../../support/clients/marked-stores.js';
 
 const CALLERS = 32;
@@ -167,7 +167,7 @@ describe.each(MARKED_STORES)('the rules of a store of @nestjs/locks, on $name', 
       ...['', '\0', '\n', 'a\0', 'a\n', 'a\r\n', 'a\t', 'a\u007f', 'a\u0085', '\ud800', '\udfff', '\ufffd'],
       ...['é', 'e\u0301', 'a', 'a ', ' a', `${base}a`, `${base}b`, base, '\u{1f4a9}'.repeat(250)],
     ];
-    const all = [...new Set([...HOSTILE_KEYS, ...odd])];
+    const all = [...new Set([...EDGE_CASE_KEYS, ...odd])];
     const tokens = await Promise.all(all.map((each, i) => one.acquire(each, `owner ${String(i)}`, LONG)));
     expect(all.filter((_, i) => !tokens[i]?.acquired)).toEqual([]);
     const released = await Promise.all(all.map((each, i) => two.release(each, `owner ${String(i)}`)));

@@ -1,4 +1,4 @@
-import { LONGEST_ALIVE_MS } from '../../../lib/backends/redis/lua/lock.script.js';
+import { MAX_WAITER_TTL_MS } from '../../../lib/backends/redis/lua/lock.script.js';
 import type { RedisLockOptions } from '../../../lib/backends/redis/index.js';
 import { RedisStage } from '../../support/stages/redis.stage.js';
 
@@ -34,7 +34,7 @@ describe('redis: the clock of the server is set back', () => {
 
   it('while a dead process is first in the queue: it is waited for as long as any other', async () => {
     const holder = await stage.locker().acquire('order', OPTIONS);
-    const waiting = stage.locker().acquire('order', { ...OPTIONS, wait: 2 * LONGEST_ALIVE_MS });
+    const waiting = stage.locker().acquire('order', { ...OPTIONS, wait: 2 * MAX_WAITER_TTL_MS });
     await stage.untilQueued('order', 1);
     await stage.admin.hset(WAITERS, 'dead', `${String((await serverMs()) + HOUR)}.64.nestjs-locked:wake:gone`);
     await stage.admin.zadd('nestjs-locked:queue{lock:order}', 1, 'dead');
@@ -42,7 +42,7 @@ describe('redis: the clock of the server is set back', () => {
     expect(await stage.admin.get('lock:order')).toMatch(/\.dead$/);
     const leftMs = await stage.admin.pttl('lock:order');
     expect(leftMs).toBeGreaterThan(0);
-    expect(leftMs).toBeLessThanOrEqual(LONGEST_ALIVE_MS);
+    expect(leftMs).toBeLessThanOrEqual(MAX_WAITER_TTL_MS);
     await stage.admin.pexpire('lock:order', 1);
     const next = await waiting;
     expect(await next.release()).toEqual({ released: true });

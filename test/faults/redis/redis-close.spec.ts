@@ -85,8 +85,8 @@ describe('redis: close() of what nobody answers', () => {
     };
     await stage.locker().acquire('order');
     const backend = new RedisBackend({
-      ...{ source: { isCluster: false, make }, nameOf: (key) => `lock:${key}` },
-      ...{ queues: true, gapMs: 0, minReplicas: 0, strict: false, onWarning: () => undefined },
+      ...{ source: { isCluster: false, create: make }, toLockName: (key) => `lock:${key}` },
+      ...{ usesQueue: true, gapMs: 0, minReplicas: 0, strict: false, onWarning: () => undefined },
     });
     const waiting = backend.acquire(request({ key: 'order', mayWait: true }));
     // The holder of the key hears, too.

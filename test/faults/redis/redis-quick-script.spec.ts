@@ -1,6 +1,6 @@
 import { Redis } from 'ioredis';
 import { SOURCE } from '../../../lib/backends/redis/lua/lock.script.js';
-import { QUICK_SOURCE } from '../../../lib/backends/redis/lua/quick.script.js';
+import { FAST_PATH_SOURCE } from '../../../lib/backends/redis/lua/quick.script.js';
 import { seeded } from '../../support/random.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { rounds, SEED } from '../../support/rounds.js';
@@ -31,7 +31,7 @@ describe('the quick beginning of the script', () => {
   });
 
   it('does what the rest of it would do', async () => {
-    const sources = [SOURCE, SOURCE.replace(QUICK_SOURCE, '')];
+    const sources = [SOURCE, SOURCE.replace(FAST_PATH_SOURCE, '')];
     expect(sources[1]!.length).toBeLessThan(SOURCE.length - 1_000);
     const random = seeded(SEED);
     const one = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)]!;

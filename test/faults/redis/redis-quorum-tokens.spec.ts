@@ -1,5 +1,5 @@
 import { Redis } from 'ioredis';
-import { keyNames } from '../../../lib/backends/redis/protocol/key-names.js';
+import { createKeyNames } from '../../../lib/backends/redis/protocol/key-names.js';
 import { LockOperations } from '../../../lib/backends/redis/protocol/lock.operations.js';
 import { QuorumStage } from '../../support/stages/quorum-stage.js';
 
@@ -61,8 +61,8 @@ describe('tokens of a quorum, over changing majorities', () => {
 
   it('are not forced on a server that has meanwhile granted the key to somebody else', async () => {
     const client = new Redis(stage.server(1).url);
-    const operations = new LockOperations(() => client, { isCluster: false, gapMs: 0, address: () => '' });
-    const names = keyNames(stage.key, `lock:${stage.key}`);
+    const operations = new LockOperations(() => client, { isCluster: false, gapMs: 0, wakeAddress: () => '' });
+    const names = createKeyNames(stage.key, `lock:${stage.key}`);
     const { signal } = new AbortController();
     const request = { key: stage.key, leaseMs: 10_000, turns: 1, mode: 'exclusive' as const, mayWait: false, signal };
     const answer = await operations.acquire(names, { ...request, owner: 'present' }, 0);

@@ -201,8 +201,8 @@ describe('a server or a network that is a little different', () => {
     const url = new URL(proxy.url);
     const client = new Cluster([{ host: url.hostname, port: Number(url.port) }], { redisOptions: LOCKER });
     let live = 0;
-    const listener = { onLook: () => undefined, onRefused: () => undefined };
-    const channel = new WakeChannel(client, { ...listener, onLive: () => live++ }, () => Promise.resolve(0));
+    const listener = { onWake: () => undefined, onSubscribeDenied: () => undefined };
+    const channel = new WakeChannel(client, { ...listener, onSubscribed: () => live++ }, () => Promise.resolve(0));
     await askUntil('it listens', () => Promise.resolve(live === 1));
     // Everything else arrives: only what is said of channels gets lost.
     const lost = new Promise<void>((resolve) => {

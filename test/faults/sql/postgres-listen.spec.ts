@@ -225,15 +225,15 @@ describe('postgres: waking waiters', () => {
       const channel = new WakeChannel({
         channel: 'nestjs_locked',
         // Its types do not know of unref().
-        connect: () => new Client(bouncer.url) as unknown as PgClient,
-        tell: async (payload) => {
-          hearing.push(listener.hears);
+        createClient: () => new Client(bouncer.url) as unknown as PgClient,
+        notify: async (payload) => {
+          hearing.push(listener.isListening);
           await teller.query('SELECT pg_notify($1, $2)', ['nestjs_locked', payload]);
         },
       });
       const listener = channel.listen('order', () => undefined);
       await askUntil('it has put itself to the test twice', () => Promise.resolve(hearing.length > 1), 5_000);
-      expect([...hearing, listener.hears]).toEqual([false, false, false]);
+      expect([...hearing, listener.isListening]).toEqual([false, false, false]);
       channel.close();
       await teller.end();
     });

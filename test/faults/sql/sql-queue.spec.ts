@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { GRANT_MS } from '../../../lib/backends/sql/table/lock-row.js';
+import { PROVISIONAL_GRANT_MS } from '../../../lib/backends/sql/table/lock-row.js';
 import { type Lease, LockError, type Locker } from '../../../lib/core/index.js';
 import { connected } from '../../support/clients/connected.js';
 import { latency } from '../../support/proxy/toxics.js';
@@ -66,8 +66,8 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
     await lease.release();
     const released = performance.now();
     const next = await waiting;
-    expect(performance.now() - released).toBeGreaterThan(GRANT_MS / 2);
-    expect(performance.now() - released).toBeLessThan(4 * GRANT_MS);
+    expect(performance.now() - released).toBeGreaterThan(PROVISIONAL_GRANT_MS / 2);
+    expect(performance.now() - released).toBeLessThan(4 * PROVISIONAL_GRANT_MS);
     await next.release();
   });
 
@@ -129,7 +129,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
       expect(await stage.names('join')).toHaveLength(names);
     }
     expect({ ...(await stage.row('join')), owner: before['owner'] }).toEqual(before);
-    await table.leave?.('join', 'waiter');
+    await table.dequeue?.('join', 'waiter');
     await table.close();
     await lease.release();
   });

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isGrant, type LockTable } from '../../../lib/backends/sql/table/lock-table.js';
-import { firstSharer, Sharers } from '../../../lib/backends/sql/shared-locks/sharers.js';
+import { encodeFirstHolder, SharedHolderList } from '../../../lib/backends/sql/shared-locks/sharers.js';
 import { type AcquireRequest, isBusy, type LockBackend, Locker } from '../../../lib/core/index.js';
 import { askUntil } from '../../support/timing/ask-until.js';
 import { COUNTER, countAndRead, READER } from '../../support/processes/count-together.js';
@@ -34,14 +34,14 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
   });
 
   it('has room for 1,000 permits, and for no more', async () => {
-    const first = await table.share(key, firstSharer(randomUUID(), 1_000), 1, LEASE_MS, false);
+    const first = await table.acquireShared(key, encodeFirstHolder(randomUUID(), 1_000), 1, LEASE_MS, false);
     expect(first && isGrant(first)).toBe(true);
-    const seen = await table.survey(key, 'seeker');
+    const seen = await table.readSnapshot(key, 'seeker');
     if (!seen) throw new Error('nothing stands there');
-    let all = Sharers.of(seen);
-    for (let i = 2; i < 1_000; i++) all = all.joined(randomUUID(), 1_000, LEASE_MS);
-    const next = { ...all.holders, turns: 1, isLasting: true, isTold: false };
-    expect(await table.swap(key, seen, next, 'seeker')).toBe(true);
+    let all = SharedHolderList.fromRow(seen);
+    for (let i = 2; i < 1_000; i++) all = all.withHolder(randomUUID(), 1_000, LEASE_MS);
+    const next = { ...all.columns, turns: 1, isDurable: true, isTold: false };
+    expect(await table.swapHolders(key, seen, next, 'seeker')).toBe(true);
 
     const wish = { key, ...SHARED, permits: 1_000 };
     const last = await granted(one!, wish);
@@ -94,15 +94,15 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
   });
 
   it('is changed only as it was seen, also when the same one has it again', async () => {
-    const owner = firstSharer(randomUUID(), undefined);
-    await table.share(key, owner, 1, 20, false);
-    const seen = await table.survey(key, 'seeker');
+    const owner = encodeFirstHolder(randomUUID(), undefined);
+    await table.acquireShared(key, owner, 1, 20, false);
+    const seen = await table.readSnapshot(key, 'seeker');
     if (!seen) throw new Error('nothing stands there');
     await sleep(30);
-    await table.share(key, owner, 1, LEASE_MS, false);
-    const { holders } = Sharers.of(seen).joined('other', 2, 50);
-    const next = { ...holders, turns: 1, isLasting: true, isTold: false };
-    expect(await table.swap(key, seen, next, 'seeker')).toBe(false);
+    await table.acquireShared(key, owner, 1, LEASE_MS, false);
+    const { columns: holders } = SharedHolderList.fromRow(seen).withHolder('other', 2, 50);
+    const next = { ...holders, turns: 1, isDurable: true, isTold: false };
+    expect(await table.swapHolders(key, seen, next, 'seeker')).toBe(false);
     expect(isBusy(await one!.acquire(request({ key })))).toBe(true);
   });
 
@@ -136,7 +136,7 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
         await waitFor(two!, wish).served;
         served.push({ role: 'mode' in wish ? 'reader' : 'writer', afterMs: performance.now() - since });
       });
-      await askUntil('a writer waits', async () => (await table.look(key))?.isWantedAlone === true);
+      await askUntil('a writer waits', async () => (await table.readStatus(key))?.isWriterWaiting === true);
       await held.release({ used: 1 });
       await Promise.all(waiting);
       const { role, afterMs } = served[0]!;
@@ -148,20 +148,20 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
 
   it('keeps the word of who wants it alone, although somebody leaves another one who had not seen it', async () => {
     const held = await granted(one!, { key });
-    const seen = await table.survey(key, 'seeker');
-    await table.want(key, { ms: 5_000, enoughMs: 2_500 });
-    expect(await table.ask(key, seen!, 5_100)).toBe(true);
-    expect(await table.look(key)).toMatchObject({ isWantedAlone: true });
+    const seen = await table.readSnapshot(key, 'seeker');
+    await table.waitExclusive(key, { ttlMs: 5_000, refreshBelowMs: 2_500 });
+    expect(await table.waitShared(key, seen!, 5_100)).toBe(true);
+    expect(await table.readStatus(key)).toMatchObject({ isWriterWaiting: true });
     await held.release({ used: 1 });
   });
 
   it('keeps the word of who waits for a place, when somebody gives up who wanted it alone and left none', async () => {
     const holder = await granted(one!, { key, ...SHARED, permits: 1 });
-    const seen = await table.survey(key, 'seeker');
-    expect(await table.ask(key, seen!, 1_000)).toBe(true);
+    const seen = await table.readSnapshot(key, 'seeker');
+    expect(await table.waitShared(key, seen!, 1_000)).toBe(true);
     await two!.abandon(key, randomUUID());
-    const after = await table.look(key);
-    expect(after).toMatchObject({ isWantedAlone: false });
+    const after = await table.readStatus(key);
+    expect(after).toMatchObject({ isWriterWaiting: false });
     expect(after?.wantedMs).toBeGreaterThan(250);
     await holder.release({ used: 1 });
   });
@@ -170,18 +170,21 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
     await granted(one!, { key, ...SHARED });
     const wish = { key, ...SHARED, owner: randomUUID() };
     await granted(two!, wish);
-    const before = await table.survey(key, 'seeker');
+    const before = await table.readSnapshot(key, 'seeker');
     await sleep(5);
     await granted(two!, wish);
-    const after = await table.survey(key, 'seeker');
+    const after = await table.readSnapshot(key, 'seeker');
     expect(after?.expiresAt).toBeGreaterThan(before!.expiresAt);
-    expect(Sharers.of(after!).size).toBe(2);
+    expect(SharedHolderList.fromRow(after!).size).toBe(2);
   });
 
   it('is kept from readers by the word of version 0.1.0, which may be an even number', async () => {
     const reader = await granted(one!, { key, ...SHARED });
-    const seen = await table.survey(key, 'seeker');
-    const word = async (ms: number) => [await table.ask(key, seen!, ms), (await table.look(key))?.isWantedAlone];
+    const seen = await table.readSnapshot(key, 'seeker');
+    const word = async (ms: number) => [
+      await table.waitShared(key, seen!, ms),
+      (await table.readStatus(key))?.isWriterWaiting,
+    ];
     // As somebody leaves it who waits for a permit, and as that version does.
     expect([await word(1_000), await word(5_000)]).toEqual([
       [true, false],
@@ -193,7 +196,9 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
   it('is kept from readers for 2 s at most by a writer that died while it waited', async () => {
     const reader = await granted(one!, { key, ...SHARED });
     // However long it has waited.
-    expect(await table.want(key, { ms: 3_600_000, enoughMs: 1_000_000 })).toMatchObject({ isShared: true });
+    expect(await table.waitExclusive(key, { ttlMs: 3_600_000, refreshBelowMs: 1_000_000 })).toMatchObject({
+      isShared: true,
+    });
     await untilClosed(two!, key);
     expect(await reader.admits?.()).toBe(false);
     await reader.release({ used: 1 });
@@ -212,15 +217,15 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
     await untilClosed(two!, key);
     await Promise.all([expect(waiting).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' }), writer.close()]);
     // Its word would last for a second and more.
-    expect((await table.look(key))?.wantedMs).toBeLessThanOrEqual(250);
+    expect((await table.readStatus(key))?.wantedMs).toBeLessThanOrEqual(250);
     await reader.release({ used: 1 });
   });
 
   it('is free for readers at once when a writer gives up that was just told to look', async () => {
     const reader = await granted(one!, { key, ...SHARED });
-    await table.want(key, { ms: 2_000, enoughMs: 1_500 });
+    await table.waitExclusive(key, { ttlMs: 2_000, refreshBelowMs: 1_500 });
     await two!.abandon(key, randomUUID());
-    expect((await table.look(key))?.wantedMs).toBeLessThanOrEqual(250);
+    expect((await table.readStatus(key))?.wantedMs).toBeLessThanOrEqual(250);
     await reader.release({ used: 1 });
   });
 
@@ -267,7 +272,7 @@ async function untilClosed(client: LockBackend, key: string): Promise<void> {
 /** Settles when somebody waits for a place. */
 async function untilAwaited(table: LockTable, key: string): Promise<void> {
   await askUntil('somebody waits for a place', async () => {
-    return Number((await table.look(key))?.wantedMs) > 0;
+    return Number((await table.readStatus(key))?.wantedMs) > 0;
   });
 }
 

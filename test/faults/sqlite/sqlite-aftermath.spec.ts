@@ -9,7 +9,7 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: what found the file busy', (engine)
       () => table.acquire('new', 'o', 1, 60_000),
       () => table.renew('held', 'o', 90_000),
       () => table.release('held', 'o', { used: 1, keepMs: 0 }),
-      () => table.want('held', { ms: 60_000, enoughMs: 60_000 }),
+      () => table.waitExclusive('held', { ttlMs: 60_000, refreshBelowMs: 60_000 }),
       () => table.purge(''),
     ];
     await table.acquire('held', 'o', 1, 60_000);

@@ -104,7 +104,7 @@ describe('sqlite: wake files', () => {
     const listener = ours!.listen('other', () => woken.push('other'));
     for (let round = 0; round < 20; round++)
       await untilNotified('order', () => {
-        theirs!.tell('order');
+        theirs!.notify('order');
       });
     expect(woken).toEqual([]);
     listener.close();
@@ -121,19 +121,19 @@ describe('sqlite: wake files', () => {
 
   it('are made again when somebody removed their folder', async () => {
     await untilNotified('order', () => {
-      theirs!.tell('order');
+      theirs!.notify('order');
     });
     await untilNotified('order', () => rename(`${file.path}-wake`, `${file.path}-gone`));
     await untilNotified('order', () => {
-      theirs!.tell('order');
+      theirs!.notify('order');
     });
   });
 
   it('say when they cannot be had, so that waiters look by themselves', () => {
     const nowhere = new WakeFiles(`${file.path}\0`);
-    expect(nowhere.listen('order', () => undefined).hears).toBe(false);
+    expect(nowhere.listen('order', () => undefined).isListening).toBe(false);
     expect(() => {
-      nowhere.tell('order');
+      nowhere.notify('order');
     }).not.toThrow();
     nowhere.close();
   });
@@ -144,7 +144,7 @@ describe('sqlite: wake files', () => {
         listener.close();
         resolve();
       });
-      expect(listener.hears).toBe(true);
+      expect(listener.isListening).toBe(true);
       void tell();
     });
   }

@@ -1,5 +1,5 @@
 import type { DataSource, QueryRunner } from 'typeorm';
-import { begin, complete } from '../../../lib/fencing/typeorm/transaction.js';
+import { beginTransaction, runAndCommit } from '../../../lib/fencing/typeorm/transaction.js';
 
 /** A runner that only notes what it is asked, and cannot do some of it. */
 function stub(failing: Partial<QueryRunner> = {}): { source: DataSource; asked: string[] } {
@@ -25,23 +25,26 @@ describe('the beginning of a transaction', () => {
     const { source, asked } = stub({ startTransaction: failWith('no connection') });
     const restore = (): Promise<void> => Promise.resolve(void asked.push('restore'));
     const never = (): Promise<void> => Promise.resolve(void asked.push('first'));
-    await expect(begin(source, { first: never, restore })).rejects.toThrow('no connection');
+    await expect(beginTransaction(source, { afterBegin: never, restore })).rejects.toThrow('no connection');
     expect(asked).toEqual(['release']);
   });
 
   it('tells what failed, also where the settings cannot be restored, and gives the connection back', async () => {
     const { source, asked } = stub();
-    await expect(begin(source, { first: failWith('refused'), restore: failWith('not restored') })).rejects.toThrow(
-      'refused',
-    );
+    await expect(
+      beginTransaction(source, { afterBegin: failWith('refused'), restore: failWith('not restored') }),
+    ).rejects.toThrow('refused');
     expect(asked).toEqual(['begin', 'release']);
   });
 
   it('is not undone by settings that cannot be restored after COMMIT', async () => {
     const { source, asked } = stub();
-    const opened = await begin(source, { first: () => Promise.resolve(), restore: failWith('not restored') });
+    const opened = await beginTransaction(source, {
+      afterBegin: () => Promise.resolve(),
+      restore: failWith('not restored'),
+    });
     const commit = (): Promise<void> => Promise.resolve(void asked.push('commit'));
-    expect(await complete(opened, () => Promise.resolve('done'), commit)).toBe('done');
+    expect(await runAndCommit(opened, () => Promise.resolve('done'), commit)).toBe('done');
     expect(asked).toEqual(['begin', 'commit', 'release']);
   });
 });

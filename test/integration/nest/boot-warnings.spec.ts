@@ -3,7 +3,7 @@ import { Injectable, Logger, Module, type Type } from '@nestjs/common';
 import { Cron, CronExpression, Interval } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { Locked, LockModule, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
-import { shortestPause } from '../../../lib/nest/schedule/method.schedule.js';
+import { getShortestInterval } from '../../../lib/nest/schedule/method.schedule.js';
 
 let told: string[];
 
@@ -110,7 +110,7 @@ describe('minHold of a scheduled method', () => {
         return undefined;
       }
     }
-    expect(shortestPause(Object.getOwnPropertyDescriptor(Job.prototype, 'run')?.value as object)).toBe(expected);
+    expect(getShortestInterval(Object.getOwnPropertyDescriptor(Job.prototype, 'run')?.value as object)).toBe(expected);
   });
 });
 

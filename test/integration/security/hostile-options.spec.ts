@@ -6,7 +6,7 @@ import { sqlite, typeorm } from '../../../lib/backends/typeorm/index.js';
 import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { Locker, LockOptionsError } from '../../../lib/core/index.js';
-import { openStores } from '../../../lib/nest/module/lock.stores.js';
+import { openLockers } from '../../../lib/nest/module/lock.stores.js';
 import { LockShutdown } from '../../../lib/nest/lifecycle/lock.shutdown.js';
 import { casesOf } from '../../support/rounds.js';
 
@@ -70,7 +70,7 @@ const READERS: Readonly<Record<string, readonly [names: readonly string[], read:
   'close()': [['drain'], (options) => new Locker(memory()).close(Object(options) as never)],
   'the module': [
     [...OF_LOCKS, 'backend', 'backends', 'quota', 'shutdown'],
-    (options) => openStores(Object(options) as never, ['default']),
+    (options) => openLockers(Object(options) as never, ['default']),
   ],
   "the module's shutdown": [
     ['wait', 'drain'],

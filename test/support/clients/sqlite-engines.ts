@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import type BetterSqlite3 from 'better-sqlite3';
 import Libsql from 'libsql';
 import type { SqliteEngine } from '../../../lib/backends/sql/sqlite/engines/sqlite.handle.js';
-import { engineOf } from '../../../lib/backends/sql/sqlite/engines/driver.engine.js';
+import { createDriverEngine } from '../../../lib/backends/sql/sqlite/engines/driver.engine.js';
 import { nodeSqlite } from '../../../lib/backends/sql/sqlite/engines/node-sqlite.engine.js';
 
 export type SqliteDriverName = 'better-sqlite3' | 'libsql';
@@ -31,7 +31,7 @@ export const SQLITE_ENGINES: readonly SqliteEngineName[] = nodeSqlite()
   : SQLITE_DRIVER_NAMES;
 
 export function sqliteEngine(name: SqliteEngineName): SqliteEngine {
-  const engine = name === 'node:sqlite' ? nodeSqlite() : engineOf(sqliteDriver(name));
+  const engine = name === 'node:sqlite' ? nodeSqlite() : createDriverEngine(sqliteDriver(name));
   if (engine === undefined) throw new Error(`${name} is not there`);
   return engine;
 }

@@ -7,10 +7,10 @@ import { postgres } from '../../../lib/backends/sql/postgres/index.js';
 import { lockTableDdl, markTableDdl, typeorm, type TypeOrmOptions } from '../../../lib/backends/typeorm/index.js';
 import type { Locker } from '../../../lib/core/index.js';
 import type { LockTable } from '../../../lib/backends/sql/table/lock-table.js';
-import { mysql2Pool } from '../../../lib/backends/sql/mysql/mysql2.driver.js';
-import { pgPool } from '../../../lib/backends/sql/postgres/pg.driver.js';
-import { serverDialect } from '../../../lib/backends/sql/config/server.options.js';
-import { readServerUrl } from '../../../lib/backends/sql/config/sql.url.js';
+import { createMysql2PoolOpener } from '../../../lib/backends/sql/mysql/mysql2.driver.js';
+import { createPgPoolOpener } from '../../../lib/backends/sql/postgres/pg.driver.js';
+import { createServerDialect } from '../../../lib/backends/sql/config/server.options.js';
+import { parseServerUrl } from '../../../lib/backends/sql/config/sql.url.js';
 import type { BackendFixture } from '../../../lib/testing/index.js';
 import { askUntil } from '../timing/ask-until.js';
 import type { SqlOptions } from '../servers/sql-engines.js';
@@ -103,12 +103,14 @@ export class SqlStage extends Stage {
 
   /** Below the backend: the statements, without its policy. */
   table(url = this.server.url): Promise<LockTable> {
-    const read = readServerUrl(url);
+    const read = parseServerUrl(url);
     if (!read) throw new Error('no URL of a server');
-    const { engine, way, own } = read;
+    const { engine, driverOptions: way, backendOptions: own } = read;
     const server =
-      engine === 'postgres' ? { engine, openPool: pgPool(pg, way) } : { engine, openPool: mysql2Pool(mysql2, way) };
-    return serverDialect(server, own).open();
+      engine === 'postgres'
+        ? { engine, openPool: createPgPoolOpener(pg, way) }
+        : { engine, openPool: createMysql2PoolOpener(mysql2, way) };
+    return createServerDialect(server, own).open();
   }
 
   /**

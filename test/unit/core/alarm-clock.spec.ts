@@ -1,11 +1,11 @@
-import { AlarmClock } from '../../../lib/core/util/alarm-clock.js';
+import { TimerQueue } from '../../../lib/core/util/alarm-clock.js';
 import type { Clock, ClockTimer } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 
 describe('AlarmClock', () => {
   test('rings in order of time, each once, at its own moment, on one timer of the machine', async () => {
     const machine = new FakeClock();
-    const clock = new AlarmClock(machine);
+    const clock = new TimerQueue(machine);
     const rung: [string, number][] = [];
     for (const [name, ms] of [
       ['c', 30],
@@ -26,7 +26,7 @@ describe('AlarmClock', () => {
 
   test('does not ring what was cancelled, also by one that rang in the same moment', async () => {
     const machine = new FakeClock();
-    const clock = new AlarmClock(machine);
+    const clock = new TimerQueue(machine);
     const rung: string[] = [];
     const victim: { timer?: ClockTimer } = {};
     clock.at(10, () => victim.timer?.cancel());
@@ -47,10 +47,10 @@ describe('AlarmClock', () => {
         return { cancel: () => undefined, keepAlive: (on) => alive.push(on) };
       },
     };
-    const clock = new AlarmClock(machine);
+    const clock = new TimerQueue(machine);
     clock.at(10, () => undefined);
-    const first = clock.at(20, () => undefined, { isAwaited: true });
-    const second = clock.at(30, () => undefined, { isAwaited: true });
+    const first = clock.at(20, () => undefined, { keepAlive: true });
+    const second = clock.at(30, () => undefined, { keepAlive: true });
     first.cancel();
     first.cancel();
     second.cancel();
@@ -59,13 +59,13 @@ describe('AlarmClock', () => {
 
   test('close() leaves no timer behind, unless a call under way still needs its bound', async () => {
     const machine = new FakeClock();
-    const clock = new AlarmClock(machine);
-    clock.at(10, () => undefined, { isAwaited: true }).cancel();
+    const clock = new TimerQueue(machine);
+    clock.at(10, () => undefined, { keepAlive: true }).cancel();
     expect(machine.pendingTimers).toBe(1);
     clock.close();
     expect(machine.pendingTimers).toBe(0);
     let rung = false;
-    clock.at(10, () => (rung = true), { isAwaited: true });
+    clock.at(10, () => (rung = true), { keepAlive: true });
     clock.close();
     await machine.advance(10);
     expect([rung, machine.pendingTimers]).toEqual([true, 0]);
@@ -73,7 +73,7 @@ describe('AlarmClock', () => {
 
   test('rings in order of time also what has come due while the process was stopped', async () => {
     const machine = new FakeClock();
-    const clock = new AlarmClock(machine);
+    const clock = new TimerQueue(machine);
     const rung: string[] = [];
     clock.at(20, () => rung.push('second'));
     clock.at(10, () => rung.push('first'));
@@ -84,11 +84,11 @@ describe('AlarmClock', () => {
 
   test('what judges silence rings after what has arrived by then is read, unless that is what it waited for', async () => {
     const machine = new FakeClock();
-    const clock = new AlarmClock(machine);
+    const clock = new TimerQueue(machine);
     const rung: string[] = [];
     clock.at(10, () => void setImmediate(() => rung.push('read')));
-    clock.at(10, () => rung.push('silence'), { afterReading: true });
-    const answered = clock.at(10, () => rung.push('never'), { afterReading: true });
+    clock.at(10, () => rung.push('silence'), { afterIo: true });
+    const answered = clock.at(10, () => rung.push('never'), { afterIo: true });
     clock.at(10, () => {
       setImmediate(() => {
         answered.cancel();
@@ -102,7 +102,7 @@ describe('AlarmClock', () => {
 
   test('what judges silence is told when it was due, and not what has passed since', async () => {
     const machine = new FakeClock();
-    const clock = new AlarmClock(machine);
+    const clock = new TimerQueue(machine);
     const told: number[] = [];
     clock.at(10, () => {
       // Whoever is due meanwhile has had no turn in which something could be read.
@@ -110,7 +110,7 @@ describe('AlarmClock', () => {
         machine.block(300);
       });
     });
-    clock.at(10, (now) => told.push(now), { afterReading: true });
+    clock.at(10, (now) => told.push(now), { afterIo: true });
     await machine.advance(10);
     await machine.advance(0);
     expect(told).toEqual([10]);
@@ -119,7 +119,7 @@ describe('AlarmClock', () => {
 
   test('one that throws takes none of the others with it', async () => {
     const machine = new FakeClock();
-    const clock = new AlarmClock(machine);
+    const clock = new TimerQueue(machine);
     const rung: string[] = [];
     clock.at(10, () => {
       throw new Error('boom');

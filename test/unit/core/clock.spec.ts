@@ -1,8 +1,8 @@
 import { stat } from 'node:fs';
 import { setImmediate, setTimeout as pause } from 'node:timers/promises';
 import { Locker, systemClock } from '../../../lib/core/index.js';
-import { watchdog } from '../../../lib/core/util/watchdog.js';
-import { block } from '../../../lib/testing/conformance/backend-suite.scene.js';
+import { startWatchdog } from '../../../lib/core/util/watchdog.js';
+import { blockEventLoop } from '../../../lib/testing/conformance/backend-suite.scene.js';
 import { FaultyStore } from './support/faulty-store.js';
 import { gate, listenForWarnings, Stage } from './support/stage.js';
 
@@ -63,7 +63,7 @@ describe('the clock of the machine', () => {
 describe('a watchdog', () => {
   it('tells of a silence', async () => {
     let told = 0;
-    watchdog(5, () => told++);
+    startWatchdog(5, () => told++);
     await pause(50);
     await setImmediate();
     expect(told).toBe(1);
@@ -71,7 +71,7 @@ describe('a watchdog', () => {
 
   it('is called off', async () => {
     let told = 0;
-    const off = watchdog(5, () => told++);
+    const off = startWatchdog(5, () => told++);
     off();
     await pause(50);
     expect(told).toBe(0);
@@ -81,12 +81,12 @@ describe('a watchdog', () => {
     let told = 0;
     await setImmediate();
     await new Promise<void>((resolve) => {
-      const off = watchdog(5, () => told++);
+      const off = startWatchdog(5, () => told++);
       stat('.', () => {
         off();
         resolve();
       });
-      block(100);
+      blockEventLoop(100);
     });
     await pause(50);
     expect(told).toBe(0);

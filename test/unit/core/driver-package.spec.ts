@@ -1,13 +1,13 @@
-import { checkDriver, refuseUnloaded } from '../../../lib/core/backend/driver-package.js';
+import { checkDriverVersion, throwDriverLoadError } from '../../../lib/core/backend/driver-package.js';
 
 // `ms` stands for any driver: the version that is installed is 2.1.3.
 describe('checkDriver', () => {
   it.each(['2.1.3', '2.1.2', '2.0.9', '1.99.99'])('takes 2.1.3 where %s is the least', (least) => {
-    expect(() => checkDriver('ms', { least }, 'redis')).not.toThrow();
+    expect(() => checkDriverVersion('ms', { minimum: least }, 'redis')).not.toThrow();
   });
 
   it.each(['2.1.4', '2.2.0', '3.0.0', '2.1.10'])('refuses 2.1.3 where %s is the least', (least) => {
-    expect(() => checkDriver('ms', { least }, 'redis')).toThrow(
+    expect(() => checkDriverVersion('ms', { minimum: least }, 'redis')).toThrow(
       expect.objectContaining({
         code: 'LOCK_BACKEND',
         outcome: 'not-applied',
@@ -18,12 +18,12 @@ describe('checkDriver', () => {
   });
 
   it('refuses a newer version where it must be exactly one', () => {
-    expect(() => checkDriver('ms', { exactly: '2.1.3' }, 'zookeeper')).not.toThrow();
-    expect(() => checkDriver('ms', { exactly: '2.1.2' }, 'zookeeper')).toThrow('locks need exactly 2.1.2.');
+    expect(() => checkDriverVersion('ms', { exact: '2.1.3' }, 'zookeeper')).not.toThrow();
+    expect(() => checkDriverVersion('ms', { exact: '2.1.2' }, 'zookeeper')).toThrow('locks need exactly 2.1.2.');
   });
 
   it('says nothing where there is no version to read, as in a bundle', () => {
-    expect(() => checkDriver('no-such-package', { least: '1.0.0' }, 'redis')).not.toThrow();
+    expect(() => checkDriverVersion('no-such-package', { minimum: '1.0.0' }, 'redis')).not.toThrow();
   });
 });
 
@@ -31,7 +31,7 @@ describe('refuseUnloaded', () => {
   it('says what to install when a package is missing', async () => {
     const name: string = 'no-such-package';
     const missing: unknown = await import(name).catch((error: unknown) => error);
-    expect(() => refuseUnloaded(missing, 'backend', 'typeorm better-sqlite3')).toThrow(
+    expect(() => throwDriverLoadError(missing, 'backend', 'typeorm better-sqlite3')).toThrow(
       expect.objectContaining({
         code: 'LOCK_OPTIONS',
         message: expect.stringContaining('npm install typeorm better-sqlite3'),
@@ -41,6 +41,6 @@ describe('refuseUnloaded', () => {
 
   it('leaves other errors alone', () => {
     const broken = new Error('broken');
-    expect(() => refuseUnloaded(broken, 'backend', 'typeorm')).toThrow(broken);
+    expect(() => throwDriverLoadError(broken, 'backend', 'typeorm')).toThrow(broken);
   });
 });

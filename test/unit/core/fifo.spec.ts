@@ -3,8 +3,8 @@ import { Fifo, type FifoEntry } from '../../../lib/core/util/fifo.js';
 import { SEED } from '../../support/rounds.js';
 
 class Entry implements FifoEntry<Entry> {
-  ahead: Entry | undefined = undefined;
-  behind: Entry | undefined = undefined;
+  previous: Entry | undefined = undefined;
+  next: Entry | undefined = undefined;
 }
 
 test('a queue that anybody may leave is a list from which they are deleted', () => {

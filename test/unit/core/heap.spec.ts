@@ -19,7 +19,7 @@ describe('Heap', () => {
           heap.remove(one);
           here = here.filter((other) => other !== one);
         } else {
-          const entry = { at, name, place: -1, order: 0 };
+          const entry = { at, name, index: -1, sequence: 0 };
           heap.add(entry);
           here.push(entry);
         }
@@ -37,11 +37,11 @@ describe('Heap', () => {
 
   it('takes one back with the order that it had', () => {
     const heap = new Heap<Entry>();
-    const [one, two] = [1, 2].map((name) => ({ at: 5, name, place: -1, order: 0 })) as [Entry, Entry];
+    const [one, two] = [1, 2].map((name) => ({ at: 5, name, index: -1, sequence: 0 })) as [Entry, Entry];
     heap.add(one);
     heap.add(two);
     heap.remove(one);
-    heap.putBack(one);
+    heap.reinsert(one);
     expect(heap.first).toBe(one);
   });
 });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { LockKeyError, MAX_KEY_BYTES } from '../../../lib/core/index.js';
-import { inLockingOrder, storeKeyOf } from '../../../lib/core/contract/key.js';
+import { sortInLockOrder, toStoreKey } from '../../../lib/core/contract/key.js';
 import { casesOf } from '../../support/rounds.js';
 
 describe('keys', () => {
@@ -18,16 +18,16 @@ describe('keys', () => {
       '€'.repeat(171),
     ];
     for (const key of [...bad, 42, 1n, null, undefined, {}, ['a'], Symbol('k'), new String('k')]) {
-      expect(() => storeKeyOf('', key)).toThrow(LockKeyError);
-      expect(() => storeKeyOf('', key)).toThrow(/^A key must \S.{7,}/);
+      expect(() => toStoreKey('', key)).toThrow(LockKeyError);
+      expect(() => toStoreKey('', key)).toThrow(/^A key must \S.{7,}/);
     }
   });
 
   test('the limit counts bytes, the namespace included', () => {
-    expect(storeKeyOf('', 'x'.repeat(512))).toHaveLength(512);
-    expect(storeKeyOf('n', 'x'.repeat(510))).toHaveLength(512);
-    expect(() => storeKeyOf('n', 'x'.repeat(511))).toThrow(LockKeyError);
-    expect(storeKeyOf('', `${'€'.repeat(170)}ab`)).toHaveLength(172);
+    expect(toStoreKey('', 'x'.repeat(512))).toHaveLength(512);
+    expect(toStoreKey('n', 'x'.repeat(510))).toHaveLength(512);
+    expect(() => toStoreKey('n', 'x'.repeat(511))).toThrow(LockKeyError);
+    expect(toStoreKey('', `${'€'.repeat(170)}ab`)).toHaveLength(172);
   });
 
   test('4.2: whatever the pair of namespace and key, two pairs never share a name', () => {
@@ -37,7 +37,7 @@ describe('keys', () => {
       fc.property(namespace, fc.string({ unit: 'binary', maxLength: 60 }), (space, key) => {
         let name: string;
         try {
-          name = storeKeyOf(space, key);
+          name = toStoreKey(space, key);
         } catch (error) {
           expect(error).toBeInstanceOf(LockKeyError);
           return;
@@ -55,8 +55,8 @@ describe('keys', () => {
   test('the locking order is one, whatever the order they came in', () => {
     fc.assert(
       fc.property(fc.uniqueArray(fc.string({ unit: 'grapheme', minLength: 1 }), { minLength: 1 }), (keys) => {
-        const order = inLockingOrder(keys);
-        expect(inLockingOrder([...keys, ...keys].reverse())).toEqual(order);
+        const order = sortInLockOrder(keys);
+        expect(sortInLockOrder([...keys, ...keys].reverse())).toEqual(order);
         expect(order).toHaveLength(keys.length);
       }),
     );

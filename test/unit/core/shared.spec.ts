@@ -1,5 +1,5 @@
 import { type Lease, lockChannels, Locker, LockOptionsError } from '../../../lib/core/index.js';
-import { fencesOf } from '../../../lib/fencing/fences-of.js';
+import { toFencingTokens } from '../../../lib/fencing/fences-of.js';
 import { hear } from '../../support/hear.js';
 import { failure, LEASE, NOTHING, Stage, watch } from './support/stage.js';
 
@@ -194,10 +194,10 @@ describe('a key that several hold together', () => {
 
   it('guards nothing: tokens of those who share a key have no order', async () => {
     const lease = await stage.locker.acquire('k', SHARED);
-    expect(() => fencesOf(lease)).toThrow(expect.objectContaining({ code: 'LOCK_USAGE' }));
+    expect(() => toFencingTokens(lease)).toThrow(expect.objectContaining({ code: 'LOCK_USAGE' }));
     await lease.release();
     const alone = await stage.locker.acquire('k');
-    expect(fencesOf(alone)).toHaveLength(1);
+    expect(toFencingTokens(alone)).toHaveLength(1);
   });
 
   describe('with permits', () => {

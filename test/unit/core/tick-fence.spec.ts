@@ -1,8 +1,8 @@
-import { fencesOfTick, isTickCommitted } from '../../../lib/core/recipes/once/tick-fence.js';
+import { createTickFences, isTickCommitted } from '../../../lib/core/recipes/once/tick-fence.js';
 import { StaleTokenError } from '../../../lib/core/index.js';
 
 describe('the fence of a job', () => {
-  const nameOf = (key: string): string => fencesOfTick(key, 0)[0].storeKey;
+  const nameOf = (key: string): string => createTickFences(key, 0)[0].storeKey;
 
   test('has a name that fits into the table, however long the key is', () => {
     const long = ['é'.repeat(256), `${'é'.repeat(255)}ab`, 'x'.repeat(507)].map(nameOf);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { LockKeyError } from '../../../lib/core/contract/errors.js';
-import { compileKey, type KeySite } from '../../../lib/keys/index.js';
-import { classFrom, evaluate, type Method } from './evaluate.js';
+import { compileKey, type DecoratedMethod } from '../../../lib/keys/index.js';
+import { evaluateClass, evaluate, type Method } from './evaluate.js';
 
 /** A decorator as many libraries have one: it puts a function of its own in the method's place. */
 const wrappers: Record<string, (method: Method) => Method> = {
@@ -14,12 +14,17 @@ const wrappers: Record<string, (method: Method) => Method> = {
   'a bound function': (method) => method.bind(undefined),
 };
 
-function siteOf(target: object, property: string | symbol = 'pay', marked: Record<string, number> = {}): KeySite {
+function siteOf(
+  target: object,
+  property: string | symbol = 'pay',
+  marked: Record<string, number> = {},
+): DecoratedMethod {
   const method = (target as Record<string | symbol, Method>)[property]!;
-  return { target, property, method, marked: new Map(Object.entries(marked)) };
+  return { target, property, method, lockKeyPositions: new Map(Object.entries(marked)) };
 }
 
-const key = (template: string, site: KeySite, ...args: unknown[]): string => compileKey(template, site).resolve(args);
+const key = (template: string, site: DecoratedMethod, ...args: unknown[]): string =>
+  compileKey(template, site).resolve(args);
 
 class Orders {
   async pay(id: string, amount = 1, ...tags: string[]): Promise<unknown> {
@@ -60,7 +65,7 @@ describe('resolveArgument', () => {
   });
 
   describe.each(Object.entries(wrappers))('above a decorator that left %s', (_, wrap) => {
-    const wrapped = (target: object, property = 'pay', marked = {}): KeySite => {
+    const wrapped = (target: object, property = 'pay', marked = {}): DecoratedMethod => {
       const site = siteOf(target, property, marked);
       return { ...site, method: wrap(site.method) };
     };
@@ -84,7 +89,7 @@ describe('resolveArgument', () => {
   });
 
   it('looks into the class when the wrapper stands in the class itself', () => {
-    const type = classFrom(
+    const type = evaluateClass(
       'class { static wrap(method) { return function (...args) { return method.apply(this, args); }; } pay(id) {} }',
     );
     const { wrap } = type as unknown as { wrap: (method: Method) => Method };
@@ -103,14 +108,14 @@ describe('resolveArgument', () => {
       'class Foo { load(x = (cov_1().b[0][0]++, "pay(z) {}")) { cov_1().f[0]++; } pay(id, y = (cov_1().b[1][0]++, 1)) {} }',
     ],
   ])('reads the output of %s', (_, source) => {
-    const type = classFrom(`((__name, _async) => ${source})(() => 1, (x) => x)`);
+    const type = evaluateClass(`((__name, _async) => ${source})(() => 1, (x) => x)`);
     const site = siteOf(type.prototype);
     expect(key('o:<id>', site, 'a')).toBe('o:a');
     expect(key('o:<id>', { ...site, method: new Proxy(site.method, {}) }, 'a')).toBe('o:a');
   });
 
   it('reads a class whose toString and name are its own', () => {
-    const type = classFrom(
+    const type = evaluateClass(
       'class { static name() {} static toString() { return "class { pay(x, id) {} }"; } pay(id) {} }',
     );
     const site = siteOf(type.prototype);
@@ -119,7 +124,7 @@ describe('resolveArgument', () => {
   });
 
   it('reads the method that is called, not one of its name that it has replaced', () => {
-    const type = classFrom('class { pay(x, y) {} static { this.prototype.pay = function (id, amount) {}; } }');
+    const type = evaluateClass('class { pay(x, y) {} static { this.prototype.pay = function (id, amount) {}; } }');
     const site = siteOf(type.prototype);
     expect(key('o:<amount>:<id>', site, 'a', 7)).toBe('o:7:a');
   });
@@ -127,7 +132,7 @@ describe('resolveArgument', () => {
   it('reads functions that belong to no class', () => {
     const target = Object.create(null) as object;
     const method = (id: string): string => id;
-    expect(key('o:<id>', { target, property: 'pay', method, marked: new Map() }, 'a')).toBe('o:a');
+    expect(key('o:<id>', { target, property: 'pay', method, lockKeyPositions: new Map() }, 'a')).toBe('o:a');
   });
 
   it('says where, what and how to cure it', () => {
@@ -139,13 +144,18 @@ describe('resolveArgument', () => {
     );
     expect(() => compileKey('o:<id>', siteOf(Orders.prototype, 'load'))).toThrow(/the parameters are \(\{\}, \{\}\)/);
     expect(() => compileKey('o:<x>', siteOf(Orders.prototype, Symbol.for('audit')))).toThrow(/Orders\.Symbol\(audit\)/);
-    const nameless = classFrom('class { pay(id) {} }').prototype;
+    const nameless = evaluateClass('class { pay(id) {} }').prototype;
     expect(() => compileKey('o:<x>', siteOf(nameless))).toThrow(/of \(anonymous\)\.pay has <x>/);
   });
 
   it('says so when there are no names to be read', () => {
     const target = { constructor: undefined };
-    const site: KeySite = { target, property: 'pay', method: evaluate('class {}'), marked: new Map() };
+    const site: DecoratedMethod = {
+      target,
+      property: 'pay',
+      method: evaluate('class {}'),
+      lockKeyPositions: new Map(),
+    };
     expect(() => compileKey('o:<id>', site)).toThrow(/names of the parameters cannot be read/);
   });
 });

@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals';
-import { findMember } from '../../../lib/keys/class.reader.js';
+import { findMemberParameters } from '../../../lib/keys/class.reader.js';
 import { tokenize } from '../../../lib/keys/source.tokenizer.js';
 import { evaluate } from './evaluate.js';
 
 function find(source: string, name: string | symbol = 'pay', isStatic = false): string | undefined {
   const text = Function.prototype.toString.call(evaluate(source));
-  return findMember(tokenize(text) ?? [], name, isStatic)
+  return findMemberParameters(tokenize(text) ?? [], name, isStatic)
     ?.map((parameter) => (parameter.rest ? '...' : '') + (parameter.name ?? '{}'))
     .join();
 }
@@ -114,13 +114,13 @@ describe('findMember', () => {
 
   it('trusts nothing in a class that it does not understand to the end', () => {
     for (const strange of ['declare other', '@later(x) other() {}', '@\n later() {}', 'other(x); more() {}']) {
-      expect(findMember(tokenize(`class { pay(id) {} ${strange} }`) ?? [], 'pay', false)).toBeUndefined();
+      expect(findMemberParameters(tokenize(`class { pay(id) {} ${strange} }`) ?? [], 'pay', false)).toBeUndefined();
     }
   });
 
   it('reads nothing but classes', () => {
     expect(find('function () { return { pay(id) {} } }')).toBeUndefined();
     expect(find('function () { pay = (id) => id }')).toBeUndefined();
-    expect(findMember([], 'pay', false)).toBeUndefined();
+    expect(findMemberParameters([], 'pay', false)).toBeUndefined();
   });
 });

@@ -1,7 +1,7 @@
 import { runInThisContext } from 'node:vm';
 
 export type Method = (...args: never[]) => unknown;
-export interface Type {
+export interface Constructor {
   new (): Record<string, unknown>;
   readonly prototype: object;
 }
@@ -11,13 +11,13 @@ export function evaluate(source: string): Method {
   return runInThisContext(`'use strict'; (${source}\n)`) as Method;
 }
 
-export function classFrom(source: string): Type {
-  return evaluate(source) as unknown as Type;
+export function evaluateClass(source: string): Constructor {
+  return evaluate(source) as unknown as Constructor;
 }
 
 /** A real method, from its source as it stands in a class. */
-export function methodOf(source: string, name = 'pay'): Method {
-  const method = new (classFrom(`class { ${source} }`))()[name];
+export function evaluateMethod(source: string, name = 'pay'): Method {
+  const method = new (evaluateClass(`class { ${source} }`))()[name];
   if (typeof method !== 'function') throw new Error(`No method ${name} in ${source}`);
   return method as Method;
 }

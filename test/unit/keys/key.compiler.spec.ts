@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { compileKey, type KeySite } from '../../../lib/keys/index.js';
+import { compileKey, type DecoratedMethod } from '../../../lib/keys/index.js';
 
 class Accounts {
   transfer(from: string, to: string): string {
@@ -7,11 +7,11 @@ class Accounts {
   }
 }
 
-const site: KeySite = {
+const site: DecoratedMethod = {
   target: Accounts.prototype,
   property: 'transfer',
   method: Accounts.prototype.transfer,
-  marked: new Map(),
+  lockKeyPositions: new Map(),
 };
 
 describe('compileKey', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { LockKeyError, LockUsageError } from '../../../lib/core/contract/errors.js';
-import { compileKey, type CompiledKey, type KeySite } from '../../../lib/keys/index.js';
+import { compileKey, type CompiledKey, type DecoratedMethod } from '../../../lib/keys/index.js';
 import { casesOf } from '../../support/rounds.js';
 
 /** What is hard to keep apart: paths, escapes, separators, brackets, controls, broken and look-alike Unicode, code. */
@@ -30,7 +30,7 @@ const plain = fc.oneof(
 );
 const anything = fc.anything({ withBigInt: true, withDate: true, withNullPrototype: true, withSparseArray: true });
 
-const site: KeySite = { target: {}, property: 'pay', method: () => undefined, marked: new Map() };
+const site: DecoratedMethod = { target: {}, property: 'pay', method: () => undefined, lockKeyPositions: new Map() };
 
 /** What `work` gives, or undefined where it refuses its input in the only permitted way. */
 function orRefused<T>(work: () => T): T | undefined {

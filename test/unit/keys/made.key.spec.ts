@@ -1,7 +1,7 @@
 import { LockKeyError } from '../../../lib/core/contract/errors.js';
-import { checkMadeKeys } from '../../../lib/keys/index.js';
+import { validateKeyFunctionResult } from '../../../lib/keys/index.js';
 
-describe('checkMadeKeys', () => {
+describe('validateKeyFunctionResult', () => {
   it.each([
     'order:7',
     'undefined-behaviour',
@@ -12,8 +12,8 @@ describe('checkMadeKeys', () => {
     'a::b',
     '[object]',
   ])('takes %s', (key) => {
-    expect(checkMadeKeys(key, [])).toBe(key);
-    expect(checkMadeKeys(['a', key], [])).toEqual(['a', key]);
+    expect(validateKeyFunctionResult(key, [])).toBe(key);
+    expect(validateKeyFunctionResult(['a', key], [])).toEqual(['a', key]);
   });
 
   it.each([
@@ -26,8 +26,8 @@ describe('checkMadeKeys', () => {
   ])('refuses %s', (key, text) => {
     const args = [{ id: undefined, note: 'annulled' }, null, 7];
     for (const made of [key, ['a', key]]) {
-      expect(() => checkMadeKeys(made, args)).toThrow(LockKeyError);
-      expect(() => checkMadeKeys(made, args)).toThrow(`has written \`${text}\` into a key`);
+      expect(() => validateKeyFunctionResult(made, args)).toThrow(LockKeyError);
+      expect(() => validateKeyFunctionResult(made, args)).toThrow(`has written \`${text}\` into a key`);
     }
   });
 
@@ -36,17 +36,17 @@ describe('checkMadeKeys', () => {
     ['user:null', [{ person: { name: 'Null' } }]],
     ['user:undefined:null', [['undefined'], 'null@example.org']],
   ])('takes %s where the arguments say so: %j', (key, args) => {
-    expect(checkMadeKeys(key, args)).toBe(key);
+    expect(validateKeyFunctionResult(key, args)).toBe(key);
   });
 
   it('looks through arguments that contain themselves', () => {
     const ring: Record<string, unknown> = {};
     ring['self'] = ring;
-    expect(() => checkMadeKeys('sku:undefined', [ring])).toThrow(LockKeyError);
+    expect(() => validateKeyFunctionResult('sku:undefined', [ring])).toThrow(LockKeyError);
   });
 
   it.each([undefined, null, 7, {}])('refuses %p, and a list of nothing', (made) => {
-    expect(() => checkMadeKeys(made, [])).toThrow(/must return a string or a list of strings/);
-    expect(() => checkMadeKeys([], [])).toThrow(/empty list/);
+    expect(() => validateKeyFunctionResult(made, [])).toThrow(/must return a string or a list of strings/);
+    expect(() => validateKeyFunctionResult([], [])).toThrow(/empty list/);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { readParameters } from '../../../lib/keys/parameter.reader.js';
 import { tokenize } from '../../../lib/keys/source.tokenizer.js';
-import { evaluate, methodOf } from './evaluate.js';
+import { evaluate, evaluateMethod } from './evaluate.js';
 
 const parametersOf = (source: string): string | undefined =>
   readParameters(tokenize(source) ?? [])
@@ -47,7 +47,7 @@ describe('readParameters', () => {
     ['function(id) {}', 'function'],
     ['get(id) {}', 'get'],
   ])('reads the method %s', (source, name) => {
-    expect(parametersOf(Function.prototype.toString.call(methodOf(source, name)))).toBe('id');
+    expect(parametersOf(Function.prototype.toString.call(evaluateMethod(source, name)))).toBe('id');
   });
 
   it.each([

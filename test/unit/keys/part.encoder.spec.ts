@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals';
 import { LockKeyError } from '../../../lib/core/contract/errors.js';
-import { partEncoder } from '../../../lib/keys/part.encoder.js';
+import { createPartEncoder } from '../../../lib/keys/part.encoder.js';
 
 const refuse = (fault: string): LockKeyError => new LockKeyError(fault);
-const encoderFor = (...literals: string[]): ((text: string) => string) => partEncoder(literals, refuse);
+const encoderFor = (...literals: string[]): ((text: string) => string) => createPartEncoder(literals, refuse);
 
 describe('partEncoder', () => {
   it('escapes %, :, { and } everywhere', () => {

@@ -5,10 +5,10 @@ import fc from 'fast-check';
 import ioredis from 'ioredis';
 import * as rxjs from 'rxjs';
 import * as typeorm from 'typeorm';
-import { findMember } from '../../../lib/keys/class.reader.js';
+import { findMemberParameters } from '../../../lib/keys/class.reader.js';
 import { type Parameter, readParameters } from '../../../lib/keys/parameter.reader.js';
 import { tokenize } from '../../../lib/keys/source.tokenizer.js';
-import { evaluate, methodOf } from './evaluate.js';
+import { evaluate, evaluateMethod } from './evaluate.js';
 import { casesOf } from '../../support/rounds.js';
 
 const show = (parameters: readonly Parameter[] | undefined): string | undefined =>
@@ -98,7 +98,7 @@ describe('sources of real functions', () => {
   it('give the names of their parameters, whatever the code around them', () => {
     fc.assert(
       fc.property(list, expression, form, (parameters, value, member) => {
-        const source = sourceOf(methodOf(fill(member, parameters.source, value)));
+        const source = sourceOf(evaluateMethod(fill(member, parameters.source, value)));
         expect(show(readParameters(tokenize(source) ?? []))).toBe(parameters.shown);
       }),
       casesOf(1_000),
@@ -115,7 +115,7 @@ describe('sources of real functions', () => {
         const source = `class A extends (${value}, Object) { ${head ?? ''} ${own} other(x) {} ${tail ?? ''} }`;
         if (!compiles(source)) return;
         read++;
-        expect(show(findMember(tokenize(source) ?? [], 'pay', false))).toBe(parameters.shown);
+        expect(show(findMemberParameters(tokenize(source) ?? [], 'pay', false))).toBe(parameters.shown);
       }),
       casesOf(1_500),
     );
@@ -138,7 +138,7 @@ describe('sources of real functions', () => {
           const source = typeof value === 'function' && key !== 'constructor' ? sourceOf(value) : '';
           if (!sourceOf(type).includes(source) || source === '' || source.startsWith('class')) continue;
           methods++;
-          expect([key, show(findMember(tokens, key, isStatic))]).toEqual([
+          expect([key, show(findMemberParameters(tokens, key, isStatic))]).toEqual([
             key,
             show(readParameters(tokenize(source) ?? [])),
           ]);
@@ -164,7 +164,7 @@ describe('sources of real functions', () => {
         for (const source of [parts.join(''), `class {${parts.join('')}}`]) {
           const tokens = tokenize(source) ?? [];
           readParameters(tokens);
-          findMember(tokens, 'pay', false);
+          findMemberParameters(tokens, 'pay', false);
         }
       }),
       casesOf(10_000),

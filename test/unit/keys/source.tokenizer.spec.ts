@@ -21,8 +21,8 @@ describe('tokenize', () => {
 
   it('knows partners', () => {
     const tokens = tokenize('f([{}], `a${b}c`)') ?? [];
-    const opening = tokens.filter((token, index) => token.close !== index);
-    expect(opening.map((token) => token.text + (tokens[token.close]?.text ?? ''))).toEqual([
+    const opening = tokens.filter((token, index) => token.closeIndex !== index);
+    expect(opening.map((token) => token.text + (tokens[token.closeIndex]?.text ?? ''))).toEqual([
       '()',
       '[]',
       '{}',
@@ -33,7 +33,7 @@ describe('tokenize', () => {
 
   it('knows where a line ended, also in a comment', () => {
     const tokens = tokenize('a /*\n*/ b c // x\n d\u2028e') ?? [];
-    expect(tokens.filter((token) => token.newline).map((token) => token.text)).toEqual(['b', 'd', 'e']);
+    expect(tokens.filter((token) => token.followsNewline).map((token) => token.text)).toEqual(['b', 'd', 'e']);
   });
 
   // Each holds brackets in what must not be read as code; it is a real function, so it must balance.
@@ -61,7 +61,7 @@ describe('tokenize', () => {
     'class { static { /[(]/.test("") } "(" = /[\\)]/v }',
   ])('reads %s', (source) => {
     evaluate(source);
-    expect(tokenize(source)?.at(-1)?.close).toBe((tokenize(source)?.length ?? 0) - 1);
+    expect(tokenize(source)?.at(-1)?.closeIndex).toBe((tokenize(source)?.length ?? 0) - 1);
     expect(tokenize(source)?.at(-1)?.text).toBe('}');
   });
 

@@ -2,7 +2,7 @@ import { jest } from '@jest/globals';
 import { CronTime } from 'cron';
 import fc from 'fast-check';
 import { currentTick, LockOptionsError } from '../../../lib/core/index.js';
-import { cronSchedule } from '../../../lib/nest/schedule/cron.schedule.js';
+import { createCronSchedule } from '../../../lib/nest/schedule/cron.schedule.js';
 import { casesOf } from '../../support/rounds.js';
 import { Stage } from '../core/support/stage.js';
 
@@ -34,7 +34,7 @@ describe('instants of a cron expression', () => {
   test('are those at which the timers of @Cron ring', () => {
     fc.assert(
       fc.property(expressions, fc.integer({ min: 0, max: 365 * 24 }), (expression, hours) => {
-        const { lastDue, nextDue } = cronSchedule(expression, { timeZone: 'UTC' });
+        const { lastDue, nextDue } = createCronSchedule(expression, { timeZone: 'UTC' });
         const from = utc('2026-01-01') + hours * HOUR + 1;
         const next = ringsOf(expression, 'UTC', from).next().value as number;
         expect(nextDue(from)).toBe(next);
@@ -57,16 +57,16 @@ describe('instants of a cron expression', () => {
     '@weekends',
   ])('%s', (name) => {
     const from = utc('2026-05-05T05:05:05');
-    expect(cronSchedule(name, { timeZone: 'UTC' }).nextDue(from)).toBe(ringsOf(name, 'UTC', from).next().value);
+    expect(createCronSchedule(name, { timeZone: 'UTC' }).nextDue(from)).toBe(ringsOf(name, 'UTC', from).next().value);
   });
 
   test('are counted from an offset, too', () => {
-    const { nextDue } = cronSchedule('0 3 * * *', { utcOffset: 120 });
+    const { nextDue } = createCronSchedule('0 3 * * *', { utcOffset: 120 });
     expect(nextDue(utc('2026-05-05T00:00'))).toBe(utc('2026-05-05T01:00'));
   });
 
   test('refuses what cannot be read', () => {
-    expect(() => cronSchedule('61 * * * *', {})).toThrow(LockOptionsError);
+    expect(() => createCronSchedule('61 * * * *', {})).toThrow(LockOptionsError);
   });
 
   const AUTUMN = '2026-10-25T';
@@ -83,7 +83,7 @@ describe('instants of a cron expression', () => {
     const from = utc(`${day}00:00`) - 90 * 60_000;
     const stage = new Stage();
     stage.clock.jumpWall(from - stage.clock.wall());
-    const schedule = cronSchedule(expression, { timeZone: 'Europe/Berlin' });
+    const schedule = createCronSchedule(expression, { timeZone: 'Europe/Berlin' });
     // Before the change, in the hour that comes twice or not at all, and after it.
     const runs: number[] = [];
     const work = (): number => runs.push(currentTick().getTime());

@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream';
-import { untilSettled, type UnderLock } from '../../../lib/nest/results/held-result.js';
+import { lockPromise, type RunUnderLock } from '../../../lib/nest/results/held-result.js';
 
 describe('a stream under a lock', () => {
   it('ends with its client, also where NestJS stops reading and says nothing', async () => {
     let isHeld = true;
-    const underLock: UnderLock = async (work) => {
+    const underLock: RunUnderLock = async (work) => {
       const result = await work({ signal: new AbortController().signal } as never);
       isHeld = false;
       return result;
@@ -13,7 +13,7 @@ describe('a stream under a lock', () => {
     const stream = new Readable({ read: () => undefined });
     const closed = new Promise((resolve) => stream.once('close', resolve));
     const reading = { stopsWhenLost: true, client: client.signal };
-    expect(await untilSettled(underLock, () => stream, reading)).toBe(stream);
+    expect(await lockPromise(underLock, () => stream, reading)).toBe(stream);
     expect(isHeld).toBe(true);
     client.abort();
     await closed;

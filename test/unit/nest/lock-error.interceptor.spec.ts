@@ -3,7 +3,7 @@ import { type ExecutionContext, HttpException, Logger } from '@nestjs/common';
 import { lastValueFrom, throwError } from 'rxjs';
 import { LockBackendError, LockBusyError } from 'nestjs-locked';
 import { LockErrorInterceptor } from '../../../lib/nest/errors/lock-error.interceptor.js';
-import { LocalMessageError, MessageError } from '../../../lib/nest/errors/message-error.js';
+import { LocalNonHttpLockError, NonHttpLockError } from '../../../lib/nest/errors/message-error.js';
 
 const contextOf = (type: string) =>
   ({ getType: () => type, switchToHttp: () => ({ getResponse: () => undefined }) }) as unknown as ExecutionContext;
@@ -23,7 +23,7 @@ describe('LockErrorInterceptor', () => {
     const error = new LockBackendError('The store is down.', { key: 'order:7', cause, outcome: 'unknown' });
     const message = await passed(error, 'rpc');
     expect(await passed(error, 'http')).toBe(error);
-    expect([error instanceof MessageError, message instanceof MessageError]).toEqual([false, true]);
+    expect([error instanceof NonHttpLockError, message instanceof NonHttpLockError]).toEqual([false, true]);
     expect(message).toBeInstanceOf(LockBackendError);
     expect(message).toMatchObject({ code: 'LOCK_BACKEND', key: 'order:7', cause, message: error.message });
     expect((message as Error).stack).toBe(error.stack);
@@ -35,13 +35,13 @@ describe('LockErrorInterceptor', () => {
     ['graphql', false],
     ['ws', true],
   ])('knows whether global filters come after it: %s', async (type, isLocal) => {
-    expect((await passed(new LockBusyError({}), type)) instanceof LocalMessageError).toBe(isLocal);
+    expect((await passed(new LockBusyError({}), type)) instanceof LocalNonHttpLockError).toBe(isLocal);
   });
 
   it('leaves other errors as they are', async () => {
     const error = new Error('other');
     expect(await passed(error, 'rpc')).toBe(error);
-    expect(error instanceof MessageError).toBe(false);
+    expect(error instanceof NonHttpLockError).toBe(false);
   });
 });
 

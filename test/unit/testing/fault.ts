@@ -7,7 +7,7 @@ export type Fault = (sound: LockBackend) => () => LockBackend;
 export type Faults = Readonly<Record<string, { readonly fault: Fault; readonly rules: readonly string[] }>>;
 
 /** A store whose clients are sound but for what changes. */
-export function clients(changes: (sound: LockBackend) => Partial<LockBackend>): Fault {
+export function clientFault(changes: (sound: LockBackend) => Partial<LockBackend>): Fault {
   return (sound) => {
     const client: LockBackend = {
       name: sound.name,
@@ -26,12 +26,12 @@ export function clients(changes: (sound: LockBackend) => Partial<LockBackend>): 
 type HoldChanges = (hold: Hold, request: AcquireRequest) => Partial<Hold> | Promise<Partial<Hold>>;
 
 /** A store whose holds are sound but for what changes. */
-export function holds(changes: HoldChanges): Fault {
-  return clients((sound) => ({ acquire: granting(sound, changes) }));
+export function holdFault(changes: HoldChanges): Fault {
+  return clientFault((sound) => ({ acquire: overrideHolds(sound, changes) }));
 }
 
 /** An `acquire` that changes what it grants. */
-export function granting(sound: LockBackend, changes: HoldChanges): LockBackend['acquire'] {
+export function overrideHolds(sound: LockBackend, changes: HoldChanges): LockBackend['acquire'] {
   return async (request) => {
     const answer = await sound.acquire(request);
     return isBusy(answer) ? answer : { ...answer, ...(await changes(answer, request)) };

@@ -14,7 +14,7 @@ interface Place {
 }
 
 /** A store that does not wait, with a queue before it: first come, first served. */
-export class FifoStore implements LockBackend {
+export class FifoBackend implements LockBackend {
   readonly name: string;
   readonly waits = true;
   readonly shares = true;
@@ -48,7 +48,7 @@ export class FifoStore implements LockBackend {
 
   abandon(key: string, owner: string, wish?: Wish): Promise<void> {
     return this.#alone(async () => {
-      for (const place of this.placesOf(key)) if (place.request.owner === owner) place.settle({ busy: true });
+      for (const place of this.getEntries(key)) if (place.request.owner === owner) place.settle({ busy: true });
       await this.store.abandon(key, owner, wish);
       await this.#serve(key);
     });
@@ -59,7 +59,7 @@ export class FifoStore implements LockBackend {
   }
 
   /** In the order in which they are served. */
-  protected placesOf(key: string): Place[] {
+  protected getEntries(key: string): Place[] {
     return [...this.#places].filter(({ request }) => request.key === key);
   }
 
@@ -88,7 +88,7 @@ export class FifoStore implements LockBackend {
 
   /** Tries for all who wait, not for the first alone: a repeated request has several places, and one grant. */
   async #serve(key: string): Promise<void> {
-    for (const place of this.placesOf(key)) {
+    for (const place of this.getEntries(key)) {
       const answer = await this.#try(place.request);
       if (isBusy(answer)) this.#serveIn(key, answer.remainingMs);
       else place.settle(answer);
@@ -110,7 +110,7 @@ export class FifoStore implements LockBackend {
     if (request.mode === 'shared' && this.#isPassedOver(request)) return { busy: true };
     const answer = await this.store.acquire(request);
     if (isBusy(answer)) return answer;
-    const admits = answer.admits && (() => Promise.resolve(this.placesOf(request.key).length === 0));
+    const admits = answer.admits && (() => Promise.resolve(this.getEntries(request.key).length === 0));
     const release: Hold['release'] = (how) =>
       this.#alone(async () => {
         const released = await answer.release(how);
@@ -122,7 +122,7 @@ export class FifoStore implements LockBackend {
 
   /** Whether somebody who wants the key alone stands before it. */
   #isPassedOver(request: AcquireRequest): boolean {
-    const places = this.placesOf(request.key);
+    const places = this.getEntries(request.key);
     const own = places.findIndex((place) => place.request === request);
     return places.slice(0, own < 0 ? undefined : own).some((place) => place.request.mode === 'exclusive');
   }

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { type Hold, isBusy } from '../../../lib/core/contract/backend.js';
 import { memory } from '../../../lib/backends/memory/index.js';
-import { clients, type Faults, granting, holds } from './fault.js';
+import { clientFault, type Faults, overrideHolds, holdFault } from './fault.js';
 
 export const grantFaults: Faults = {
   'every client has a store of its own': {
@@ -17,9 +17,9 @@ export const grantFaults: Faults = {
     ],
   },
   'it looks first and takes later': {
-    fault: clients((sound) => {
+    fault: clientFault((sound) => {
       const held = new Map<string, Hold>();
-      const take = granting(sound, (hold, { key }) => {
+      const take = overrideHolds(sound, (hold, { key }) => {
         held.set(key, hold);
         return { release: (how) => (held.delete(key), hold.release(how)) };
       });
@@ -35,7 +35,7 @@ export const grantFaults: Faults = {
     rules: ['grants one of many simultaneous requests', 'never has two holders in a storm of attempts'],
   },
   'busy is an exception': {
-    fault: clients((sound) => ({
+    fault: clientFault((sound) => ({
       acquire: async (request) => {
         const answer = await sound.acquire(request);
         if (isBusy(answer)) throw new Error('busy');
@@ -48,7 +48,7 @@ export const grantFaults: Faults = {
     ],
   },
   'the remaining time is always the whole lease': {
-    fault: clients((sound) => ({
+    fault: clientFault((sound) => ({
       acquire: async (request) => {
         const answer = await sound.acquire(request);
         return isBusy(answer) ? { busy: true, remainingMs: request.leaseMs } : answer;
@@ -57,7 +57,7 @@ export const grantFaults: Faults = {
     rules: ['says honestly how long the lease still runs, if it says so'],
   },
   'no time remains': {
-    fault: clients((sound) => ({
+    fault: clientFault((sound) => ({
       acquire: async (request) => {
         const answer = await sound.acquire(request);
         return isBusy(answer) ? { busy: true, remainingMs: 0 } : answer;
@@ -66,17 +66,17 @@ export const grantFaults: Faults = {
     rules: ['says honestly how long the lease still runs, if it says so'],
   },
   'it says that it queues, and does not': {
-    fault: clients(() => ({ waits: true })),
+    fault: clientFault(() => ({ waits: true })),
     rules: ['answers or queues while the key is held, as `waits` says'],
   },
   'no attempt when the signal is aborted': {
-    fault: clients((sound) => ({
+    fault: clientFault((sound) => ({
       acquire: (request) => (request.signal.aborted ? Promise.resolve({ busy: true }) : sound.acquire(request)),
     })),
     rules: ['makes one attempt although the signal is aborted already'],
   },
   'acquire leaves a listener on its signal': {
-    fault: clients((sound) => ({
+    fault: clientFault((sound) => ({
       acquire: (request) => {
         request.signal.addEventListener('abort', () => undefined);
         return sound.acquire(request);
@@ -85,16 +85,16 @@ export const grantFaults: Faults = {
     rules: ['leaves no listener on the signal'],
   },
   'a repeated acquire finds itself busy': {
-    fault: clients((sound) => ({ acquire: (request) => sound.acquire({ ...request, owner: randomUUID() }) })),
+    fault: clientFault((sound) => ({ acquire: (request) => sound.acquire({ ...request, owner: randomUUID() }) })),
     rules: [
       'gives a repeated request of one owner the same block',
       'gives simultaneous requests of one owner the same block',
     ],
   },
   'a repeated acquire gets new tokens': {
-    fault: clients((sound) => {
+    fault: clientFault((sound) => {
       let repeats = 0n;
-      return { acquire: granting(sound, (hold) => ({ first: hold.first + repeats++ })) };
+      return { acquire: overrideHolds(sound, (hold) => ({ first: hold.first + repeats++ })) };
     }),
     rules: [
       'gives a repeated request of one owner the same block',
@@ -102,7 +102,7 @@ export const grantFaults: Faults = {
     ],
   },
   'tokens start again with every hold': {
-    fault: holds(() => ({ first: 1n })),
+    fault: holdFault(() => ({ first: 1n })),
     rules: [
       'never has two holders in a storm of attempts',
       'tokens grow over releases, past the last one used',
@@ -114,10 +114,10 @@ export const grantFaults: Faults = {
     ],
   },
   'a plain token counter dies with an expired lease': {
-    fault: clients((sound) => {
+    fault: clientFault((sound) => {
       const counters = new Map<string, bigint>();
       return {
-        acquire: granting(sound, (hold, { key }) => {
+        acquire: overrideHolds(sound, (hold, { key }) => {
           const first = counters.get(key) ?? 1n;
           counters.delete(key);
           return {
@@ -133,15 +133,15 @@ export const grantFaults: Faults = {
     rules: ['tokens grow over an expired lease, past its whole block', 'tokens grow over an abandoned hold'],
   },
   'used tokens are given back': {
-    fault: holds((hold) => ({ release: (how) => hold.release({ ...how, used: 0 }) })),
+    fault: holdFault((hold) => ({ release: (how) => hold.release({ ...how, used: 0 }) })),
     rules: ['tokens grow over the cleaning of idle keys', 'tokens grow over the closing of every client'],
   },
   'unused tokens are not given back': {
-    fault: holds((hold) => ({ release: (how) => hold.release({ ...how, used: hold.count }) })),
+    fault: holdFault((hold) => ({ release: (how) => hold.release({ ...how, used: hold.count }) })),
     rules: ['unused tokens are given back, so that tokens do not outrun time'],
   },
   'more tokens than were asked for': {
-    fault: holds((hold) => ({ count: hold.count + 1 })),
+    fault: holdFault((hold) => ({ count: hold.count + 1 })),
     rules: ['as many tokens as were asked for, or fewer, never none'],
   },
 };

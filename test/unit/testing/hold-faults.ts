@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Hold, isBusy } from '../../../lib/core/contract/backend.js';
 import { deadlineOf } from '../../../lib/core/contract/deadline.js';
-import { clients, type Faults, granting, holds, renew } from './fault.js';
+import { clientFault, type Faults, overrideHolds, holdFault, renew } from './fault.js';
 
 export const holdFaults: Faults = {
   'release does not look at the owner': {
-    fault: clients((sound) => {
+    fault: clientFault((sound) => {
       const last = new Map<string, Hold>();
       return {
-        acquire: granting(sound, (hold, { key }) => {
+        acquire: overrideHolds(sound, (hold, { key }) => {
           last.set(key, hold);
           return { release: (how) => last.get(key)?.release(how) ?? Promise.resolve(false) };
         }),
@@ -21,7 +21,7 @@ export const holdFaults: Faults = {
     ],
   },
   'leases never end': {
-    fault: clients((sound) => ({ acquire: (request) => sound.acquire({ ...request, leaseMs: 86_400_000 }) })),
+    fault: clientFault((sound) => ({ acquire: (request) => sound.acquire({ ...request, leaseMs: 86_400_000 }) })),
     rules: [
       'says honestly how long the lease still runs, if it says so',
       'tokens grow over an expired lease, past its whole block',
@@ -31,8 +31,8 @@ export const holdFaults: Faults = {
     ],
   },
   'a renewal revives an expired hold': {
-    fault: clients((sound) => ({
-      acquire: granting(sound, (hold, request) => ({
+    fault: clientFault((sound) => ({
+      acquire: overrideHolds(sound, (hold, request) => ({
         renew: async (leaseMs) => {
           const renewed = await renew(hold, leaseMs);
           if (renewed !== false) return renewed;
@@ -44,7 +44,7 @@ export const holdFaults: Faults = {
     rules: ['an expired hold is not renewed, though nobody took the key', 'a released hold is not renewed'],
   },
   'a renewal does nothing': {
-    fault: holds(() => ({ renew: (leaseMs) => Promise.resolve(deadlineOf(performance.now(), leaseMs)) })),
+    fault: holdFault(() => ({ renew: (leaseMs) => Promise.resolve(deadlineOf(performance.now(), leaseMs)) })),
     rules: [
       'a renewal moves the end at the store and tells the new deadline',
       'renewals keep the key as long as they come',
@@ -52,10 +52,10 @@ export const holdFaults: Faults = {
     ],
   },
   'deadlines are reckoned from the answer': {
-    fault: clients((sound) => {
+    fault: clientFault((sound) => {
       const asked = new Set<string>();
       return {
-        acquire: granting(sound, async (hold, { key, leaseMs }) => {
+        acquire: overrideHolds(sound, async (hold, { key, leaseMs }) => {
           // Only the first answer is late: a late answer to who asks next would hide the overlap.
           if (!asked.has(key)) await sleep(60);
           asked.add(key);
@@ -76,15 +76,15 @@ export const holdFaults: Faults = {
     ],
   },
   'a repeated acquire promises a lease that it does not renew': {
-    fault: holds((_, { leaseMs }) => ({ deadline: deadlineOf(performance.now(), leaseMs) })),
+    fault: holdFault((_, { leaseMs }) => ({ deadline: deadlineOf(performance.now(), leaseMs) })),
     rules: ['the deadline of a repeated request comes before the end at the store'],
   },
   'a grant is nearly expired': {
-    fault: holds(() => ({ deadline: performance.now() })),
+    fault: holdFault(() => ({ deadline: performance.now() })),
     rules: ['the deadline leaves more than half the lease'],
   },
   'a release frees nothing': {
-    fault: holds(() => ({ release: () => Promise.resolve(true) })),
+    fault: holdFault(() => ({ release: () => Promise.resolve(true) })),
     rules: [
       'a release frees the key at once',
       'an owner may take the key again after its release',
@@ -93,11 +93,11 @@ export const holdFaults: Faults = {
     ],
   },
   'a release denies itself': {
-    fault: holds((hold) => ({ release: async (how) => (await hold.release(how)) && false })),
+    fault: holdFault((hold) => ({ release: async (how) => (await hold.release(how)) && false })),
     rules: ['grants a free key', 'a release frees the key at once', 'a client that closes leaves the others at work'],
   },
   'a late release counts': {
-    fault: holds((hold) => ({ release: async (how) => (await hold.release(how)) || true })),
+    fault: holdFault((hold) => ({ release: async (how) => (await hold.release(how)) || true })),
     rules: [
       'an expired key is free for others, and lost for its holder',
       'an expired hold is not released, though nobody took the key',
@@ -105,7 +105,7 @@ export const holdFaults: Faults = {
     ],
   },
   '`keepMs` is ignored': {
-    fault: holds((hold) => ({ release: ({ used }) => hold.release({ used }) })),
+    fault: holdFault((hold) => ({ release: ({ used }) => hold.release({ used }) })),
     rules: [
       '`keepMs` keeps the key from everybody, then it is free',
       '`keepMs` may outlast the lease',
@@ -113,7 +113,7 @@ export const holdFaults: Faults = {
     ],
   },
   '`keepMs` leaves the key to its owner': {
-    fault: holds((hold) => ({
+    fault: holdFault((hold) => ({
       release: async ({ used, keepMs = 0 }) =>
         keepMs > 0 ? (await renew(hold, keepMs)) !== false : hold.release({ used }),
     })),
@@ -124,7 +124,7 @@ export const holdFaults: Faults = {
     ],
   },
   '`keepMs` keeps the key for good': {
-    fault: holds((hold) => ({
+    fault: holdFault((hold) => ({
       release: (how) => hold.release(how.keepMs === undefined ? how : { ...how, keepMs: 86_400_000 }),
     })),
     rules: ['`keepMs` keeps the key from everybody, then it is free', 'tokens grow over a key that was kept'],

@@ -1,10 +1,10 @@
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import type { MarkStore } from '../../../lib/core/contract/marks.js';
-import { clients, type Fault, type Faults } from './fault.js';
+import { clientFault, type Fault, type Faults } from './fault.js';
 
 /** Clients whose marks are sound but for what changes. */
 function marks(changes: (sound: MarkStore, store: LockBackend) => Partial<MarkStore>): Fault {
-  return clients((store) => {
+  return clientFault((store) => {
     const sound = store.marks!;
     return {
       marks: {
@@ -58,7 +58,7 @@ export const markFaults: Faults = {
   'a release forgets the mark': {
     fault: (store) => {
       const forgotten = new Set<string>();
-      return clients((sound) => ({
+      return clientFault((sound) => ({
         marks: {
           read: async (key) => {
             const read = await sound.marks!.read(key);
@@ -96,7 +96,7 @@ export const markFaults: Faults = {
   'marks end with the connection': {
     fault: (store) => {
       let isClosed = false;
-      return clients((sound) => ({
+      return clientFault((sound) => ({
         close: () => {
           isClosed = true;
           return Promise.resolve();

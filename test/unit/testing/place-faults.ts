@@ -1,18 +1,18 @@
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
-import { clients, type Fault, type Faults, granting } from './fault.js';
-import { PlaceStore } from './place-store.js';
+import { clientFault, type Fault, type Faults, overrideHolds } from './fault.js';
+import { HandoffBackend } from './place-store.js';
 
 /** Clients of one store with places, sound but for what changes. */
-function placing(changes: (places: PlaceStore) => Partial<LockBackend>): Fault {
+function placing(changes: (places: HandoffBackend) => Partial<LockBackend>): Fault {
   return (sound) => {
-    const places = new PlaceStore(sound);
-    return clients(() => ({ keepsPlaces: () => true, ...changes(places) }))(places);
+    const places = new HandoffBackend(sound);
+    return clientFault(() => ({ keepsPlaces: () => true, ...changes(places) }))(places);
   };
 }
 
-export const placeFaults: Faults = {
+export const queueEntryFaults: Faults = {
   'it says that it keeps places, and does not': {
-    fault: clients(() => ({ keepsPlaces: () => true })),
+    fault: clientFault(() => ({ keepsPlaces: () => true })),
     rules: ['who waits is granted the key before who has just had it'],
   },
   'places are not taken back': {
@@ -21,7 +21,7 @@ export const placeFaults: Faults = {
   },
   'who is next is granted the key for a moment only': {
     fault: placing((places) => ({
-      acquire: granting(places, () => ({ renew: () => Promise.resolve(false) })),
+      acquire: overrideHolds(places, () => ({ renew: () => Promise.resolve(false) })),
     })),
     rules: ['who waits in a place is granted a lease that can be renewed to its full length'],
   },

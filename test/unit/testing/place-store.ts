@@ -11,7 +11,7 @@ import {
 import { freed } from './fault.js';
 
 /** A store that does not wait, with places for those who do: a release grants the key to the next one. */
-export class PlaceStore implements LockBackend {
+export class HandoffBackend implements LockBackend {
   readonly name: string;
   readonly waits = false;
   readonly keepsPlaces = (): boolean => true;

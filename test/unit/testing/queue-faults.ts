@@ -8,18 +8,18 @@ import {
   type LockBackend,
 } from '../../../lib/core/contract/backend.js';
 import { deadlineOf } from '../../../lib/core/contract/deadline.js';
-import { clients, type Fault, type Faults, granting, holds, renew } from './fault.js';
-import { FifoStore } from './fifo-store.js';
+import { clientFault, type Fault, type Faults, overrideHolds, holdFault, renew } from './fault.js';
+import { FifoBackend } from './fifo-store.js';
 
 /** A store that queues, sound but for what changes. */
 function queueing(changes: (queue: LockBackend, store: LockBackend) => Partial<LockBackend>): Fault {
-  return (sound) => clients((queue) => changes(queue, sound))(new FifoStore(sound));
+  return (sound) => clientFault((queue) => changes(queue, sound))(new FifoBackend(sound));
 }
 
 /** A sound queue before a faulty store. */
 function queueBefore(fault: Fault): Fault {
   return (sound) => {
-    const queue = new FifoStore(fault(sound)());
+    const queue = new FifoBackend(fault(sound)());
     return () => queue;
   };
 }
@@ -37,9 +37,9 @@ function telling(onQueued: (request: AcquireRequest) => void): Fault {
   }));
 }
 
-class Stack extends FifoStore {
-  protected override placesOf(key: string): ReturnType<FifoStore['placesOf']> {
-    return super.placesOf(key).reverse();
+class Stack extends FifoBackend {
+  protected override getEntries(key: string): ReturnType<FifoBackend['getEntries']> {
+    return super.getEntries(key).reverse();
   }
 }
 
@@ -53,7 +53,7 @@ function taken({ leaseMs }: AcquireRequest): Hold {
 
 export const queueFaults: Faults = {
   'every client has a queue of its own': {
-    fault: (sound) => () => new FifoStore(sound),
+    fault: (sound) => () => new FifoBackend(sound),
     rules: ['a release grants the key to who waits', 'the key goes round in the order of asking, over all clients'],
   },
   'who came last is served first': {
@@ -119,7 +119,7 @@ export const queueFaults: Faults = {
   },
   'who waits hears of releases, and of no end': {
     fault: queueBefore(
-      clients((sound) => ({
+      clientFault((sound) => ({
         acquire: async (request) => {
           const answer = await sound.acquire(request);
           return isBusy(answer) ? { busy: true } : answer;
@@ -133,17 +133,17 @@ export const queueFaults: Faults = {
   },
   'who waits is granted a lease that still runs': {
     fault: queueBefore(
-      clients((sound) => ({ acquire: (request) => sound.acquire({ ...request, leaseMs: request.leaseMs / 2 }) })),
+      clientFault((sound) => ({ acquire: (request) => sound.acquire({ ...request, leaseMs: request.leaseMs / 2 }) })),
     ),
     rules: ['an expired key goes to who waits, and not before its end'],
   },
   'who waits is granted a key that is still kept': {
-    fault: queueBefore(holds((hold) => ({ release: ({ used }) => hold.release({ used }) }))),
+    fault: queueBefore(holdFault((hold) => ({ release: ({ used }) => hold.release({ used }) }))),
     rules: ['a key that was kept goes to who waits when it is free'],
   },
   'deadlines after waiting are reckoned from the arrival of the grant': {
     fault: queueing((queue) => ({
-      acquire: granting(queue, async (_, { mayWait, leaseMs }) => {
+      acquire: overrideHolds(queue, async (_, { mayWait, leaseMs }) => {
         if (!mayWait) return {};
         await sleep(leaseMs / 2);
         return { deadline: deadlineOf(performance.now(), leaseMs) };
@@ -153,7 +153,7 @@ export const queueFaults: Faults = {
   },
   'a renewal lasts no longer than the grant did': {
     fault: queueing((queue) => ({
-      acquire: granting(queue, (hold, { leaseMs }) => ({
+      acquire: overrideHolds(queue, (hold, { leaseMs }) => ({
         renew: (renewedMs) => renew(hold, Math.min(renewedMs, leaseMs)),
       })),
     })),

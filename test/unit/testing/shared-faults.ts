@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import type { AcquireRequest, Hold, LockBackend } from '../../../lib/core/contract/backend.js';
-import { clients, type Fault, type Faults, freed, granting, never, renew } from './fault.js';
+import { clientFault, type Fault, type Faults, freed, overrideHolds, never, renew } from './fault.js';
 
 /** Clients that share keys soundly but for what changes. */
 function sharing(changes: (sound: LockBackend) => Partial<LockBackend>): Fault {
-  return clients((sound) => ({ shares: true, ...changes(sound) }));
+  return clientFault((sound) => ({ shares: true, ...changes(sound) }));
 }
 
 /** Of requests for a share, something is changed before they are sent. */
@@ -17,7 +17,7 @@ function asking(change: (request: AcquireRequest) => Partial<AcquireRequest>): F
 /** Of shared holds, something is changed. */
 function holding(change: (hold: Hold, request: AcquireRequest) => Partial<Hold>): Fault {
   return sharing((sound) => ({
-    acquire: granting(sound, (hold, request) => (request.mode === 'shared' ? change(hold, request) : {})),
+    acquire: overrideHolds(sound, (hold, request) => (request.mode === 'shared' ? change(hold, request) : {})),
   }));
 }
 

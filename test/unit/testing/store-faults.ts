@@ -1,27 +1,27 @@
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Hold, LockBackend } from '../../../lib/core/contract/backend.js';
-import { clients, type Fault, type Faults, freed, granting, never } from './fault.js';
+import { clientFault, type Fault, type Faults, freed, overrideHolds, never } from './fault.js';
 
 /** A store that takes some keys for each other. */
 function folding(fold: (key: string) => string): Fault {
-  return clients((sound) => ({ acquire: (request) => sound.acquire({ ...request, key: fold(request.key) }) }));
+  return clientFault((sound) => ({ acquire: (request) => sound.acquire({ ...request, key: fold(request.key) }) }));
 }
 const apart = ['keeps hostile keys apart'];
 
-export const storeFaults: Faults = {
+export const generalFaults: Faults = {
   'abandon does nothing': {
-    fault: clients(() => ({ abandon: () => Promise.resolve() })),
+    fault: clientFault(() => ({ abandon: () => Promise.resolve() })),
     rules: ['tokens grow over an abandoned hold', 'abandon takes back what the owner holds'],
   },
   'abandon wants to find something': {
-    fault: clients(() => ({ abandon: () => Promise.reject(new Error('nothing to abandon')) })),
+    fault: clientFault(() => ({ abandon: () => Promise.reject(new Error('nothing to abandon')) })),
     rules: ['abandon of nothing succeeds'],
   },
   'abandon frees the key, whoever holds it': {
-    fault: clients((sound) => {
+    fault: clientFault((sound) => {
       const last = new Map<string, Hold>();
-      const acquire = granting(sound, (hold, { key }) => (last.set(key, hold), {}));
+      const acquire = overrideHolds(sound, (hold, { key }) => (last.set(key, hold), {}));
       return {
         acquire,
         abandon: (key) => (last.get(key)?.release({ used: 1 }) ?? Promise.resolve()).then(() => undefined),
@@ -30,7 +30,7 @@ export const storeFaults: Faults = {
     rules: ['abandon leaves other owners alone'],
   },
   '`freed` never fires': {
-    fault: clients(() => ({ freed: never })),
+    fault: clientFault(() => ({ freed: never })),
     rules: [
       'a release wakes who waits, in every client',
       'a release right after the call wakes too',
@@ -42,10 +42,10 @@ export const storeFaults: Faults = {
     ],
   },
   '`freed` subscribes late and does not look again': {
-    fault: clients((sound) => {
+    fault: clientFault((sound) => {
       const releases = new EventEmitter();
       return {
-        acquire: granting(sound, (hold, { key }) => ({
+        acquire: overrideHolds(sound, (hold, { key }) => ({
           release: (how) => (releases.emit(key), hold.release(how)),
         })),
         freed: async (key) => {
@@ -57,7 +57,7 @@ export const storeFaults: Faults = {
     rules: ['a release right after the call wakes too', 'a key that is free already wakes at once'],
   },
   '`freed` wakes one of many': {
-    fault: clients((sound) => {
+    fault: clientFault((sound) => {
       const asleep = new Set<string>();
       return {
         freed: (key, signal) => (asleep.has(key) ? never() : (asleep.add(key), freed(sound, key, signal))),
@@ -66,11 +66,11 @@ export const storeFaults: Faults = {
     rules: ['a release wakes who waits, in every client'],
   },
   '`freed` wakes all the time': {
-    fault: clients(() => ({ freed: () => Promise.resolve() })),
+    fault: clientFault(() => ({ freed: () => Promise.resolve() })),
     rules: ['who waits for a held key sleeps'],
   },
   '`freed` leaves a listener on its signal': {
-    fault: clients((sound) => ({
+    fault: clientFault((sound) => ({
       freed: (key, signal) => {
         signal.addEventListener('abort', () => undefined);
         return freed(sound, key, signal);
@@ -79,11 +79,11 @@ export const storeFaults: Faults = {
     rules: ['ends when its signal aborts, and leaves no listener', 'leaves no listener on its signal when it wakes'],
   },
   'a ping fails': {
-    fault: clients(() => ({ ping: () => Promise.reject(new Error('no answer')) })),
+    fault: clientFault(() => ({ ping: () => Promise.reject(new Error('no answer')) })),
     rules: ['answers a ping'],
   },
   'it cannot be used again after it was closed': {
-    fault: clients((sound) => {
+    fault: clientFault((sound) => {
       let closed = false;
       return {
         close: () => {
@@ -96,9 +96,9 @@ export const storeFaults: Faults = {
     rules: ['works again after it was closed, and again closed'],
   },
   'closing frees what others hold': {
-    fault: clients((sound) => {
+    fault: clientFault((sound) => {
       const granted: Hold[] = [];
-      const acquire: LockBackend['acquire'] = granting(sound, (hold) => (granted.push(hold), {}));
+      const acquire: LockBackend['acquire'] = overrideHolds(sound, (hold) => (granted.push(hold), {}));
       return {
         acquire,
         close: () => Promise.all(granted.map((hold) => hold.release({ used: 1 }))).then(() => undefined),
@@ -107,8 +107,8 @@ export const storeFaults: Faults = {
     rules: ['a client that closes leaves the others at work'],
   },
   'released keys leave something behind': {
-    fault: clients((sound) => ({
-      acquire: granting(sound, (_, request) =>
+    fault: clientFault((sound) => ({
+      acquire: overrideHolds(sound, (_, request) =>
         sound.acquire({ ...request, key: `counter of ${request.key}` }).then(() => ({})),
       ),
     })),

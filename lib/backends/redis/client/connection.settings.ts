@@ -12,13 +12,13 @@ export const CONNECTION_SETTINGS: RedisOptions = {
   keepAlive: 10_000,
   maxRetriesPerRequest: 2,
   autoResubscribe: false,
-  retryStrategy: reconnectIn,
+  retryStrategy: reconnectDelayMs,
   // How long a process that is done stays for a socket that is gone already.
   disconnectTimeout: 100,
   // A master that has become a replica: go and find the new one, and ask it again.
   reconnectOnError: (error) => (error.message.startsWith('READONLY') ? 2 : false),
   // Then what was under way fails, and it begins anew.
-  sentinelRetryStrategy: (times) => (times < 3 ? reconnectIn(times) : null),
+  sentinelRetryStrategy: (times) => (times < 3 ? reconnectDelayMs(times) : null),
 };
 
 export const CLUSTER_SETTINGS: ClusterOptions = {
@@ -26,7 +26,7 @@ export const CLUSTER_SETTINGS: ClusterOptions = {
   retryDelayOnTryAgain: 50,
   retryDelayOnClusterDown: 50,
   retryDelayOnFailover: 50,
-  clusterRetryStrategy: reconnectIn,
+  clusterRetryStrategy: reconnectDelayMs,
   enableOfflineQueue: false,
   // As they are, and not by their addresses: certificates name hosts.
   dnsLookup: (host, callback) => {
@@ -35,6 +35,6 @@ export const CLUSTER_SETTINGS: ClusterOptions = {
 };
 
 /** Soon enough that an operation, which waits for a few of them, is told in time that nobody is there. */
-export function reconnectIn(times: number): number {
+export function reconnectDelayMs(times: number): number {
   return exponentialDelay(times, 25, 400);
 }

@@ -1,7 +1,7 @@
 import type { Cluster, Redis } from 'ioredis';
 
 /** Mends what ioredis leaves undone when a socket has gone. */
-export function mended<Client extends Redis | Cluster>(client: Client): Client {
+export function applyWorkarounds<Client extends Redis | Cluster>(client: Client): Client {
   if ('nodes' in client) client.on('+node', mendNode);
   else mendNode(client);
   return client;

@@ -1,5 +1,5 @@
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
-import { reconnectIn } from './connection.settings.js';
+import { reconnectDelayMs } from './connection.settings.js';
 import type { RedisClient } from './redis.client.js';
 
 type Listener = Parameters<RedisClient['on']>[1];
@@ -55,7 +55,7 @@ export class NodeRedisClient implements RedisClient {
   /** Another client of the same server, which connects now, and again whenever it has to. */
   duplicate(): NodeRedisClient {
     const { socket } = this.#client.options as { readonly socket?: object };
-    const patience = { connectTimeout: OPERATION_TIMEOUT_MS, reconnectStrategy: reconnectIn };
+    const patience = { connectTimeout: OPERATION_TIMEOUT_MS, reconnectStrategy: reconnectDelayMs };
     const duplicate = new NodeRedisClient(this.#client.duplicate({ socket: { ...socket, ...patience } }));
     duplicate.connect().catch(() => undefined);
     return duplicate;

@@ -1,6 +1,6 @@
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import type { RedisClient, ScriptClient } from './redis.client.js';
-import { isRefusal } from './redis.errors.js';
+import { isErrorReply } from './redis.errors.js';
 
 /** Leaves some time for the answer. */
 const READY_WITHIN_MS = 0.75 * OPERATION_TIMEOUT_MS;
@@ -71,7 +71,7 @@ export class ReadyClient implements ScriptClient {
           resolve();
         },
         close: () => {
-          if (++failures === MOST_FAILURES || isRefusal(this.trouble())) fail();
+          if (++failures === MOST_FAILURES || isErrorReply(this.trouble())) fail();
         },
         end: fail,
       };

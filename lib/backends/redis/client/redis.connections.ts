@@ -11,15 +11,15 @@ export type Ioredis = Pick<typeof import('ioredis'), 'Redis' | 'Cluster'>;
  * The connection that carries an operation when replicas confirm writes. Renewals must not wait for the confirmation of a grant,
  * and releases must wait for neither. An operation that cancels a grant uses `grants`, so that it cannot overtake the grant.
  */
-export type Lane = 'grants' | 'renewals' | 'releases';
+export type ConnectionRole = 'grants' | 'renewals' | 'releases';
 
 /** Whose client it is decides who closes it. */
 export interface ClientSource {
   /** A client that is not used by anybody else. */
-  make(): RedisClient;
+  create(): RedisClient;
   readonly isCluster: boolean;
   /** The user's own client: commands go through it, and it is never closed by us. */
-  readonly given?: RedisClient | undefined;
+  readonly userClient?: RedisClient | undefined;
 }
 
 /** Half of what core gives to closing. */
@@ -38,7 +38,7 @@ export class RedisConnections {
     this.#cuts++;
   };
 
-  #lanes: Partial<Record<Lane, ReadyClient>> = {};
+  #lanes: Partial<Record<ConnectionRole, ReadyClient>> = {};
 
   /** @param replicas how many must confirm a grant and a renewal; then these have connections of their own */
   constructor(
@@ -57,32 +57,32 @@ export class RedisConnections {
   }
 
   get commands(): RedisClient {
-    return (this.#commands ??= this.#watched(this.source.given ?? this.open()));
+    return (this.#commands ??= this.#watched(this.source.userClient ?? this.open()));
   }
 
   /** How often commands have lost a connection so far, that of one node in a cluster. */
-  get cuts(): number {
+  get disconnectCount(): number {
     return this.#cuts;
   }
 
   /** Why there is no connection, if there is none. */
-  get trouble(): Error | undefined {
+  get connectionError(): Error | undefined {
     return this.#trouble;
   }
 
   /** What runs the scripts of a lane. */
-  lane(lane: Lane): ReadyClient {
+  clientFor(lane: ConnectionRole): ReadyClient {
     return (this.#lanes[this.replicas === 0 ? 'releases' : lane] ??= this.#openLane(lane));
   }
 
   /** Settles when commands can be sent; rejects with what keeps them from it. */
   ready(): Promise<void> {
-    return this.lane('releases').ready();
+    return this.clientFor('releases').ready();
   }
 
   /** A connection of its own: who subscribes, or waits for replicas, holds up everybody behind. */
   open(): RedisClient {
-    const client = this.source.make();
+    const client = this.source.create();
     // ioredis reconnects by itself and tells every command that fails; without a listener it would also print.
     const hear = (error: Error): void => {
       if (client.status !== 'ready') this.#trouble = reasonOf(error, this.#trouble);
@@ -107,7 +107,7 @@ export class RedisConnections {
     await Promise.all(ours.map(closed));
   }
 
-  #openLane(lane: Lane): ReadyClient {
+  #openLane(lane: ConnectionRole): ReadyClient {
     const trouble = (): Error | undefined => this.#trouble;
     if (this.replicas === 0 || lane === 'releases') return new ReadyClient(this.commands, trouble);
     const client = this.open();
@@ -116,7 +116,7 @@ export class RedisConnections {
 
   #watched(client: RedisClient): RedisClient {
     for (const event of CUTS) client.on(event, this.#onCut);
-    if (client === this.source.given) client.on('ready', this.onReady);
+    if (client === this.source.userClient) client.on('ready', this.onReady);
     return client;
   }
 }

@@ -48,9 +48,9 @@ const REFUSED = /^[A-Z]+ /;
  *
  * @param unreachable why there is no connection, where that is known: the driver only says that it has tried
  */
-export function redisError(cause: unknown, key?: string, unreachable?: unknown): LockBackendError {
+export function toBackendError(cause: unknown, key?: string, unreachable?: unknown): LockBackendError {
   const said = wordsOf(cause);
-  const refused = isRefusal(cause);
+  const refused = isErrorReply(cause);
   const message = refused
     ? (cureOf(said) ?? 'Redis refused the operation. The cause says why.')
     : (cureOf(said) ?? 'Redis could not be reached, or the connection was cut. Check that it runs, and the address.');
@@ -62,7 +62,7 @@ export function redisError(cause: unknown, key?: string, unreachable?: unknown):
 }
 
 /** Whether a server has answered, and in its own words. */
-export function isRefusal(cause: unknown): boolean {
+export function isErrorReply(cause: unknown): boolean {
   const said = wordsOf(cause);
   return REFUSED.test(said) && !said.startsWith('UNBLOCKED');
 }
@@ -73,7 +73,7 @@ export function isCrossSlot(cause: unknown): boolean {
 }
 
 /** Whether the cluster may be moving the slot of a lock: then what needs several keys is sent from master to master. */
-export function isUnstable(error: unknown): boolean {
+export function isSlotMigration(error: unknown): boolean {
   return error instanceof LockBackendError && /^(TRYAGAIN|ASK|MOVED) /.test(wordsOf(error.cause));
 }
 

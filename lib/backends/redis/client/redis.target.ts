@@ -1,14 +1,14 @@
 import type { Cluster, Redis, RedisOptions } from 'ioredis';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
-import { checkDriver } from '../../../core/backend/driver-package.js';
+import { checkDriverVersion } from '../../../core/backend/driver-package.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { CONNECTION_SETTINGS } from './connection.settings.js';
-import { mended } from './driver.faults.js';
+import { applyWorkarounds } from './driver.faults.js';
 import { isNodeRedis, type NodeRedis, NodeRedisClient } from './node-redis.client.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';
-import { clientOf } from './redis.url.js';
+import { parseRedisUrl } from './redis.url.js';
 
-export const TARGETS = ['url', 'connection', 'client'];
+export const TARGET_OPTIONS = ['url', 'connection', 'client'];
 
 /** How to reach Redis: exactly one of the three. */
 export type RedisTarget =
@@ -29,11 +29,11 @@ export type RedisTarget =
     };
 
 /** Since then it cuts a connection that died in silence (`socketTimeout`). */
-const NEEDED = { least: '5.4.2' };
+const NEEDED = { minimum: '5.4.2' };
 
 /** @throws LockOptionsError which never contains the URL; LockBackendError when ioredis is too old */
-export function sourceOf(options: RedisTarget, ioredis: Ioredis): ClientSource {
-  checkDriver('ioredis', NEEDED, 'redis');
+export function createClientSource(options: RedisTarget, ioredis: Ioredis): ClientSource {
+  checkDriverVersion('ioredis', NEEDED, 'redis');
   const { url, connection, client } = options as {
     readonly url?: unknown;
     readonly connection?: RedisOptions;
@@ -45,18 +45,18 @@ export function sourceOf(options: RedisTarget, ioredis: Ioredis): ClientSource {
   if (client !== undefined) {
     if (isNodeRedis(client)) {
       const given = new NodeRedisClient(client);
-      return { given, isCluster: false, make: () => given.duplicate() };
+      return { userClient: given, isCluster: false, create: () => given.duplicate() };
     }
     if (typeof client.duplicate !== 'function' || typeof client.evalsha !== 'function')
       throw new LockOptionsError('client', 'must be a client or a cluster of ioredis, or a client of node-redis.');
-    return { given: client, isCluster: client.isCluster, make: () => mended(duplicateOf(client)) };
+    return { userClient: client, isCluster: client.isCluster, create: () => applyWorkarounds(duplicateOf(client)) };
   }
   if (connection !== undefined) {
     const settings = { ...CONNECTION_SETTINGS, ...connection };
-    return { isCluster: false, make: () => mended(new ioredis.Redis(settings)) };
+    return { isCluster: false, create: () => applyWorkarounds(new ioredis.Redis(settings)) };
   }
   if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string.');
-  return clientOf(url, ioredis);
+  return parseRedisUrl(url, ioredis);
 }
 
 /** A connection that died in silence is cut, and one that has ended does not keep the process. */

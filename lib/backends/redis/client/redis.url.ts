@@ -1,8 +1,8 @@
 import type { RedisOptions } from 'ioredis';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { decoded, hostAndPort } from '../../../core/backend/url-text.js';
+import { decodeUrlPart, parseHostAndPort } from '../../../core/backend/url-text.js';
 import { CLUSTER_SETTINGS, CONNECTION_SETTINGS } from './connection.settings.js';
-import { mended } from './driver.faults.js';
+import { applyWorkarounds } from './driver.faults.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';
 
 const FORM =
@@ -20,7 +20,7 @@ const URL_FORMS =
  * @returns what makes clients of it
  * @throws LockOptionsError, which never contains the URL: it may carry a password
  */
-export function clientOf(url: string, { Redis, Cluster }: Ioredis): ClientSource {
+export function parseRedisUrl(url: string, { Redis, Cluster }: Ioredis): ClientSource {
   const { scheme = '', kind, user, password, hosts = '', path = '', query } = FORM.exec(url)?.groups ?? {};
   if (scheme === '') throw refusal('is none of the forms of a Redis URL');
   const [, family] = FAMILY.exec(query ?? '') ?? [];
@@ -29,8 +29,8 @@ export function clientOf(url: string, { Redis, Cluster }: Ioredis): ClientSource
   const nodes = hosts.split(',').map((host) => nodeOf(host, kind?.toLowerCase() === '+sentinel' ? 26379 : 6379));
   const shared: RedisOptions = {
     ...CONNECTION_SETTINGS,
-    ...(user ? { username: decoded(user) } : {}),
-    ...(password ? { password: decoded(password) } : {}),
+    ...(user ? { username: decodeUrlPart(user) } : {}),
+    ...(password ? { password: decodeUrlPart(password) } : {}),
     ...(scheme.toLowerCase().startsWith('rediss') ? { tls: {} } : {}),
     ...(family === undefined ? {} : { family: Number(family) }),
   };
@@ -38,24 +38,27 @@ export function clientOf(url: string, { Redis, Cluster }: Ioredis): ClientSource
     const [node, more] = nodes;
     if (more) throw refusal('names several hosts');
     const options = { ...shared, ...node, db: databaseOf(path) };
-    return { isCluster: false, make: () => mended(new Redis(options)) };
+    return { isCluster: false, create: () => applyWorkarounds(new Redis(options)) };
   }
   if (kind.toLowerCase() === '+cluster') {
     if (path !== '') throw refusal('names a database, which a cluster does not have');
-    return { isCluster: true, make: () => mended(new Cluster(nodes, { ...CLUSTER_SETTINGS, redisOptions: shared })) };
+    return {
+      isCluster: true,
+      create: () => applyWorkarounds(new Cluster(nodes, { ...CLUSTER_SETTINGS, redisOptions: shared })),
+    };
   }
   const [name = '', database = ''] = path.split('/');
   if (name === '') throw refusal('does not name the master: redis+sentinel://host:26379/master-name');
   const options: RedisOptions = {
-    ...{ ...shared, sentinels: nodes, name: decoded(name), db: databaseOf(database) },
+    ...{ ...shared, sentinels: nodes, name: decodeUrlPart(name), db: databaseOf(database) },
     // Without these ioredis talks to the Sentinels, and with them to the servers, in plain text.
     ...(shared.tls ? { enableTLSForSentinelMode: true, sentinelTLS: shared.tls } : {}),
   };
-  return { isCluster: false, make: () => mended(new Redis(options)) };
+  return { isCluster: false, create: () => applyWorkarounds(new Redis(options)) };
 }
 
 function nodeOf(text: string, defaultPort: number): { host: string; port: number } {
-  const node = hostAndPort(text, defaultPort);
+  const node = parseHostAndPort(text, defaultPort);
   if (!node) throw refusal('has a host that cannot be read');
   return node;
 }

@@ -14,8 +14,8 @@ export interface SharedOptions {
 export const SHARED_OPTIONS = ['prefix', 'keyOf', 'onWarning'];
 
 /** @throws LockOptionsError naming the option */
-export function readShared(options: SharedOptions): {
-  nameOf: (key: string) => string;
+export function parseSharedOptions(options: SharedOptions): {
+  toLockName: (key: string) => string;
   onWarning: (message: string) => void;
 } {
   const { prefix = 'lock:', keyOf, onWarning = (message) => warn('REDIS', message) } = options;
@@ -23,5 +23,5 @@ export function readShared(options: SharedOptions): {
   if (keyOf !== undefined && typeof keyOf !== 'function')
     throw new LockOptionsError('keyOf', 'must be a function from a key to a name.');
   if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
-  return { nameOf: keyOf ?? ((key) => prefix + key), onWarning };
+  return { toLockName: keyOf ?? ((key) => prefix + key), onWarning };
 }

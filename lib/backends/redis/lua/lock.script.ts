@@ -1,9 +1,9 @@
 import { QUEUE_SOURCE } from './queue.script.js';
-import { QUICK_SOURCE } from './quick.script.js';
-import { SHARE_OPERATIONS, SHARE_SOURCE } from './share.script.js';
+import { FAST_PATH_SOURCE } from './quick.script.js';
+import { SHARED_LOCK_OPERATIONS, SHARED_LOCK_SOURCE } from './share.script.js';
 
 /** How long a waiter is taken for alive after it has looked, in ms, at most. */
-export const LONGEST_ALIVE_MS = 5_000;
+export const MAX_WAITER_TTL_MS = 5_000;
 
 /**
  * Everything a Redis does for us, as one script: a batch of operations, each with its own result, so that those of one
@@ -25,8 +25,8 @@ local time = redis.call('TIME')
 local now_us = time[1] * 1000000 + time[2]
 local DAY_MS, DAY_AND_A_MS = 86400000, '86400001'
 local replies, k = {}, 1
-${QUICK_SOURCE}
-local LONGEST_ALIVE_MS = ${String(LONGEST_ALIVE_MS)}
+${FAST_PATH_SOURCE}
+local LONGEST_ALIVE_MS = ${String(MAX_WAITER_TTL_MS)}
 local BLOCK = '^(%d+)%.(%d+)%.(.*)$'
 
 -- Of the operation that runs: its keys, and what was found under the first two.
@@ -70,7 +70,7 @@ end
 
 -- Of those below: the two need each other.
 local waiting
-${SHARE_SOURCE}
+${SHARED_LOCK_SOURCE}
 ${QUEUE_SOURCE}local operations = {}
 
 function operations.acquire(k, owner, lease, turns, alive_ms)
@@ -181,7 +181,7 @@ function operations.leave(k, owner, used)
   return '1'
 end
 
-${SHARE_OPERATIONS}
+${SHARED_LOCK_OPERATIONS}
 while at <= #text do
   local name, a, b, c, d, after = string.match(text, OPERATION, at)
   local ok, reply = pcall(operations[name], k, a, b, c, d)

@@ -1,5 +1,5 @@
 /** Channels with this ending are counted: if nobody listens to one, its process has died. */
-export const COUNTED = ':counted';
+export const COUNTED_SUFFIX = ':counted';
 
 /**
  * The part of the script that is about waiting: `queue` has the owners who wait, in order, and `waiters` what is known of each. Both
@@ -43,7 +43,7 @@ function waiting()
   -- and not the grant, because a replica passes messages on to listeners who are not counted here.
   function queueing.next()
     for waiter in queueing.head do
-      local is_new = now_us - waiter.ticket < 1000 * NEW_MS or not string.find(waiter.address, '${COUNTED}$')
+      local is_new = now_us - waiter.ticket < 1000 * NEW_MS or not string.find(waiter.address, '${COUNTED_SUFFIX}$')
       if is_new or redis.pcall('PUBLISH', waiter.address, '') ~= 0 then return waiter end
       queueing.dequeue(waiter.owner)
     end

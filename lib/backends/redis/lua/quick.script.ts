@@ -3,7 +3,7 @@
  * more than its work. It stops at the first operation that needs more, before it writes anything for it. The rest of the script goes on
  * from there. Both parts must do the same for such keys.
  */
-export const QUICK_SOURCE = `
+export const FAST_PATH_SOURCE = `
 -- Lua needs more time to print a number than Redis to run a command. So the keys of a batch share these texts.
 local now_text, floor_token, floor_text
 while gap == '0' and at <= #text do

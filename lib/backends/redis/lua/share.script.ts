@@ -5,7 +5,7 @@
  *
  * As in the other operations, the first write is one that a full server accepts, wherever something is given back or renewed.
  */
-export const SHARE_SOURCE = `
+export const SHARED_LOCK_SOURCE = `
 local SHARED = '+'
 
 local function is_sharer(owner) return string.find(owner, '~', 1, true) ~= nil end
@@ -126,7 +126,7 @@ local function shares()
 end
 `;
 
-export const SHARE_OPERATIONS = `
+export const SHARED_LOCK_OPERATIONS = `
 function operations.share(k, owner, lease, turns, alive_ms)
   read(k)
   local all = shares().all()

@@ -1,10 +1,10 @@
-import { AlarmClock } from '../../../core/util/alarm-clock.js';
+import { TimerQueue } from '../../../core/util/alarm-clock.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';
 import { YoungMap } from '../../../core/util/young-map.js';
 import type { ScriptClient } from '../client/redis.client.js';
-import { isRefusal } from '../client/redis.errors.js';
+import { isErrorReply } from '../client/redis.errors.js';
 import { type Reply, runScript } from './run-script.js';
 
 /** One operation of the script: its name and arguments, and the keys it needs. */
@@ -65,7 +65,7 @@ export class Batcher {
   /** Those that were given something in this tick. */
   #due: Group[] = [];
   /** One timer serves all batches. */
-  readonly #clock = new AlarmClock(systemClock);
+  readonly #clock = new TimerQueue(systemClock);
 
   constructor(
     private readonly client: () => ScriptClient,
@@ -119,7 +119,7 @@ export class Batcher {
     const fail = (error: unknown): void => {
       if (isOver) return;
       // What waits behind it would only be written to a server that cannot be reached.
-      const failed = isRefusal(error) ? batch : [...batch, ...group.take(Infinity)];
+      const failed = isErrorReply(error) ? batch : [...batch, ...group.take(Infinity)];
       end();
       for (const operation of failed) operation.onError(error);
     };
@@ -136,7 +136,7 @@ export class Batcher {
       });
     };
     // A driver has been seen to wait for ever.
-    const alarm = this.#clock.at(sent + ANSWERED_WITHIN_MS, fallSilent, { afterReading: true });
+    const alarm = this.#clock.at(sent + ANSWERED_WITHIN_MS, fallSilent, { afterIo: true });
     runScript(this.client(), keys, text).then(settle, fail);
   }
 }

@@ -9,14 +9,14 @@ export interface KeyNames {
   /** What decides the slot in a cluster: operations with the same tag may travel together. */
   readonly tag: string;
   /** The name of a further part of the same slot. */
-  readonly beside: (part: string) => string;
+  readonly companionKey: (part: string) => string;
 }
 
 /**
  * The keys beside the lock share its slot, and their names collide with nobody's: of a lock with a hash tag they keep
  * the tag, of any other they wrap the whole name as one.
  */
-export function keyNames(key: string, lock: string, { keyPrefix = '', isCluster = false } = {}): KeyNames {
+export function createKeyNames(key: string, lock: string, { keyPrefix = '', isCluster = false } = {}): KeyNames {
   const hashed = keyPrefix + lock;
   const tag = hashed.includes('{') ? /^[^{]*\{([^}]+)\}/.exec(hashed)?.[1] : undefined;
   if (isCluster && tag === undefined && hashed.includes('}')) {
@@ -25,5 +25,11 @@ export function keyNames(key: string, lock: string, { keyPrefix = '', isCluster 
   }
   const place = tag === undefined ? `{${hashed}}` : `:${hashed}`;
   const beside = (part: string): string => `nestjs-locked:${part}${place}`;
-  return { key, lock, all: [lock, beside('floor'), beside('queue'), beside('waiters')], tag: tag ?? hashed, beside };
+  return {
+    key,
+    lock,
+    all: [lock, beside('floor'), beside('queue'), beside('waiters')],
+    tag: tag ?? hashed,
+    companionKey: beside,
+  };
 }

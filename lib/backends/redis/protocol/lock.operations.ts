@@ -1,19 +1,19 @@
 import type { AcquireRequest, ReleaseRequest } from '../../../core/contract/backend.js';
 import { Batcher, type Operation } from './batcher.js';
-import { type Block, type LockValue, readLockValue } from './block.js';
+import { type TokenBlock, type LockValue, parseLockValue } from './block.js';
 import type { KeyNames } from './key-names.js';
 import type { Reply } from './run-script.js';
 import type { ScriptClient } from '../client/redis.client.js';
-import type { Lane } from '../client/redis.connections.js';
-import { isCrossSlot, isUnstable, redisError } from '../client/redis.errors.js';
-import { isSharer } from './sharer.js';
+import type { ConnectionRole } from '../client/redis.connections.js';
+import { isCrossSlot, isSlotMigration, toBackendError } from '../client/redis.errors.js';
+import { isSharedOwner } from './sharer.js';
 
-export interface Refused {
+export interface BusyReply {
   readonly granted: false;
   /** Of the present lease; negative where it never ends. */
   readonly remainingMs: number;
   /** Held by a client that will wake nobody, and nobody of ours stands ahead. */
-  readonly isHeadBehindForeigner: boolean;
+  readonly isHeadBehindForeignLock: boolean;
 }
 
 interface Given {
@@ -23,12 +23,12 @@ interface Given {
   readonly permits: number | undefined;
 }
 
-export type Answer = (Refused | Given) & {
+export type AcquireReply = (BusyReply | Given) & {
   /** Monotonic time just before it was asked for. */
-  readonly sent: number;
+  readonly sentAt: number;
 };
 
-export interface Marked {
+export interface MarkReply {
   readonly text: string | undefined;
   /** The server's clock, in µs. */
   readonly serverMicros: number;
@@ -44,19 +44,19 @@ export interface MarkChange {
 export interface OperationsOptions {
   readonly isCluster: boolean;
   /** Whether each lane has a client of its own; otherwise all operations of a tick travel together. */
-  readonly hasLanes?: boolean;
+  readonly hasSeparateConnections?: boolean;
   /** How long the key is left free now and then for clients that poll, in ms; 0 = never. */
   readonly gapMs: number;
   /** Where this process hears of its grants; empty if it only looks. */
-  readonly address: () => string;
+  readonly wakeAddress: () => string;
   /** How often connections have been cut so far: what was under way then, the driver repeats. */
-  readonly cuts?: () => number;
+  readonly disconnectCount?: () => number;
   /** Why there is no connection, where there is none. */
-  readonly trouble?: () => unknown;
+  readonly connectionError?: () => unknown;
 }
 
 /** `owner`: as Redis knows it. */
-export type Claim = Pick<AcquireRequest, 'owner' | 'leaseMs' | 'turns'>;
+export type AcquireArgs = Pick<AcquireRequest, 'owner' | 'leaseMs' | 'turns'>;
 
 /** While a cluster moves a slot, it answers only what needs no more than one key. */
 const ONE_KEY = new Set(['renew', 'drop']);
@@ -67,19 +67,26 @@ type Read<T> = (reply: Reply, sent: number) => T;
 
 /** The vocabulary of the script, one method for each operation. */
 export class LockOperations {
-  readonly #batchers: Readonly<Record<Lane, Batcher>>;
+  readonly #batchers: Readonly<Record<ConnectionRole, Batcher>>;
   readonly #isCluster: boolean;
   /** Whether only keys of one slot may travel together: in a cluster, and behind some proxies and services. */
   #enforcesSlots: boolean;
   readonly #trouble: (() => unknown) | undefined;
   readonly #cuts: () => number;
 
-  constructor(client: (lane: Lane) => ScriptClient, options: OperationsOptions) {
-    const { isCluster, hasLanes = false, gapMs, address, cuts = () => 0, trouble } = options;
+  constructor(client: (lane: ConnectionRole) => ScriptClient, options: OperationsOptions) {
+    const {
+      isCluster,
+      hasSeparateConnections: hasLanes = false,
+      gapMs,
+      wakeAddress: address,
+      disconnectCount: cuts = () => 0,
+      connectionError: trouble,
+    } = options;
     this.#isCluster = this.#enforcesSlots = isCluster;
     this.#cuts = cuts;
     this.#trouble = trouble;
-    const batcherOf = (lane: Lane): Batcher =>
+    const batcherOf = (lane: ConnectionRole): Batcher =>
       new Batcher(
         () => client(lane),
         () => `${address()}\n${String(gapMs)}\n`,
@@ -91,19 +98,25 @@ export class LockOperations {
   }
 
   /** @param aliveMs how long a waiter keeps its place if it does not ask again; 0 = tried once, no place */
-  acquire(names: KeyNames, { owner, leaseMs, turns }: Claim, aliveMs: number): Promise<Answer> {
-    const call: Call = [isSharer(owner) ? 'share' : 'acquire', owner, Math.ceil(leaseMs), turns, Math.ceil(aliveMs)];
+  acquire(names: KeyNames, { owner, leaseMs, turns }: AcquireArgs, aliveMs: number): Promise<AcquireReply> {
+    const call: Call = [
+      isSharedOwner(owner) ? 'share' : 'acquire',
+      owner,
+      Math.ceil(leaseMs),
+      turns,
+      Math.ceil(aliveMs),
+    ];
     return this.#do('grants', names, call, (reply, sent) => answerOf(reply, owner, sent));
   }
 
   /** Gives the lock the block that a quorum has agreed on, if it is still `owner`'s. */
-  raise(names: KeyNames, owner: string, { first, count }: Block): Promise<boolean> {
+  raise(names: KeyNames, owner: string, { first, count }: TokenBlock): Promise<boolean> {
     return this.#do('grants', names, ['raise', owner, String(first), count], isDone);
   }
 
   /** @returns the monotonic time just before it was written, or `false` when the key is no longer ours */
   renew(names: KeyNames, value: string, leaseMs: number): Promise<number | false> {
-    const call: Call = [isSharer(value) ? 'keep' : 'renew', value, Math.ceil(leaseMs)];
+    const call: Call = [isSharedOwner(value) ? 'keep' : 'renew', value, Math.ceil(leaseMs)];
     return this.#do('renewals', names, call, (reply, sent) => isDone(reply) && sent);
   }
 
@@ -121,7 +134,7 @@ export class LockOperations {
     if (!this.#isCluster) return released;
     return released.catch((error: unknown) => {
       // A share is no value that stands in one key. Who gives it back tries again, until the slot has moved.
-      if (!isUnstable(error) || isSharer(value)) throw error;
+      if (!isSlotMigration(error) || isSharedOwner(value)) throw error;
       // Who waits is not told, and looks by itself.
       return this.#do('releases', names, ['drop', value, keep], isReleased);
     });
@@ -137,8 +150,8 @@ export class LockOperations {
   }
 
   /** The mark of a key; after a change, if there is one, which replicas confirm as they do grants. */
-  mark(names: KeyNames, change?: MarkChange): Promise<Marked> {
-    const keys = [names.beside('mark')];
+  mark(names: KeyNames, change?: MarkChange): Promise<MarkReply> {
+    const keys = [names.companionKey('mark')];
     if (!change) return this.#do('releases', names, ['mark'], markOf, keys);
     const { expected, text, keepMs } = change;
     const call: Call = [
@@ -151,7 +164,7 @@ export class LockOperations {
   }
 
   #do<T>(
-    lane: Lane,
+    lane: ConnectionRole,
     names: KeyNames,
     call: Call,
     read: Read<T>,
@@ -175,19 +188,19 @@ export class LockOperations {
       // Who enforces slots behind a single address says so only now.
       this.#enforcesSlots = true;
       this.#submit(operation);
-    } else operation.reject(redisError(error, operation.names.key, this.#trouble?.()));
+    } else operation.reject(toBackendError(error, operation.names.key, this.#trouble?.()));
   };
 }
 
 /** A class, because a busy process makes hundreds of thousands in a second. */
 class Pending<T> implements Operation {
-  ahead: Operation | undefined;
-  behind: Operation | undefined;
+  previous: Operation | undefined;
+  next: Operation | undefined;
   /** Whether it travels without operations on other keys. */
   isAlone = false;
 
   constructor(
-    readonly lane: Lane,
+    readonly lane: ConnectionRole,
     readonly names: KeyNames,
     readonly keys: readonly string[],
     readonly call: Call,
@@ -225,20 +238,20 @@ function isDone(reply: Reply): boolean {
 }
 
 /** A grant names its owner: what was spoilt on its way grants nobody a key. */
-function answerOf(reply: Reply, owner: string, sent: number): Answer {
+function answerOf(reply: Reply, owner: string, sent: number): AcquireReply {
   if (reply.startsWith('1 ')) {
     const space = reply.indexOf(' ', 2);
-    const value = readLockValue(space < 0 ? reply.slice(2) : reply.slice(2, space));
+    const value = parseLockValue(space < 0 ? reply.slice(2) : reply.slice(2, space));
     const permits = space < 0 ? undefined : reply.slice(space + 1);
     if (value?.owner === owner && (permits === undefined || /^\d+$/.test(permits)))
-      return { granted: true, value, permits: permits === undefined ? undefined : Number(permits), sent };
+      return { granted: true, value, permits: permits === undefined ? undefined : Number(permits), sentAt: sent };
   }
   const [done, remainingMs = NaN, serverMicros = NaN, isHead] = reply.split(' ').map(Number);
   if (done !== 0 || !Number.isFinite(remainingMs + serverMicros)) throw unreadable();
-  return { granted: false, remainingMs, isHeadBehindForeigner: isHead === 1, sent };
+  return { granted: false, remainingMs, isHeadBehindForeignLock: isHead === 1, sentAt: sent };
 }
 
-function markOf(reply: Reply): Marked {
+function markOf(reply: Reply): MarkReply {
   const [, serverMicros, mark] = /^1 (\d+) (|=.*)$/.exec(reply) ?? [];
   if (mark === undefined) throw unreadable();
   return { text: mark === '' ? undefined : mark.slice(1), serverMicros: Number(serverMicros) };

@@ -17,9 +17,9 @@ const FORBIDDEN = {
 const SKEW_MS = 5_000;
 
 /** What the check-up locks: nobody else's key. */
-export const PROBE = 'nestjs-locked:check-up';
+export const PROBE_KEY = 'nestjs-locked:check-up';
 
-export interface Checkup {
+export interface StartupCheckOptions {
   readonly client: RedisClient;
   readonly operations: LockOperations;
   /** A key that nobody else uses. */
@@ -35,7 +35,13 @@ export interface Checkup {
  *
  * @throws LockBackendError where locks could not work, or where `strict` forbids it
  */
-export async function checkUp({ client, operations, probe, strict, onWarning }: Checkup): Promise<void> {
+export async function runStartupChecks({
+  client,
+  operations,
+  probe,
+  strict,
+  onWarning,
+}: StartupCheckOptions): Promise<void> {
   const masters = 'nodes' in client ? client.nodes('master') : [client];
   for (const master of masters) {
     const sent = Date.now();

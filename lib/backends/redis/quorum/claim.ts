@@ -2,11 +2,11 @@ import { type AcquireRequest, type Busy, isBusy } from '../../../core/contract/b
 import { deadlineOf, driftMs } from '../../../core/contract/deadline.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { systemClock } from '../../../core/util/clock.js';
-import type { Block } from '../protocol/block.js';
-import { Member } from './member.js';
+import type { TokenBlock } from '../protocol/block.js';
+import { NodeGrant } from './member.js';
 import { QuorumHold } from './quorum.hold.js';
-import { collided, LONGEST_ROUND_MS, type Quorum } from './quorum.js';
-import type { StandBack } from './stand-back.js';
+import { createSplitVoteBackoff, MAX_ROUND_MS, type Quorum } from './quorum.js';
+import type { FairnessDelay } from './stand-back.js';
 
 /**
  * One attempt at a key, in two rounds: a majority grants it; then a majority is given the largest of the tokens that
@@ -15,28 +15,32 @@ import type { StandBack } from './stand-back.js';
  *
  * Redlock (https://redis.io/docs/latest/develop/use/patterns/distributed-locks/) has the first round and no tokens.
  */
-export async function claim(quorum: Quorum, request: AcquireRequest, standBack: StandBack): Promise<QuorumHold | Busy> {
+export async function acquireOnQuorum(
+  quorum: Quorum,
+  request: AcquireRequest,
+  standBack: FairnessDelay,
+): Promise<QuorumHold | Busy> {
   await quorum.connected();
   const sent = systemClock.mono();
   const { key, leaseMs } = request;
   // Later than this less than half of the lease would be left.
-  const until = sent + Math.min(leaseMs / 2 - driftMs(leaseMs), LONGEST_ROUND_MS);
-  const members = quorum.nodes.map((node) => new Member(node, request));
+  const until = sent + Math.min(leaseMs / 2 - driftMs(leaseMs), MAX_ROUND_MS);
+  const members = quorum.nodes.map((node) => new NodeGrant(node, request));
   const giveBack = (): void => {
     for (const member of members) member.leave();
   };
   try {
     const votes = members.map((member) => member.vote);
-    const grants = await quorum.elect(key, votes, until);
+    const grants = await quorum.collectGrants(key, votes, until);
     if (isBusy(grants)) {
       giveBack();
       return grants;
     }
     const block = largest(grants.map(({ value }) => value));
     const raised = members.map((member) => member.raise(block));
-    if (!(await quorum.agree('confirm the token', key, raised, until))) {
+    if (!(await quorum.decide('confirm the token', key, raised, until))) {
       giveBack();
-      return collided(systemClock.mono() - sent);
+      return createSplitVoteBackoff(systemClock.mono() - sent);
     }
     if (systemClock.mono() > until) throw tooSlow(key);
     return new QuorumHold(quorum, key, members, { ...block, deadline: deadlineOf(sent, leaseMs) }, standBack);
@@ -46,7 +50,7 @@ export async function claim(quorum: Quorum, request: AcquireRequest, standBack: 
   }
 }
 
-function largest(blocks: readonly Block[]): Block {
+function largest(blocks: readonly TokenBlock[]): TokenBlock {
   return blocks.reduce((a, b) => (b.first > a.first ? b : a));
 }
 

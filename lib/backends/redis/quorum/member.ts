@@ -1,15 +1,15 @@
 import type { AcquireRequest, ReleaseRequest } from '../../../core/contract/backend.js';
-import type { Block } from '../protocol/block.js';
-import type { Answer } from '../protocol/lock.operations.js';
+import type { TokenBlock } from '../protocol/block.js';
+import type { AcquireReply } from '../protocol/lock.operations.js';
 import type { QuorumNode } from './quorum.node.js';
 
 /**
  * What one server has to do with one claim on a key. Operations of a connection take effect in the order in which they
  * were sent, so a `leave` also takes back what a slow server has not granted yet.
  */
-export class Member {
+export class NodeGrant {
   /** What the server answered when it was last asked for the key. */
-  vote: Promise<Answer>;
+  vote: Promise<AcquireReply>;
   /** What its lock holds, if it is ours and the quorum's block was sent to it. */
   #value: string | undefined;
   #mayHold = false;
@@ -24,14 +24,14 @@ export class Member {
   }
 
   /** Waits for the server's vote, and then gives it the block that a majority has agreed on. */
-  raise(block: Block): Promise<boolean> {
+  raise(block: TokenBlock): Promise<boolean> {
     const raised = this.#raise(block);
     // A slow server has granted a token of its own until then: a repeated claim would take it for the lock's.
-    this.node.unsettled.add(this.request.owner, raised);
+    this.node.inFlight.add(this.request.owner, raised);
     return raised;
   }
 
-  async #raise(block: Block): Promise<boolean> {
+  async #raise(block: TokenBlock): Promise<boolean> {
     const { granted } = await this.vote;
     if (!granted || this.#isOver) return false;
     const { key, owner } = this.request;
@@ -49,7 +49,7 @@ export class Member {
   async renew(leaseMs: number): Promise<boolean> {
     if (this.#value === undefined) {
       if (!this.#mayHold) return false;
-      throw this.node.failure(new Error('It has not confirmed that it granted the key.'));
+      throw this.node.createFailure(new Error('It has not confirmed that it granted the key.'));
     }
     const renewed = await this.node.renew(this.request.key, this.#value, leaseMs);
     if (!renewed) this.#isGone();
@@ -57,7 +57,7 @@ export class Member {
   }
 
   /** A server that was away, or has lost its data, takes part again. */
-  rejoin(leaseMs: number, block: Block): void {
+  rejoin(leaseMs: number, block: TokenBlock): void {
     if (this.#isOver || this.#isAsked || this.#value !== undefined) return;
     this.vote = this.#ask({ ...this.request, leaseMs });
     this.raise(block).catch(() => undefined);
@@ -77,7 +77,7 @@ export class Member {
    */
   leave(used = 0): void {
     this.#isOver = true;
-    if (this.#mayHold) this.node.unsettled.add(this.request.owner, this.#takeBack(used));
+    if (this.#mayHold) this.node.inFlight.add(this.request.owner, this.#takeBack(used));
   }
 
   async #takeBack(used: number): Promise<void> {
@@ -97,12 +97,12 @@ export class Member {
     await this.node.leave(key, owner, used).catch(() => undefined);
   }
 
-  async #ask(request: AcquireRequest): Promise<Answer> {
+  async #ask(request: AcquireRequest): Promise<AcquireReply> {
     this.#isAsked = true;
     try {
-      this.node.assertUp(request.key);
+      this.node.assertConnected(request.key);
       // A former claim's `leave` goes by owner too: sent after this, it would take back what this one wins.
-      const unsettled = this.node.unsettled.of(request.owner);
+      const unsettled = this.node.inFlight.get(request.owner);
       if (unsettled) await this.#after(unsettled);
       // From now on whatever goes wrong: a refusal may be the answer to a repeated request, the first having been granted.
       this.#mayHold = true;
@@ -116,8 +116,8 @@ export class Member {
 
   async #after(unsettled: Promise<void>): Promise<void> {
     await unsettled;
-    if (this.#isOver) throw this.node.failure(new Error('It was not asked in time.'));
-    this.node.assertUp(this.request.key);
+    if (this.#isOver) throw this.node.createFailure(new Error('It was not asked in time.'));
+    this.node.assertConnected(this.request.key);
   }
 
   #isGone(): void {

@@ -1,32 +1,32 @@
-import { watchdog } from '../../../core/util/watchdog.js';
+import { startWatchdog } from '../../../core/util/watchdog.js';
 import { systemClock } from '../../../core/util/clock.js';
 
 /** What one of those that were asked has said so far; `undefined`: nothing. */
 export type Vote<T> = { readonly answer: T } | { readonly failure: unknown } | undefined;
 
-export interface Poll<T, V> {
+export interface VotingRules<T, V> {
   /** A verdict as soon as no further vote can change it; always one when nobody is left to vote. */
-  readonly judge: (votes: readonly Vote<T>[]) => V | undefined;
+  readonly decide: (votes: readonly Vote<T>[]) => V | undefined;
   /** When silence counts as a failure, in monotonic ms. */
-  readonly until: number;
+  readonly deadline: number;
   /** What silence means. */
-  readonly silence: (index: number) => unknown;
+  readonly timeoutError: (index: number) => unknown;
   /** Once so many have answered and nothing is decided, the others are not waited for much longer. */
-  readonly hurryAfter?: number;
+  readonly graceAfter?: number;
 }
 
 /** Least time that is left to the slow. */
 const GRACE_MS = 25;
 
 /** Ends when the outcome is decided, whoever has not answered by then. */
-export function poll<T, V>(
+export function collectVotes<T, V>(
   asked: readonly Promise<T>[],
-  { judge, until, silence, hurryAfter = Infinity }: Poll<T, V>,
+  { decide: judge, deadline: until, timeoutError: silence, graceAfter: hurryAfter = Infinity }: VotingRules<T, V>,
 ): Promise<{ verdict: V; votes: readonly Vote<T>[] }> {
   const began = systemClock.mono();
   const votes = asked.map((): Vote<T> => undefined);
   return new Promise((resolve, reject) => {
-    let stopWatching = watchdog(until - began, giveUpOnTheSilent);
+    let stopWatching = startWatchdog(until - began, giveUpOnTheSilent);
     let isHurried = false;
 
     asked.forEach((vote, index) => {
@@ -38,11 +38,11 @@ export function poll<T, V>(
 
     function cast(index: number, vote: Vote<T>): void {
       votes[index] ??= vote;
-      if (conclude() || isHurried || votes.filter(answered).length < hurryAfter) return;
+      if (conclude() || isHurried || votes.filter(hasAnswer).length < hurryAfter) return;
       isHurried = true;
       stopWatching();
       const now = systemClock.mono();
-      stopWatching = watchdog(Math.min(until - now, Math.max(GRACE_MS, 2 * (now - began))), giveUpOnTheSilent);
+      stopWatching = startWatchdog(Math.min(until - now, Math.max(GRACE_MS, 2 * (now - began))), giveUpOnTheSilent);
     }
 
     function giveUpOnTheSilent(): void {
@@ -64,10 +64,10 @@ export function poll<T, V>(
   });
 }
 
-export function answered<T>(vote: Vote<T>): vote is { readonly answer: T } {
+export function hasAnswer<T>(vote: Vote<T>): vote is { readonly answer: T } {
   return vote !== undefined && 'answer' in vote;
 }
 
-export function failed<T>(vote: Vote<T>): vote is { readonly failure: unknown } {
+export function hasFailure<T>(vote: Vote<T>): vote is { readonly failure: unknown } {
   return vote !== undefined && 'failure' in vote;
 }

@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import type { AcquireRequest, Busy, Hold, LockBackend } from '../../../core/contract/backend.js';
-import { claim } from './claim.js';
+import { acquireOnQuorum } from './claim.js';
 import { Quorum } from './quorum.js';
 import type { QuorumNode } from './quorum.node.js';
-import { StandBack } from './stand-back.js';
+import { FairnessDelay } from './stand-back.js';
 
 /** Locks that a majority of independent servers grants. Without a common queue: waiting processes look again. */
 export class QuorumBackend implements LockBackend {
@@ -11,7 +11,7 @@ export class QuorumBackend implements LockBackend {
   readonly waits = false;
   readonly maxTurns = 2 ** 16;
   #opened: Quorum | undefined;
-  readonly #standBack = new StandBack();
+  readonly #standBack = new FairnessDelay();
 
   constructor(
     private readonly connect: () => readonly QuorumNode[],
@@ -19,8 +19,8 @@ export class QuorumBackend implements LockBackend {
   ) {}
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {
-    await this.#standBack.pass(request.key);
-    return await claim(this.#quorum, request, this.#standBack);
+    await this.#standBack.waitIfDue(request.key);
+    return await acquireOnQuorum(this.#quorum, request, this.#standBack);
   }
 
   async abandon(key: string, owner: string): Promise<void> {
@@ -50,6 +50,6 @@ export class QuorumBackend implements LockBackend {
   ): Promise<void> {
     const quorum = this.#quorum;
     const asked = quorum.nodes.map((node) => work(node).then(() => true));
-    await quorum.agree(operation, key, asked);
+    await quorum.decide(operation, key, asked);
   }
 }

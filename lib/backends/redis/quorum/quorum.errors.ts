@@ -19,7 +19,7 @@ export class NodeFailure extends Error {
 }
 
 /** @param needed how many servers have to answer */
-export function tooFewAnswers(
+export function createNoQuorumError(
   operation: string,
   key: string | undefined,
   failures: readonly unknown[],

@@ -1,9 +1,9 @@
 import * as ioredis from 'ioredis';
 import type { LockBackend } from '../../../core/contract/backend.js';
-import { checkKnown } from '../../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../../core/contract/check-known.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { type RedisTarget, sourceOf, TARGETS } from '../client/redis.target.js';
-import { readShared, SHARED_OPTIONS, type SharedOptions } from '../client/shared.options.js';
+import { type RedisTarget, createClientSource, TARGET_OPTIONS } from '../client/redis.target.js';
+import { parseSharedOptions, SHARED_OPTIONS, type SharedOptions } from '../client/shared.options.js';
 import { QuorumBackend } from './quorum.backend.js';
 import { QuorumNode } from './quorum.node.js';
 
@@ -19,24 +19,24 @@ const LEAST_SERVERS = 3;
  * @throws LockOptionsError naming the option that is missing, unknown or out of bounds
  */
 export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuorumOptions = {}): LockBackend {
-  checkKnown(options, SHARED_OPTIONS);
-  const shared = readShared(options);
+  assertKnownOptions(options, SHARED_OPTIONS);
+  const shared = parseSharedOptions(options);
   if (!Array.isArray(targets) || targets.length < LEAST_SERVERS) {
     throw new LockOptionsError('targets', `must be a list of at least ${String(LEAST_SERVERS)} servers.`);
   }
-  for (const target of targets) checkKnown(target, TARGETS);
+  for (const target of targets) assertKnownOptions(target, TARGET_OPTIONS);
   const identities = targets.map(identityOf).filter((identity) => identity !== undefined);
   if (new Set(identities).size < identities.length) {
     throw new LockOptionsError('targets', 'must be different servers: one of them is named twice.');
   }
-  const sources = (targets as readonly RedisTarget[]).map((target) => sourceOf(target, ioredis));
+  const sources = (targets as readonly RedisTarget[]).map((target) => createClientSource(target, ioredis));
   if (targets.length % 2 === 0) {
     const fewer = String(targets.length - 1);
     shared.onWarning(
       `A quorum of ${String(targets.length)} Redis servers survives no more failures than one of ${fewer}.`,
     );
   }
-  const isOwn = sources.every(({ given }) => given === undefined);
+  const isOwn = sources.every(({ userClient: given }) => given === undefined);
   return new QuorumBackend(() => sources.map((source, i) => new QuorumNode(i + 1, source, shared)), isOwn);
 }
 

@@ -1,10 +1,10 @@
 import type { Hold, ReleaseRequest } from '../../../core/contract/backend.js';
 import { deadlineOf } from '../../../core/contract/deadline.js';
 import { systemClock } from '../../../core/util/clock.js';
-import type { Block } from '../protocol/block.js';
-import type { Member } from './member.js';
+import type { TokenBlock } from '../protocol/block.js';
+import type { NodeGrant } from './member.js';
 import type { Quorum } from './quorum.js';
-import type { StandBack } from './stand-back.js';
+import type { FairnessDelay } from './stand-back.js';
 
 /** A key that a majority of the servers holds for this process. */
 export class QuorumHold implements Hold {
@@ -16,9 +16,9 @@ export class QuorumHold implements Hold {
   constructor(
     private readonly quorum: Quorum,
     private readonly key: string,
-    private readonly members: readonly Member[],
-    { first, count, deadline }: Block & { readonly deadline: number },
-    private readonly standBack: StandBack,
+    private readonly members: readonly NodeGrant[],
+    { first, count, deadline }: TokenBlock & { readonly deadline: number },
+    private readonly standBack: FairnessDelay,
   ) {
     this.first = first;
     this.count = count;
@@ -27,7 +27,7 @@ export class QuorumHold implements Hold {
 
   async renew(leaseMs: number): Promise<number | false> {
     const sent = systemClock.mono();
-    const renewed = await this.quorum.agree(
+    const renewed = await this.quorum.decide(
       'renew the lock',
       this.key,
       this.members.map((member) => member.renew(leaseMs)),
@@ -42,8 +42,8 @@ export class QuorumHold implements Hold {
   }
 
   async release(how: ReleaseRequest): Promise<boolean> {
-    this.standBack.released(this.key, this.#grantedAt);
+    this.standBack.recordRelease(this.key, this.#grantedAt);
     const released = this.members.map((member) => member.release(how));
-    return await this.quorum.agree('release the lock', this.key, released);
+    return await this.quorum.decide('release the lock', this.key, released);
   }
 }

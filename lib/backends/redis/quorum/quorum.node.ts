@@ -1,16 +1,16 @@
 import type { AcquireRequest, ReleaseRequest } from '../../../core/contract/backend.js';
 import { isLockError } from '../../../core/contract/errors.js';
-import type { Block } from '../protocol/block.js';
-import { keyNames, type KeyNames } from '../protocol/key-names.js';
-import { type Answer, LockOperations } from '../protocol/lock.operations.js';
-import { checkUp, PROBE } from '../protocol/redis.checkup.js';
+import type { TokenBlock } from '../protocol/block.js';
+import { createKeyNames, type KeyNames } from '../protocol/key-names.js';
+import { type AcquireReply, LockOperations } from '../protocol/lock.operations.js';
+import { runStartupChecks, PROBE_KEY } from '../protocol/redis.checkup.js';
 import type { RedisClient } from '../client/redis.client.js';
 import { type ClientSource, RedisConnections } from '../client/redis.connections.js';
-import { redisError } from '../client/redis.errors.js';
+import { toBackendError } from '../client/redis.errors.js';
 import { NodeFailure } from './quorum.errors.js';
 
 export interface NodeSettings {
-  readonly nameOf: (key: string) => string;
+  readonly toLockName: (key: string) => string;
   readonly onWarning: (message: string) => void;
 }
 
@@ -19,7 +19,7 @@ export interface NodeSettings {
  * with says which server it is.
  */
 export class QuorumNode {
-  readonly unsettled = new Unsettled();
+  readonly inFlight = new Unsettled();
   readonly #connections: RedisConnections;
   readonly #client: RedisClient;
   readonly #operations: LockOperations;
@@ -38,8 +38,8 @@ export class QuorumNode {
     this.#operations = new LockOperations(() => client, {
       isCluster: client.isCluster,
       gapMs: 0,
-      address: () => '',
-      cuts: () => this.#connections.cuts,
+      wakeAddress: () => '',
+      disconnectCount: () => this.#connections.disconnectCount,
     });
     this.#unwatch = this.#watch();
   }
@@ -62,15 +62,15 @@ export class QuorumNode {
    *
    * @throws NodeFailure
    */
-  assertUp(key: string): void {
-    if (this.#down) throw this.failure(redisError(this.#down, key));
+  assertConnected(key: string): void {
+    if (this.#down) throw this.createFailure(toBackendError(this.#down, key));
   }
 
-  acquire(request: AcquireRequest): Promise<Answer> {
+  acquire(request: AcquireRequest): Promise<AcquireReply> {
     return this.#run(request.key, (operations, names) => operations.acquire(names, request, 0));
   }
 
-  raise(key: string, owner: string, block: Block): Promise<boolean> {
+  raise(key: string, owner: string, block: TokenBlock): Promise<boolean> {
     return this.#run(key, (operations, names) => operations.raise(names, owner, block));
   }
 
@@ -93,7 +93,7 @@ export class QuorumNode {
       await this.#client.call('ping');
     } catch (error) {
       this.#checked = undefined;
-      throw this.failure(isLockError(error) ? error : redisError(error));
+      throw this.createFailure(isLockError(error) ? error : toBackendError(error));
     }
   }
 
@@ -106,7 +106,7 @@ export class QuorumNode {
     return `node ${String(this.index)} (${addressOf(this.#client)})`;
   }
 
-  failure(cause: unknown): NodeFailure {
+  createFailure(cause: unknown): NodeFailure {
     return new NodeFailure(this.#name, cause);
   }
 
@@ -114,21 +114,21 @@ export class QuorumNode {
     const onWarning = (message: string): void => {
       this.settings.onWarning(`${this.#name}: ${message}`);
     };
-    const [client, operations, probe] = [this.#client, this.#operations, this.#namesOf(PROBE)];
-    await checkUp({ client, operations, probe, strict: false, onWarning });
+    const [client, operations, probe] = [this.#client, this.#operations, this.#namesOf(PROBE_KEY)];
+    await runStartupChecks({ client, operations, probe, strict: false, onWarning });
   }
 
   async #run<T>(key: string, work: (operations: LockOperations, names: KeyNames) => Promise<T>): Promise<T> {
     try {
       return await work(this.#operations, this.#namesOf(key));
     } catch (error) {
-      throw this.failure(error);
+      throw this.createFailure(error);
     }
   }
 
   #namesOf(key: string): KeyNames {
     const { isCluster, options } = this.#client;
-    return keyNames(key, this.settings.nameOf(key), { isCluster, keyPrefix: options.keyPrefix });
+    return createKeyNames(key, this.settings.toLockName(key), { isCluster, keyPrefix: options.keyPrefix });
   }
 
   #watch(): () => void {
@@ -143,7 +143,7 @@ export class QuorumNode {
       },
     };
     // A user's client without a listener of its own prints its errors: that must not end because of us.
-    if (!this.source.given) listeners['error'] = (error) => (said = error);
+    if (!this.source.userClient) listeners['error'] = (error) => (said = error);
     for (const [event, listener] of Object.entries(listeners)) client.on(event, listener);
     return () => {
       for (const [event, listener] of Object.entries(listeners)) client.off(event, listener);
@@ -171,7 +171,7 @@ class Unsettled {
     this.#inFlight.set(owner, all);
   }
 
-  of(owner: string): Promise<void> | undefined {
+  get(owner: string): Promise<void> | undefined {
     return this.#inFlight.get(owner);
   }
 }

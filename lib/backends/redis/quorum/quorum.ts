@@ -1,16 +1,16 @@
 import type { Busy } from '../../../core/contract/backend.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { systemClock } from '../../../core/util/clock.js';
-import type { Answer } from '../protocol/lock.operations.js';
-import { answered, failed, poll, type Vote } from './poll.js';
-import { tooFewAnswers } from './quorum.errors.js';
+import type { AcquireReply } from '../protocol/lock.operations.js';
+import { hasAnswer, hasFailure, collectVotes, type Vote } from './poll.js';
+import { createNoQuorumError } from './quorum.errors.js';
 import type { QuorumNode } from './quorum.node.js';
 
 /** Shorter than core's bound on every call, which would not say which servers were silent. */
-export const LONGEST_ROUND_MS = OPERATION_TIMEOUT_MS * 0.8;
+export const MAX_ROUND_MS = OPERATION_TIMEOUT_MS * 0.8;
 
 /** What core's bound leaves beside a claim. */
-const CONNECT_MS = (OPERATION_TIMEOUT_MS - LONGEST_ROUND_MS) * 0.75;
+const CONNECT_MS = (OPERATION_TIMEOUT_MS - MAX_ROUND_MS) * 0.75;
 
 /** Claims that collided come back within so many times the duration of a round, each at another moment. */
 const SPREAD = 10;
@@ -34,7 +34,11 @@ export class Quorum {
     const asked = this.nodes.map((node) => node.connected());
     const judge = (votes: readonly Vote<void>[]): true | undefined =>
       votes.filter((vote) => vote !== undefined).length >= this.majority ? true : undefined;
-    await poll(asked, { judge, until: systemClock.mono() + CONNECT_MS, silence: this.#silence });
+    await collectVotes(asked, {
+      decide: judge,
+      deadline: systemClock.mono() + CONNECT_MS,
+      timeoutError: this.#silence,
+    });
   }
 
   /**
@@ -42,22 +46,22 @@ export class Quorum {
    *
    * @throws LockBackendError when neither does
    */
-  async agree(
+  async decide(
     operation: string,
     key: string | undefined,
     asked: readonly Promise<boolean>[],
-    until = systemClock.mono() + LONGEST_ROUND_MS,
+    until = systemClock.mono() + MAX_ROUND_MS,
   ): Promise<boolean> {
     const judge = (votes: readonly Vote<boolean>[]): boolean | undefined => {
-      const yes = votes.filter((vote) => answered(vote) && vote.answer).length;
-      const no = votes.filter((vote) => answered(vote) && !vote.answer).length;
+      const yes = votes.filter((vote) => hasAnswer(vote) && vote.answer).length;
+      const no = votes.filter((vote) => hasAnswer(vote) && !vote.answer).length;
       if (yes >= this.majority) return true;
       if (no >= this.majority) return false;
       const open = votes.filter((vote) => vote === undefined).length;
       if (Math.max(yes, no) + open >= this.majority) return undefined;
       throw this.#tooFew(operation, key, votes);
     };
-    return (await poll(asked, { judge, until, silence: this.#silence })).verdict;
+    return (await collectVotes(asked, { decide: judge, deadline: until, timeoutError: this.#silence })).verdict;
   }
 
   /**
@@ -65,30 +69,31 @@ export class Quorum {
    *
    * @throws LockBackendError when too few servers answer
    */
-  async elect(
+  async collectGrants(
     key: string,
-    asked: readonly Promise<Answer>[],
+    asked: readonly Promise<AcquireReply>[],
     until: number,
-  ): Promise<readonly (Answer & { granted: true })[] | Busy> {
+  ): Promise<readonly (AcquireReply & { granted: true })[] | Busy> {
     const began = systemClock.mono();
-    const judge = (votes: readonly Vote<Answer>[]): 'granted' | 'busy' | 'split' | undefined => {
-      const granted = votes.filter((vote) => answered(vote) && vote.answer.granted).length;
-      const busy = votes.filter((vote) => answered(vote) && !vote.answer.granted).length;
+    const judge = (votes: readonly Vote<AcquireReply>[]): 'granted' | 'busy' | 'split' | undefined => {
+      const granted = votes.filter((vote) => hasAnswer(vote) && vote.answer.granted).length;
+      const busy = votes.filter((vote) => hasAnswer(vote) && !vote.answer.granted).length;
       if (granted >= this.majority) return 'granted';
       if (busy >= this.majority) return 'busy';
-      if (votes.filter(failed).length > votes.length - this.majority) throw this.#tooFew('grant the lock', key, votes);
+      if (votes.filter(hasFailure).length > votes.length - this.majority)
+        throw this.#tooFew('grant the lock', key, votes);
       return granted + busy < this.majority || votes.includes(undefined) ? undefined : 'split';
     };
-    const rules = { judge, until, silence: this.#silence, hurryAfter: this.majority };
-    const { verdict, votes } = await poll(asked, rules);
-    if (verdict === 'granted') return votes.filter(answered).flatMap(({ answer }) => (answer.granted ? [answer] : []));
+    const rules = { decide: judge, deadline: until, timeoutError: this.#silence, graceAfter: this.majority };
+    const { verdict, votes } = await collectVotes(asked, rules);
+    if (verdict === 'granted') return votes.filter(hasAnswer).flatMap(({ answer }) => (answer.granted ? [answer] : []));
     if (verdict === 'busy') return { busy: true, remainingMs: this.#untilMajorityIsFree(votes) };
-    return collided(systemClock.mono() - began);
+    return createSplitVoteBackoff(systemClock.mono() - began);
   }
 
-  #untilMajorityIsFree(votes: readonly Vote<Answer>[]): number | undefined {
+  #untilMajorityIsFree(votes: readonly Vote<AcquireReply>[]): number | undefined {
     const times = votes.map((vote) => {
-      if (failed(vote)) return Infinity;
+      if (hasFailure(vote)) return Infinity;
       if (vote === undefined || vote.answer.granted) return 0;
       return vote.answer.remainingMs < 0 ? Infinity : vote.answer.remainingMs;
     });
@@ -96,15 +101,16 @@ export class Quorum {
     return time === Infinity ? undefined : time;
   }
 
-  readonly #silence = (index: number): unknown => this.nodes[index]?.failure(new Error('It did not answer in time.'));
+  readonly #silence = (index: number): unknown =>
+    this.nodes[index]?.createFailure(new Error('It did not answer in time.'));
 
   #tooFew(operation: string, key: string | undefined, votes: readonly Vote<unknown>[]): Error {
-    const failures = votes.filter(failed).map(({ failure }) => failure);
-    return tooFewAnswers(operation, key, failures, { total: votes.length, needed: this.majority });
+    const failures = votes.filter(hasFailure).map(({ failure }) => failure);
+    return createNoQuorumError(operation, key, failures, { total: votes.length, needed: this.majority });
   }
 }
 
 /** Nobody has a majority: all give back, and come again one after another. */
-export function collided(elapsedMs: number): Busy {
+export function createSplitVoteBackoff(elapsedMs: number): Busy {
   return { busy: true, remainingMs: Math.random() * Math.max(LEAST_SPREAD_MS, SPREAD * elapsedMs) };
 }

@@ -1,6 +1,6 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { warn } from '../../../core/util/warn.js';
-import { checkedTable } from '../../../sql-common/table-name.js';
+import { validateTableName } from '../../../sql-common/table-name.js';
 import type { Dialect } from '../table/lock-table.js';
 import { MysqlDialect } from '../mysql/mysql.dialect.js';
 import type { Mysql2Pool } from '../mysql/mysql.pool.js';
@@ -40,7 +40,7 @@ export const SERVER_SETTINGS = ['table', 'schema', 'createTable', 'poolSize', 'l
 const POOL_SIZE = 5;
 
 /** @throws LockOptionsError naming the option that is out of bounds */
-export function serverDialect(server: Server, own: ServerOwnOptions): Dialect {
+export function createServerDialect(server: Server, own: ServerOwnOptions): Dialect {
   const { table, schema, createTable = false, poolSize = POOL_SIZE, listen = true } = own;
   const { onWarning = warn.bind(undefined, 'SQL') } = own;
   if (typeof createTable !== 'boolean') throw new LockOptionsError('createTable', 'must be true or false.');
@@ -48,7 +48,7 @@ export function serverDialect(server: Server, own: ServerOwnOptions): Dialect {
     throw new LockOptionsError('poolSize', 'must be a whole number from 2 to 100.');
   }
   if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
-  const settings = { table: checkedTable(table), createTable, poolSize, onWarning };
+  const settings = { table: validateTableName(table), createTable, poolSize, onWarning };
   if (server.engine !== 'postgres') {
     const foreign = own.schema === undefined ? (own.listen === undefined ? undefined : 'listen') : 'schema';
     if (foreign !== undefined) throw new LockOptionsError(foreign, 'is for PostgreSQL only.');
@@ -57,6 +57,6 @@ export function serverDialect(server: Server, own: ServerOwnOptions): Dialect {
   if (typeof listen !== 'boolean' && !(/^postgres(ql)?:\/\//.test(listen) && URL.canParse(listen))) {
     throw new LockOptionsError('listen', 'must be true, false or a URL postgres://….');
   }
-  const checkedSchema = schema === undefined ? undefined : checkedTable(schema, 'schema');
+  const checkedSchema = schema === undefined ? undefined : validateTableName(schema, 'schema');
   return new PostgresDialect({ ...settings, openPool: server.openPool, listen, schema: checkedSchema });
 }

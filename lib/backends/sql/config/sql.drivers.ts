@@ -1,16 +1,16 @@
-import { checkDriver, type Needed } from '../../../core/backend/driver-package.js';
+import { checkDriverVersion, type VersionRequirement } from '../../../core/backend/driver-package.js';
 
-const TYPEORM = { least: '0.3.0' };
+const TYPEORM = { minimum: '0.3.0' };
 
 const DRIVERS = {
   /** Lets a process end although it has idle connections. */
-  pg: { least: '8.7.0' },
+  pg: { minimum: '8.7.0' },
   /** Keeps connections alive. */
-  mysql2: { least: '2.2.5' },
-} satisfies Record<string, Needed>;
+  mysql2: { minimum: '2.2.5' },
+} satisfies Record<string, VersionRequirement>;
 
 /** Older ones ignore `verifyIdentity`, and take every certificate of a known authority. */
-const CHECKS_NAMES = { least: '3.0.0' };
+const CHECKS_NAMES = { minimum: '3.0.0' };
 
 /**
  * Looks at the packages that a SQL store stands on when TypeORM opens it.
@@ -18,18 +18,18 @@ const CHECKS_NAMES = { least: '3.0.0' };
  * @param given a driver that the user hands to TypeORM instead: its version is not known
  * @throws LockBackendError which names the version that is needed
  */
-export function checkSqlDriver(driver: keyof typeof DRIVERS, backend: string, given: unknown): void {
-  checkDriver('typeorm', TYPEORM, backend);
-  if (given === undefined) checkOwnDriver(driver, backend);
+export function checkTypeOrmDriver(driver: keyof typeof DRIVERS, backend: string, given: unknown): void {
+  checkDriverVersion('typeorm', TYPEORM, backend);
+  if (given === undefined) checkSqlDriverVersion(driver, backend);
 }
 
 /** @throws LockBackendError which names the version that is needed */
-export function checkOwnDriver(driver: keyof typeof DRIVERS, backend: string): void {
-  checkDriver(driver, DRIVERS[driver], backend);
+export function checkSqlDriverVersion(driver: keyof typeof DRIVERS, backend: string): void {
+  checkDriverVersion(driver, DRIVERS[driver], backend);
 }
 
 /** @throws LockBackendError when the name of the host is to be checked in its certificate, and mysql2 is too old for it */
-export function checkNameIsChecked(ssl: unknown, backend: string): void {
+export function checkVerifyIdentitySupport(ssl: unknown, backend: string): void {
   const { verifyIdentity } = Object(ssl) as { verifyIdentity?: unknown };
-  if (verifyIdentity === true) checkDriver('mysql2', CHECKS_NAMES, backend);
+  if (verifyIdentity === true) checkDriverVersion('mysql2', CHECKS_NAMES, backend);
 }

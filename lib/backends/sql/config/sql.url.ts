@@ -1,9 +1,9 @@
-import { checkKnown } from '../../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../../core/contract/check-known.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { decoded } from '../../../core/backend/url-text.js';
+import { decodeUrlPart } from '../../../core/backend/url-text.js';
 import type { DriverOptions } from '../pool/server.js';
 import { SERVER_SETTINGS, type ServerEngine, type ServerOwnOptions } from './server.options.js';
-import { TLS_PARAMETERS, tlsOf } from './url.tls.js';
+import { TLS_PARAMETERS, parseTlsOptions } from './url.tls.js';
 
 const SCHEMES: Readonly<Record<string, ServerEngine>> = {
   postgres: 'postgres',
@@ -32,11 +32,11 @@ const PARAMETERS = {
 const NOWHERE = 'nowhere.invalid';
 
 /** What a URL says: the way to the server, and options of ours in its query. */
-export interface ReadUrl {
+export interface ParsedServerUrl {
   readonly engine: ServerEngine;
   /** Options of the driver. */
-  readonly way: DriverOptions;
-  readonly own: ServerOwnOptions;
+  readonly driverOptions: DriverOptions;
+  readonly backendOptions: ServerOwnOptions;
 }
 
 /**
@@ -45,25 +45,25 @@ export interface ReadUrl {
  * @returns `undefined` when the scheme is not one of a server
  * @throws LockOptionsError, which never contains the URL: it may carry a password
  */
-export function readServerUrl(text: string): ReadUrl | undefined {
+export function parseServerUrl(text: string): ParsedServerUrl | undefined {
   const scheme = /^[a-z0-9+.-]+(?=:)/i.exec(text)?.[0].toLowerCase() ?? '';
   const engine = Object.hasOwn(SCHEMES, scheme) ? SCHEMES[scheme] : undefined;
   if (engine === undefined) return undefined;
   const url = parsed(text);
-  const database = decoded(url?.pathname.slice(1) ?? '');
+  const database = decodeUrlPart(url?.pathname.slice(1) ?? '');
   if (!url || url.hash !== '' || database === '' || database.includes('/')) throw unreadable();
   const query = queryOf(url, PARAMETERS[engine]);
   const address = addressOf(url, query);
-  const ssl = tlsOf(engine, address.host ?? '', query);
+  const ssl = parseTlsOptions(engine, address.host ?? '', query);
   const way = {
     ...address,
-    ...(url.username === '' ? {} : { user: decoded(url.username) }),
-    ...(url.password === '' ? {} : { password: decoded(url.password) }),
+    ...(url.username === '' ? {} : { user: decodeUrlPart(url.username) }),
+    ...(url.password === '' ? {} : { password: decodeUrlPart(url.password) }),
     database,
     ...(ssl === undefined ? {} : { ssl }),
     ...othersOf(query),
   };
-  return { engine, way, own: ownOf(query) };
+  return { engine, driverOptions: way, backendOptions: ownOf(query) };
 }
 
 function parsed(text: string): URL | undefined {
@@ -82,7 +82,7 @@ function addressOf(url: URL, query: Readonly<Record<string, string>>): Address {
   // Prisma writes it in brackets.
   const socketPath = query['socket']?.replace(/^\((.*)\)$/, '$1');
   if (socketPath !== undefined) return { socketPath };
-  const inUrl = url.hostname === NOWHERE ? '' : decoded(url.hostname).replace(/^\[|\]$/g, '');
+  const inUrl = url.hostname === NOWHERE ? '' : decodeUrlPart(url.hostname).replace(/^\[|\]$/g, '');
   const host = query['host'] ?? inUrl;
   if (host === '') throw unreadable();
   const port = query['port'] ?? url.port;
@@ -113,7 +113,7 @@ function queryOf(url: URL, parameters: readonly string[]): Readonly<Record<strin
   const known = [...SERVER_SETTINGS, ...parameters];
   // It may be the rest of a password in which a ? was not encoded: then its names are not to be repeated.
   if (/@|%40/.test(url.search) && Object.keys(query).some((name) => !known.includes(name))) throw unreadable();
-  checkKnown(query, known);
+  assertKnownOptions(query, known);
   return query;
 }
 

@@ -54,7 +54,7 @@ export const TLS_PARAMETERS = {
  * @returns `undefined` when the URL says nothing of TLS
  * @throws LockOptionsError for what the driver would not do
  */
-export function tlsOf(engine: 'postgres' | 'mysql', host: string, query: Query): object | false | undefined {
+export function parseTlsOptions(engine: 'postgres' | 'mysql', host: string, query: Query): object | false | undefined {
   const files = filesOf(query);
   const check = checkOf(query, files);
   if (check === undefined) return undefined;

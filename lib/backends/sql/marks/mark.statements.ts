@@ -7,16 +7,16 @@ export interface MarkDialect {
   readonly now: string;
   readonly types: { readonly name: string; readonly text: string };
   /** What stands behind the columns of the table. */
-  readonly storage: string;
+  readonly tableOptions: string;
   readonly sql: SqlTag;
   /** The cast that a numeric parameter needs, if any. */
   readonly asBigint: string;
   /** What an INSERT does where the key has a row: it puts its own values there if that one has ended. */
-  readonly orReplaceEnded: (table: string) => string;
+  readonly orReplaceExpired: (table: string) => string;
 }
 
 /** @param table quoted already */
-export function ddlOfMarks(table: string, { types, storage }: MarkDialect): string {
+export function buildMarkTableDdl(table: string, { types, tableOptions: storage }: MarkDialect): string {
   return `CREATE TABLE IF NOT EXISTS ${table} (
   name ${types.name} NOT NULL PRIMARY KEY,
   mark ${types.text} NOT NULL,
@@ -28,7 +28,7 @@ export function ddlOfMarks(table: string, { types, storage }: MarkDialect): stri
  * The statements of the marks table, for every engine. `table` is already quoted. The caller reads a mark back to see whether a write
  * took effect, because engines and drivers count changed rows differently.
  */
-export function markStatements(table: string, { now, sql, asBigint, orReplaceEnded }: MarkDialect) {
+export function markStatements(table: string, { now, sql, asBigint, orReplaceExpired: orReplaceEnded }: MarkDialect) {
   const mark = `(SELECT mark FROM ${table} WHERE name = :key AND ends_at > ${now})`;
   return {
     read: sql('key')`SELECT ${{ now, mark }}`,

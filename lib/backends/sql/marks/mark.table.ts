@@ -5,7 +5,7 @@ import type { Columns, Params, Statement } from '../table/statement.js';
 import type { markStatements } from './mark.statements.js';
 
 /** How an engine runs the statements of this table. */
-export interface MarkAccess {
+export interface MarkTableDriver {
   /** Makes the table where that is the engine's custom; once for each connection to the database. */
   readonly prepare: () => Awaitable<unknown>;
   /** Whether it fails because there is no such table. */
@@ -26,7 +26,7 @@ export class MarkTable {
 
   constructor(
     private readonly sql: ReturnType<typeof markStatements>,
-    private readonly access: MarkAccess,
+    private readonly access: MarkTableDriver,
   ) {}
 
   async read(key: string): Promise<ReadMark> {

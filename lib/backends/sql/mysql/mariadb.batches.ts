@@ -1,8 +1,8 @@
-import { Batches, type BatchStatement } from '../pool/batches.js';
-import { driverErrorOf } from '../../../sql-common/diagnosis.js';
-import type { Lanes } from '../pool/lanes.js';
-import { type Grant, grantOf, type Sent } from '../table/lock-table.js';
-import { tokenOf } from '../table/common.statements.js';
+import { Batcher, type BatchStatement } from '../pool/batches.js';
+import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
+import type { ConnectionScheduler } from '../pool/lanes.js';
+import { type Grant, createGrant, type SentAt } from '../table/lock-table.js';
+import { parseToken } from '../table/common.statements.js';
 import type { MysqlPool } from './mysql.pool.js';
 import { mariadbBatchStatements } from './mysql.statements.js';
 
@@ -13,7 +13,7 @@ const ROLLED_BACK_CODES = new Set(['ER_LOCK_WAIT_TIMEOUT', 'ER_CHECKREAD', 'ER_U
 
 /** A row after the statement. MariaDB returns every row, whether it has changed or not. */
 interface RowAfter {
-  readonly sent: Sent;
+  readonly sent: SentAt;
   readonly owner: unknown;
   readonly first: bigint;
   readonly turns: number;
@@ -22,22 +22,22 @@ interface RowAfter {
 
 /** Takes and releases many keys with one statement. MySQL cannot do this: it has no RETURNING, and its writes always wait for locked rows. */
 export class MariadbBatches {
-  readonly #takes: Batches<RowAfter>;
-  readonly #frees: Batches<RowAfter>;
+  readonly #takes: Batcher<RowAfter>;
+  readonly #frees: Batcher<RowAfter>;
 
   /** @param table quoted */
-  constructor(pool: MysqlPool, lanes: Lanes, table: string) {
+  constructor(pool: MysqlPool, lanes: ConnectionScheduler, table: string) {
     const { takeMany, freeMany } = mariadbBatchStatements(table);
-    this.#takes = new Batches(lanes, 'seeker', batchOf(pool, takeMany));
-    this.#frees = new Batches(lanes, 'holder', batchOf(pool, freeMany));
+    this.#takes = new Batcher(lanes, 'seeker', batchOf(pool, takeMany));
+    this.#frees = new Batcher(lanes, 'holder', batchOf(pool, freeMany));
   }
 
-  get shouldTake(): boolean {
-    return this.#takes.isUseful;
+  get shouldBatchTake(): boolean {
+    return this.#takes.shouldBatch;
   }
 
-  get shouldFree(): boolean {
-    return this.#frees.isUseful;
+  get shouldBatchFree(): boolean {
+    return this.#frees.shouldBatch;
   }
 
   /** @returns `undefined` if the key needs a statement of its own */
@@ -46,7 +46,7 @@ export class MariadbBatches {
     const row = await this.#takes.add(key, owner, turns, lease);
     // An earlier grant to the same owner may have less time left, or fewer tokens.
     const isTaken = row?.owner === owner && row.remainingMs === lease && row.turns === turns;
-    return isTaken ? grantOf(row.first, row.sent, turns, leaseMs) : undefined;
+    return isTaken ? createGrant(row.first, row.sent, turns, leaseMs) : undefined;
   }
 
   /**
@@ -68,17 +68,20 @@ function batchOf(
     async run(batch) {
       // Keys are bytes in the table. In hex, no character set can change them.
       const asked = batch.map(([key, ...others]) => [Buffer.from(key).toString('hex'), ...others]);
-      const { answer, sent } = await pool.execute(statement.text, statement.bind({ rows: JSON.stringify(asked) }));
+      const { result: answer, sent } = await pool.execute(
+        statement.text,
+        statement.bind({ rows: JSON.stringify(asked) }),
+      );
       const rows = (answer as unknown[][]).map(statement.read);
       return new Map(
         rows.map(({ key, owner, first, turns, remainingMs }) => [
           String(key),
-          { sent, owner, first: tokenOf(first), turns: Number(turns), remainingMs: Number(remainingMs) },
+          { sent, owner, first: parseToken(first), turns: Number(turns), remainingMs: Number(remainingMs) },
         ]),
       );
     },
     isRolledBack(error) {
-      const { code, sqlState } = driverErrorOf(error);
+      const { code, sqlState } = unwrapDriverError(error);
       return ROLLED_BACK_CODES.has(String(code)) || ROLLED_BACK.test(String(sqlState));
     },
   };

@@ -1,16 +1,16 @@
 import { LockBackendError } from '../../../core/contract/errors.js';
-import { quoted } from '../../../sql-common/engine.js';
-import { Lanes } from '../pool/lanes.js';
+import { quoteIdentifier } from '../../../sql-common/engine.js';
+import { ConnectionScheduler } from '../pool/lanes.js';
 import type { Dialect, LockTable } from '../table/lock-table.js';
 import { markTableName } from '../marks/mark-table.name.js';
-import { markStatements, ddlOfMarks } from '../marks/mark.statements.js';
+import { markStatements, buildMarkTableDdl } from '../marks/mark.statements.js';
 import { MarkTable } from '../marks/mark.table.js';
-import { DRIVER_TIMEOUT_MS, orClose, prepareTable, type Run, type ServerSettings } from '../pool/server.js';
+import { DRIVER_TIMEOUT_MS, closeOnError, prepareTable, type RunSql, type ServerSettings } from '../pool/server.js';
 import { MariadbBatches } from './mariadb.batches.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 import { type Mysql2Pool, MysqlPool } from './mysql.pool.js';
 import { MysqlRunner } from './mysql.runner.js';
-import { lockTableDdl, mysqlMarks, mysqlStatements } from './mysql.statements.js';
+import { lockTableDdl, mysqlMarkDialect, mysqlStatements } from './mysql.statements.js';
 import { MysqlTable } from './mysql.table.js';
 
 const OLDEST_MYSQL = 8;
@@ -30,8 +30,8 @@ export class MysqlDialect implements Dialect {
   readonly #markTable: string;
 
   constructor(private readonly settings: ServerSettings<Mysql2Pool>) {
-    this.#table = quoted('mysql', settings.table);
-    this.#markTable = quoted('mysql', markTableName(settings.table));
+    this.#table = quoteIdentifier('mysql', settings.table);
+    this.#markTable = quoteIdentifier('mysql', markTableName(settings.table));
   }
 
   async open(): Promise<LockTable> {
@@ -51,8 +51,8 @@ export class MysqlDialect implements Dialect {
     });
     const pool = new MysqlPool(opened);
     const checked = this.#check(pool).then((version) => allowsBatches(pool, version));
-    const hasBatches = await orClose(checked, () => pool.close());
-    const lanes = new Lanes(poolSize, DRIVER_TIMEOUT_MS);
+    const hasBatches = await closeOnError(checked, () => pool.close());
+    const lanes = new ConnectionScheduler(poolSize, DRIVER_TIMEOUT_MS);
     const batches = hasBatches ? new MariadbBatches(pool, lanes, this.#table) : undefined;
     const runner = new MysqlRunner(pool, lanes);
     return new MysqlTable(mysqlStatements(this.#table, this.#markTable), runner, this.#marksOf(pool, runner), batches);
@@ -60,16 +60,17 @@ export class MysqlDialect implements Dialect {
 
   #marksOf(pool: MysqlPool, runner: MysqlRunner): MarkTable {
     const table = this.#markTable;
-    return new MarkTable(markStatements(table, mysqlMarks), {
-      prepare: () => this.#prepare((sql) => pool.execute(sql, []), table, 'mark', ddlOfMarks(table, mysqlMarks)),
-      isMissing: (error) => diagnoseMysql(error).trouble === 'unprepared',
+    return new MarkTable(markStatements(table, mysqlMarkDialect), {
+      prepare: () =>
+        this.#prepare((sql) => pool.execute(sql, []), table, 'mark', buildMarkTableDdl(table, mysqlMarkDialect)),
+      isMissing: (error) => diagnoseMysql(error).kind === 'unprepared',
       run: async (statement, params) => (await runner.select('holder', statement, params)).row,
     });
   }
 
-  #prepare(run: Run, table: string, column: string, ddl: string): Promise<void> {
+  #prepare(run: RunSql, table: string, column: string, ddl: string): Promise<void> {
     const wanted = this.settings.createTable ? ddl : undefined;
-    return prepareTable(run, { table, column, ddl: wanted, refusals: REFUSALS });
+    return prepareTable(run, { table, column, ddl: wanted, createErrors: REFUSALS });
   }
 
   /**
@@ -80,7 +81,7 @@ export class MysqlDialect implements Dialect {
   async #check(pool: MysqlPool): Promise<string> {
     const run = (sql: string) => pool.execute(sql, []);
     await this.#prepare(run, this.#table, 'owner', lockTableDdl(this.#table));
-    const { answer } = await run('SELECT VERSION(), @@autocommit, @@innodb_flush_log_at_trx_commit');
+    const { result: answer } = await run('SELECT VERSION(), @@autocommit, @@innodb_flush_log_at_trx_commit');
     const [[version, autocommit, flush]] = answer as [[string, number | string, number | string]];
     const refuse = (message: string) => new LockBackendError(message, { outcome: 'not-applied', backend: this.name });
     const oldest = /mariadb/i.test(version) ? OLDEST_MARIADB : OLDEST_MYSQL;
@@ -99,7 +100,7 @@ export class MysqlDialect implements Dialect {
 
 async function allowsBatches(pool: MysqlPool, version: string): Promise<boolean> {
   if (!/mariadb/i.test(version) || isOlder(version, OLDEST_WITH_BATCHES)) return false;
-  const { answer } = await pool.execute('SELECT @@binlog_format', []);
+  const { result: answer } = await pool.execute('SELECT @@binlog_format', []);
   // MariaDB warns of each INSERT … SELECT … ON DUPLICATE KEY that it has to replicate as a statement.
   return (answer as [[string]])[0][0] !== 'STATEMENT';
 }

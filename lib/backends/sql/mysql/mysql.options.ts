@@ -1,8 +1,8 @@
 import type { LockBackend } from '../../../core/contract/backend.js';
-import { openServer, type ServerSource } from '../config/server.open.js';
+import { createServerBackend, type ServerSource } from '../config/server.open.js';
 import type { ServerOwnOptions } from '../config/server.options.js';
-import { checkOwnDriver } from '../config/sql.drivers.js';
-import { type Mysql2, mysql2Pool, wayOfMysqlPool } from './mysql2.driver.js';
+import { checkSqlDriverVersion } from '../config/sql.drivers.js';
+import { type Mysql2, createMysql2PoolOpener, getMysqlConnectionOptions } from './mysql2.driver.js';
 
 /** The part of a pool of mysql2 by which it is known, with callbacks or with promises. */
 export interface GivenMysqlPool {
@@ -18,10 +18,10 @@ export type MysqlOptions = Omit<ServerOwnOptions, 'schema' | 'listen'> & ServerS
 
 /** Does what `mysql()` promises. */
 export function openMysql(options: MysqlOptions, mysql2: Mysql2): LockBackend {
-  checkOwnDriver('mysql2', 'mysql');
-  return openServer(options, {
+  checkSqlDriverVersion('mysql2', 'mysql');
+  return createServerBackend(options, {
     engine: 'mysql',
-    wayOf: wayOfMysqlPool,
-    serverAt: (way) => ({ engine: 'mysql', openPool: mysql2Pool(mysql2, way) }),
+    getPoolOptions: getMysqlConnectionOptions,
+    createServer: (way) => ({ engine: 'mysql', openPool: createMysql2PoolOpener(mysql2, way) }),
   });
 }

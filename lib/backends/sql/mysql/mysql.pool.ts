@@ -1,5 +1,5 @@
 import { systemClock } from '../../../core/util/clock.js';
-import type { Sent } from '../table/lock-table.js';
+import type { SentAt } from '../table/lock-table.js';
 import { DRIVER_TIMEOUT_MS } from '../pool/server.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 
@@ -38,7 +38,7 @@ export class MysqlPool {
    * Values never become part of the text, whose escapes depend on the session's `sql_mode`. mysql2's own bound leaves out the
    * preparing, and a connection that is silent would be kept: whoever came next would wait behind.
    */
-  execute(sql: string, values: readonly unknown[]): Promise<{ readonly answer: unknown; readonly sent: Sent }> {
+  execute(sql: string, values: readonly unknown[]): Promise<{ readonly result: unknown; readonly sent: SentAt }> {
     return new Promise((resolve, reject) => {
       let connection: DriverConnection | undefined;
       let isOver = false;
@@ -63,17 +63,17 @@ export class MysqlPool {
         this.#track(given);
         const sent = systemClock.mono();
         // mysql2 is faster without options, and only a statement that returns rows needs them.
-        given.execute(RETURNS_ROWS.test(sql) ? { sql, rowsAsArray: true } : sql, values, (error, answer) => {
+        given.execute(RETURNS_ROWS.test(sql) ? { sql, rowsAsArray: true } : sql, values, (error, result) => {
           if (isOver) return;
           timer.cancel();
           // A connection keeps its server, which a fail-over may have made a reader: only a new one leads to the writer.
-          if (error && diagnoseMysql(error).trouble === 'link') this.#drop(given);
+          if (error && diagnoseMysql(error).kind === 'link') this.#drop(given);
           else given.release();
           if (error) {
             reject(error);
             return;
           }
-          resolve({ answer, sent });
+          resolve({ result, sent });
         });
       });
     });

@@ -1,13 +1,13 @@
-import type { Lane, Lanes } from '../pool/lanes.js';
-import { type Grant, grantOf, type Sent } from '../table/lock-table.js';
+import type { Priority, ConnectionScheduler } from '../pool/lanes.js';
+import { type Grant, createGrant, type SentAt } from '../table/lock-table.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
 import type { MysqlPool } from './mysql.pool.js';
 
-/** Runs statements in their lanes and reads the results. For `hasWaited`, see {@link Lanes.run}. */
+/** Runs statements in their lanes and reads the results. For `hasWaited`, see {@link ConnectionScheduler.run}. */
 export class MysqlRunner {
   constructor(
     private readonly pool: MysqlPool,
-    private readonly lanes: Lanes,
+    private readonly lanes: ConnectionScheduler,
   ) {}
 
   /** Runs a statement that returns the first token of a grant, or a number below 2 if it refuses. */
@@ -18,28 +18,28 @@ export class MysqlRunner {
     hasWaited = false,
   ): Promise<Grant | undefined> {
     const { id: first, sent } = await this.update('seeker', statement, params, hasWaited);
-    return first > 1n ? grantOf(first, sent, params.turns, leaseMs) : undefined;
+    return first > 1n ? createGrant(first, sent, params.turns, leaseMs) : undefined;
   }
 
   /** Returns the first row, if the statement returns any. */
   async select<P extends string, C extends string>(
-    lane: Lane,
+    lane: Priority,
     statement: Statement<P, C>,
     params: Params<NoInfer<P>>,
-  ): Promise<{ readonly row: Columns<C> | undefined; readonly sent: Sent }> {
-    const { answer, sent } = await this.#run(lane, statement, params);
+  ): Promise<{ readonly row: Columns<C> | undefined; readonly sent: SentAt }> {
+    const { result: answer, sent } = await this.#run(lane, statement, params);
     const [row] = Array.isArray(answer) ? (answer as unknown[][]) : [];
     return { row: row && statement.read(row), sent };
   }
 
   /** `id` is the value that the statement has passed to LAST_INSERT_ID(), or 0 if no row matched. */
   async update<P extends string>(
-    lane: Lane,
+    lane: Priority,
     statement: Statement<P>,
     params: Params<NoInfer<P>>,
     hasWaited = false,
-  ): Promise<{ readonly id: bigint; readonly sent: Sent }> {
-    const { answer, sent } = await this.#run(lane, statement, params, hasWaited);
+  ): Promise<{ readonly id: bigint; readonly sent: SentAt }> {
+    const { result: answer, sent } = await this.#run(lane, statement, params, hasWaited);
     return { id: BigInt((answer as { readonly insertId: number | string }).insertId), sent };
   }
 
@@ -47,7 +47,7 @@ export class MysqlRunner {
     return this.pool.close();
   }
 
-  #run<P extends string>(lane: Lane, statement: Statement<P>, params: Params<P>, hasWaited = false) {
+  #run<P extends string>(lane: Priority, statement: Statement<P>, params: Params<P>, hasWaited = false) {
     return this.lanes.run(lane, () => this.pool.execute(statement.text, statement.bind(params)), hasWaited);
   }
 }

@@ -1,18 +1,18 @@
 import type { MarkDialect } from '../marks/mark.statements.js';
 import {
-  aloneUntil,
-  ECHO_MS,
-  GRANT_MS,
-  isShared,
-  isSpokenFor,
-  isWantedAlone,
+  writerMarkerSql,
+  MARKER_GRACE_MS,
+  PROVISIONAL_GRANT_MS,
+  isSharedSql,
+  isReservedForWriterSql,
+  isWriterWaitingSql,
   MAX_TURNS,
-  NEXT,
-  ownerLeft,
-  SHARED_WORD,
-  togetherUntil,
+  ENTRY_END,
+  ownerAfterSwapSql,
+  WRITER_MARKER,
+  sharedMarkerSql,
 } from '../table/lock-row.js';
-import { maintenanceStatements, rowColumns, standingColumns } from '../table/common.statements.js';
+import { maintenanceStatements, rowColumns, snapshotColumns } from '../table/common.statements.js';
 import { sqlTag } from '../table/statement.js';
 
 const sql = sqlTag('?');
@@ -22,21 +22,21 @@ const NOW_US = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))`;
 const NOW = `(${NOW_US} DIV 1000)`;
 
 /** Who holds a key, and those who wait for it in the queue. */
-const HOLDER = `SUBSTRING_INDEX(owner, '${NEXT}', 1)`;
-const QUEUE = `IF(LOCATE('${NEXT}', owner) > 0, SUBSTRING(owner, LOCATE('${NEXT}', owner) + 1), '')`;
+const HOLDER = `SUBSTRING_INDEX(owner, '${ENTRY_END}', 1)`;
+const QUEUE = `IF(LOCATE('${ENTRY_END}', owner) > 0, SUBSTRING(owner, LOCATE('${ENTRY_END}', owner) + 1), '')`;
 /** Converts a parameter that is concatenated with `owner`, because MySQL refuses to mix character sets. */
 const ascii = (parameter: string): string => `CONVERT(${parameter} USING ascii) COLLATE ascii_bin`;
 /** The key is free, and nobody waits for it. */
 const IS_QUIET = 'expires_at = 0 AND wanted_until = 0';
 
-export const mysqlMarks: MarkDialect = {
+export const mysqlMarkDialect: MarkDialect = {
   now: NOW,
   // Also for the names of all who share a key, which are no few.
   types: { name: 'varbinary(512)', text: 'mediumtext CHARACTER SET ascii COLLATE ascii_bin' },
-  storage: ' ENGINE=InnoDB',
+  tableOptions: ' ENGINE=InnoDB',
   sql,
   asBigint: '',
-  orReplaceEnded: () => `ON DUPLICATE KEY UPDATE
+  orReplaceExpired: () => `ON DUPLICATE KEY UPDATE
   mark = IF(ends_at <= ${NOW}, VALUES(mark), mark),
   ends_at = IF(ends_at <= ${NOW}, VALUES(ends_at), ends_at)`,
 };
@@ -67,15 +67,15 @@ export function mysqlStatements(table: string, markTable: string) {
   // A statement reads the clock when it starts, and a later one can overtake it, so it must not shorten the lease. The limit of two
   // leases is for a clock that was set back, which leaves the old expiry far in the future.
   const extended = `GREATEST(${NOW} + :leaseMs, LEAST(expires_at, ${NOW} + 2 * :leaseMs))`;
-  const echo = `LEAST(wanted_until, ${NOW} + ${ECHO_MS})`;
+  const echo = `LEAST(wanted_until, ${NOW} + ${MARKER_GRACE_MS})`;
   const isFree = `expires_at <= ${NOW}`;
   const following = `GREATEST(first_token + :used, ${NOW_US})`;
-  const told = `IF(${QUEUE} = '', wanted_until, ${aloneUntil(`GREATEST(wanted_until, ${NOW} + ${3 * ECHO_MS})`)})`;
+  const told = `IF(${QUEUE} = '', wanted_until, ${writerMarkerSql(`GREATEST(wanted_until, ${NOW} + ${3 * MARKER_GRACE_MS})`)})`;
   const swapParams = ['key', 'seenOwner', 'seenExpiresAt', 'owner', 'expiresAt', 'turns'] as const;
   const swap = (join = '', assignments = ''): string => `UPDATE ${table} AS l${join} SET
   last_token = GREATEST(last_token + LEAST(:turns, 1), first_token + :turns - 1),
   expires_at = :expiresAt + 0 * LAST_INSERT_ID(1),
-  owner = ${ownerLeft(':owner', NOW)}${assignments}
+  owner = ${ownerAfterSwapSql(':owner', NOW)}${assignments}
 WHERE l.name = :key AND owner = :seenOwner AND expires_at = :seenExpiresAt`;
   return {
     /**
@@ -104,7 +104,7 @@ ON DUPLICATE KEY UPDATE
   wanted_until = IF(expires_at = 0, ${echo}, wanted_until),
   owner = IF(${HOLDER} = :name, owner, IF(${isFree}, CONCAT(${ascii(':entry')}, SUBSTRING_INDEX(${QUEUE}, :entry, -1)), CONCAT(owner, ${ascii(':entry')}))),
   expires_at = IF(${isFree} OR ${HOLDER} = :name, ${extended}, expires_at)
-WHERE name = :key AND (${isFree} OR ${HOLDER} = :name OR (owner LIKE '%${NEXT}' AND LOCATE(:entry, owner) = 0 AND CHAR_LENGTH(owner) <= :maxLength))`,
+WHERE name = :key AND (${isFree} OR ${HOLDER} = :name OR (owner LIKE '%${ENTRY_END}' AND LOCATE(:entry, owner) = 0 AND CHAR_LENGTH(owner) <= :maxLength))`,
 
     /**
      * Returns the first token for the first shared holder. It cuts the wait marker short, and the remaining waiters write it again.
@@ -113,12 +113,12 @@ WHERE name = :key AND (${isFree} OR ${HOLDER} = :name OR (owner LIKE '%${NEXT}' 
     share: sql('key', 'name', 'turns', 'leaseMs', 'givesWay')`UPDATE ${table} SET
   first_token = LAST_INSERT_ID(IF(${replayed}, first_token, ${next})),
   last_token = IF(${replayed}, GREATEST(last_token, first_token + :turns - 1), ${next} + :turns - 1),
-  wanted_until = IF(${QUEUE} <> '', ${aloneUntil(`${NOW} + ${SHARED_WORD.ms}`)}, ${echo}),
+  wanted_until = IF(${QUEUE} <> '', ${writerMarkerSql(`${NOW} + ${WRITER_MARKER.ttlMs}`)}, ${echo}),
   expires_at = ${extended},
   owner = :name
-WHERE name = :key AND (${isFree} AND NOT ${isSpokenFor(NOW, `${table}.`, ':givesWay = 1')} OR ${HOLDER} = :name)`,
+WHERE name = :key AND (${isFree} AND NOT ${isReservedForWriterSql(NOW, `${table}.`, ':givesWay = 1')} OR ${HOLDER} = :name)`,
 
-    survey: sql('key', 'markKey')`SELECT ${{ ...standingColumns(NOW), holders: 'mark' }}
+    survey: sql('key', 'markKey')`SELECT ${{ ...snapshotColumns(NOW), holders: 'mark' }}
 FROM ${table} AS l LEFT JOIN ${markTable} AS m ON m.name = :markKey WHERE l.name = :key`,
 
     /** Compare-and-swap of the shared holders. */
@@ -129,11 +129,11 @@ FROM ${table} AS l LEFT JOIN ${markTable} AS m ON m.name = :markKey WHERE l.name
 ${swap(` JOIN ${markTable} AS m ON m.name = :markKey`, ', mark = :holders, ends_at = :markEndsAt')}`,
 
     ask: sql('key', 'seenOwner', 'ms')`
-UPDATE ${table} SET wanted_until = ${togetherUntil(`${NOW} + :ms`, NOW)} + 0 * LAST_INSERT_ID(1)
-WHERE name = :key AND (owner = :seenOwner OR NOT ${isShared('owner')}) AND expires_at > ${NOW}`,
+UPDATE ${table} SET wanted_until = ${sharedMarkerSql(`${NOW} + :ms`, NOW)} + 0 * LAST_INSERT_ID(1)
+WHERE name = :key AND (owner = :seenOwner OR NOT ${isSharedSql('owner')}) AND expires_at > ${NOW}`,
 
-    withdraw: sql('key', 'graceMs')`UPDATE ${table} SET wanted_until = ${aloneUntil(`${NOW} + :graceMs`)}
-WHERE name = :key AND ${isShared('owner')} AND ${isWantedAlone(NOW)} AND wanted_until > ${NOW} + :graceMs`,
+    withdraw: sql('key', 'graceMs')`UPDATE ${table} SET wanted_until = ${writerMarkerSql(`${NOW} + :graceMs`)}
+WHERE name = :key AND ${isSharedSql('owner')} AND ${isWriterWaitingSql(NOW)} AND wanted_until > ${NOW} + :graceMs`,
 
     /** Inserts a free row, unless the key has a row. */
     create: sql('key')`
@@ -157,10 +157,10 @@ WHERE name = :key AND owner = :entry AND wanted_until = 0 AND expires_at > ${NOW
     passOn: sql('key', 'name', 'entry', 'used', 'again')`UPDATE ${table} SET
   last_token = ${following} + ${MAX_TURNS - 1},
   first_token = ${following},
-  expires_at = ${NOW} + ${GRANT_MS},
+  expires_at = ${NOW} + ${PROVISIONAL_GRANT_MS},
   wanted_until = 0 * LAST_INSERT_ID(1),
   owner = CONCAT(REPLACE(${QUEUE}, :again, ''), ${ascii(':again')})
-WHERE name = :key AND ${HOLDER} = :name AND owner <> :entry AND wanted_until <= ${NOW} + ${ECHO_MS} AND expires_at > ${NOW}`,
+WHERE name = :key AND ${HOLDER} = :name AND owner <> :entry AND wanted_until <= ${NOW} + ${MARKER_GRACE_MS} AND expires_at > ${NOW}`,
 
     /** Returns 1, or 2 if another process is waiting. */
     release: sql('key', 'name', 'used', 'keepMs')`UPDATE ${table} SET
@@ -174,10 +174,10 @@ WHERE name = :key AND ${HOLDER} = :name AND expires_at > ${NOW}`,
 
     /** `delimited` is the owner's name with NEXT on both sides. */
     leave: sql('key', 'delimited')`
-UPDATE ${table} SET owner = REPLACE(owner, :delimited, '${NEXT}'), first_token = first_token + 0 * LAST_INSERT_ID(1)
+UPDATE ${table} SET owner = REPLACE(owner, :delimited, '${ENTRY_END}'), first_token = first_token + 0 * LAST_INSERT_ID(1)
 WHERE name = :key AND LOCATE(:delimited, owner) > 0`,
 
-    want: sql('key', 'ms')`UPDATE ${table} SET wanted_until = ${aloneUntil(`${NOW} + :ms`)} + 0 * LAST_INSERT_ID(1)
+    want: sql('key', 'ms')`UPDATE ${table} SET wanted_until = ${writerMarkerSql(`${NOW} + :ms`)} + 0 * LAST_INSERT_ID(1)
 WHERE name = :key AND expires_at > ${NOW}`,
 
     ...maintenanceStatements(sql, table, NOW),

@@ -1,34 +1,41 @@
-import { OvertakenError } from '../../../sql-common/diagnosis.js';
+import { RowChangedError } from '../../../sql-common/diagnosis.js';
 import { ContendedKeys } from '../pool/contended-keys.js';
-import type { Lane } from '../pool/lanes.js';
-import { IDLE_MS, NEXT } from '../table/lock-row.js';
+import type { Priority } from '../pool/lanes.js';
+import { PURGE_IDLE_MS, ENTRY_END } from '../table/lock-row.js';
 import type {
   Grant,
-  Holders,
+  HolderColumns,
   Listener,
   LockTable,
-  NextHolders,
-  Return,
-  Returned,
-  Row,
-  Sent,
-  Standing,
-  Word,
+  HolderUpdate,
+  ReleaseParams,
+  ReleaseResult,
+  RowStatus,
+  SentAt,
+  RowSnapshot,
+  WaitMarker,
 } from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
-import { wordIn } from '../waiting/polling.js';
-import { aheadOf, hasQueue } from '../table/queue.js';
-import { rowOf, standingOf } from '../table/common.statements.js';
+import { capMarkerForRow } from '../waiting/polling.js';
+import { countWaitersAhead, hasQueue } from '../table/queue.js';
+import { parseRow, parseSnapshot } from '../table/common.statements.js';
 import type { Columns } from '../table/statement.js';
 import type { MariadbBatches } from './mariadb.batches.js';
 import type { MysqlRunner } from './mysql.runner.js';
 import type { mysqlStatements } from './mysql.statements.js';
-import { columnOf, isHashed, isLong, markOf, nameOf, ROOM } from './owner-column.js';
+import {
+  toOwnerColumn,
+  isHashed,
+  exceedsOwnerColumn,
+  toHolderListKey,
+  toShortName,
+  MAX_LENGTH_TO_JOIN,
+} from './owner-column.js';
 
 /** Attempts at a grant. A new key needs two, or three if its owner changes meanwhile. */
 const ROUNDS = 3;
 /** MySQL has no notifications, so waiters poll. */
-const DEAF: Listener = { hears: false, close: () => undefined };
+const DEAF: Listener = { isListening: false, close: () => undefined };
 
 /** The lock table of a MySQL or MariaDB: every statement is a transaction of its own. */
 export class MysqlTable implements LockTable {
@@ -47,13 +54,20 @@ export class MysqlTable implements LockTable {
     turns: number,
     leaseMs: number,
     joinsQueue = false,
-  ): Promise<Grant | Row | undefined> {
-    const name = nameOf(owner);
-    const entry = name + NEXT;
-    const params = { key, name, entry, turns, leaseMs: Math.ceil(leaseMs), maxLength: joinsQueue ? ROOM : 0 };
+  ): Promise<Grant | RowStatus | undefined> {
+    const name = toShortName(owner);
+    const entry = name + ENTRY_END;
+    const params = {
+      key,
+      name,
+      entry,
+      turns,
+      leaseMs: Math.ceil(leaseMs),
+      maxLength: joinsQueue ? MAX_LENGTH_TO_JOIN : 0,
+    };
     const isQuiet = !this.#contended.has(key);
     if (isQuiet) {
-      const hasWaited = this.batches?.shouldTake === true;
+      const hasWaited = this.batches?.shouldBatchTake === true;
       const batched = hasWaited && (await this.batches.take(key, entry, turns, leaseMs));
       const taken = batched || (await this.runner.grant(this.sql.take, params, leaseMs, hasWaited));
       if (taken) return taken;
@@ -66,105 +80,115 @@ export class MysqlTable implements LockTable {
       const { row } = await this.runner.select('seeker', this.sql.look, { key });
       if (row === undefined) await this.runner.update('seeker', this.sql.create, { key });
       // Otherwise try again: the key has become free, or an earlier attempt of this owner was granted and its reply was lost.
-      else if (!ownerIn(row).startsWith(entry) && Number(row.remainingMs) > 0) return rowOf(row);
+      else if (!ownerIn(row).startsWith(entry) && Number(row.remainingMs) > 0) return parseRow(row);
     }
     return undefined;
   }
 
-  async renew(key: string, owner: string, leaseMs: number): Promise<Sent | undefined> {
-    const params = { key, name: nameOf(owner), leaseMs: Math.ceil(leaseMs) };
+  async renew(key: string, owner: string, leaseMs: number): Promise<SentAt | undefined> {
+    const params = { key, name: toShortName(owner), leaseMs: Math.ceil(leaseMs) };
     const { id, sent } = await this.runner.update('holder', this.sql.renew, params);
     return id === 1n ? sent : undefined;
   }
 
-  async release(key: string, owner: string, { first, used, keepMs, again }: Return): Promise<Returned | undefined> {
-    const name = nameOf(owner);
-    const entry = name + NEXT;
+  async release(
+    key: string,
+    owner: string,
+    { first, used, keepMs, again }: ReleaseParams,
+  ): Promise<ReleaseResult | undefined> {
+    const name = toShortName(owner);
+    const entry = name + ENTRY_END;
     const passOn = async (): Promise<boolean> => {
-      const params = { key, name, entry, used, again: again === undefined ? '' : nameOf(again) + NEXT };
+      const params = { key, name, entry, used, again: again === undefined ? '' : toShortName(again) + ENTRY_END };
       return (await this.runner.update('holder', this.sql.passOn, params)).id === 1n;
     };
     if (keepMs <= 0) {
-      if (this.#contended.has(key) && (await passOn())) return { wanted: false, isPassedOn: true };
-      if (await this.#free(key, entry, used, first)) return { wanted: false };
+      if (this.#contended.has(key) && (await passOn())) return { hasWaiters: false, isHandedOff: true };
+      if (await this.#free(key, entry, used, first)) return { hasWaiters: false };
       // Also for a contended key: a waiter may have joined since the first attempt, and `release` would erase its entry.
-      if (await passOn()) return { wanted: false, isPassedOn: true };
+      if (await passOn()) return { hasWaiters: false, isHandedOff: true };
     }
     const { id } = await this.runner.update('holder', this.sql.release, { key, name, used, keepMs: Math.ceil(keepMs) });
-    return id === 0n ? undefined : { wanted: id === 2n };
+    return id === 0n ? undefined : { hasWaiters: id === 2n };
   }
 
-  async look(key: string): Promise<Row | undefined> {
+  async readStatus(key: string): Promise<RowStatus | undefined> {
     const { row } = await this.runner.select('seeker', this.sql.look, { key });
-    return row && rowOf(row);
+    return row && parseRow(row);
   }
 
-  async want(key: string, word: Word, owner?: string): Promise<Row | undefined> {
+  async waitExclusive(key: string, word: WaitMarker, owner?: string): Promise<RowStatus | undefined> {
     this.#contended.add(key);
     const { row: found } = await this.runner.select('seeker', this.sql.look, { key });
-    const row = found && rowOf(found);
+    const row = found && parseRow(found);
     if (found === undefined || row === undefined || row.remainingMs <= 0) return undefined;
     const names = ownerIn(found);
     if (owner !== undefined && hasQueue(names)) {
-      const name = nameOf(owner);
-      const ahead = aheadOf(name, names);
-      if (names.includes(name)) return ahead < 0 ? undefined : { ...row, ahead };
-      if (names.length <= ROOM) return undefined;
+      const name = toShortName(owner);
+      const ahead = countWaitersAhead(name, names);
+      if (names.includes(name)) return ahead < 0 ? undefined : { ...row, waitersAhead: ahead };
+      if (names.length <= MAX_LENGTH_TO_JOIN) return undefined;
     }
-    const { ms, enoughMs } = wordIn(row, word);
-    if (row.wantedMs >= enoughMs && row.isWantedAlone) return row;
+    const { ttlMs: ms, refreshBelowMs: enoughMs } = capMarkerForRow(row, word);
+    if (row.wantedMs >= enoughMs && row.isWriterWaiting) return row;
     return (await this.runner.update('seeker', this.sql.want, { key, ms: Math.ceil(ms) })).id === 1n ? row : undefined;
   }
 
-  async leave(key: string, owner: string): Promise<boolean> {
-    const delimited = NEXT + nameOf(owner) + NEXT;
+  async dequeue(key: string, owner: string): Promise<boolean> {
+    const delimited = ENTRY_END + toShortName(owner) + ENTRY_END;
     return (await this.runner.update('seeker', this.sql.leave, { key, delimited })).id === 1n;
   }
 
-  async share(
+  async acquireShared(
     key: string,
     owner: string,
     turns: number,
     leaseMs: number,
     givesWay: boolean,
-  ): Promise<Grant | Standing | undefined> {
+  ): Promise<Grant | RowSnapshot | undefined> {
     // A second holder needs the table of marks, so it is prepared before the first grant.
     await this.marks.ready();
     const params = { key, name: owner, turns, leaseMs: Math.ceil(leaseMs), givesWay: Number(givesWay) };
     for (let round = 0; round < ROUNDS; round++) {
-      const answer = (await this.runner.grant(this.sql.share, params, leaseMs)) ?? (await this.survey(key, 'seeker'));
+      const answer =
+        (await this.runner.grant(this.sql.share, params, leaseMs)) ?? (await this.readSnapshot(key, 'seeker'));
       if (answer) return answer;
       await this.runner.update('seeker', this.sql.create, { key });
     }
     return undefined;
   }
 
-  async survey(key: string, lane: Lane): Promise<Standing | undefined> {
+  async readSnapshot(key: string, lane: Priority): Promise<RowSnapshot | undefined> {
     await this.marks.ready();
-    const { row, sent } = await this.runner.select(lane, this.sql.survey, { key, markKey: markOf(key) });
+    const { row, sent } = await this.runner.select(lane, this.sql.survey, { key, markKey: toHolderListKey(key) });
     if (row === undefined) return undefined;
     const column = String(row.owner);
     const owner = isHashed(column) ? String(row.holders) : column;
     // Under READ UNCOMMITTED the server may show only one half of a change.
-    if (columnOf(owner) !== column) throw new OvertakenError();
-    return { ...standingOf(row, sent, owner), hasPlace: row.holders !== null };
+    if (toOwnerColumn(owner) !== column) throw new RowChangedError();
+    return { ...parseSnapshot(row, sent, owner), hasOverflowRow: row.holders !== null };
   }
 
-  async swap(key: string, seen: Standing, { owner, expiresAt, turns }: NextHolders, lane: Lane): Promise<boolean> {
-    const expected = { key, seenOwner: columnOf(seen.owner), seenExpiresAt: seen.expiresAt };
-    const params = { ...expected, owner: columnOf(owner), expiresAt, turns };
-    if (!isLong(owner)) return (await this.runner.update(lane, this.sql.swap, params)).id === 1n;
-    const mark = { markKey: markOf(key), holders: owner, markEndsAt: expiresAt + IDLE_MS };
-    if (seen.hasPlace !== true) await this.marks.replace(mark.markKey, undefined, '', IDLE_MS);
+  async swapHolders(
+    key: string,
+    seen: RowSnapshot,
+    { owner, expiresAt, turns }: HolderUpdate,
+    lane: Priority,
+  ): Promise<boolean> {
+    const expected = { key, seenOwner: toOwnerColumn(seen.owner), seenExpiresAt: seen.expiresAt };
+    const params = { ...expected, owner: toOwnerColumn(owner), expiresAt, turns };
+    if (!exceedsOwnerColumn(owner)) return (await this.runner.update(lane, this.sql.swap, params)).id === 1n;
+    const mark = { markKey: toHolderListKey(key), holders: owner, markEndsAt: expiresAt + PURGE_IDLE_MS };
+    if (seen.hasOverflowRow !== true) await this.marks.replace(mark.markKey, undefined, '', PURGE_IDLE_MS);
     return (await this.runner.update(lane, this.sql.swapLong, { ...params, ...mark })).id === 1n;
   }
 
-  async ask(key: string, { owner }: Holders, ms: number): Promise<boolean> {
-    const params = { key, seenOwner: columnOf(owner), ms: Math.ceil(ms) };
+  async waitShared(key: string, { owner }: HolderColumns, ms: number): Promise<boolean> {
+    const params = { key, seenOwner: toOwnerColumn(owner), ms: Math.ceil(ms) };
     return (await this.runner.update('seeker', this.sql.ask, params)).id === 1n;
   }
 
-  async withdraw(key: string, graceMs: number): Promise<void> {
+  async expireWriterMarker(key: string, graceMs: number): Promise<void> {
     await this.runner.update('seeker', this.sql.withdraw, { key, graceMs });
   }
 
@@ -188,7 +212,7 @@ export class MysqlTable implements LockTable {
   }
 
   async #free(key: string, entry: string, used: number, first: bigint | undefined): Promise<boolean> {
-    const hasWaited = first !== undefined && this.batches?.shouldFree === true;
+    const hasWaited = first !== undefined && this.batches?.shouldBatchFree === true;
     if (hasWaited && (await this.batches.free(key, entry, first, used))) return true;
     return (await this.runner.update('holder', this.sql.free, { key, entry, used }, hasWaited)).id === 1n;
   }

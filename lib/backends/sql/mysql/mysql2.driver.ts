@@ -1,6 +1,6 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import type { DriverOptions, OpenPool } from '../pool/server.js';
-import { checkNameIsChecked } from '../config/sql.drivers.js';
+import { checkVerifyIdentitySupport } from '../config/sql.drivers.js';
 import type { Mysql2Pool } from './mysql.pool.js';
 
 /** The package `mysql2`. It is handed in, so that nobody needs it for the locks of another store. */
@@ -15,13 +15,13 @@ const WAY = [
   ...['authPlugins', 'authSwitchHandler', 'enableCleartextPlugin', 'allowPublicKeyRetrieval', 'serverPublicKey'],
 ];
 
-export function mysql2Pool(driver: Mysql2, way: DriverOptions): OpenPool<Mysql2Pool> {
-  checkNameIsChecked(way['ssl'], 'mysql');
+export function createMysql2PoolOpener(driver: Mysql2, way: DriverOptions): OpenPool<Mysql2Pool> {
+  checkVerifyIdentitySupport(way['ssl'], 'mysql');
   return (own) => Promise.resolve(driver.createPool({ ...way, ...own }) as Mysql2Pool);
 }
 
 /** How the application's pool reaches its server. */
-export function wayOfMysqlPool(given: unknown): DriverOptions {
+export function getMysqlConnectionOptions(given: unknown): DriverOptions {
   // The pool by promises has the other one in it.
   const { config, pool = { config } } = Object(given) as { config?: unknown; pool?: { config?: unknown } };
   const { connectionConfig } = Object(pool.config) as { connectionConfig?: DriverOptions };

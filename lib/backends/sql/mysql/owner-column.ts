@@ -1,29 +1,29 @@
 /* How owners are encoded in MySQL's `owner` column, which is only 64 characters long. See docs/storage-formats.md. */
 
 import { hash } from 'node:crypto';
-import { NEXT, SHARED } from '../table/lock-row.js';
+import { ENTRY_END, SHARED_PREFIX } from '../table/lock-row.js';
 
 const COLUMN_LENGTH = 64;
 /** 60 bits, so two waiters for one key do not collide in practice. */
 const NAME_LENGTH = 10;
-const HASHED = `${SHARED}#`;
+const HASHED = `${SHARED_PREFIX}#`;
 /** Keys cannot contain control characters, so this prefix never collides with a job record. */
 const CONTROL = '\u0001';
 
 /** The queue has room for another name while the column is at most this long. */
-export const ROOM = COLUMN_LENGTH - NAME_LENGTH - NEXT.length;
+export const MAX_LENGTH_TO_JOIN = COLUMN_LENGTH - NAME_LENGTH - ENTRY_END.length;
 
 /** The short name of an exclusive holder or waiter, so that a queue fits into the column. */
-export function nameOf(owner: string): string {
+export function toShortName(owner: string): string {
   return hashOf(owner).slice(0, NAME_LENGTH);
 }
 
 /** The column value for a list of shared holders. A long list is stored in the marks table, and the column has its hash. */
-export function columnOf(owner: string): string {
-  return isLong(owner) ? HASHED + hashOf(owner) : owner;
+export function toOwnerColumn(owner: string): string {
+  return exceedsOwnerColumn(owner) ? HASHED + hashOf(owner) : owner;
 }
 
-export function isLong(owner: string): boolean {
+export function exceedsOwnerColumn(owner: string): boolean {
   return owner.length > COLUMN_LENGTH;
 }
 
@@ -32,7 +32,7 @@ export function isHashed(column: string): boolean {
 }
 
 /** The name of the row in the marks table that stores a key's long list of holders. */
-export function markOf(key: string): string {
+export function toHolderListKey(key: string): string {
   return CONTROL + hashOf(key);
 }
 

@@ -1,6 +1,6 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { exponentialDelay } from '../../../core/util/retry.js';
-import type { Lane, Lanes } from './lanes.js';
+import type { Priority, ConnectionScheduler } from './lanes.js';
 
 /** A larger batch saves little more, and keeps its rows locked for longer. */
 const LARGEST_BATCH = 64;
@@ -11,42 +11,42 @@ const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 10_000;
 
 /** The values of one key in a statement. */
-export type Values = readonly [key: string, ...others: (string | number)[]];
+export type BatchValues = readonly [key: string, ...others: (string | number)[]];
 
 /** A statement for many keys. */
 export interface BatchStatement<Result> {
   /** @returns the results by key */
-  run(batch: readonly Values[]): Promise<ReadonlyMap<string, Result>>;
+  run(batch: readonly BatchValues[]): Promise<ReadonlyMap<string, Result>>;
   /** Whether this error proves that the statement did nothing. */
   isRolledBack(error: unknown): boolean;
 }
 
 interface Batch<Result> {
   readonly openUntil: number;
-  readonly byKey: Map<string, Values>;
+  readonly byKey: Map<string, BatchValues>;
   readonly done: Promise<ReadonlyMap<string, Result>>;
 }
 
 /** Keys that have to wait for a connection share one statement, and so one write to the disk. No key waits for a batch to fill. */
-export class Batches<Result> {
+export class Batcher<Result> {
   /** This batch waits for a connection, so more keys can join it. */
   #open: Batch<Result> | undefined;
   #pausedUntil = -Infinity;
   #failures = 0;
 
   constructor(
-    private readonly lanes: Lanes,
-    private readonly lane: Lane,
+    private readonly lanes: ConnectionScheduler,
+    private readonly lane: Priority,
     private readonly statement: BatchStatement<Result>,
   ) {}
 
   /** Whether a statement for one key would have to wait behind others. Only then may {@link add} be called. */
-  get isUseful(): boolean {
-    return this.lanes.isCrowded(this.lane) && systemClock.mono() >= this.#pausedUntil;
+  get shouldBatch(): boolean {
+    return this.lanes.hasBacklog(this.lane) && systemClock.mono() >= this.#pausedUntil;
   }
 
   /** @returns `undefined` if nothing was done for this key: it needs a statement of its own */
-  async add(...values: Values): Promise<Result | undefined> {
+  async add(...values: BatchValues): Promise<Result | undefined> {
     const [key] = values;
     if (!this.#open || systemClock.mono() > this.#open.openUntil) this.#open = this.#begin();
     const { byKey, done } = this.#open;
@@ -58,7 +58,7 @@ export class Batches<Result> {
   }
 
   #begin(): Batch<Result> {
-    const byKey = new Map<string, Values>();
+    const byKey = new Map<string, BatchValues>();
     const done = this.lanes.run(this.lane, () => {
       if (this.#open?.byKey === byKey) this.#open = undefined;
       // All processes insert new keys in the same order, so they do not deadlock.
@@ -67,7 +67,7 @@ export class Batches<Result> {
     return { byKey, done, openUntil: systemClock.mono() + OPEN_MS };
   }
 
-  async #send(batch: readonly Values[]): Promise<ReadonlyMap<string, Result>> {
+  async #send(batch: readonly BatchValues[]): Promise<ReadonlyMap<string, Result>> {
     try {
       const results = await this.statement.run(batch);
       this.#failures = 0;

@@ -1,5 +1,5 @@
 import { systemClock } from '../../../core/util/clock.js';
-import { ShortMemory } from '../../../core/util/short-memory.js';
+import { ExpiringMap } from '../../../core/util/short-memory.js';
 
 /** A contended key will probably be contended again within this time. */
 const REMEMBERED_MS = 1_000;
@@ -9,10 +9,10 @@ const REMEMBERED_MS = 1_000;
  * full statement is sent at once. A wrong guess only costs time.
  */
 export class ContendedKeys {
-  readonly #keys = new ShortMemory<true>();
+  readonly #keys = new ExpiringMap<true>();
 
   add(key: string): void {
-    this.#keys.keep(key, true, systemClock.mono() + REMEMBERED_MS);
+    this.#keys.set(key, true, systemClock.mono() + REMEMBERED_MS);
   }
 
   has(key: string): boolean {

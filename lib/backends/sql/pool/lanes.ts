@@ -3,15 +3,15 @@ import { LockBackendError } from '../../../core/contract/errors.js';
 import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';
 
 /** Holders renew and give back; seekers ask, look and poll. */
-export type Lane = 'holder' | 'seeker';
+export type Priority = 'holder' | 'seeker';
 
 /**
  * Who gets one of the few connections to the lock store. However many seekers there are, a release does not queue
  * behind their polls: holders go first, and seekers never have all connections.
  */
-export class Lanes {
-  readonly #waiting: Readonly<Record<Lane, Fifo<Place>>> = { holder: new Fifo(), seeker: new Fifo() };
-  readonly #busy: Record<Lane, number> = { holder: 0, seeker: 0 };
+export class ConnectionScheduler {
+  readonly #waiting: Readonly<Record<Priority, Fifo<Place>>> = { holder: new Fifo(), seeker: new Fifo() };
+  readonly #busy: Record<Priority, number> = { holder: 0, seeker: 0 };
 
   /**
    * @param connections how many there are, ≥ 2
@@ -26,8 +26,8 @@ export class Lanes {
    * @param hasWaited whether this work has had its turn before: then it goes to the head of its lane
    * @throws LockBackendError when no connection became free in time; `work` has not begun then
    */
-  async run<T>(lane: Lane, work: () => Promise<T>, hasWaited = false): Promise<T> {
-    if (this.isCrowded(lane) || !this.#isFree(lane)) await this.#turn(lane, hasWaited);
+  async run<T>(lane: Priority, work: () => Promise<T>, hasWaited = false): Promise<T> {
+    if (this.hasBacklog(lane) || !this.#isFree(lane)) await this.#turn(lane, hasWaited);
     else this.#busy[lane]++;
     try {
       return await work();
@@ -38,21 +38,21 @@ export class Lanes {
   }
 
   /** Whether others wait for a connection in this lane. */
-  isCrowded(lane: Lane): boolean {
+  hasBacklog(lane: Priority): boolean {
     return this.#waiting[lane].head !== undefined;
   }
 
-  #isFree(lane: Lane): boolean {
+  #isFree(lane: Priority): boolean {
     const { holder, seeker } = this.#busy;
     return holder + seeker < this.connections && (lane === 'holder' || seeker < this.connections - 1);
   }
 
-  #turn(lane: Lane, hasWaited: boolean): Promise<void> {
+  #turn(lane: Priority, hasWaited: boolean): Promise<void> {
     return new Promise((resolve, reject) => {
       const waiting = this.#waiting[lane];
       const place: Place = {
-        ahead: undefined,
-        behind: undefined,
+        previous: undefined,
+        next: undefined,
         start: () => {
           timer.cancel();
           waiting.remove(place);

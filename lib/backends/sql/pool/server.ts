@@ -1,6 +1,6 @@
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
-import { driverErrorOf } from '../../../sql-common/diagnosis.js';
+import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 
 /** Options of a driver, by the names that the driver has for them. */
 export type DriverOptions = Readonly<Record<string, unknown>>;
@@ -28,10 +28,10 @@ export interface ServerSettings<P> {
 export const DRIVER_TIMEOUT_MS = 0.85 * OPERATION_TIMEOUT_MS;
 
 /** Runs one statement, which has no values. */
-export type Run = (sql: string) => Promise<unknown>;
+export type RunSql = (sql: string) => Promise<unknown>;
 
 /** Has the pool closed again when what is checked of the server does not do. */
-export async function orClose<T>(check: Promise<T>, close: () => Promise<unknown>): Promise<T> {
+export async function closeOnError<T>(check: Promise<T>, close: () => Promise<unknown>): Promise<T> {
   try {
     return await check;
   } catch (error) {
@@ -41,24 +41,27 @@ export async function orClose<T>(check: Promise<T>, close: () => Promise<unknown
 }
 
 /** What the driver says when a table cannot be made: because nobody may, or because another has just made it. */
-interface Refusals {
+interface CreateTableErrorCodes {
   readonly forbidden: readonly string[];
   readonly existing: readonly string[];
 }
 
 /** A table, and what is needed to make it. */
-interface TableWish {
+interface TableSpec {
   /** Quoted. */
   readonly table: string;
   /** Any one of its columns. */
   readonly column: string;
   /** Where it is to be made when it is missing. */
   readonly ddl: string | undefined;
-  readonly refusals: Refusals;
+  readonly createErrors: CreateTableErrorCodes;
 }
 
 /** Sees to it that the table is there, and that this role may use it. */
-export async function prepareTable(run: Run, { table, column, ddl, refusals }: TableWish): Promise<void> {
+export async function prepareTable(
+  run: RunSql,
+  { table, column, ddl, createErrors: refusals }: TableSpec,
+): Promise<void> {
   const refusal = ddl === undefined ? undefined : await makeTable(run, ddl, refusals);
   await checkRights(run, table, column, refusal);
 }
@@ -68,11 +71,11 @@ export async function prepareTable(run: Run, { table, column, ddl, refusals }: T
  *
  * @returns why this role may make none: there may be one already
  */
-async function makeTable(run: Run, ddl: string, { forbidden, existing }: Refusals): Promise<unknown> {
+async function makeTable(run: RunSql, ddl: string, { forbidden, existing }: CreateTableErrorCodes): Promise<unknown> {
   try {
     await run(ddl);
   } catch (error) {
-    const code = String(driverErrorOf(error).code);
+    const code = String(unwrapDriverError(error).code);
     if (forbidden.includes(code)) return error;
     if (!existing.includes(code)) throw error;
   }
@@ -84,7 +87,7 @@ async function makeTable(run: Run, ddl: string, { forbidden, existing }: Refusal
  *
  * @param refusal why the table could not be made, if it was to be
  */
-async function checkRights(run: Run, table: string, column: string, refusal: unknown): Promise<void> {
+async function checkRights(run: RunSql, table: string, column: string, refusal: unknown): Promise<void> {
   try {
     await run(`SELECT 1 FROM ${table} WHERE 1 = 0`);
   } catch (error) {

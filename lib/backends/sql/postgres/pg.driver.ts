@@ -7,7 +7,7 @@ export interface Pg {
   readonly Pool: new (options: object) => object;
 }
 
-export function pgPool({ Pool }: Pg, way: DriverOptions): OpenPool<PgPool> {
+export function createPgPoolOpener({ Pool }: Pg, way: DriverOptions): OpenPool<PgPool> {
   return (own) => {
     const pool = new Pool({ ...way, ...own }) as PgPool;
     // An idle connection that was cut: the next statement opens another.
@@ -17,7 +17,7 @@ export function pgPool({ Pool }: Pg, way: DriverOptions): OpenPool<PgPool> {
 }
 
 /** How the application's pool reaches its server. */
-export function wayOfPgPool(given: unknown): DriverOptions {
+export function getPgConnectionOptions(given: unknown): DriverOptions {
   const { options, Client } = Object(given) as { options?: DriverOptions; Client?: unknown };
   if (typeof options !== 'object' || typeof Client !== 'function') {
     throw new LockOptionsError('pool', 'must be a Pool of pg.');

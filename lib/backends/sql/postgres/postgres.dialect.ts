@@ -1,14 +1,14 @@
 import { LockBackendError } from '../../../core/contract/errors.js';
-import { quoted } from '../../../sql-common/engine.js';
-import { Lanes } from '../pool/lanes.js';
+import { quoteIdentifier } from '../../../sql-common/engine.js';
+import { ConnectionScheduler } from '../pool/lanes.js';
 import type { Dialect, LockTable } from '../table/lock-table.js';
 import { markTableName } from '../marks/mark-table.name.js';
-import { markStatements, ddlOfMarks } from '../marks/mark.statements.js';
+import { markStatements, buildMarkTableDdl } from '../marks/mark.statements.js';
 import { MarkTable } from '../marks/mark.table.js';
-import { DRIVER_TIMEOUT_MS, orClose, prepareTable, type Run, type ServerSettings } from '../pool/server.js';
+import { DRIVER_TIMEOUT_MS, closeOnError, prepareTable, type RunSql, type ServerSettings } from '../pool/server.js';
 import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
-import { type PgClient, type PgPool, PreparedStatements, send } from './postgres.pool.js';
-import { lockTableDdl, postgresMarks, postgresStatements } from './postgres.statements.js';
+import { type PgClient, type PgPool, PreparedStatements, sendQuery } from './postgres.pool.js';
+import { lockTableDdl, postgresMarkDialect, postgresStatements } from './postgres.statements.js';
 import { PostgresTable } from './postgres.table.js';
 import { WakeChannel } from './wake-channel.js';
 
@@ -31,8 +31,8 @@ export class PostgresDialect implements Dialect {
   readonly #markTable: string;
 
   constructor(private readonly settings: PostgresSettings) {
-    this.#table = quoted('postgres', settings.schema, settings.table);
-    this.#markTable = quoted('postgres', settings.schema, markTableName(settings.table));
+    this.#table = quoteIdentifier('postgres', settings.schema, settings.table);
+    this.#markTable = quoteIdentifier('postgres', settings.schema, markTableName(settings.table));
   }
 
   async open(): Promise<LockTable> {
@@ -45,29 +45,35 @@ export class PostgresDialect implements Dialect {
       keepAlive: true,
     });
     const checked = this.#check(pool).then(() => this.#notifies(pool));
-    return this.#tableOf(pool, await orClose(checked, () => pool.end()));
+    return this.#tableOf(pool, await closeOnError(checked, () => pool.end()));
   }
 
   #tableOf(pool: PgPool, notifies: boolean): LockTable {
     const { table, poolSize, listen } = this.settings;
-    const lanes = new Lanes(poolSize, DRIVER_TIMEOUT_MS);
+    const lanes = new ConnectionScheduler(poolSize, DRIVER_TIMEOUT_MS);
     const sql = postgresStatements(this.#table, notifies);
     const prepared = new PreparedStatements(pool);
     const wakeChannel = new WakeChannel({
       channel: table,
-      connect: listen === false || !notifies ? undefined : () => this.#listener(pool),
-      refused: this.#refusal(),
-      tell: (payload) => lanes.run('seeker', () => prepared.run(sql.notify, { channel: table, payload })),
+      createClient: listen === false || !notifies ? undefined : () => this.#listener(pool),
+      onConnectError: this.#refusal(),
+      notify: (payload) => lanes.run('seeker', () => prepared.run(sql.notify, { channel: table, payload })),
     });
     return new PostgresTable(pool, sql, prepared, lanes, wakeChannel, this.#marksOf(pool, lanes));
   }
 
-  #marksOf(pool: PgPool, lanes: Lanes): MarkTable {
+  #marksOf(pool: PgPool, lanes: ConnectionScheduler): MarkTable {
     const table = this.#markTable;
     const prepared = new PreparedStatements(pool);
-    return new MarkTable(markStatements(table, postgresMarks), {
-      prepare: () => this.#prepare((text) => send(pool, { text }), table, 'mark', ddlOfMarks(table, postgresMarks)),
-      isMissing: (error) => diagnosePostgres(error).trouble === 'unprepared',
+    return new MarkTable(markStatements(table, postgresMarkDialect), {
+      prepare: () =>
+        this.#prepare(
+          (text) => sendQuery(pool, { text }),
+          table,
+          'mark',
+          buildMarkTableDdl(table, postgresMarkDialect),
+        ),
+      isMissing: (error) => diagnosePostgres(error).kind === 'unprepared',
       run: async (statement, params) => (await lanes.run('holder', () => prepared.run(statement, params))).rows[0],
     });
   }
@@ -93,7 +99,7 @@ export class PostgresDialect implements Dialect {
     const { listen, onWarning } = this.settings;
     let isTold = typeof listen !== 'string';
     return (error) => {
-      const { trouble, message } = diagnosePostgres(error);
+      const { kind: trouble, message } = diagnosePostgres(error);
       if (isTold || trouble !== 'fault') return;
       isTold = true;
       onWarning(`Waiters poll, because nothing can be heard at the URL of \`listen\`. ${message}`);
@@ -104,10 +110,10 @@ export class PostgresDialect implements Dialect {
   async #notifies(pool: PgPool): Promise<boolean> {
     const { table, listen, onWarning } = this.settings;
     try {
-      await send(pool, { text: 'SELECT pg_notify($1, $2)', values: [table, ''] });
+      await sendQuery(pool, { text: 'SELECT pg_notify($1, $2)', values: [table, ''] });
       return true;
     } catch (error) {
-      if (diagnosePostgres(error).trouble !== 'fault') throw error;
+      if (diagnosePostgres(error).kind !== 'fault') throw error;
       if (listen !== false) {
         onWarning(
           'This role cannot call pg_notify: nobody is told of a release, and waiters poll. `listen: false` says so.',
@@ -117,14 +123,14 @@ export class PostgresDialect implements Dialect {
     }
   }
 
-  #prepare(run: Run, table: string, column: string, ddl: string): Promise<void> {
+  #prepare(run: RunSql, table: string, column: string, ddl: string): Promise<void> {
     const wanted = this.settings.createTable ? ddl : undefined;
-    return prepareTable(run, { table, column, ddl: wanted, refusals: REFUSALS });
+    return prepareTable(run, { table, column, ddl: wanted, createErrors: REFUSALS });
   }
 
   /** What would only show later, in the middle of a night. */
   async #check(pool: PgPool): Promise<void> {
-    const run = (text: string) => send(pool, { text });
+    const run = (text: string) => sendQuery(pool, { text });
     await this.#prepare(run, this.#table, 'owner', lockTableDdl(this.#table));
     const { rows } = await run(
       `SELECT current_setting('server_version_num')::int / 10000, getdatabaseencoding(), current_setting('synchronous_commit')`,

@@ -1,8 +1,8 @@
 import type { LockBackend } from '../../../core/contract/backend.js';
-import { openServer, type ServerSource } from '../config/server.open.js';
+import { createServerBackend, type ServerSource } from '../config/server.open.js';
 import type { ServerOwnOptions } from '../config/server.options.js';
-import { checkOwnDriver } from '../config/sql.drivers.js';
-import { type Pg, pgPool, wayOfPgPool } from './pg.driver.js';
+import { checkSqlDriverVersion } from '../config/sql.drivers.js';
+import { type Pg, createPgPoolOpener, getPgConnectionOptions } from './pg.driver.js';
 
 /** The part of a `Pool` of pg by which it is known. */
 export interface GivenPgPool {
@@ -20,10 +20,10 @@ export type PostgresOptions = ServerOwnOptions & ServerSource<GivenPgPool>;
 
 /** Does what `postgres()` promises. */
 export function openPostgres(options: PostgresOptions, pg: Pg): LockBackend {
-  checkOwnDriver('pg', 'postgres');
-  return openServer(options, {
+  checkSqlDriverVersion('pg', 'postgres');
+  return createServerBackend(options, {
     engine: 'postgres',
-    wayOf: wayOfPgPool,
-    serverAt: (way) => ({ engine: 'postgres', openPool: pgPool(pg, way) }),
+    getPoolOptions: getPgConnectionOptions,
+    createServer: (way) => ({ engine: 'postgres', openPool: createPgPoolOpener(pg, way) }),
   });
 }

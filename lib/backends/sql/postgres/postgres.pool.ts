@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { systemClock } from '../../../core/util/clock.js';
-import type { Sent } from '../table/lock-table.js';
+import type { SentAt } from '../table/lock-table.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
 
 /** The part of pg's pool that locks use. */
@@ -47,10 +47,10 @@ export interface PgResult {
   readonly rowCount: number | null;
 }
 
-export interface SentResult<Row> {
+export interface TimedResult<Row> {
   readonly rows: readonly Row[];
   readonly rowCount: number | null;
-  readonly sent: Sent;
+  readonly sent: SentAt;
 }
 
 /** Behind a pooler the connection that knows a statement may be another's by now, or know it already; the table may have changed. */
@@ -66,10 +66,10 @@ export class PreparedStatements {
   async run<P extends string, C extends string>(
     statement: Statement<P, C>,
     params: Params<NoInfer<P>>,
-  ): Promise<SentResult<Columns<C>>> {
+  ): Promise<TimedResult<Columns<C>>> {
     const name = this.#prepares ? this.#nameOf(statement) : undefined;
     try {
-      const { rows, rowCount, sent } = await send(this.pool, {
+      const { rows, rowCount, sent } = await sendQuery(this.pool, {
         name,
         text: statement.text,
         values: statement.bind(params),
@@ -91,7 +91,10 @@ export class PreparedStatements {
 }
 
 /** As the pool's own `query` does it, which does not tell when it had a connection. Rows come back as arrays. */
-export async function send(pool: PgPool, query: Omit<PgQuery, 'rowMode'>): Promise<SentResult<readonly unknown[]>> {
+export async function sendQuery(
+  pool: PgPool,
+  query: Omit<PgQuery, 'rowMode'>,
+): Promise<TimedResult<readonly unknown[]>> {
   const client = await clientOf(pool);
   const sent = systemClock.mono();
   let trouble: unknown;

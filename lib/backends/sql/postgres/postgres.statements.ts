@@ -1,18 +1,18 @@
 import type { MarkDialect } from '../marks/mark.statements.js';
 import {
-  aloneUntil,
-  ECHO_MS,
-  GRANT_MS,
-  isShared,
-  isSpokenFor,
-  isWantedAlone,
+  writerMarkerSql,
+  MARKER_GRACE_MS,
+  PROVISIONAL_GRANT_MS,
+  isSharedSql,
+  isReservedForWriterSql,
+  isWriterWaitingSql,
   MAX_TURNS,
-  NEXT,
-  ownerLeft,
-  SHARED_WORD,
-  togetherUntil,
+  ENTRY_END,
+  ownerAfterSwapSql,
+  WRITER_MARKER,
+  sharedMarkerSql,
 } from '../table/lock-row.js';
-import { maintenanceStatements, rowColumns, standingColumns } from '../table/common.statements.js';
+import { maintenanceStatements, rowColumns, snapshotColumns } from '../table/common.statements.js';
 import { sqlTag } from '../table/statement.js';
 
 const sql = sqlTag('$');
@@ -29,13 +29,13 @@ const IS_QUIET = 'l.owner IS NULL AND l.expires_at = 0 AND l.wanted_until = 0';
 /** An owner joins the queue only while the `owner` column is shorter than this, which admits 54 waiters. A long row slows every release. */
 const LONGEST_QUEUE = 2_000;
 
-export const postgresMarks: MarkDialect = {
+export const postgresMarkDialect: MarkDialect = {
   now: NOW,
   types: { name: 'text COLLATE "C"', text: 'text' },
-  storage: '',
+  tableOptions: '',
   sql,
   asBigint: '::bigint',
-  orReplaceEnded: (table) => `ON CONFLICT (name) DO UPDATE SET mark = excluded.mark, ends_at = excluded.ends_at
+  orReplaceExpired: (table) => `ON CONFLICT (name) DO UPDATE SET mark = excluded.mark, ends_at = excluded.ends_at
 WHERE ${table}.ends_at <= ${NOW}`,
 };
 
@@ -64,8 +64,8 @@ export function postgresStatements(table: string, notifies: boolean) {
   // The fallback uses the same parameters, so callers bind the same values either way.
   const notify = (payload = ':hash'): string =>
     notifies ? `pg_notify(:channel, ${payload})` : `concat(:channel::text, ${payload}::text)`;
-  const echo = `least(l.wanted_until, ${now} + ${ECHO_MS})`;
-  const standing = standingColumns(NOW);
+  const echo = `least(l.wanted_until, ${now} + ${MARKER_GRACE_MS})`;
+  const standing = snapshotColumns(NOW);
   // The same columns for a row that the statement has written. `wantedMs` is NULL for a grant.
   const written = {
     ...standing,
@@ -94,7 +94,7 @@ export function postgresStatements(table: string, notifies: boolean) {
   ON CONFLICT (name) DO UPDATE SET
     owner = CASE WHEN ${holder('l.owner')} = :owner THEN l.owner
       WHEN l.expires_at > ${now} THEN l.owner || excluded.owner
-      WHEN right(excluded.owner, 1) = '${NEXT}' THEN excluded.owner || ${after('excluded.owner', queue('l.owner'))}
+      WHEN right(excluded.owner, 1) = '${ENTRY_END}' THEN excluded.owner || ${after('excluded.owner', queue('l.owner'))}
       ELSE excluded.owner END,
     ${ifGranted('first_token', `CASE WHEN ${replayed} THEN l.first_token ELSE ${next} END`)},
     ${ifGranted('last_token', `CASE WHEN ${replayed} THEN l.last_token ELSE ${next} + excluded.last_token - excluded.first_token END`)},
@@ -110,14 +110,17 @@ SELECT ${standing} FROM ${table} WHERE name = :key AND NOT EXISTS (SELECT 1 FROM
   };
   // A writer's wait marker blocks new readers, so it is short in a shared row. The waiting writers keep it fresh.
   const inShared = (value: string, most: number): string =>
-    `CASE WHEN ${isShared('owner')} THEN least(${value}::bigint, ${most}) ELSE ${value}::bigint END`;
-  const [wordMs, enoughMs] = [inShared(':ms', SHARED_WORD.ms), inShared(':enoughMs', SHARED_WORD.enoughMs)];
+    `CASE WHEN ${isSharedSql('owner')} THEN least(${value}::bigint, ${most}) ELSE ${value}::bigint END`;
+  const [wordMs, enoughMs] = [
+    inShared(':ms', WRITER_MARKER.ttlMs),
+    inShared(':enoughMs', WRITER_MARKER.refreshBelowMs),
+  ];
   const isFresh = `(wanted_until >= ${NOW} + ${enoughMs} AND wanted_until % 2 = 1)`;
-  const isQueued = `(:owner::text <> '' AND strpos(coalesce(owner, ''), :owner || '${NEXT}') > 0)`;
+  const isQueued = `(:owner::text <> '' AND strpos(coalesce(owner, ''), :owner || '${ENTRY_END}') > 0)`;
   const mustMark = `NOT ${isQueued} AND (:owner::text = '' OR ${hasRoom('owner')} IS NOT TRUE)`;
   const isRegistered = `${isQueued} OR (${mustMark} AND ${isFresh}) OR EXISTS (SELECT 1 FROM word)`;
   // A wait marker prevents the handoff, so that waiters outside the queue are not starved.
-  const isPassedOn = `(${queue('owner')} <> '' AND :keepMs::bigint <= 0 AND wanted_until <= us / 1000 + ${ECHO_MS})`;
+  const isPassedOn = `(${queue('owner')} <> '' AND :keepMs::bigint <= 0 AND wanted_until <= us / 1000 + ${MARKER_GRACE_MS})`;
   const following = 'greatest(first_token + :used::bigint, us)';
   const swapParams = ['key', 'seenOwner', 'seenExpiresAt', 'owner', 'expiresAt', 'turns'] as const;
   const orTakeQuiet = `ON CONFLICT (name) DO UPDATE SET
@@ -130,10 +133,10 @@ WHERE ${IS_QUIET}`;
     /** Returns the grant, or the blocking row. It locks a held row only to join the queue, because a row lock has to wait for the disk. */
     acquire: grant(
       ['key', 'owner', 'turns', 'leaseMs', 'joinsQueue'],
-      `:owner::text || '${NEXT}'`,
+      `:owner::text || '${ENTRY_END}'`,
       `l.expires_at <= ${now}`,
       `CASE WHEN l.expires_at = 0 THEN ${echo} ELSE l.wanted_until END`,
-      (column) => `(:joinsQueue::boolean AND ${hasRoom(column)} AND strpos(${column}, :owner || '${NEXT}') = 0)`,
+      (column) => `(:joinsQueue::boolean AND ${hasRoom(column)} AND strpos(${column}, :owner || '${ENTRY_END}') = 0)`,
     ),
 
     /**
@@ -142,7 +145,7 @@ WHERE ${IS_QUIET}`;
      */
     take: sql('key', 'owner', 'turns', 'leaseMs')`
 INSERT INTO ${table} AS l (name, owner, first_token, last_token, expires_at, wanted_until)
-SELECT :key, :owner::text || '${NEXT}', us, us + :turns::bigint - 1, us / 1000 + :leaseMs::bigint, 0 FROM (SELECT ${NOW_US} AS us) AS clock
+SELECT :key, :owner::text || '${ENTRY_END}', us, us + :turns::bigint - 1, us / 1000 + :leaseMs::bigint, 0 FROM (SELECT ${NOW_US} AS us) AS clock
 WHERE NOT EXISTS (SELECT 1 FROM ${table} WHERE name = :key AND (expires_at <> 0 OR wanted_until <> 0))
 ${orTakeQuiet}
 RETURNING ${{ first: 'first_token' }}`,
@@ -151,12 +154,12 @@ RETURNING ${{ first: 'first_token' }}`,
     free: sql('key', 'owner', 'used')`
 UPDATE ${table} SET owner = NULL, last_token = least(last_token, first_token + :used::bigint - 1), expires_at = 0
 FROM ${LAZILY}
-WHERE name = :key AND owner = :owner::text || '${NEXT}' AND wanted_until = 0 AND expires_at > ${NOW}`,
+WHERE name = :key AND owner = :owner::text || '${ENTRY_END}' AND wanted_until = 0 AND expires_at > ${NOW}`,
 
     /** `take` for arrays of values. It skips a locked row, so that one key cannot delay the others. */
     takeMany: sql('keys', 'owners', 'turns', 'leasesMs')`
 INSERT INTO ${table} AS l (name, owner, first_token, last_token, expires_at, wanted_until)
-SELECT asked.name, asked.owner || '${NEXT}', us, us + turns - 1, us / 1000 + lease, 0
+SELECT asked.name, asked.owner || '${ENTRY_END}', us, us + turns - 1, us / 1000 + lease, 0
 FROM unnest(:keys::text[], :owners::text[], :turns::bigint[], :leasesMs::bigint[]) AS asked (name, owner, turns, lease), (SELECT ${NOW_US} AS us) AS clock
 WHERE coalesce(
   (SELECT true FROM ${table} AS l WHERE l.name = asked.name AND ${IS_QUIET} FOR NO KEY UPDATE SKIP LOCKED),
@@ -175,7 +178,7 @@ FROM ${LAZILY}
 WHERE name = ANY (ARRAY(
   SELECT (
     SELECT l.name FROM ${table} AS l
-    WHERE l.name = held.name AND l.owner = held.owner || '${NEXT}' AND l.wanted_until = 0 AND l.expires_at > ${NOW}
+    WHERE l.name = held.name AND l.owner = held.owner || '${ENTRY_END}' AND l.wanted_until = 0 AND l.expires_at > ${NOW}
     FOR NO KEY UPDATE SKIP LOCKED
   ) FROM unnest(:keys::text[], :owners::text[]) AS held (name, owner)
 ))
@@ -185,9 +188,9 @@ RETURNING ${{ position: 'array_position(:keys::text[], name)' }}`,
     share: grant(
       ['key', 'owner', 'turns', 'leaseMs', 'givesWay'],
       ':owner::text',
-      `l.expires_at <= ${now} AND NOT ${isSpokenFor(now, 'l.', ':givesWay::boolean')}`,
+      `l.expires_at <= ${now} AND NOT ${isReservedForWriterSql(now, 'l.', ':givesWay::boolean')}`,
       // The queue is overwritten, so the writers in it get a wait marker.
-      `CASE WHEN ${queue('l.owner')} <> '' THEN ${aloneUntil(`${now} + ${SHARED_WORD.ms}`)} ELSE ${echo} END`,
+      `CASE WHEN ${queue('l.owner')} <> '' THEN ${writerMarkerSql(`${now} + ${WRITER_MARKER.ttlMs}`)} ELSE ${echo} END`,
       () => 'false',
     ),
 
@@ -195,7 +198,7 @@ RETURNING ${{ position: 'array_position(:keys::text[], name)' }}`,
 
     /** Compare-and-swap of the shared holders. With `isLazy`, the commit does not wait for the disk. */
     swap: sql(...swapParams, 'isLazy', 'isTold', 'channel', 'hash')`UPDATE ${table} SET
-  owner = ${ownerLeft(':owner::text', NOW)},
+  owner = ${ownerAfterSwapSql(':owner::text', NOW)},
   expires_at = :expiresAt::bigint,
   last_token = greatest(last_token + least(:turns::bigint, 1), first_token + :turns::bigint - 1)
 FROM (SELECT CASE WHEN :isLazy::boolean THEN set_config('synchronous_commit', 'off', true) END) AS lazily
@@ -203,12 +206,12 @@ WHERE name = :key AND owner = :seenOwner AND expires_at = :seenExpiresAt::bigint
 RETURNING CASE WHEN :isTold::boolean AND wanted_until > ${NOW} THEN ${notify()} END`,
 
     ask: sql('key', 'seenOwner', 'ms')`
-UPDATE ${table} SET wanted_until = ${togetherUntil(`${NOW} + :ms::bigint`, NOW)} FROM ${LAZILY}
-WHERE name = :key AND (owner = :seenOwner OR NOT ${isShared('owner')}) AND expires_at > ${NOW}`,
+UPDATE ${table} SET wanted_until = ${sharedMarkerSql(`${NOW} + :ms::bigint`, NOW)} FROM ${LAZILY}
+WHERE name = :key AND (owner = :seenOwner OR NOT ${isSharedSql('owner')}) AND expires_at > ${NOW}`,
 
     withdraw: sql('key', 'graceMs', 'channel', 'hash')`
-UPDATE ${table} SET wanted_until = ${aloneUntil(`${NOW} + :graceMs::bigint`)} FROM ${LAZILY}
-WHERE name = :key AND ${isShared('owner')} AND ${isWantedAlone(NOW)} AND wanted_until > ${NOW} + :graceMs::bigint
+UPDATE ${table} SET wanted_until = ${writerMarkerSql(`${NOW} + :graceMs::bigint`)} FROM ${LAZILY}
+WHERE name = :key AND ${isSharedSql('owner')} AND ${isWriterWaitingSql(NOW)} AND wanted_until > ${NOW} + :graceMs::bigint
 RETURNING ${notify()}`,
 
     renew: sql('key', 'owner', 'leaseMs')`UPDATE ${table} SET expires_at = ${NOW} + :leaseMs::bigint
@@ -223,10 +226,10 @@ WHERE name = :key AND ${holder('owner')} = :owner AND expires_at > ${NOW}`,
   first_token = CASE WHEN ${isPassedOn} THEN ${following} ELSE first_token END,
   last_token = CASE WHEN ${isPassedOn} THEN ${following} + ${MAX_TURNS - 1}
     ELSE least(last_token, first_token + :used::bigint - 1) END,
-  expires_at = CASE WHEN ${isPassedOn} THEN us / 1000 + ${GRANT_MS}
+  expires_at = CASE WHEN ${isPassedOn} THEN us / 1000 + ${PROVISIONAL_GRANT_MS}
     WHEN :keepMs::bigint > 0 THEN us / 1000 + :keepMs::bigint ELSE 0 END,
   wanted_until = CASE WHEN ${isPassedOn} THEN 0
-    WHEN ${queue('owner')} <> '' THEN ${aloneUntil(`greatest(wanted_until, us / 1000 + ${3 * ECHO_MS})`)}
+    WHEN ${queue('owner')} <> '' THEN ${writerMarkerSql(`greatest(wanted_until, us / 1000 + ${3 * MARKER_GRACE_MS})`)}
     WHEN wanted_until > us / 1000 THEN wanted_until ELSE 0 END
 FROM (SELECT ${NOW_US} AS us, ${LAZY}) AS clock
 WHERE name = :key AND ${holder('owner')} = :owner AND expires_at > us / 1000
@@ -235,8 +238,8 @@ RETURNING ${{ wanted: 'wanted_until > 0', isPassedOn: 'owner IS NOT NULL' }},
     WHEN wanted_until > 0 THEN ${notify()} END`,
 
     leave: sql('key', 'owner')`
-UPDATE ${table} SET owner = replace(owner, concat('${NEXT}', :owner::text, '${NEXT}'), '${NEXT}') FROM ${LAZILY}
-WHERE name = :key AND strpos(owner, concat('${NEXT}', :owner::text, '${NEXT}')) > 0`,
+UPDATE ${table} SET owner = replace(owner, concat('${ENTRY_END}', :owner::text, '${ENTRY_END}'), '${ENTRY_END}') FROM ${LAZILY}
+WHERE name = :key AND strpos(owner, concat('${ENTRY_END}', :owner::text, '${ENTRY_END}')) > 0`,
 
     look: sql('key')`SELECT ${rowColumns(NOW)} FROM ${table} WHERE name = :key`,
 
@@ -245,7 +248,7 @@ WHERE name = :key AND strpos(owner, concat('${NEXT}', :owner::text, '${NEXT}')) 
      * the key was released meanwhile, or if two waiters write concurrently.
      */
     want: sql('key', 'ms', 'enoughMs', 'owner')`WITH word AS (
-  UPDATE ${table} SET wanted_until = ${aloneUntil(`${NOW} + ${wordMs}`)} FROM ${LAZILY}
+  UPDATE ${table} SET wanted_until = ${writerMarkerSql(`${NOW} + ${wordMs}`)} FROM ${LAZILY}
   WHERE name = :key AND expires_at > ${NOW} AND ${mustMark} AND NOT ${isFresh} RETURNING 1
 )
 SELECT ${{ ...rowColumns(NOW), owner: standing.owner, isRegistered }} FROM ${table} WHERE name = :key`,
@@ -258,12 +261,12 @@ SELECT ${{ ...rowColumns(NOW), owner: standing.owner, isRegistered }} FROM ${tab
 
 /** SQL: whether the row has a queue with room for another waiter. */
 function hasRoom(owner: string): string {
-  return `(right(${owner}, 1) = '${NEXT}' AND length(${owner}) < ${LONGEST_QUEUE})`;
+  return `(right(${owner}, 1) = '${ENTRY_END}' AND length(${owner}) < ${LONGEST_QUEUE})`;
 }
 
 /** SQL: the name of the holder. */
 function holder(owner: string): string {
-  return `split_part(${owner}, '${NEXT}', 1)`;
+  return `split_part(${owner}, '${ENTRY_END}', 1)`;
 }
 
 /** SQL: the entries behind `name`, or all if it is not queued. The waiters ahead of it have not taken a free key, so they may be dead. */
@@ -274,5 +277,5 @@ function after(name: string, names: string): string {
 
 /** SQL: the queue entries behind the holder. */
 function queue(owner: string): string {
-  return `CASE WHEN strpos(${owner}, '${NEXT}') > 0 THEN substr(${owner}, strpos(${owner}, '${NEXT}') + 1) ELSE '' END`;
+  return `CASE WHEN strpos(${owner}, '${ENTRY_END}') > 0 THEN substr(${owner}, strpos(${owner}, '${ENTRY_END}') + 1) ELSE '' END`;
 }

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
 import { exponentialDelay, jittered } from '../../../core/util/retry.js';
 import type { Listener } from '../table/lock-table.js';
-import { Wakes } from '../waiting/wakes.js';
+import { WakeRegistry } from '../waiting/wakes.js';
 import type { PgClient } from './postgres.pool.js';
 
 /** How long the connection stays when nobody waits any more: hot keys are waited for again at once. */
@@ -16,11 +16,11 @@ const LONGEST_RETRY_MS = 10_000;
 export interface WakeChannelSettings {
   readonly channel: string;
   /** A connection of its own, not yet connected. `undefined`: never listen. */
-  readonly connect: (() => PgClient) | undefined;
+  readonly createClient: (() => PgClient) | undefined;
   /** Told why a connection could not be had. */
-  readonly refused?: ((error: unknown) => void) | undefined;
+  readonly onConnectError?: ((error: unknown) => void) | undefined;
   /** Tells `payload` on the channel, over another connection. */
-  readonly tell: (payload: string) => Promise<unknown>;
+  readonly notify: (payload: string) => Promise<unknown>;
 }
 
 /**
@@ -29,7 +29,7 @@ export interface WakeChannelSettings {
  */
 export class WakeChannel {
   readonly channel: string;
-  readonly #wakes = new Wakes<string>();
+  readonly #wakes = new WakeRegistry<string>();
   #client: PgClient | undefined;
   #hears = false;
   /** When it last heard a telling of our own, and when another attempt to connect makes sense; monotonic ms. */
@@ -52,7 +52,7 @@ export class WakeChannel {
     this.#attend();
     const hears = (): boolean => this.#hears;
     return {
-      get hears() {
+      get isListening() {
         return hears();
       },
       close: () => {
@@ -75,7 +75,7 @@ export class WakeChannel {
   /** Somebody waits: see to it that the connection is there, and that it hears. */
   #attend(): void {
     this.#linger?.cancel();
-    if (!this.settings.connect) return;
+    if (!this.settings.createClient) return;
     const now = systemClock.mono();
     const isDue = this.#hears && now - this.#provedAt >= VERIFY_EVERY_MS;
     if (this.#client) {
@@ -93,7 +93,7 @@ export class WakeChannel {
   async #open(): Promise<void> {
     let client: PgClient | undefined;
     try {
-      client = this.settings.connect?.();
+      client = this.settings.createClient?.();
       if (!client) return;
       this.#client = client;
       this.#hearken(client);
@@ -102,7 +102,7 @@ export class WakeChannel {
       await client.query(`LISTEN "${this.channel}"`);
     } catch (error) {
       // Waiters poll meanwhile, and trouble with the server is told to those who ask for locks.
-      this.settings.refused?.(error);
+      this.settings.onConnectError?.(error);
       this.#lost(client);
       return;
     }
@@ -162,7 +162,7 @@ export class WakeChannel {
         end(true);
       };
       this.#proof = { payload, heard };
-      this.settings.tell(payload).catch(() => {
+      this.settings.notify(payload).catch(() => {
         end(false);
       });
     });

@@ -1,42 +1,42 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { sleep } from '../../../core/util/retry.js';
-import { OvertakenError } from '../../../sql-common/diagnosis.js';
-import type { Lane } from '../pool/lanes.js';
-import type { LockTable, Standing } from '../table/lock-table.js';
-import { Sharers } from './sharers.js';
+import { RowChangedError } from '../../../sql-common/diagnosis.js';
+import type { Priority } from '../pool/lanes.js';
+import type { LockTable, RowSnapshot } from '../table/lock-table.js';
+import { SharedHolderList } from './sharers.js';
 
 const FEW = 8;
 const LONGEST_ASIDE_MS = 100;
 
 /** Who shares a key, as it was seen, and as it is to be. */
-export class Draft {
-  sharers: Sharers;
+export class RowDraft {
+  holders: SharedHolderList;
   /** How many tokens those who join may use. */
   turns = 0;
   /** A lease that is forgotten in a crash of the server could be granted twice; a release that is costs no more than a lease. */
-  isLasting = false;
+  isDurable = false;
   /** Whether those who wait are told. */
-  isTold = false;
+  shouldNotify = false;
 
-  constructor(readonly seen: Standing) {
-    this.sharers = Sharers.of(seen);
+  constructor(readonly snapshot: RowSnapshot) {
+    this.holders = SharedHolderList.fromRow(snapshot);
   }
 }
 
 /** What one holder or seeker wants to change. */
-export class Change<T> {
+export class RowChange<T> {
   /** How often others were quicker. */
-  lost = 0;
+  conflicts = 0;
 
   constructor(
-    readonly lane: Lane,
+    readonly priority: Priority,
     /** May be called again, for another draft. */
-    readonly apply: (draft: Draft) => T,
+    readonly apply: (draft: RowDraft) => T,
   ) {}
 }
 
 interface Entry {
-  readonly change: Change<unknown>;
+  readonly change: RowChange<unknown>;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -45,7 +45,7 @@ interface Entry {
  * Changes of who shares a key. Each is made to the row as it was seen, and fails if that has changed. So those that this process wants
  * at the same time are made together: one by one, they would only be in each other's way.
  */
-export class SharedRows {
+export class SharedRowUpdater {
   /** By key: what waits for the present round. */
   readonly #waiting = new Map<string, Entry[]>();
 
@@ -55,9 +55,9 @@ export class SharedRows {
    * @param seen how the key stands, if that is known
    * @throws OvertakenError when another process was quicker
    */
-  change<T>(table: LockTable, key: string, change: Change<T>, seen?: Standing): Promise<T> {
+  update<T>(table: LockTable, key: string, update: RowChange<T>, seen?: RowSnapshot): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      const entry = { change, resolve, reject };
+      const entry = { change: update, resolve, reject };
       const waiting = this.#waiting.get(key);
       if (waiting) {
         waiting.push(entry);
@@ -67,7 +67,7 @@ export class SharedRows {
     });
   }
 
-  async #work(table: LockTable, key: string, first: readonly Entry[], seen: Standing | undefined): Promise<void> {
+  async #work(table: LockTable, key: string, first: readonly Entry[], seen: RowSnapshot | undefined): Promise<void> {
     for (let [round, known] = [first, seen]; round.length > 0; known = undefined) {
       const next: Entry[] = [];
       this.#waiting.set(key, next);
@@ -88,13 +88,13 @@ async function play(
   table: LockTable,
   key: string,
   round: readonly Entry[],
-  known: Standing | undefined,
+  known: RowSnapshot | undefined,
 ): Promise<(() => void)[]> {
-  const lane = round.some(({ change }) => change.lane === 'holder') ? 'holder' : 'seeker';
-  const draft = new Draft(known ?? (await table.survey(key, lane)) ?? NOBODY);
-  const before = draft.sharers;
+  const lane = round.some(({ change }) => change.priority === 'holder') ? 'holder' : 'seeker';
+  const draft = new RowDraft(known ?? (await table.readSnapshot(key, lane)) ?? NOBODY);
+  const before = draft.holders;
   // A place that is given back is for those who have waited for it: who comes just now is too early.
-  const inOrder = [...round].sort((one, other) => ORDER[one.change.lane] - ORDER[other.change.lane]);
+  const inOrder = [...round].sort((one, other) => ORDER[one.change.priority] - ORDER[other.change.priority]);
   const ends = inOrder.map(({ change, resolve, reject }) => {
     try {
       const result = change.apply(draft);
@@ -107,17 +107,18 @@ async function play(
       };
     }
   });
-  const { seen, sharers, turns, isLasting, isTold } = draft;
+  const { snapshot: seen, holders: sharers, turns, isDurable: isLasting, shouldNotify: isTold } = draft;
   if (sharers === before) return ends;
   // Who holds the key alone has taken it meanwhile.
-  if (seen.isShared !== true) throw new OvertakenError();
+  if (seen.isShared !== true) throw new RowChangedError();
   const since = systemClock.mono();
-  if (await table.swap(key, seen, { ...sharers.holders, turns, isLasting, isTold }, lane)) return ends;
-  for (const { change } of round) change.lost++;
-  const lost = Math.max(...round.map(({ change }) => change.lost));
+  if (await table.swapHolders(key, seen, { ...sharers.columns, turns, isDurable: isLasting, isTold }, lane))
+    return ends;
+  for (const { change } of round) change.conflicts++;
+  const lost = Math.max(...round.map(({ change }) => change.conflicts));
   const tookMs = systemClock.mono() - since;
   await sleep(Math.random() * Math.min(tookMs * rivals(lost, sharers.size), LONGEST_ASIDE_MS), { keepAlive: true });
-  throw new OvertakenError();
+  throw new RowChangedError();
 }
 
 /**
@@ -129,10 +130,10 @@ function rivals(lost: number, sharers: number): number {
   return Math.min(2 ** (lost - 1) - 1, 2 * sharers + FEW);
 }
 
-const ORDER: Readonly<Record<Lane, number>> = { seeker: 0, holder: 1 };
+const ORDER: Readonly<Record<Priority, number>> = { seeker: 0, holder: 1 };
 
 /** How a key stands that has no row. */
-const NOBODY: Standing = {
+const NOBODY: RowSnapshot = {
   ...{ sent: -Infinity, owner: '', expiresAt: 0, remainingMs: 0, wantedMs: 0 },
   ...{ firstToken: 0n, last: 0n },
 };

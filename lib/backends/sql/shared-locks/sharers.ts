@@ -1,7 +1,7 @@
 import { systemClock } from '../../../core/util/clock.js';
-import { permitLimit, roomAt, type SharedHolder } from '../../../core/util/permits.js';
-import type { Holders, Standing } from '../table/lock-table.js';
-import { SHARED } from '../table/lock-row.js';
+import { permitLimit, nextPermitAt, type SharedHolder } from '../../../core/util/permits.js';
+import type { HolderColumns, RowSnapshot } from '../table/lock-table.js';
+import { SHARED_PREFIX } from '../table/lock-row.js';
 
 /** `endsAt` is in ms since the epoch, by the database's clock. */
 interface Sharer extends SharedHolder {
@@ -24,7 +24,7 @@ const LONGEST_TOGETHER_MS = 50;
 const GIVES_WAY_MS = 100;
 
 /** The shared holders of a key, as its `owner` column lists them. docs/storage-formats.md has the grammar. */
-export class Sharers {
+export class SharedHolderList {
   private constructor(
     /** By the database's clock. */
     private readonly now: number,
@@ -32,20 +32,20 @@ export class Sharers {
   ) {}
 
   /** Nobody, if the key is free, or held by one alone. */
-  static of({ owner, expiresAt, remainingMs, isShared }: Standing): Sharers {
+  static fromRow({ owner, expiresAt, remainingMs, isShared }: RowSnapshot): SharedHolderList {
     const now = expiresAt - remainingMs;
-    const text = isShared === true ? owner.slice(SHARED.length) : '';
+    const text = isShared === true ? owner.slice(SHARED_PREFIX.length) : '';
     const texts = text.split(',').filter((one) => one !== '');
-    return new Sharers(now, []).#with(texts.map((one) => read(one, expiresAt)));
+    return new SharedHolderList(now, []).#with(texts.map((one) => read(one, expiresAt)));
   }
 
   /** What stands in the row for them. */
-  get holders(): Holders {
+  get columns(): HolderColumns {
     const texts = this.all.map(({ owner, endsAt, permits }) =>
       permits === Infinity ? `${owner}:${String(endsAt)}` : `${owner}:${String(endsAt)}:${String(permits)}`,
     );
     return {
-      owner: SHARED + texts.join(','),
+      owner: SHARED_PREFIX + texts.join(','),
       expiresAt: Math.max(0, ...this.all.map(({ endsAt }) => endsAt)),
     };
   }
@@ -55,13 +55,13 @@ export class Sharers {
   }
 
   /** Whether no process holds it. Places may still be taken. */
-  get isOver(): boolean {
+  get isReleased(): boolean {
     return this.all.every(({ owner }) => owner === '');
   }
 
   /** The ms until there is room for a caller that asks for `permits`. */
-  fullMs(permits: number): number {
-    return roomAt(this.all, permits, this.now) - this.now;
+  msUntilVacancy(permits: number): number {
+    return nextPermitAt(this.all, permits, this.now) - this.now;
   }
 
   limit(permits: number): number {
@@ -74,23 +74,23 @@ export class Sharers {
     return own && own.endsAt - this.now;
   }
 
-  joined(owner: string, permits: number, leaseMs: number): Sharers {
+  withHolder(owner: string, permits: number, leaseMs: number): SharedHolderList {
     return this.#with([...this.all, { owner, permits, endsAt: this.now + Math.ceil(leaseMs) }]);
   }
 
-  renewed(owner: string, leaseMs: number): Sharers {
+  withRenewal(owner: string, leaseMs: number): SharedHolderList {
     const endsAt = this.now + Math.ceil(leaseMs);
     return this.#with(this.all.map((sharer) => (sharer.owner === owner ? { ...sharer, endsAt } : sharer)));
   }
 
-  left(owner: string, keepMs: number): Sharers {
+  withRelease(owner: string, keepMs: number): SharedHolderList {
     const endsAt = this.now + Math.ceil(keepMs);
     return this.#with(this.all.map((sharer) => (sharer.owner === owner ? { ...sharer, owner: '', endsAt } : sharer)));
   }
 
   /** Those who have not ended yet. */
-  #with(all: readonly Sharer[]): Sharers {
-    return new Sharers(
+  #with(all: readonly Sharer[]): SharedHolderList {
+    return new SharedHolderList(
       this.now,
       all.filter(({ endsAt }) => endsAt > this.now),
     );
@@ -98,29 +98,29 @@ export class Sharers {
 }
 
 /** The first of those who share a key, whose end is that of the row. */
-export function firstSharer(owner: string, permits: number | undefined): string {
-  return SHARED + (permits === undefined ? owner : `${owner}::${String(permits)}`);
+export function encodeFirstHolder(owner: string, permits: number | undefined): string {
+  return SHARED_PREFIX + (permits === undefined ? owner : `${owner}::${String(permits)}`);
 }
 
 /** For how many ms a reader who waits since that time still lets writers go first; ≤ 0: it does not. */
-export function givesWayMs(since: number | undefined): number {
+export function remainingYieldMs(since: number | undefined): number {
   return since === undefined ? 0 : since + GIVES_WAY_MS - systemClock.mono();
 }
 
 /**
  * For how many ms nobody else can share the key, who names so many permits; ≤ 0: it is open.
  *
- * @param waysMs see {@link givesWayMs}
+ * @param waysMs see {@link remainingYieldMs}
  */
-export function closedMs(seen: Standing, sharers: Sharers, permits: number, waysMs: number): number {
-  const { isShared, isWantedAlone, remainingMs, wantedMs } = seen;
+export function blockedForMs(seen: RowSnapshot, sharers: SharedHolderList, permits: number, waysMs: number): number {
+  const { isShared, isWriterWaiting: isWantedAlone, remainingMs, wantedMs } = seen;
   if (isShared !== true) return remainingMs <= 0 && isWantedAlone === true ? waysMs : remainingMs;
   // Who waits for the key alone goes first, also when the last of those who shared it has just left.
   if (isWantedAlone === true && !isJustShared(seen)) return wantedMs;
-  return sharers.fullMs(permits);
+  return sharers.msUntilVacancy(permits);
 }
 
-function isJustShared({ sent, expiresAt, remainingMs, firstToken }: Standing): boolean {
+function isJustShared({ sent, expiresAt, remainingMs, firstToken }: RowSnapshot): boolean {
   // Tokens begin at the database's clock in µs.
   const sharedMs = expiresAt - remainingMs - Number(firstToken / 1_000n);
   const togetherMs = TOGETHER_MS + ROUND_TRIPS * (systemClock.mono() - sent);

@@ -1,37 +1,39 @@
 import { systemClock } from '../../../core/util/clock.js';
-import { LEFT_AGAIN_MS, LONGEST_PLACE_WORD_MS } from '../table/lock-row.js';
-import type { Operate, Standing, Word } from '../table/lock-table.js';
-import type { Waiting } from '../waiting/until-free.js';
-import { closedMs, givesWayMs, Sharers } from './sharers.js';
+import { STALE_WRITER_MARKER_MS, MAX_PERMIT_MARKER_MS } from '../table/lock-row.js';
+import type { RunOperation, RowSnapshot, WaitMarker } from '../table/lock-table.js';
+import type { WaitStrategy } from '../waiting/until-free.js';
+import { blockedForMs, remainingYieldMs, SharedHolderList } from './sharers.js';
 
 /** So long the first word of who waits for a place lasts. A word outlives its waiter, and slows the others down until it ends. */
 const SHORTEST_WORD_MS = 250;
 
 /** For who shares the key with others, so that no more than `permits` hold it. */
-export function waitForShare(key: string, permits: number, operate: Operate, since: number): Waiting {
-  const wordIn = ({ isShared, isWantedAlone }: Standing, word: Word): Word => {
+export function createSharedWait(key: string, permits: number, operate: RunOperation, since: number): WaitStrategy {
+  const wordIn = ({ isShared, isWriterWaiting: isWantedAlone }: RowSnapshot, word: WaitMarker): WaitMarker => {
     if (isShared === true) {
-      const ms = Math.min(SHORTEST_WORD_MS + systemClock.mono() - since, LONGEST_PLACE_WORD_MS);
-      return { ms, enoughMs: ms / 2 };
+      const ms = Math.min(SHORTEST_WORD_MS + systemClock.mono() - since, MAX_PERMIT_MARKER_MS);
+      return { ttlMs: ms, refreshBelowMs: ms / 2 };
     }
-    return isWantedAlone === true ? { ...word, enoughMs: Math.min(word.enoughMs, LEFT_AGAIN_MS) } : word;
+    return isWantedAlone === true
+      ? { ...word, refreshBelowMs: Math.min(word.refreshBelowMs, STALE_WRITER_MARKER_MS) }
+      : word;
   };
 
   return {
-    look: (word) =>
+    poll: (word) =>
       operate(async (table) => {
-        const seen = await table.survey(key, 'seeker');
+        const seen = await table.readSnapshot(key, 'seeker');
         if (seen === undefined) return undefined;
-        const remainingMs = closedMs(seen, Sharers.of(seen), permits, givesWayMs(since));
+        const remainingMs = blockedForMs(seen, SharedHolderList.fromRow(seen), permits, remainingYieldMs(since));
         if (remainingMs <= 0) return undefined;
         // Who wants the key alone is told of the last release. What it does then has to be looked for.
-        const outlook = { ...seen, remainingMs, isUntold: seen.remainingMs <= 0 };
-        const isClosed = seen.isShared === true && seen.isWantedAlone === true;
+        const outlook = { ...seen, remainingMs, mustPoll: seen.remainingMs <= 0 };
+        const isClosed = seen.isShared === true && seen.isWriterWaiting === true;
         // A key without an owner is merely kept.
-        if (outlook.isUntold || isClosed || seen.owner === '') return outlook;
-        const { ms, enoughMs } = wordIn(seen, word);
+        if (outlook.mustPoll || isClosed || seen.owner === '') return outlook;
+        const { ttlMs: ms, refreshBelowMs: enoughMs } = wordIn(seen, word);
         const isSaid = seen.wantedMs >= enoughMs;
-        if (!isSaid && !(await table.ask(key, seen, ms))) return undefined;
+        if (!isSaid && !(await table.waitShared(key, seen, ms))) return undefined;
         // Nobody is told any more when that word has ended.
         return { ...outlook, remainingMs: Math.min(remainingMs, isSaid ? seen.wantedMs : ms) };
       }),

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { isMissing } from '../../../core/backend/driver-package.js';
+import { isModuleNotFound } from '../../../core/backend/driver-package.js';
 import type { SqliteDriver } from './engines/sqlite.driver.js';
 
 /**
@@ -11,13 +11,13 @@ import type { SqliteDriver } from './engines/sqlite.driver.js';
  * @returns `undefined` when it is in neither place
  * @throws what is wrong with one that is there
  */
-export function besideTheProcess(name: string, error: unknown): SqliteDriver | undefined {
+export function requireDriverFromCwd(name: string, error: unknown): SqliteDriver | undefined {
   // A binary that is missing has another code.
-  if (!isMissing(error)) throw error;
+  if (!isModuleNotFound(error)) throw error;
   try {
     return createRequire(join(process.cwd(), 'package.json'))(name) as SqliteDriver;
   } catch (cause) {
-    if (isMissing(cause)) return undefined;
+    if (isModuleNotFound(cause)) return undefined;
     throw cause;
   }
 }

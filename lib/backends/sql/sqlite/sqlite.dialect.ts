@@ -1,17 +1,17 @@
 import { access } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Awaitable, Dialect, LockTable } from '../table/lock-table.js';
-import { quoted } from '../../../sql-common/engine.js';
+import { quoteIdentifier } from '../../../sql-common/engine.js';
 import { diagnoseSqlite } from '../../../sql-common/sqlite.diagnosis.js';
 import { markTableName } from '../marks/mark-table.name.js';
-import { ddlOfMarks, markStatements } from '../marks/mark.statements.js';
+import { buildMarkTableDdl, markStatements } from '../marks/mark.statements.js';
 import { MarkTable } from '../marks/mark.table.js';
 import { betterSqlite3 } from './engines/better-sqlite3.engine.js';
 import { libsql } from './engines/libsql.engine.js';
 import { nodeSqlite } from './engines/node-sqlite.engine.js';
 import type { SqliteEngine, SqliteHandle } from './engines/sqlite.handle.js';
 import { SqliteRunner } from './sqlite.runner.js';
-import { lockTableDdl, sqliteMarks, sqliteStatements } from './sqlite.statements.js';
+import { lockTableDdl, sqliteMarkDialect, sqliteStatements } from './sqlite.statements.js';
 import { SqliteTable } from './sqlite.table.js';
 import { WakeFiles } from './wake-files.js';
 
@@ -59,9 +59,9 @@ export class SqliteDialect implements Dialect {
   }
 
   #marksOf(runner: SqliteRunner): MarkTable {
-    const table = quoted('sqlite', markTableName(this.settings.table));
-    return new MarkTable(markStatements(table, sqliteMarks), {
-      prepare: () => runner.handle.exec(ddlOfMarks(table, sqliteMarks)),
+    const table = quoteIdentifier('sqlite', markTableName(this.settings.table));
+    return new MarkTable(markStatements(table, sqliteMarkDialect), {
+      prepare: () => runner.handle.exec(buildMarkTableDdl(table, sqliteMarkDialect)),
       isMissing: () => false,
       run: (statement, params) => {
         if (statement.columns.length > 0) return runner.get(statement, params);

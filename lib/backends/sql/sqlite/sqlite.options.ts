@@ -1,9 +1,9 @@
 import type { LockBackend } from '../../../core/contract/backend.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { checkKnown } from '../../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../../core/contract/check-known.js';
 import { SqlBackend } from '../sql.backend.js';
 import { SqliteDialect } from './sqlite.dialect.js';
-import { checkedTable } from '../../../sql-common/table-name.js';
+import { validateTableName } from '../../../sql-common/table-name.js';
 
 export interface SqliteOptions {
   /** Path of the lock file, best one that holds nothing else; made when missing, its folder is not. On a local disk. */
@@ -19,16 +19,18 @@ export interface SqliteOptions {
 
 /** Does what `sqlite()` promises. */
 export function openSqlite(options: SqliteOptions): LockBackend {
-  checkKnown(options, ['file', 'table', 'synchronous']);
+  assertKnownOptions(options, ['file', 'table', 'synchronous']);
   const { file, table, synchronous = 'normal' } = options;
   if (synchronous !== 'normal' && (synchronous as unknown) !== 'full') {
     throw new LockOptionsError('synchronous', "must be 'normal' or 'full'.");
   }
-  return new SqlBackend(new SqliteDialect({ file: checkedFile(file), table: checkedTable(table), synchronous }));
+  return new SqlBackend(
+    new SqliteDialect({ file: validateFilePath(file), table: validateTableName(table), synchronous }),
+  );
 }
 
 /** A path that several processes can share. */
-export function checkedFile(file: unknown, option = 'file'): string {
+export function validateFilePath(file: unknown, option = 'file'): string {
   if (typeof file !== 'string' || file.includes('\0')) throw new LockOptionsError(option, 'must be a path.');
   // As SQLite reads it: nothing is a temporary database.
   const path = file.trim();

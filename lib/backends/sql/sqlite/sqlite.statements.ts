@@ -1,14 +1,14 @@
 import type { MarkDialect } from '../marks/mark.statements.js';
 import {
-  aloneUntil,
-  ECHO_MS,
-  isShared,
-  isSpokenFor,
-  isWantedAlone,
-  ownerLeft,
-  togetherUntil,
+  writerMarkerSql,
+  MARKER_GRACE_MS,
+  isSharedSql,
+  isReservedForWriterSql,
+  isWriterWaitingSql,
+  ownerAfterSwapSql,
+  sharedMarkerSql,
 } from '../table/lock-row.js';
-import { maintenanceStatements, rowColumns, standingColumns } from '../table/common.statements.js';
+import { maintenanceStatements, rowColumns, snapshotColumns } from '../table/common.statements.js';
 import { sqlTag } from '../table/statement.js';
 
 const sql = sqlTag('?');
@@ -16,13 +16,13 @@ const sql = sqlTag('?');
 /** Milliseconds since the epoch by the database's clock; the same throughout one statement. */
 const NOW = `CAST(unixepoch('subsec') * 1000 + 0.5 AS INTEGER)`;
 
-export const sqliteMarks: MarkDialect = {
+export const sqliteMarkDialect: MarkDialect = {
   now: NOW,
   types: { name: 'text', text: 'text' },
-  storage: ' WITHOUT ROWID',
+  tableOptions: ' WITHOUT ROWID',
   sql,
   asBigint: '',
-  orReplaceEnded: (table) => `ON CONFLICT (name) DO UPDATE SET mark = excluded.mark, ends_at = excluded.ends_at
+  orReplaceExpired: (table) => `ON CONFLICT (name) DO UPDATE SET mark = excluded.mark, ends_at = excluded.ends_at
 WHERE ${table}.ends_at <= ${NOW}`,
 };
 
@@ -43,7 +43,7 @@ export function sqliteStatements(table: string) {
   const now = 'excluded.first_token / 1000';
   const replayed = `l.owner = excluded.owner AND l.expires_at > ${now}`;
   const next = 'max(l.last_token + 1, excluded.first_token)';
-  const echo = `min(l.wanted_until, ${now} + ${ECHO_MS})`;
+  const echo = `min(l.wanted_until, ${now} + ${MARKER_GRACE_MS})`;
   const granted = { first: 'first_token', last: 'last_token', remainingMs: `expires_at - ${NOW}` };
   const grantParams = ['key', 'owner', 'turns', 'leaseMs'] as const;
   const grant = (isFree: string, wantedUntil: string): string =>
@@ -64,24 +64,28 @@ RETURNING ${granted}`,
 
     /** `acquire` for the first shared holder. It cuts the wait marker short, and the remaining waiters write it again. */
     share: sql(...grantParams, 'givesWay')`
-${grant(`l.expires_at <= ${now} AND NOT ${isSpokenFor(now, 'l.', ':givesWay = 1')}`, echo)}
+${grant(`l.expires_at <= ${now} AND NOT ${isReservedForWriterSql(now, 'l.', ':givesWay = 1')}`, echo)}
 RETURNING ${granted}`,
 
-    survey: sql('key')`SELECT ${standingColumns(NOW)} FROM "${table}" WHERE name = :key`,
+    survey: sql('key')`SELECT ${snapshotColumns(NOW)} FROM "${table}" WHERE name = :key`,
 
     /** Compare-and-swap of the shared holders. */
     swap: sql('key', 'seenOwner', 'seenExpiresAt', 'owner', 'expiresAt', 'turns')`UPDATE "${table}" SET
-  owner = ${ownerLeft(':owner', NOW)},
+  owner = ${ownerAfterSwapSql(':owner', NOW)},
   expires_at = :expiresAt,
   last_token = max(last_token + min(:turns, 1), first_token + :turns - 1)
 WHERE name = :key AND owner = :seenOwner AND expires_at = :seenExpiresAt
 RETURNING ${{ wanted: `wanted_until > ${NOW}` }}`,
 
-    ask: sql('key', 'seenOwner', 'ms')`UPDATE "${table}" SET wanted_until = ${togetherUntil(`${NOW} + :ms`, NOW, 'max')}
+    ask: sql(
+      'key',
+      'seenOwner',
+      'ms',
+    )`UPDATE "${table}" SET wanted_until = ${sharedMarkerSql(`${NOW} + :ms`, NOW, 'max')}
 WHERE name = :key AND owner = :seenOwner AND expires_at > ${NOW}`,
 
-    withdraw: sql('key', 'graceMs')`UPDATE "${table}" SET wanted_until = ${aloneUntil(`${NOW} + :graceMs`)}
-WHERE name = :key AND ${isShared('owner')} AND ${isWantedAlone(NOW)} AND wanted_until > ${NOW} + :graceMs`,
+    withdraw: sql('key', 'graceMs')`UPDATE "${table}" SET wanted_until = ${writerMarkerSql(`${NOW} + :graceMs`)}
+WHERE name = :key AND ${isSharedSql('owner')} AND ${isWriterWaitingSql(NOW)} AND wanted_until > ${NOW} + :graceMs`,
 
     renew: sql('key', 'owner', 'leaseMs')`
 UPDATE "${table}" SET expires_at = ${NOW} + :leaseMs WHERE name = :key AND owner = :owner AND expires_at > ${NOW}`,
@@ -98,7 +102,7 @@ RETURNING ${{ wantedUntil: 'wanted_until' }}`,
     look: sql('key')`SELECT ${rowColumns(NOW)} FROM "${table}" WHERE name = :key`,
 
     want: sql('key', 'ms')`
-UPDATE "${table}" SET wanted_until = ${aloneUntil(`${NOW} + :ms`)} WHERE name = :key AND expires_at > ${NOW}`,
+UPDATE "${table}" SET wanted_until = ${writerMarkerSql(`${NOW} + :ms`)} WHERE name = :key AND expires_at > ${NOW}`,
 
     ...maintenanceStatements(sql, `"${table}"`, NOW),
   };

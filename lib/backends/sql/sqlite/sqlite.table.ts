@@ -1,21 +1,21 @@
 import { systemClock } from '../../../core/util/clock.js';
 import type {
   Grant,
-  Holders,
+  HolderColumns,
   Listener,
   LockTable,
-  NextHolders,
-  Return,
-  Returned,
-  Row,
-  Sent,
-  Standing,
-  Word,
+  HolderUpdate,
+  ReleaseParams,
+  ReleaseResult,
+  RowStatus,
+  SentAt,
+  RowSnapshot,
+  WaitMarker,
 } from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
-import { rowOf, standingOf, tokenOf } from '../table/common.statements.js';
+import { parseRow, parseSnapshot, parseToken } from '../table/common.statements.js';
 import type { Params, Statement } from '../table/statement.js';
-import { wordIn } from '../waiting/polling.js';
+import { capMarkerForRow } from '../waiting/polling.js';
 import type { SqliteRunner } from './sqlite.runner.js';
 import type { sqliteStatements } from './sqlite.statements.js';
 import type { WakeFiles } from './wake-files.js';
@@ -32,58 +32,64 @@ export class SqliteTable implements LockTable {
     for (const statement of Object.values(sql)) runner.prepare(statement);
   }
 
-  acquire(key: string, owner: string, turns: number, leaseMs: number): Grant | Row | undefined {
-    return this.#grant(this.sql.acquire, { key, owner, turns, leaseMs: Math.ceil(leaseMs) }) ?? this.look(key);
+  acquire(key: string, owner: string, turns: number, leaseMs: number): Grant | RowStatus | undefined {
+    return this.#grant(this.sql.acquire, { key, owner, turns, leaseMs: Math.ceil(leaseMs) }) ?? this.readStatus(key);
   }
 
-  share(key: string, owner: string, turns: number, leaseMs: number, givesWay: boolean): Grant | Standing | undefined {
+  acquireShared(
+    key: string,
+    owner: string,
+    turns: number,
+    leaseMs: number,
+    givesWay: boolean,
+  ): Grant | RowSnapshot | undefined {
     const params = { key, owner, turns, leaseMs: Math.ceil(leaseMs), givesWay: Number(givesWay) };
-    return this.#grant(this.sql.share, params) ?? this.survey(key);
+    return this.#grant(this.sql.share, params) ?? this.readSnapshot(key);
   }
 
-  renew(key: string, owner: string, leaseMs: number): Sent | undefined {
+  renew(key: string, owner: string, leaseMs: number): SentAt | undefined {
     const sent = systemClock.mono();
     return this.runner.update(this.sql.renew, { key, owner, leaseMs: Math.ceil(leaseMs) }) ? sent : undefined;
   }
 
-  release(key: string, owner: string, { used, keepMs }: Return): Returned | undefined {
+  release(key: string, owner: string, { used, keepMs }: ReleaseParams): ReleaseResult | undefined {
     const row = this.runner.get(this.sql.release, { key, owner, used, keepMs: Math.ceil(keepMs) });
     if (row === undefined) return undefined;
     const wanted = Number(row.wantedUntil) > 0;
-    if (wanted) this.wakeFiles.tell(key);
-    return { wanted };
+    if (wanted) this.wakeFiles.notify(key);
+    return { hasWaiters: wanted };
   }
 
-  look(key: string): Row | undefined {
+  readStatus(key: string): RowStatus | undefined {
     const row = this.runner.get(this.sql.look, { key });
-    return row && rowOf(row);
+    return row && parseRow(row);
   }
 
-  survey(key: string): Standing | undefined {
+  readSnapshot(key: string): RowSnapshot | undefined {
     const sent = systemClock.mono();
     const row = this.runner.get(this.sql.survey, { key });
-    return row && standingOf(row, sent);
+    return row && parseSnapshot(row, sent);
   }
 
-  swap(key: string, seen: Holders, next: NextHolders): boolean {
+  swapHolders(key: string, seen: HolderColumns, next: HolderUpdate): boolean {
     const row = this.runner.get(this.sql.swap, { key, seenOwner: seen.owner, seenExpiresAt: seen.expiresAt, ...next });
-    if (next.isTold && row?.wanted === 1) this.wakeFiles.tell(key);
+    if (next.isTold && row?.wanted === 1) this.wakeFiles.notify(key);
     return row !== undefined;
   }
 
-  ask(key: string, { owner }: Holders, ms: number): boolean {
+  waitShared(key: string, { owner }: HolderColumns, ms: number): boolean {
     return this.runner.update(this.sql.ask, { key, seenOwner: owner, ms: Math.ceil(ms) });
   }
 
-  withdraw(key: string, graceMs: number): void {
-    if (this.runner.update(this.sql.withdraw, { key, graceMs })) this.wakeFiles.tell(key);
+  expireWriterMarker(key: string, graceMs: number): void {
+    if (this.runner.update(this.sql.withdraw, { key, graceMs })) this.wakeFiles.notify(key);
   }
 
-  want(key: string, word: Word): Row | undefined {
-    const row = this.look(key);
+  waitExclusive(key: string, word: WaitMarker): RowStatus | undefined {
+    const row = this.readStatus(key);
     if (row === undefined || row.remainingMs <= 0) return undefined;
-    const { ms, enoughMs } = wordIn(row, word);
-    if (row.wantedMs >= enoughMs && row.isWantedAlone) return row;
+    const { ttlMs: ms, refreshBelowMs: enoughMs } = capMarkerForRow(row, word);
+    if (row.wantedMs >= enoughMs && row.isWriterWaiting) return row;
     return this.runner.update(this.sql.want, { key, ms: Math.ceil(ms) }) ? row : undefined;
   }
 
@@ -112,6 +118,8 @@ export class SqliteTable implements LockTable {
   ): Grant | undefined {
     const sent = systemClock.mono();
     const row = this.runner.get(statement, params);
-    return row && { sent, first: tokenOf(row.first), last: tokenOf(row.last), remainingMs: Number(row.remainingMs) };
+    return (
+      row && { sent, first: parseToken(row.first), last: parseToken(row.last), remainingMs: Number(row.remainingMs) }
+    );
   }
 }

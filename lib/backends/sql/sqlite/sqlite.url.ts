@@ -1,6 +1,6 @@
 import type { LockBackend } from '../../../core/contract/backend.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { decoded } from '../../../core/backend/url-text.js';
+import { decodeUrlPart } from '../../../core/backend/url-text.js';
 import { openSqlite } from './sqlite.options.js';
 
 const FORMS = 'sqlite:./locks.db or sqlite:/absolute/locks.db';
@@ -16,5 +16,5 @@ export function openSqliteUrl(url: string, own: object = {}): LockBackend {
   if (path === undefined) throw new LockOptionsError('url', `cannot be read. Write ${FORMS}; # is %23.`);
   if (/^\/\/[^/]/.test(path)) throw new LockOptionsError('url', `names a host. Write ${FORMS}.`);
   const given = Object.fromEntries(new URLSearchParams(query));
-  return openSqlite({ ...own, ...given, file: decoded(path.replace(/^\/\/\//, '/')) });
+  return openSqlite({ ...own, ...given, file: decodeUrlPart(path.replace(/^\/\/\//, '/')) });
 }

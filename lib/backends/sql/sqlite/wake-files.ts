@@ -2,7 +2,7 @@ import { type FSWatcher, constants, closeSync, mkdirSync, openSync, watch, write
 import { join } from 'node:path';
 import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
 import type { Listener } from '../table/lock-table.js';
-import { keyHash, Wakes } from '../waiting/wakes.js';
+import { keyHash, WakeRegistry } from '../waiting/wakes.js';
 
 /** How long the watch stays open when nobody waits any more: hot keys are waited for again at once. */
 const LINGER_MS = 500;
@@ -13,13 +13,13 @@ const MARK = Buffer.from('.');
  * watch the folder. The file's name is a hash of the key, so that who waits for another key sleeps on.
  */
 export class WakeFiles {
-  readonly #wakes = new Wakes();
+  readonly #wakes = new WakeRegistry();
   #watcher: FSWatcher | undefined;
   #linger: ClockTimer | undefined;
 
   constructor(private readonly folder: string) {}
 
-  tell(key: string): void {
+  notify(key: string): void {
     const file = join(this.folder, bucketOf(key));
     try {
       touch(file);
@@ -37,7 +37,7 @@ export class WakeFiles {
     const remove = this.#wakes.add(bucketOf(key), wake);
     const hears = this.#watching();
     return {
-      hears,
+      isListening: hears,
       close: () => {
         remove();
         if (this.#wakes.isEmpty) this.#rest();

@@ -5,7 +5,7 @@
 
 import type { MarkStore } from '../../../core/contract/marks.js';
 import type { Diagnosis } from '../../../sql-common/diagnosis.js';
-import type { Lane } from '../pool/lanes.js';
+import type { Priority } from '../pool/lanes.js';
 
 /** SQLite's drivers are synchronous, and the others are not. */
 export type Awaitable<T> = T | Promise<T>;
@@ -14,7 +14,7 @@ export type Awaitable<T> = T | Promise<T>;
 export type Operation<T> = (table: LockTable, mayBeDone: boolean) => Awaitable<T>;
 
 /** Runs an operation on the lock table, with retries until the timeout. */
-export type Operate = <T>(operation: Operation<T>, timeoutMs?: number) => Promise<T>;
+export type RunOperation = <T>(operation: Operation<T>, timeoutMs?: number) => Promise<T>;
 
 /** One SQL engine. */
 export interface Dialect {
@@ -32,7 +32,7 @@ export interface Dialect {
  * The lock table behind an open connection. Every method is one attempt and fails with the driver's own errors.
  * "Live" and "now" are judged by the database's clock.
  */
-export interface LockTable extends SharingTable {
+export interface LockTable extends SharedLockTable {
   /** The marks table, on the same connection. */
   readonly marks: MarkStore & Pick<LockTable, 'purge'>;
   /**
@@ -48,17 +48,17 @@ export interface LockTable extends SharingTable {
     turns: number,
     leaseMs: number,
     joinsQueue?: boolean,
-  ): Awaitable<Grant | Row | undefined>;
+  ): Awaitable<Grant | RowStatus | undefined>;
   /**
    * The live row, if it is still the owner's, lives for `leaseMs` from now, or longer if it did so before.
    *
    * @returns when that was sent; `undefined`: it was not the owner's any more
    */
-  renew(key: string, owner: string, leaseMs: number): Awaitable<Sent | undefined>;
+  renew(key: string, owner: string, leaseMs: number): Awaitable<SentAt | undefined>;
   /** Gives back the owner's live row, and tells the waiters if there are any. `undefined`: it was not the owner's. */
-  release(key: string, owner: string, how: Return): Awaitable<Returned | undefined>;
+  release(key: string, owner: string, how: ReleaseParams): Awaitable<ReleaseResult | undefined>;
   /** `undefined`: nobody ever had the key, or it was forgotten. */
-  look(key: string): Awaitable<Row | undefined>;
+  readStatus(key: string): Awaitable<RowStatus | undefined>;
   /**
    * Records that a process is waiting for the key. It writes nothing if the wait marker is still fresh, or if `owner` is in the queue.
    *
@@ -66,11 +66,11 @@ export interface LockTable extends SharingTable {
    * @returns the row that blocks the waiter; `undefined` if it should call `acquire` now, because the key is free, has been handed to
    *   `owner`, or has room for `owner` in its queue
    */
-  want(key: string, word: Word, owner?: string): Awaitable<Row | undefined>;
+  waitExclusive(key: string, word: WaitMarker, owner?: string): Awaitable<RowStatus | undefined>;
   /** Only with a queue: takes the owner out of it. `false`: it was not there, but may have been granted the key. */
-  leave?(key: string, owner: string): Awaitable<boolean>;
+  dequeue?(key: string, owner: string): Awaitable<boolean>;
   /** Calls `wake` when a release of the key is told, from now on; also for nothing at times. */
-  listen(key: string, wake: Wake): Listener;
+  listen(key: string, wake: WakeCallback): Listener;
   /** Forgets idle rows in a bounded slice of the table behind the key `after`; returns where the next slice begins. */
   purge(after: string): Awaitable<string | undefined>;
   /** Settles when the table can be used. */
@@ -83,32 +83,32 @@ export interface LockTable extends SharingTable {
  * The same table for keys that several hold at once. Its row has one owner: a text that names all of them (`shared-locks/sharers.ts`).
  * Whoever comes, renews or leaves reads that text, and puts another in its place, if it still stands there.
  */
-interface SharingTable {
+interface SharedLockTable {
   /**
    * As `acquire`, for the first of those who share the key. It is not granted if it was shared last, and somebody waits for it alone.
    *
    * @param givesWay whether a waiting writer goes first also after another writer, and not only after readers
    * @returns where it is not granted, how it stands, if that could still be seen
    */
-  share(
+  acquireShared(
     key: string,
     owner: string,
     turns: number,
     leaseMs: number,
     givesWay: boolean,
-  ): Awaitable<Grant | Standing | undefined>;
+  ): Awaitable<Grant | RowSnapshot | undefined>;
   /** `undefined`: as for `look`. */
-  survey(key: string, lane: Lane): Awaitable<Standing | undefined>;
+  readSnapshot(key: string, lane: Priority): Awaitable<RowSnapshot | undefined>;
   /** Puts `next` in the place of what was seen. `false`: something else stands there by now. */
-  swap(key: string, seen: Standing, next: NextHolders, lane: Lane): Awaitable<boolean>;
+  swapHolders(key: string, seen: RowSnapshot, next: HolderUpdate, lane: Priority): Awaitable<boolean>;
   /** Leaves word that somebody waits, as long as the key is held by the one who was seen. `false`: it is not any more. */
-  ask(key: string, seen: Holders, ms: number): Awaitable<boolean>;
+  waitShared(key: string, seen: HolderColumns, ms: number): Awaitable<boolean>;
   /** Who waited for a shared key alone waits no more: ends the word that it has left in so many ms, and tells all who wait. */
-  withdraw(key: string, graceMs: number): Awaitable<void>;
+  expireWriterMarker(key: string, graceMs: number): Awaitable<void>;
 }
 
 /** Who holds a key, and until when. */
-export interface Holders {
+export interface HolderColumns {
   /** One owner, or the text that names several. Empty: nobody, or a key that is merely kept. */
   readonly owner: string;
   /** By the database's clock, in ms since the epoch. */
@@ -116,43 +116,43 @@ export interface Holders {
 }
 
 /** Who is to hold a key next, together with others. */
-export interface NextHolders extends Holders {
+export interface HolderUpdate extends HolderColumns {
   /** How many tokens those who join may use; 0: nobody joins. */
   readonly turns: number;
   /** Whether it has to outlast a crash of the server. */
-  readonly isLasting: boolean;
+  readonly isDurable: boolean;
   /** Whether those who have left word are told. */
   readonly isTold: boolean;
 }
 
 /** A row in every detail. */
-export interface Standing extends Holders, Row {
-  readonly sent: Sent;
+export interface RowSnapshot extends HolderColumns, RowStatus {
+  readonly sent: SentAt;
   /** Of the block that was granted last. */
   readonly firstToken: bigint;
   /** Where a text that names several does not stand in this row: whether there is a place for it already. */
-  readonly hasPlace?: boolean;
+  readonly hasOverflowRow?: boolean;
 }
 
 /**
  * Monotonic ms just before a statement was written: after there was a connection for it, which may take longer to open than
  * a short lease lasts.
  */
-export type Sent = number;
+export type SentAt = number;
 
 export interface Grant {
-  readonly sent: Sent;
+  readonly sent: SentAt;
   readonly first: bigint;
   readonly last: bigint;
   /** How long the lease runs, in ms: less than was asked for when an earlier request had been granted already. */
   readonly remainingMs: number;
 }
 
-export function isGrant(answer: Grant | Row | undefined): answer is Grant {
+export function isGrant(answer: Grant | RowStatus | undefined): answer is Grant {
   return answer !== undefined && 'first' in answer;
 }
 
-export interface Return {
+export interface ReleaseParams {
   /** The first token of the block, if the owner knows it. */
   readonly first?: bigint | undefined;
   /** How many tokens of the block were used; the others are given back. */
@@ -163,11 +163,11 @@ export interface Return {
   readonly again?: string | undefined;
 }
 
-export interface Returned {
+export interface ReleaseResult {
   /** Whether the key is free now, and another process has left word that it waits. */
-  readonly wanted: boolean;
+  readonly hasWaiters: boolean;
   /** Whether the next one in the queue has the key now. */
-  readonly isPassedOn?: boolean;
+  readonly isHandedOff?: boolean;
 }
 
 /**
@@ -175,17 +175,17 @@ export interface Returned {
  *
  * @param grantee the owner that a release has handed the key to; without it the key may be free
  */
-export type Wake = (grantee?: string) => void;
+export type WakeCallback = (grantee?: string) => void;
 
 /** That somebody waits. */
-export interface Word {
+export interface WaitMarker {
   /** How long it is to hold. */
-  readonly ms: number;
+  readonly ttlMs: number;
   /** Where one still holds for so long, none is left. */
-  readonly enoughMs: number;
+  readonly refreshBelowMs: number;
 }
 
-export interface Row {
+export interface RowStatus {
   /** ≤ 0: free. */
   readonly remainingMs: number;
   /** How long the word of waiting still holds; ≤ 0: nobody waits. */
@@ -195,17 +195,17 @@ export interface Row {
   /** Whether several hold the key, or did so last. */
   readonly isShared?: boolean;
   /** Whether a writer waits, who wants it alone. */
-  readonly isWantedAlone?: boolean;
+  readonly isWriterWaiting?: boolean;
   /** Of one who waits in a queue: how many are before him. */
-  readonly ahead?: number;
+  readonly waitersAhead?: number;
 }
 
 export interface Listener {
   /** Whether tellings arrive at present; where not, the waiter has to look by itself. */
-  readonly hears: boolean;
+  readonly isListening: boolean;
   close(): void;
 }
 
-export function grantOf(first: bigint, sent: Sent, turns: number, remainingMs: number): Grant {
+export function createGrant(first: bigint, sent: SentAt, turns: number, remainingMs: number): Grant {
   return { sent, first, last: first + BigInt(turns - 1), remainingMs };
 }

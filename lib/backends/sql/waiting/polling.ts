@@ -1,8 +1,8 @@
-import { SHARED_WORD } from '../table/lock-row.js';
-import type { Row, Word } from '../table/lock-table.js';
+import { WRITER_MARKER } from '../table/lock-row.js';
+import type { RowStatus, WaitMarker } from '../table/lock-table.js';
 
 /** How long a word of waiting holds at least. One of a waiter that died is answered for nothing once. */
-export const WANTED_MS = 5_000;
+export const MARKER_TTL_MS = 5_000;
 /** The longer something takes, the less often it is looked at, which makes it an eighth longer. */
 const SHARE = 1 / 8;
 /** For who has waited longest: he looks more often than the others, and so has the next turn. */
@@ -21,37 +21,40 @@ const FRESH_MS = 10;
  * one that outlasts his own would knows that somebody has waited longer. Were it not for that, who has just come would look
  * most often, and two processes could pass a key to and fro for seconds while others wait. Times are monotonic ms.
  */
-export class Polling {
+export class PollSchedule {
   #hold = { last: -1n, seenAt: 0 };
 
   constructor(private readonly since: number) {}
 
   /** What to leave in the row at this time. */
-  word(now: number): Word {
+  marker(now: number): WaitMarker {
     const waitedMs = now - this.since;
-    const ms = WANTED_MS + waitedMs;
+    const ms = MARKER_TTL_MS + waitedMs;
     // It runs out while its writer's wait goes on: it is left anew before those of half the age could outlast it.
-    return { ms, enoughMs: ms - FRESH_MS - waitedMs / 2 };
+    return { ttlMs: ms, refreshBelowMs: ms - FRESH_MS - waitedMs / 2 };
   }
 
   /** How many ms to let pass before the next look at a key that was found like this. */
-  pace({ last, wantedMs, ahead }: Row, word: Word, now: number): number {
+  nextDelayMs({ last, wantedMs, waitersAhead: ahead }: RowStatus, word: WaitMarker, now: number): number {
     if (last !== this.#hold.last) this.#hold = { last, seenAt: now };
-    const first = firstPace(now - this.#hold.seenAt);
+    const first = basePollIntervalMs(now - this.#hold.seenAt);
     if (ahead !== undefined) return Math.min(Math.max(1, ahead) * first, Math.max(OTHERS_LONGEST_MS, 2 * first));
-    if (wantedMs <= word.ms) return first;
+    if (wantedMs <= word.ttlMs) return first;
     return between(OTHERS_SHORTEST * first, (now - this.since) * SHARE, Math.max(OTHERS_LONGEST_MS, 2 * first));
   }
 }
 
 /** What is left of a word in that row. */
-export function wordIn({ isShared }: Row, word: Word): Word {
+export function capMarkerForRow({ isShared }: RowStatus, word: WaitMarker): WaitMarker {
   if (isShared !== true) return word;
-  return { ms: Math.min(word.ms, SHARED_WORD.ms), enoughMs: Math.min(word.enoughMs, SHARED_WORD.enoughMs) };
+  return {
+    ttlMs: Math.min(word.ttlMs, WRITER_MARKER.ttlMs),
+    refreshBelowMs: Math.min(word.refreshBelowMs, WRITER_MARKER.refreshBelowMs),
+  };
 }
 
 /** How often a key that has been held for so long is looked at by who has waited longest, in ms. */
-export function firstPace(heldMs: number): number {
+export function basePollIntervalMs(heldMs: number): number {
   const longest = Math.max(LONGEST_MS, Math.min(heldMs * PATIENCE, MOST_PATIENT_MS));
   return between(SHORTEST_MS, heldMs * SHARE, longest);
 }

@@ -1,8 +1,8 @@
 import { systemClock } from '../../../core/util/clock.js';
-import type { Awaitable, Row } from '../table/lock-table.js';
+import type { Awaitable, RowStatus } from '../table/lock-table.js';
 import { jittered, sleep } from '../../../core/util/retry.js';
-import { firstPace } from './polling.js';
-import { ShortMemory } from '../../../core/util/short-memory.js';
+import { basePollIntervalMs } from './polling.js';
+import { ExpiringMap } from '../../../core/util/short-memory.js';
 
 const LONGEST_MS = 5;
 /** A waiter hears, looks and asks: so many times the way to the store and back, which the release has just taken. */
@@ -20,16 +20,16 @@ interface Returned {
  * Who has just released a key is quickest to ask again: it would win its own key back and starve the other processes. So
  * after giving back a key that others want, this process lets one of them have it first.
  */
-export class StandBack {
-  readonly #returned = new ShortMemory<Returned>();
-  readonly #justQueued = new ShortMemory<true>();
+export class FairnessDelay {
+  readonly #returned = new ExpiringMap<Returned>();
+  readonly #justQueued = new ExpiringMap<true>();
 
   /** After `heldMs` the key went back with `last` as its last token, which took `tookMs`, and another process waits for it. */
   start(key: string, last: bigint, heldMs: number, tookMs: number): void {
     // At most what a slow store would deserve: one that was silent for a second says nothing of the next round trip.
     const longest = LONGEST_MS + Math.min(ROUND_TRIPS * tookMs, 10 * LONGEST_MS);
-    const until = systemClock.mono() + jittered(longest) + jittered(firstPace(heldMs));
-    this.#returned.keep(key, { last, until }, until);
+    const until = systemClock.mono() + jittered(longest) + jittered(basePollIntervalMs(heldMs));
+    this.#returned.set(key, { last, until }, until);
   }
 
   has(key: string): boolean {
@@ -37,7 +37,7 @@ export class StandBack {
   }
 
   /** Settles when somebody has had the key since, or has had time enough, or nobody cares any more. */
-  async pass(key: string, look: () => Awaitable<Row | undefined>, signal: AbortSignal): Promise<void> {
+  async wait(key: string, look: () => Awaitable<RowStatus | undefined>, signal: AbortSignal): Promise<void> {
     const returned = this.#returned.take(key);
     if (returned === undefined) return;
     while (systemClock.mono() < returned.until && !signal.aborted) {
@@ -48,8 +48,8 @@ export class StandBack {
   }
 
   /** Records that a release has handed the key to another process, and has added `owner` to the end of the queue. */
-  queued(owner: string): void {
-    this.#justQueued.keep(owner, true, systemClock.mono() + JUST_MS);
+  recordQueued(owner: string): void {
+    this.#justQueued.set(owner, true, systemClock.mono() + JUST_MS);
   }
 
   /** Whether `owner` can skip its first attempt, which would be refused. Returns `true` at most once. */

@@ -1,5 +1,5 @@
 /** Who is to be woken, by the name under which a telling comes. */
-export class Wakes<Detail = never> {
+export class WakeRegistry<Detail = never> {
   readonly #waiting = new Map<string, Set<(detail?: Detail) => void>>();
 
   get isEmpty(): boolean {

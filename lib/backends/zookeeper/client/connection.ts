@@ -1,71 +1,71 @@
 import { hostname } from 'node:os';
-import { Exchange, type ExchangeSettings } from './exchange.js';
+import { Transport, type TransportSettings } from './exchange.js';
 import { CODES, type SessionIdentity } from './raw-client.js';
-import { isRefusal, Refusal } from './refusal.js';
-import { type OnGone, Watches } from './watches.js';
+import { isKeeperError, KeeperError } from './refusal.js';
+import { type DeletionListener, DeletionWatches } from './watches.js';
 import {
-  type Access,
-  type Answer,
-  bytes,
-  flag,
-  int,
-  type Mode,
-  node,
+  type Acl,
+  type Reply,
+  encodeBytes,
+  encodeBoolean,
+  encodeInt,
+  type CreateMode,
+  encodeCreateBody,
   NODE_DELETED,
-  request,
+  encodeRequest,
   type Stat,
 } from './wire.js';
 
-export interface ConnectionSettings extends ExchangeSettings {
+export interface ConnectionSettings extends TransportSettings {
   /** Who may touch the nodes that are made here. */
-  readonly access: Access;
+  readonly acl: Acl;
 }
 
-export interface Created {
+export interface CreatedNode {
   readonly path: string;
   /** Id of the transaction that made the node. */
   readonly czxid: bigint;
 }
 
-export interface Found extends Created, Stat {}
+export interface FoundNode extends CreatedNode, Stat {}
 
 /** The data of a node. */
-export interface Written extends Stat {
+export interface NodeData extends Stat {
   readonly text: string;
 }
 
 const NOTHING = Buffer.alloc(0);
 /** Who made a node, for whoever looks at it. Curator's own holders leave their address there. */
 const ORIGIN = Buffer.from(`${hostname()} ${String(process.pid)}`);
-const ANY_VERSION = int(-1);
-const EMPTIED = Buffer.concat([bytes(NOTHING), ANY_VERSION]);
-const WATCHED = flag(true);
-const UNWATCHED = flag(false);
+const ANY_VERSION = encodeInt(-1);
+const EMPTIED = Buffer.concat([encodeBytes(NOTHING), ANY_VERSION]);
+const WATCHED = encodeBoolean(true);
+const UNWATCHED = encodeBoolean(false);
 
 const nothing = (): void => undefined;
 
-/** What can be asked for over one connection to one server. All of it rejects with a {@link Refusal}. */
+/** What can be asked for over one connection to one server. All of it rejects with a {@link KeeperError}. */
 export class Connection {
-  readonly #exchange: Exchange;
-  readonly #access: Access;
-  readonly #nodes: Readonly<Record<Mode, Buffer>>;
-  readonly #watches = new Watches((path) => this.#watch(path));
+  readonly #exchange: Transport;
+  readonly #access: Acl;
+  readonly #nodes: Readonly<Record<CreateMode, Buffer>>;
+  readonly #watches = new DeletionWatches((path) => this.#watch(path));
 
-  constructor({ access, onEnded, ...settings }: ConnectionSettings, identity?: SessionIdentity) {
+  constructor({ acl: access, onEnded, ...settings }: ConnectionSettings, identity?: SessionIdentity) {
     this.#access = access;
     this.#nodes = {
-      PERSISTENT: node(NOTHING, access, 'PERSISTENT'),
-      CONTAINER: node(NOTHING, access, 'CONTAINER'),
-      EPHEMERAL: node(ORIGIN, access, 'EPHEMERAL'),
-      EPHEMERAL_SEQUENTIAL: node(ORIGIN, access, 'EPHEMERAL_SEQUENTIAL'),
+      PERSISTENT: encodeCreateBody(NOTHING, access, 'PERSISTENT'),
+      CONTAINER: encodeCreateBody(NOTHING, access, 'CONTAINER'),
+      EPHEMERAL: encodeCreateBody(ORIGIN, access, 'EPHEMERAL'),
+      EPHEMERAL_SEQUENTIAL: encodeCreateBody(ORIGIN, access, 'EPHEMERAL_SEQUENTIAL'),
     };
-    const ended = (why: Refusal): void => {
+    const ended = (why: KeeperError): void => {
       this.#watches.end(why);
       onEnded?.(why);
     };
-    this.#exchange = new Exchange({ ...settings, onEnded: ended }, identity, (notification) => {
-      const { kind, path } = notification.event();
-      this.#watches.fired(path, kind === NODE_DELETED);
+    this.#exchange = new Transport({ ...settings, onEnded: ended }, identity, (notification) => {
+      const { kind, path } = notification.readEvent();
+      this.#watches.handleEvent(path, kind === NODE_DELETED);
     });
   }
 
@@ -79,64 +79,64 @@ export class Connection {
   }
 
   get isOpen(): boolean {
-    return this.#exchange.ended === undefined;
+    return this.#exchange.endReason === undefined;
   }
 
   /** Settles when the session is there. Who asks for anything before that may find it done under another identity. */
-  opened(withinMs: number): Promise<void> {
-    return this.#exchange.opened(withinMs);
+  waitUntilOpen(withinMs: number): Promise<void> {
+    return this.#exchange.waitUntilOpen(withinMs);
   }
 
   /** Ends the connection when some of its work takes longer than that. */
-  within<T>(ms: number, work: Promise<T>, silence: string): Promise<T> {
-    return this.#exchange.within(ms, work, silence);
+  withTimeout<T>(ms: number, work: Promise<T>, silence: string): Promise<T> {
+    return this.#exchange.withTimeout(ms, work, silence);
   }
 
-  create(path: string, mode: Mode): Promise<Created> {
+  create(path: string, mode: CreateMode): Promise<CreatedNode> {
     const operation = mode === 'CONTAINER' ? 'createContainer' : 'create';
-    return this.#exchange.write(request(operation, path, this.#nodes[mode]), createdOf);
+    return this.#exchange.write(encodeRequest(operation, path, this.#nodes[mode]), createdOf);
   }
 
   remove(path: string): Promise<void> {
-    return this.#exchange.write(request('remove', path, ANY_VERSION), nothing);
+    return this.#exchange.write(encodeRequest('remove', path, ANY_VERSION), nothing);
   }
 
   /** Empties it: a write. */
   touch(path: string): Promise<Stat> {
-    return this.#exchange.write(request('setData', path, EMPTIED), statOf);
+    return this.#exchange.write(encodeRequest('setData', path, EMPTIED), statOf);
   }
 
   /** Writes data, if nobody has since that version; without one it makes the node, which then stays. */
   put(path: string, text: string, version?: number): Promise<void> {
     const message =
       version === undefined
-        ? request('create', path, node(Buffer.from(text), this.#access, 'PERSISTENT'))
-        : request('setData', path, Buffer.concat([bytes(text), int(version)]));
+        ? encodeRequest('create', path, encodeCreateBody(Buffer.from(text), this.#access, 'PERSISTENT'))
+        : encodeRequest('setData', path, Buffer.concat([encodeBytes(text), encodeInt(version)]));
     return this.#exchange.write(message, nothing);
   }
 
-  read(path: string): Promise<Written | undefined> {
-    const written = (answer: Answer): Written => ({ text: answer.text(), ...answer.stat() });
-    return unlessMissing(this.#exchange.read(request('getData', path, UNWATCHED), written));
+  read(path: string): Promise<NodeData | undefined> {
+    const written = (answer: Reply): NodeData => ({ text: answer.readString(), ...answer.readStat() });
+    return unlessMissing(this.#exchange.read(encodeRequest('getData', path, UNWATCHED), written));
   }
 
-  children(path: string): Promise<string[]> {
-    return this.#exchange.read(request('getChildren', path, UNWATCHED), (answer) => answer.texts());
+  getChildren(path: string): Promise<string[]> {
+    return this.#exchange.read(encodeRequest('getChildren', path, UNWATCHED), (answer) => answer.readStrings());
   }
 
   /** What is read after it, on this connection, is not older than this call: a server may be behind its leader. */
   sync(path: string): Promise<void> {
-    return this.#exchange.read(request('sync', path), nothing);
+    return this.#exchange.read(encodeRequest('sync', path), nothing);
   }
 
-  find(path: string): Promise<Found | undefined> {
-    const found = (answer: Answer): Found => ({ path, ...answer.stat() });
-    return unlessMissing(this.#exchange.read(request('exists', path, UNWATCHED), found));
+  stat(path: string): Promise<FoundNode | undefined> {
+    const found = (answer: Reply): FoundNode => ({ path, ...answer.readStat() });
+    return unlessMissing(this.#exchange.read(encodeRequest('exists', path, UNWATCHED), found));
   }
 
   /** @returns ends the wait */
-  onGone(path: string, onGone: OnGone): () => void {
-    const { ended } = this.#exchange;
+  watchDeletion(path: string, onGone: DeletionListener): () => void {
+    const { endReason: ended } = this.#exchange;
     if (!ended) return this.#watches.add(path, onGone);
     onGone(ended);
     return nothing;
@@ -144,21 +144,21 @@ export class Connection {
 
   /** Ends the session, with all that it has made, if the server hears of it in time. */
   async closeSession(withinMs: number): Promise<void> {
-    const told = this.#exchange.write(request('closeSession'), nothing);
+    const told = this.#exchange.write(encodeRequest('closeSession'), nothing);
     try {
-      await this.within(withinMs, told, 'The server did not confirm the end of the session.');
+      await this.withTimeout(withinMs, told, 'The server did not confirm the end of the session.');
     } finally {
-      this.end(new Refusal(CODES.connectionLoss, 'The session was closed.'));
+      this.end(new KeeperError(CODES.connectionLoss, 'The session was closed.'));
     }
   }
 
-  end(why: Refusal): void {
+  end(why: KeeperError): void {
     this.#exchange.end(why);
   }
 
   /** On its data: a watch on the existence of a node that is gone already would stay for ever. */
   async #watch(path: string): Promise<boolean> {
-    const isThere = await unlessMissing(this.#exchange.read(request('getData', path, WATCHED), () => true));
+    const isThere = await unlessMissing(this.#exchange.read(encodeRequest('getData', path, WATCHED), () => true));
     return isThere ?? false;
   }
 }
@@ -168,15 +168,15 @@ async function unlessMissing<T>(asking: Promise<T>): Promise<T | undefined> {
   try {
     return await asking;
   } catch (error) {
-    if (isRefusal(error, 'noNode')) return undefined;
+    if (isKeeperError(error, 'noNode')) return undefined;
     throw error;
   }
 }
 
-function statOf(answer: Answer): Stat {
-  return answer.stat();
+function statOf(answer: Reply): Stat {
+  return answer.readStat();
 }
 
-function createdOf(answer: Answer): Created {
-  return { path: answer.text(), czxid: answer.zxid };
+function createdOf(answer: Reply): CreatedNode {
+  return { path: answer.readString(), czxid: answer.zxid };
 }

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
-import { watchdog } from '../../../core/util/watchdog.js';
+import { startWatchdog } from '../../../core/util/watchdog.js';
 import { systemClock } from '../../../core/util/clock.js';
-import { Frames } from './frames.js';
+import { FrameDecoder } from './frames.js';
 import {
   AUTH_FAILED,
   CODES,
@@ -10,21 +10,21 @@ import {
   DISCONNECTED,
   EXPIRED,
   type RawClient,
-  rawClient,
+  createRawClient,
   type Server,
   type SessionIdentity,
 } from './raw-client.js';
-import { Refusal } from './refusal.js';
-import { Answer, NOTIFICATION, numbered } from './wire.js';
+import { KeeperError } from './refusal.js';
+import { Reply, NOTIFICATION_ID, setRequestId } from './wire.js';
 
-export interface ExchangeSettings {
+export interface TransportSettings {
   readonly createClient: CreateClient;
   readonly server: Server;
   readonly sessionMs: number;
   readonly credentials?: string | undefined;
   /** Told when a write was answered by the leader: it was asked after that time. */
-  readonly onWritten?: (sent: number) => void;
-  readonly onEnded?: (why: Refusal) => void;
+  readonly onWriteConfirmed?: (sent: number) => void;
+  readonly onEnded?: (why: KeeperError) => void;
 }
 
 /** What only the leader can have answered a write with. Other refusals the server that we talk to may make up itself. */
@@ -35,12 +35,12 @@ const WITHOUT_SESSION: ReadonlySet<number> = new Set([CODES.sessionExpired, CODE
 const HIGHEST_ID = 2 ** 31 - 1;
 
 /** Answers come in order, so numbers may come again. */
-export function idAfter(id: number): number {
+export function nextRequestId(id: number): number {
   return id === HIGHEST_ID ? 1 : id + 1;
 }
 
 interface Question {
-  readonly answered: (answer: Answer) => void;
+  readonly answered: (answer: Reply) => void;
   readonly failed: (why: Error) => void;
 }
 
@@ -48,27 +48,27 @@ interface Question {
  * Questions and answers over one TCP connection to one server, from the handshake to its end. The client opens it, shakes
  * hands and pings; it is not let connect again. Each question settles: with its answer, or when the connection ends.
  */
-export class Exchange {
-  readonly #settings: ExchangeSettings;
+export class Transport {
+  readonly #settings: TransportSettings;
   readonly #client: RawClient;
-  readonly #frames = new Frames();
+  readonly #frames = new FrameDecoder();
   readonly #unanswered = new Map<number, Question>();
   readonly #opened: Promise<void>;
-  readonly #onNotification: (notification: Answer) => void;
+  readonly #onNotification: (notification: Reply) => void;
   #open: (() => void) | undefined;
-  #fail: ((why: Refusal) => void) | undefined;
+  #fail: ((why: KeeperError) => void) | undefined;
   #id = 0;
   #isCorked = false;
-  #ended: Refusal | undefined;
+  #ended: KeeperError | undefined;
 
   constructor(
-    settings: ExchangeSettings,
+    settings: TransportSettings,
     identity: SessionIdentity | undefined,
-    onNotification: (notification: Answer) => void,
+    onNotification: (notification: Reply) => void,
   ) {
     this.#settings = settings;
     this.#onNotification = onNotification;
-    this.#client = rawClient(settings.createClient, settings.server, settings.sessionMs, identity);
+    this.#client = createRawClient(settings.createClient, settings.server, settings.sessionMs, identity);
     this.#opened = new Promise((resolve, reject) => {
       this.#open = resolve;
       this.#fail = reject;
@@ -89,26 +89,26 @@ export class Exchange {
     return this.#client.connectionManager.sessionTimeout;
   }
 
-  get ended(): Refusal | undefined {
+  get endReason(): KeeperError | undefined {
     return this.#ended;
   }
 
   /** Settles when the session is there. Who asks for anything before that may find it done under another identity. */
-  opened(withinMs: number): Promise<void> {
-    return this.within(withinMs, this.#opened, 'The server did not answer the handshake.');
+  waitUntilOpen(withinMs: number): Promise<void> {
+    return this.withTimeout(withinMs, this.#opened, 'The server did not answer the handshake.');
   }
 
-  read<T>(message: Buffer, read: (answer: Answer) => T): Promise<T> {
+  read<T>(message: Buffer, read: (answer: Reply) => T): Promise<T> {
     return this.#ask(message, read, false);
   }
 
-  write<T>(message: Buffer, read: (answer: Answer) => T): Promise<T> {
+  write<T>(message: Buffer, read: (answer: Reply) => T): Promise<T> {
     return this.#ask(message, read, true);
   }
 
   /** Ends it when some of its work takes longer than that. */
-  async within<T>(ms: number, work: Promise<T>, silence: string): Promise<T> {
-    const answered = watchdog(ms, () => this.end(new Refusal(CODES.connectionLoss, silence)));
+  async withTimeout<T>(ms: number, work: Promise<T>, silence: string): Promise<T> {
+    const answered = startWatchdog(ms, () => this.end(new KeeperError(CODES.connectionLoss, silence)));
     try {
       return await work;
     } finally {
@@ -116,7 +116,7 @@ export class Exchange {
     }
   }
 
-  end(why: Refusal): void {
+  end(why: KeeperError): void {
     if (this.#ended) return;
     this.#ended = why;
     this.#fail?.(why);
@@ -131,22 +131,22 @@ export class Exchange {
     this.#settings.onEnded?.(why);
   }
 
-  #ask<T>(message: Buffer, read: (answer: Answer) => T, isWrite: boolean): Promise<T> {
+  #ask<T>(message: Buffer, read: (answer: Reply) => T, isWrite: boolean): Promise<T> {
     const { socket } = this.#client.connectionManager;
-    if (!socket || this.#ended) return Promise.reject(this.#ended ?? new Refusal(CODES.connectionLoss));
+    if (!socket || this.#ended) return Promise.reject(this.#ended ?? new KeeperError(CODES.connectionLoss));
     const sent = systemClock.mono();
     return new Promise<T>((resolve, reject) => {
-      const answered = (answer: Answer): void => {
+      const answered = (answer: Reply): void => {
         const { code } = answer;
-        if (isWrite && FROM_LEADER.has(code)) this.#settings.onWritten?.(sent);
+        if (isWrite && FROM_LEADER.has(code)) this.#settings.onWriteConfirmed?.(sent);
         if (code === CODES.ok) resolve(read(answer));
-        else reject(new Refusal(code));
-        if (WITHOUT_SESSION.has(code)) this.end(new Refusal(code));
+        else reject(new KeeperError(code));
+        if (WITHOUT_SESSION.has(code)) this.end(new KeeperError(code));
       };
       if (this.#unanswered.size > 0) this.#gather(socket);
-      this.#id = idAfter(this.#id);
+      this.#id = nextRequestId(this.#id);
       this.#unanswered.set(this.#id, { answered, failed: reject });
-      socket.write(numbered(message, this.#id));
+      socket.write(setRequestId(message, this.#id));
     });
   }
 
@@ -172,7 +172,7 @@ export class Exchange {
       try {
         for (const frame of this.#frames.add(data)) if (!this.#ended) this.#take(frame, handle);
       } catch (cause) {
-        this.end(new Refusal(CODES.connectionLoss, 'What the server sent cannot be read.', cause));
+        this.end(new KeeperError(CODES.connectionLoss, 'What the server sent cannot be read.', cause));
       }
     };
     // The client says that there is no connection, and not why.
@@ -185,22 +185,23 @@ export class Exchange {
     manager.on('state', (state) => {
       if (state === CONNECTED) this.#open?.();
       else if (state === EXPIRED)
-        this.end(new Refusal(CODES.sessionExpired, 'The server says that the session has expired.'));
-      else if (state === AUTH_FAILED) this.end(new Refusal(CODES.authFailed, 'The server refused the credentials.'));
+        this.end(new KeeperError(CODES.sessionExpired, 'The server says that the session has expired.'));
+      else if (state === AUTH_FAILED)
+        this.end(new KeeperError(CODES.authFailed, 'The server refused the credentials.'));
       else if (state === DISCONNECTED)
-        this.end(new Refusal(CODES.connectionLoss, trouble?.message ?? 'The connection was cut.', trouble));
+        this.end(new KeeperError(CODES.connectionLoss, trouble?.message ?? 'The connection was cut.', trouble));
     });
   }
 
   #take(frame: Buffer, handle: (frame: Buffer) => void): void {
-    const answer = new Answer(frame);
+    const answer = new Reply(frame);
     // Handshake, pings and credentials are the client's.
-    if (this.#client.connectionManager.state !== CONNECTED || answer.id < NOTIFICATION) handle(frame);
-    else if (answer.id === NOTIFICATION) this.#onNotification(answer);
+    if (this.#client.connectionManager.state !== CONNECTED || answer.id < NOTIFICATION_ID) handle(frame);
+    else if (answer.id === NOTIFICATION_ID) this.#onNotification(answer);
     else this.#answer(answer);
   }
 
-  #answer(answer: Answer): void {
+  #answer(answer: Reply): void {
     const question = this.#unanswered.get(answer.id);
     if (!question) throw new Error('The server answered what nobody had asked.');
     question.answered(answer);

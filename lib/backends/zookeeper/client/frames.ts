@@ -2,7 +2,7 @@
 const LONGEST_FRAME = 2 ** 26;
 
 /** Puts together what TCP has cut: messages, each with its length in four bytes before it. */
-export class Frames {
+export class FrameDecoder {
   #parts: Buffer[] = [];
   #length = 0;
 

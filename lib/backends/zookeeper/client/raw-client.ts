@@ -60,7 +60,7 @@ export interface RawClient {
 export type CreateClient = typeof zookeeper.createClient;
 
 /** One that has not connected yet. Each talks to one server, once: what goes on after a cut is the session's business. */
-export function rawClient(
+export function createRawClient(
   createClient: CreateClient,
   server: Server,
   sessionMs: number,

@@ -1,7 +1,7 @@
 import { CODES } from './raw-client.js';
 
 /** What a server answered instead of doing what it was asked for, or why no answer can come any more. */
-export class Refusal extends Error {
+export class KeeperError extends Error {
   constructor(
     readonly code: number,
     message = `ZooKeeper answered with error ${nameOf(code)}.`,
@@ -16,11 +16,11 @@ function nameOf(code: number): string {
   return name === undefined ? String(code) : `${name} (${String(code)})`;
 }
 
-export function isRefusal(error: unknown, code: keyof typeof CODES): error is Refusal {
-  return error instanceof Refusal && error.code === CODES[code];
+export function isKeeperError(error: unknown, code: keyof typeof CODES): error is KeeperError {
+  return error instanceof KeeperError && error.code === CODES[code];
 }
 
 /** Whether the request may have been carried out, and the session may live on: only the answer will not come. */
-export function isCut(error: unknown): boolean {
-  return isRefusal(error, 'connectionLoss') || isRefusal(error, 'sessionMoved');
+export function isConnectionLoss(error: unknown): boolean {
+  return isKeeperError(error, 'connectionLoss') || isKeeperError(error, 'sessionMoved');
 }

@@ -18,10 +18,10 @@ export const OPCODES = {
 
 /** Kinds of nodes. */
 const MODES = { PERSISTENT: 0, EPHEMERAL: 1, EPHEMERAL_SEQUENTIAL: 3, CONTAINER: 4 } as const;
-export type Mode = keyof typeof MODES;
+export type CreateMode = keyof typeof MODES;
 
 /** What a server calls messages that answer no request: of a watch. */
-export const NOTIFICATION = -1;
+export const NOTIFICATION_ID = -1;
 export const NODE_DELETED = 2;
 
 const ID_AT = 4;
@@ -39,39 +39,46 @@ const SESSION_LENGTH = 8;
 
 const NOTHING = Buffer.alloc(0);
 
-export function int(value: number): Buffer {
+export function encodeInt(value: number): Buffer {
   const bytes = Buffer.alloc(4);
   bytes.writeInt32BE(value);
   return bytes;
 }
 
-export function flag(value: boolean): Buffer {
+export function encodeBoolean(value: boolean): Buffer {
   return Buffer.of(value ? 1 : 0);
 }
 
-export function bytes(value: Buffer | string): Buffer {
-  return Buffer.concat([int(Buffer.byteLength(value)), Buffer.from(value)]);
+export function encodeBytes(value: Buffer | string): Buffer {
+  return Buffer.concat([encodeInt(Buffer.byteLength(value)), Buffer.from(value)]);
 }
 
 /** Who may do what with a node, of those whom a scheme identifies so. */
-export interface Access {
-  readonly rights: number;
+export interface Acl {
+  readonly permissions: number;
   readonly scheme: string;
   readonly id: string;
 }
 
 const ALL_RIGHTS = 31;
-export const ANYBODY: Access = { rights: ALL_RIGHTS, scheme: 'world', id: 'anyone' };
+export const OPEN_ACL: Acl = { permissions: ALL_RIGHTS, scheme: 'world', id: 'anyone' };
 /** With whichever credentials of this connection. */
-export const CREATOR: Access = { rights: ALL_RIGHTS, scheme: 'auth', id: '' };
+export const CREATOR_ACL: Acl = { permissions: ALL_RIGHTS, scheme: 'auth', id: '' };
 
 /** What a request to make a node says after its path. */
-export function node(data: Buffer, { rights, scheme, id }: Access, mode: Mode): Buffer {
-  return Buffer.concat([bytes(data), int(1), int(rights), bytes(scheme), bytes(id), int(MODES[mode])]);
+export function encodeCreateBody(data: Buffer, { permissions: rights, scheme, id }: Acl, mode: CreateMode): Buffer {
+  return Buffer.concat([
+    encodeBytes(data),
+    encodeInt(1),
+    encodeInt(rights),
+    encodeBytes(scheme),
+    encodeBytes(id),
+    encodeInt(MODES[mode]),
+  ]);
 }
 
 /** A request but for its number. Paths are of ASCII: whoever makes one has seen to that. */
-export function request(operation: keyof typeof OPCODES, path?: string, rest: Buffer = NOTHING): Buffer {
+export function encodeRequest(operation: keyof typeof OPCODES, path?: string, rest: Buffer = NOTHING): Buffer {
   const body = path === undefined ? 0 : 4 + path.length;
   const message = Buffer.allocUnsafe(REQUEST_HEAD + body + rest.length);
   message.writeInt32BE(message.length - 4, 0);
@@ -84,7 +91,7 @@ export function request(operation: keyof typeof OPCODES, path?: string, rest: Bu
   return message;
 }
 
-export function numbered(message: Buffer, id: number): Buffer {
+export function setRequestId(message: Buffer, id: number): Buffer {
   message.writeInt32BE(id, ID_AT);
   return message;
 }
@@ -94,15 +101,15 @@ export interface Stat {
   /** Id of the transaction that made it. */
   readonly czxid: bigint;
   /** When its data were last written, by the clock of the servers, in ms since 1970. */
-  readonly modified: number;
+  readonly mtime: number;
   /** How often they have been written since it was made. */
   readonly version: number;
   /** Id of the session with which it goes; zeros: of none. */
-  readonly session: Buffer;
+  readonly ephemeralOwner: Buffer;
 }
 
 /** A message of the server, whose body is read from its beginning to its end. */
-export class Answer {
+export class Reply {
   #at = ANSWER_HEAD;
 
   constructor(private readonly message: Buffer) {}
@@ -122,37 +129,37 @@ export class Answer {
     return this.message.readInt32BE(ERROR_AT);
   }
 
-  int(): number {
+  readInt(): number {
     return this.message.readInt32BE(this.#skip(4));
   }
 
-  text(): string {
-    const length = this.int();
+  readString(): string {
+    const length = this.readInt();
     // Of a node that was made without any data.
     if (length === -1) return '';
     const from = this.#skip(length);
     return this.message.toString('utf8', from, from + length);
   }
 
-  texts(): string[] {
-    return Array.from({ length: this.int() }, () => this.text());
+  readStrings(): string[] {
+    return Array.from({ length: this.readInt() }, () => this.readString());
   }
 
   /** What a notification tells. */
-  event(): { readonly kind: number; readonly path: string } {
-    const kind = this.int();
+  readEvent(): { readonly kind: number; readonly path: string } {
+    const kind = this.readInt();
     // The state of the connection, which is known.
-    this.int();
-    return { kind, path: this.text() };
+    this.readInt();
+    return { kind, path: this.readString() };
   }
 
-  stat(): Stat {
+  readStat(): Stat {
     const from = this.#skip(SESSION_AT + SESSION_LENGTH);
     return {
       czxid: this.message.readBigInt64BE(from),
-      modified: Number(this.message.readBigInt64BE(from + MODIFIED_AT)),
+      mtime: Number(this.message.readBigInt64BE(from + MODIFIED_AT)),
       version: this.message.readInt32BE(from + VERSION_AT),
-      session: this.message.subarray(from + SESSION_AT, from + SESSION_AT + SESSION_LENGTH),
+      ephemeralOwner: this.message.subarray(from + SESSION_AT, from + SESSION_AT + SESSION_LENGTH),
     };
   }
 

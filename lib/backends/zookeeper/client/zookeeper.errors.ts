@@ -1,6 +1,6 @@
 import { isLockError, LockBackendError, type LockError } from '../../../core/contract/errors.js';
 import { CODES } from './raw-client.js';
-import { isCut, Refusal } from './refusal.js';
+import { isConnectionLoss, KeeperError } from './refusal.js';
 
 const NAME = 'zookeeper';
 
@@ -14,10 +14,10 @@ const CURES: Readonly<Record<number, string>> = {
 };
 
 /** What a refusal, or a connection that has ended, means to whoever asked. */
-export function zookeeperError(cause: unknown, key?: string): LockError {
+export function toLockError(cause: unknown, key?: string): LockError {
   if (isLockError(cause)) return cause;
-  const code = cause instanceof Refusal ? cause.code : undefined;
-  const cut = isCut(cause);
+  const code = cause instanceof KeeperError ? cause.code : undefined;
+  const cut = isConnectionLoss(cause);
   const cure = cut
     ? 'ZooKeeper could not be reached, or the connection was cut. Check that a majority of its servers runs, and the addresses.'
     : ((code === undefined ? undefined : CURES[code]) ?? 'ZooKeeper refused the operation. The cause says why.');
@@ -29,18 +29,18 @@ export function zookeeperError(cause: unknown, key?: string): LockError {
 }
 
 /** Nothing was sent: there is no connection, and there was none for as long as one waits for it. */
-export function unreachable(cause: unknown): LockBackendError {
+export function unreachableError(cause: unknown): LockBackendError {
   return new LockBackendError(
     'ZooKeeper could not be reached. Check that a majority of its servers runs, and the addresses.',
     { backend: NAME, cause, outcome: 'not-applied', transient: true },
   );
 }
 
-export function closed(): LockBackendError {
+export function sessionClosedError(): LockBackendError {
   return new LockBackendError('The session with ZooKeeper was closed.', { backend: NAME, outcome: 'not-applied' });
 }
 
-export function ended(cause: unknown): LockBackendError {
+export function sessionExpiredError(cause: unknown): LockBackendError {
   return new LockBackendError('The session with ZooKeeper has ended, and with it all that it held. Ask again.', {
     ...{ backend: NAME, cause },
     ...{ outcome: 'not-applied' as const, transient: true },

@@ -1,5 +1,5 @@
 import type { Wish } from '../../../core/contract/backend.js';
-import { component } from '../client/nodes.js';
+import { encodePathSegment } from '../client/nodes.js';
 
 /*
  * The name of a node tells who made it, and in which way the key is wanted: `_c_<id>-lock-<number>` alone, as the nodes of
@@ -7,8 +7,8 @@ import { component } from '../client/nodes.js';
  * together with four others at most. Whoever knows nothing of the last two takes them for the first, and waits for them.
  */
 
-export function isOf(owner: string, name: string): boolean {
-  return name.startsWith(`_c_${component(owner)}-`);
+export function belongsToOwner(owner: string, name: string): boolean {
+  return name.startsWith(`_c_${encodePathSegment(owner)}-`);
 }
 
 /** The names of nodes after one of Curator's recipes, so that its locks and ours exclude each other on one path. */
@@ -23,23 +23,23 @@ export class NodeNames {
   }
 
   /** To which the server appends the number. */
-  prefixOf(owner: string, { mode, permits }: Wish): string {
+  getPrefix(owner: string, { mode, permits }: Wish): string {
     const limit = permits === undefined ? '' : `permits${String(permits)}-`;
-    return `_c_${component(owner)}-${limit}${mode === 'shared' ? this.shared : this.alone}`;
+    return `_c_${encodePathSegment(owner)}-${limit}${mode === 'shared' ? this.shared : this.alone}`;
   }
 
   /** How many may hold the key at once, if it is for whoever made this node: 1 where that one wants it alone. */
-  permitsOf(name: string): number {
+  parsePermits(name: string): number {
     const sharing = this.#sharing.exec(name);
     return sharing ? Number(sharing[1] ?? Infinity) : 1;
   }
 
-  sequenceOf(name: string): number {
+  parseSequence(name: string): number {
     return Number(this.#rankOf(name));
   }
 
   /** First come, first. */
-  inOrder(names: readonly string[]): string[] {
+  sortBySequence(names: readonly string[]): string[] {
     const ranked = names.map((name) => ({ name, rank: this.#rankOf(name) }));
     ranked.sort((one, other) => (one.rank < other.rank ? -1 : Number(one.rank > other.rank)));
     return ranked.map(({ name }) => name);

@@ -1,11 +1,11 @@
 import type { Wish } from '../../../core/contract/backend.js';
 import { sleep } from '../../../core/util/retry.js';
-import type { Connection, Created } from '../client/connection.js';
-import { isOf, type NodeNames } from './lock-node.js';
-import { makePersistent, unlessThere } from '../client/nodes.js';
-import { isAwaited } from './queue.js';
-import { isCut, isRefusal } from '../client/refusal.js';
-import { remove } from './removal.js';
+import type { Connection, CreatedNode } from '../client/connection.js';
+import { belongsToOwner, type NodeNames } from './lock-node.js';
+import { ensurePath, ignoreNodeExists } from '../client/nodes.js';
+import { hasWaiters } from './queue.js';
+import { isConnectionLoss, isKeeperError } from '../client/refusal.js';
+import { deleteGuaranteed } from './removal.js';
 import type { Session } from '../session/session.js';
 
 /** What all keys of one store have in common. */
@@ -15,12 +15,12 @@ export interface Layout {
   /** Whether the server removes the parents of locks that nobody uses; `false` once it has said that it cannot. */
   containers: boolean;
   /** The server numbers up to 2^31 − 1, and then loses the order: so much earlier a queue begins anew. */
-  readonly highestSequence: number;
+  readonly maxSequence: number;
 }
 
 interface Entered {
-  readonly own: Created;
-  readonly children: readonly string[] | undefined;
+  readonly own: CreatedNode;
+  readonly getChildren: readonly string[] | undefined;
 }
 
 /** How often a parent may vanish between being made and being used. */
@@ -38,44 +38,44 @@ export class LockParent {
   }
 
   /** Takes a place at the end, and tells who is there, if that was answered. */
-  async enter(connection: Connection, wish: Wish & { readonly owner: string }): Promise<Entered> {
-    const prefix = this.names.prefixOf(wish.owner, wish);
+  async enqueue(connection: Connection, wish: Wish & { readonly owner: string }): Promise<Entered> {
+    const prefix = this.names.getPrefix(wish.owner, wish);
     for (let attempt = 1; ; attempt++) {
       const creating = connection.create(`${this.path}/${prefix}`, 'EPHEMERAL_SEQUENTIAL');
-      const listing = connection.children(this.path);
+      const listing = connection.getChildren(this.path);
       // It is asked for again, and fails again, by then with a node that has a name.
       const listed = listing.catch(() => undefined);
       try {
-        return { own: await creating, children: await listed };
+        return { own: await creating, getChildren: await listed };
       } catch (error) {
-        if (!isRefusal(error, 'noNode') || attempt === ATTEMPTS) throw error;
+        if (!isKeeperError(error, 'noNode') || attempt === ATTEMPTS) throw error;
         await this.#make(connection);
       }
     }
   }
 
   /** Who is there; nobody, where the node is gone. */
-  async children(connection: Connection): Promise<readonly string[]> {
+  async getChildren(connection: Connection): Promise<readonly string[]> {
     try {
-      return await connection.children(this.path);
+      return await connection.getChildren(this.path);
     } catch (error) {
-      if (isRefusal(error, 'noNode')) return [];
+      if (isKeeperError(error, 'noNode')) return [];
       throw error;
     }
   }
 
   /** Whether others may join who holds the key by this node: nobody waits. The answer is not older than the call. */
   async admits(connection: Connection, path: string): Promise<boolean> {
-    const [, children] = await Promise.all([connection.sync(this.path), this.children(connection)]);
+    const [, children] = await Promise.all([connection.sync(this.path), this.getChildren(connection)]);
     const isThere = children.includes(path.slice(this.path.length + 1));
-    return isThere && !children.some((name) => this.isWornOut(name)) && !isAwaited(children, this.names);
+    return isThere && !children.some((name) => this.isSequenceExhausted(name)) && !hasWaiters(children, this.names);
   }
 
   /** Whether the queue has to begin anew before anybody takes another number. */
-  isWornOut(name: string): boolean {
+  isSequenceExhausted(name: string): boolean {
     // Beyond the highest one the server counts from the lowest negative one on.
-    const sequence = this.names.sequenceOf(name);
-    return sequence < 0 || sequence > this.layout.highestSequence;
+    const sequence = this.names.parseSequence(name);
+    return sequence < 0 || sequence > this.layout.maxSequence;
   }
 
   /** @returns `false`: somebody is there */
@@ -83,64 +83,64 @@ export class LockParent {
     try {
       await connection.remove(this.path);
     } catch (error) {
-      if (isRefusal(error, 'notEmpty')) return false;
-      if (!isRefusal(error, 'noNode')) throw error;
+      if (isKeeperError(error, 'notEmpty')) return false;
+      if (!isKeeperError(error, 'noNode')) throw error;
     }
     return true;
   }
 
   /** @returns `false`: the node was gone */
-  async leave(session: Session, path: string): Promise<boolean> {
-    const removed = await remove(session, path);
+  async dequeue(session: Session, path: string): Promise<boolean> {
+    const removed = await deleteGuaranteed(session, path);
     // Where the server does not do it. Nobody waits for that: the place is left.
     if (!this.layout.containers)
       session
-        .live(Infinity)
+        .getConnection(Infinity)
         .then((connection) => this.remove(connection))
         .catch(() => undefined);
     return removed;
   }
 
   /** Leaves a place after so many ms, or with the session. */
-  leaveLater(session: Session, path: string, inMs: number): void {
+  dequeueLater(session: Session, path: string, inMs: number): void {
     const leave = async (): Promise<void> => {
-      await sleep(inMs, { signal: session.over });
+      await sleep(inMs, { signal: session.endSignal });
       // The server deletes the node together with the session.
-      if (session.over.aborted) return;
+      if (session.endSignal.aborted) return;
       session.keptNodes.delete(path);
-      await this.leave(session, path);
+      await this.dequeue(session, path);
     };
     session.keptNodes.add(path);
     leave().catch(() => undefined);
   }
 
   /** Deletes whatever stands in the queue for an owner. */
-  async sweep(session: Session, owner: string): Promise<void> {
+  async removeOwnerNodes(session: Session, owner: string): Promise<void> {
     for (;;) {
       // Where no session has begun there is nothing to be sure of.
-      const connection = await session.live(session.identity && Infinity);
+      const connection = await session.getConnection(session.identity && Infinity);
       try {
-        const names = (await this.children(connection)).filter((name) => isOf(owner, name));
+        const names = (await this.getChildren(connection)).filter((name) => belongsToOwner(owner, name));
         const paths = names.map((name) => `${this.path}/${name}`).filter((path) => !session.keptNodes.has(path));
-        await Promise.all(paths.map((path) => remove(session, path)));
+        await Promise.all(paths.map((path) => deleteGuaranteed(session, path)));
         return;
       } catch (error) {
-        if (!isCut(error)) throw error;
+        if (!isConnectionLoss(error)) throw error;
       }
     }
   }
 
   async #make(connection: Connection): Promise<void> {
-    await makePersistent(connection, this.path.slice(0, this.path.lastIndexOf('/')));
+    await ensurePath(connection, this.path.slice(0, this.path.lastIndexOf('/')));
     if (this.layout.containers) {
       try {
-        await unlessThere(connection.create(this.path, 'CONTAINER'));
+        await ignoreNodeExists(connection.create(this.path, 'CONTAINER'));
         return;
       } catch (error) {
-        if (!isRefusal(error, 'unimplemented')) throw error;
+        if (!isKeeperError(error, 'unimplemented')) throw error;
         this.layout.containers = false;
       }
     }
-    await makePersistent(connection, this.path);
+    await ensurePath(connection, this.path);
   }
 }

@@ -2,32 +2,32 @@ import type { AcquireRequest } from '../../../core/contract/backend.js';
 import type { Connection } from '../client/connection.js';
 
 /** How long a request waits: until nobody wants its answer any more. */
-export class Patience {
+export class CancellableWait {
   #isEnded = false;
   #isQueued = false;
   #interrupt: (() => void) | undefined;
 
   constructor(private readonly request: Pick<AcquireRequest, 'mayWait' | 'signal' | 'onQueued'>) {}
 
-  get isOver(): boolean {
+  get isCancelled(): boolean {
     return this.#isEnded || this.request.signal.aborted;
   }
 
-  end(): void {
+  cancel(): void {
     this.#isEnded = true;
     this.#interrupt?.();
   }
 
   /** @returns the first of these nodes that has gone; nothing when nobody waits any more */
-  async untilGone(connection: Connection, paths: readonly string[]): Promise<string | undefined> {
-    if (!this.request.mayWait || this.isOver) return undefined;
+  async waitForDeletion(connection: Connection, paths: readonly string[]): Promise<string | undefined> {
+    if (!this.request.mayWait || this.isCancelled) return undefined;
     if (!this.#isQueued) this.request.onQueued?.();
     this.#isQueued = true;
     const stops: (() => void)[] = [];
     try {
-      return await this.unlessOver<string>((resolve, reject) => {
+      return await this.unlessCancelled<string>((resolve, reject) => {
         for (const path of paths) {
-          const stop = connection.onGone(path, (trouble) => {
+          const stop = connection.watchDeletion(path, (trouble) => {
             if (trouble) reject(trouble);
             else resolve(path);
           });
@@ -40,10 +40,10 @@ export class Patience {
   }
 
   /** Settles with nothing when nobody waits any more. */
-  async unlessOver<T>(
+  async unlessCancelled<T>(
     begin: (resolve: (value: T) => void, reject: (why: unknown) => void) => void,
   ): Promise<T | undefined> {
-    if (this.isOver) return undefined;
+    if (this.isCancelled) return undefined;
     const { signal } = this.request;
     let leave: (() => void) | undefined;
     try {

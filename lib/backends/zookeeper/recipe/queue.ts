@@ -1,9 +1,9 @@
 import type { NodeNames } from './lock-node.js';
 
 /** Where a node stands among those who want the same key. */
-export interface Position {
+export interface QueuePosition {
   /** Nodes before it: it has to wait as long as all of them are there. None: the key is granted. */
-  readonly inTheWay: readonly string[];
+  readonly blockers: readonly string[];
   /** How many may hold the key at once, where somebody before it names fewer than it does itself. */
   readonly permits: number | undefined;
 }
@@ -15,21 +15,21 @@ export interface Position {
  * In the way are the last ones that are enough to keep it waiting. With fewer of them watched, its grant could be missed; more
  * would wake it for nothing. So one of `n` permits that is given back wakes `n` nodes at most, however many wait.
  */
-export function positionOf(own: string, children: readonly string[], names: NodeNames): Position {
-  const queue = names.inOrder(children);
-  const wanted = names.permitsOf(own);
+export function getQueuePosition(own: string, children: readonly string[], names: NodeNames): QueuePosition {
+  const queue = names.sortBySequence(children);
+  const wanted = names.parsePermits(own);
   const later: string[] = [];
   let permits = wanted;
   for (const name of queue.slice(0, queue.indexOf(own)).reverse()) {
-    permits = Math.min(permits, names.permitsOf(name));
-    if (later.length + 1 >= permits) return { inTheWay: [name, ...later.slice(0, permits - 1)], permits };
+    permits = Math.min(permits, names.parsePermits(name));
+    if (later.length + 1 >= permits) return { blockers: [name, ...later.slice(0, permits - 1)], permits };
     later.push(name);
   }
-  return { inTheWay: [], permits: permits < wanted ? permits : undefined };
+  return { blockers: [], permits: permits < wanted ? permits : undefined };
 }
 
 /** Whether somebody waits. Then the last one does. */
-export function isAwaited(children: readonly string[], names: NodeNames): boolean {
-  const last = names.inOrder(children).at(-1);
-  return last !== undefined && positionOf(last, children, names).inTheWay.length > 0;
+export function hasWaiters(children: readonly string[], names: NodeNames): boolean {
+  const last = names.sortBySequence(children).at(-1);
+  return last !== undefined && getQueuePosition(last, children, names).blockers.length > 0;
 }

@@ -1,7 +1,7 @@
 import { exponentialDelay, sleep } from '../../../core/util/retry.js';
-import { isCut, isRefusal } from '../client/refusal.js';
+import { isConnectionLoss, isKeeperError } from '../client/refusal.js';
 import type { Session } from '../session/session.js';
-import { zookeeperError } from '../client/zookeeper.errors.js';
+import { toLockError } from '../client/zookeeper.errors.js';
 
 /*
  * A deletion whose answer was lost may have been done or not, and one that was refused for the moment has to be done: it is
@@ -15,10 +15,10 @@ const LONGEST_PAUSE_MS = 2_000;
  * @returns `false`: it was gone, or is gone with the session
  * @throws LockBackendError when the credentials do not allow it; it is tried again all the same
  */
-export function remove(session: Session, path: string): Promise<boolean> {
+export function deleteGuaranteed(session: Session, path: string): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const refused = (why: unknown): void => {
-      if (isRefusal(why, 'noAuth')) reject(zookeeperError(why));
+      if (isKeeperError(why, 'noAuth')) reject(toLockError(why));
     };
     let leaving = session.deletions.get(path);
     if (!leaving) {
@@ -33,13 +33,13 @@ async function removed(session: Session, path: string, refused: (why: unknown) =
   let refusals = 0;
   for (let isRepeated = false; ; isRepeated = true) {
     try {
-      const connection = await session.live(Infinity);
+      const connection = await session.getConnection(Infinity);
       await connection.remove(path);
       return true;
     } catch (error) {
-      if (session.over.aborted) return false;
-      if (isRefusal(error, 'noNode')) return isRepeated;
-      if (isCut(error)) continue;
+      if (session.endSignal.aborted) return false;
+      if (isKeeperError(error, 'noNode')) return isRepeated;
+      if (isConnectionLoss(error)) continue;
       refused(error);
       await sleep(exponentialDelay(refusals++, SHORTEST_PAUSE_MS, LONGEST_PAUSE_MS));
     }

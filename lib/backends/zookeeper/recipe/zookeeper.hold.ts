@@ -36,8 +36,9 @@ export class ZookeeperHold implements Hold, SessionListener {
     this.first = czxid << TURN_BITS;
     this.count = turns;
     this.permits = permits;
-    this.grantedMs = session.lengthMs;
-    if (parent.names.permitsOf(path) === Infinity) this.admits = async () => parent.admits(await session.live(), path);
+    this.grantedMs = session.validityMs;
+    if (parent.names.parsePermits(path) === Infinity)
+      this.admits = async () => parent.admits(await session.getConnection(), path);
     session.listeners.add(this);
   }
 
@@ -63,28 +64,28 @@ export class ZookeeperHold implements Hold, SessionListener {
   }
 
   /** One that lasts is watched: somebody may delete its node, and it would be the only one not to know. */
-  onBeat(connection: Connection): void {
+  onHeartbeat(connection: Connection): void {
     if (this.#watchedOn === connection) return;
     this.#watchedOn = connection;
-    connection.onGone(this.path, (trouble) => {
+    connection.watchDeletion(this.path, (trouble) => {
       // By ourselves, mostly.
       if (!trouble && !this.#released) this.#end('taken');
     });
   }
 
-  onCut(why: unknown): void {
+  onConnectionLoss(why: unknown): void {
     this.#watcher?.suspected(why);
   }
 
-  onOver(): void {
+  onSessionEnd(): void {
     this.#end('session');
   }
 
   async #release(keepMs: number | undefined): Promise<boolean> {
     this.#leave();
-    if (this.session.over.aborted) return false;
-    if (keepMs === undefined || keepMs <= 0) return await this.parent.leave(this.session, this.path);
-    this.parent.leaveLater(this.session, this.path, keepMs);
+    if (this.session.endSignal.aborted) return false;
+    if (keepMs === undefined || keepMs <= 0) return await this.parent.dequeue(this.session, this.path);
+    this.parent.dequeueLater(this.session, this.path, keepMs);
     return true;
   }
 

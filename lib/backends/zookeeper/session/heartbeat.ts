@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Connection } from '../client/connection.js';
-import { makePersistent } from '../client/nodes.js';
-import { isRefusal } from '../client/refusal.js';
+import { ensurePath } from '../client/nodes.js';
+import { isKeeperError } from '../client/refusal.js';
 
 /** Holds the node of every session, under a name that no key can have. */
 const FOLDER = '%sessions';
@@ -23,15 +23,15 @@ export class Heartbeat {
   /** Settles when it is answered. A connection on which it is not, in so many ms, has died in silence, and is ended. */
   async send(connection: Connection, withinMs: number): Promise<void> {
     try {
-      await connection.within(withinMs, connection.touch(this.#path), SILENCE);
+      await connection.withTimeout(withinMs, connection.touch(this.#path), SILENCE);
     } catch (error) {
-      if (!isRefusal(error, 'noNode')) throw error;
-      await connection.within(withinMs * MAKING, this.#make(connection), SILENCE);
+      if (!isKeeperError(error, 'noNode')) throw error;
+      await connection.withTimeout(withinMs * MAKING, this.#make(connection), SILENCE);
     }
   }
 
   async #make(connection: Connection): Promise<void> {
-    await makePersistent(connection, this.#folder);
+    await ensurePath(connection, this.#folder);
     await connection.create(this.#path, 'EPHEMERAL');
   }
 }

@@ -11,7 +11,7 @@ const APART = 1 / 32;
  * and a session has two ticks at least. So an answered write tells for certain that the leader has heard of whatever was
  * sent a quarter of the session before it. (ZooKeeper 3.8: Leader.lead, LearnerHandler, SessionTrackerImpl.)
  */
-export class ProofOfLife {
+export class SessionDeadline {
   /** In monotonic ms. */
   deadline = Infinity;
   /** When the last request was sent of which the leader has heard for certain. */
@@ -23,7 +23,7 @@ export class ProofOfLife {
   constructor(public sessionMs: number) {}
 
   /** A handshake that was sent then has been answered: by the leader, who has given the session so many ms. */
-  opened(sent: number, sessionMs: number): void {
+  recordHandshake(sent: number, sessionMs: number): void {
     this.sessionMs = sessionMs;
     this.#heard = sent;
     this.#unheard.length = 0;
@@ -32,7 +32,7 @@ export class ProofOfLife {
   }
 
   /** A write that was sent then has been answered. */
-  written(sent: number): void {
+  recordWrite(sent: number): void {
     const last = this.#unheard.at(-1) ?? this.#heard;
     if (sent - last >= APART * this.sessionMs) this.#unheard.push(sent);
     while ((this.#unheard[0] ?? Infinity) <= sent - HEARD_AFTER * this.sessionMs)
@@ -42,7 +42,7 @@ export class ProofOfLife {
   }
 
   /** How long a proof lasts, in ms. */
-  get lengthMs(): number {
+  get validityMs(): number {
     return COUNTS_ALONE * this.sessionMs;
   }
 }

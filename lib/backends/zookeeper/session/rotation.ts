@@ -6,7 +6,7 @@ const SHORTEST_PAUSE_MS = 20;
 const LONGEST_PAUSE_MS = 250;
 
 /** Which server is tried next: one after another from a random one on, with a growing pause after each round in vain. */
-export class Rotation {
+export class ServerRotation {
   #next: number;
   #attempts = 0;
 
@@ -15,7 +15,7 @@ export class Rotation {
   }
 
   /** How long to wait before the next attempt, in ms. */
-  get pauseMs(): number {
+  get delayMs(): number {
     const rounds = this.#attempts / this.servers.length;
     if (rounds < 1 || !Number.isInteger(rounds)) return 0;
     return exponentialDelay(rounds - 1, SHORTEST_PAUSE_MS, LONGEST_PAUSE_MS);
@@ -26,7 +26,7 @@ export class Rotation {
     return this.servers[this.#next++ % this.servers.length] as Server;
   }
 
-  succeeded(): void {
+  resetBackoff(): void {
     this.#attempts = 0;
   }
 }

@@ -1,14 +1,14 @@
 import { setMaxListeners } from 'node:events';
 import { sleep } from '../../../core/util/retry.js';
 import { systemClock } from '../../../core/util/clock.js';
-import { Connection, type ConnectionSettings, type Found } from '../client/connection.js';
+import { Connection, type ConnectionSettings, type FoundNode } from '../client/connection.js';
 import { Heartbeat } from './heartbeat.js';
-import { ProofOfLife } from './proof-of-life.js';
+import { SessionDeadline } from './proof-of-life.js';
 import { CODES, type Server, type SessionIdentity } from '../client/raw-client.js';
-import { isCut, Refusal } from '../client/refusal.js';
-import { Rotation } from './rotation.js';
-import { WaitingRoom } from './waiting-room.js';
-import { closed, ended, unreachable, zookeeperError } from '../client/zookeeper.errors.js';
+import { isConnectionLoss, KeeperError } from '../client/refusal.js';
+import { ServerRotation } from './rotation.js';
+import { ConnectionWaiters } from './waiting-room.js';
+import { sessionClosedError, sessionExpiredError, unreachableError, toLockError } from '../client/zookeeper.errors.js';
 
 export interface SessionSettings extends Omit<ConnectionSettings, 'server' | 'onWritten' | 'onEnded'> {
   readonly servers: readonly Server[];
@@ -20,14 +20,14 @@ export interface SessionSettings extends Omit<ConnectionSettings, 'server' | 'on
 /** Receives the events of a session. Implemented by holds, which last as long as their session. */
 export interface SessionListener {
   /** A heartbeat was answered. */
-  onBeat(connection: Connection): void;
+  onHeartbeat(connection: Connection): void;
   /** The connection was lost. The session may have expired, which the next heartbeat will show. */
-  onCut(why: Refusal): void;
-  onOver(): void;
+  onConnectionLoss(why: KeeperError): void;
+  onSessionEnd(): void;
 }
 
 /** Runs work in the async context of whoever opened the store. */
-export type Outside = <T>(work: () => T) => T;
+export type ContextRunner = <T>(work: () => T) => T;
 
 /** How long to wait for a connection before saying that there is none. */
 const CONNECT_MS = 1_000;
@@ -51,13 +51,13 @@ export class Session {
   readonly deletions = new Map<string, Promise<boolean>>();
   readonly #settings: SessionSettings;
   readonly #over = new AbortController();
-  readonly #rotation: Rotation;
+  readonly #rotation: ServerRotation;
   readonly #heartbeat: Heartbeat;
-  readonly #proof: ProofOfLife;
-  readonly #beats = new NextRun(async () => {
-    await this.#beatOn(await this.live());
+  readonly #proof: SessionDeadline;
+  readonly #beats = new CoalescingRunner(async () => {
+    await this.#beatOn(await this.getConnection());
   });
-  readonly #waiting = new WaitingRoom<Connection>();
+  readonly #waiting = new ConnectionWaiters<Connection>();
   #identity: SessionIdentity | undefined;
   /** Open, and proven by a write. */
   #connection: Connection | undefined;
@@ -70,14 +70,14 @@ export class Session {
   /** @param outside runs what is done for all in nobody's async context */
   constructor(
     settings: SessionSettings,
-    private readonly outside: Outside,
+    private readonly outside: ContextRunner,
   ) {
     this.#settings = settings;
-    this.#proof = new ProofOfLife(settings.sessionMs);
-    this.#rotation = new Rotation(settings.servers);
+    this.#proof = new SessionDeadline(settings.sessionMs);
+    this.#rotation = new ServerRotation(settings.servers);
     this.#heartbeat = new Heartbeat(settings.root);
     // One for every place that is kept.
-    setMaxListeners(0, this.over);
+    setMaxListeners(0, this.endSignal);
   }
 
   get identity(): SessionIdentity | undefined {
@@ -85,19 +85,19 @@ export class Session {
   }
 
   /** Aborted when it has ended, by whatever. */
-  get over(): AbortSignal {
+  get endSignal(): AbortSignal {
     return this.#over.signal;
   }
 
   /** Also when nothing has told it so: after a pause of the process its timers come late. */
-  get isOver(): boolean {
+  get hasEnded(): boolean {
     if (this.#identity && this.deadline <= systemClock.mono()) this.#watchOver();
-    return this.over.aborted;
+    return this.endSignal.aborted;
   }
 
   /** Whether a node goes with it. */
-  has(node: Found): boolean {
-    return this.#identity?.id.equals(node.session) ?? false;
+  owns(node: FoundNode): boolean {
+    return this.#identity?.id.equals(node.ephemeralOwner) ?? false;
   }
 
   /** Whether it has not ended by itself. */
@@ -116,8 +116,8 @@ export class Session {
   }
 
   /** How long it is relied on after a proof of life, in ms. */
-  get lengthMs(): number {
-    return this.#proof.lengthMs;
+  get validityMs(): number {
+    return this.#proof.validityMs;
   }
 
   /**
@@ -125,20 +125,20 @@ export class Session {
    *
    * @throws LockBackendError when there is none in time, or the session has ended
    */
-  live(withinMs = CONNECT_MS): Promise<Connection> {
-    if (this.isOver) return Promise.reject(this.over.reason as Error);
+  getConnection(withinMs = CONNECT_MS): Promise<Connection> {
+    if (this.hasEnded) return Promise.reject(this.endSignal.reason as Error);
     if (this.#connection) return Promise.resolve(this.#connection);
-    const waiting = this.#waiting.wait(withinMs, () => unreachable(this.#trouble));
+    const waiting = this.#waiting.wait(withinMs, () => unreachableError(this.#trouble));
     void this.outside(() => this.#connect());
     return waiting;
   }
 
   /** Proves that the session lives, by a write that is sent after the call. */
-  async beat(): Promise<void> {
+  async sendHeartbeat(): Promise<void> {
     try {
       await this.#beats.start();
     } catch (error) {
-      throw this.over.aborted ? this.over.reason : zookeeperError(error);
+      throw this.endSignal.aborted ? this.endSignal.reason : toLockError(error);
     }
   }
 
@@ -147,7 +147,7 @@ export class Session {
     this.#isClosed = true;
     const connection = this.#connection;
     if (!connection) {
-      this.#end(closed());
+      this.#end(sessionClosedError());
       return this.#identity === undefined;
     }
     const told = connection.closeSession(withinMs).then(
@@ -155,21 +155,21 @@ export class Session {
       () => false,
     );
     this.#connection = undefined;
-    this.#end(closed());
+    this.#end(sessionClosedError());
     return await told;
   }
 
   /** Leaves it to the server to end it, in its own time. */
-  drop(): void {
+  disconnect(): void {
     this.#isClosed = true;
-    this.#end(closed());
+    this.#end(sessionClosedError());
   }
 
   async #connect(): Promise<void> {
     if (this.#isConnecting) return;
     this.#isConnecting = true;
     while (this.#isWanted()) {
-      await sleep(this.#rotation.pauseMs, { signal: this.over, keepAlive: true });
+      await sleep(this.#rotation.delayMs, { signal: this.endSignal, keepAlive: true });
       try {
         if (this.#isWanted()) await this.#attach(this.#rotation.next());
       } catch (error) {
@@ -181,7 +181,7 @@ export class Session {
 
   /** Whether there ought to be a connection, and is none. */
   #isWanted(): boolean {
-    return !this.over.aborted && !this.#connection && (this.#identity !== undefined || this.#waiting.size > 0);
+    return !this.endSignal.aborted && !this.#connection && (this.#identity !== undefined || this.#waiting.size > 0);
   }
 
   async #attach(server: Server): Promise<void> {
@@ -189,18 +189,18 @@ export class Session {
       {
         ...this.#settings,
         server,
-        onWritten: (sent) => this.#proof.written(sent),
+        onWriteConfirmed: (sent) => this.#proof.recordWrite(sent),
         onEnded: (why) => this.#cut(connection, why),
       },
       this.#identity,
     );
     this.#connecting = connection;
     const sent = systemClock.mono();
-    await connection.opened(this.#handshakeMs);
+    await connection.waitUntilOpen(this.#handshakeMs);
     this.#agree(connection, sent);
     await this.#beatOn(connection);
     if (!connection.isOpen) return;
-    this.#rotation.succeeded();
+    this.#rotation.resetBackoff();
     this.#connecting = undefined;
     this.#connection = connection;
     this.#waiting.resolve(connection);
@@ -215,7 +215,7 @@ export class Session {
   #agree(connection: Connection, sent: number): void {
     const before = this.sessionMs;
     this.#identity ??= connection.identity;
-    this.#proof.opened(sent, connection.sessionMs);
+    this.#proof.recordHandshake(sent, connection.sessionMs);
     this.#watchOver();
     if (this.sessionMs === before) return;
     const given = `${String(this.sessionMs)} ms instead of ${String(before)} ms`;
@@ -226,62 +226,64 @@ export class Session {
 
   async #beatOn(connection: Connection): Promise<void> {
     await this.#heartbeat.send(connection, this.sessionMs / 6);
-    for (const listener of [...this.listeners]) listener.onBeat(connection);
+    for (const listener of [...this.listeners]) listener.onHeartbeat(connection);
   }
 
   /** Beats, and looks whether it is over. */
   readonly #watchOver = (): void => {
     clearTimeout(this.#timer);
-    if (this.over.aborted) return;
+    if (this.endSignal.aborted) return;
     const left = this.deadline - systemClock.mono();
     if (left <= 0) {
-      this.#end(ended(this.#trouble));
+      this.#end(sessionExpiredError(this.#trouble));
       return;
     }
-    if (this.#connection) this.beat().catch(() => undefined);
+    if (this.#connection) this.sendHeartbeat().catch(() => undefined);
     const inMs = Math.min(this.sessionMs / BEATS + TIMERS_TOO_EARLY_MS, left);
     this.#timer = setTimeout(this.#watchOver, inMs).unref();
   };
 
-  #cut(connection: Connection, why: Refusal): void {
+  #cut(connection: Connection, why: KeeperError): void {
     this.#trouble = why;
-    if (this.over.aborted) return;
+    if (this.endSignal.aborted) return;
     if (why.code === CODES.sessionExpired) {
-      this.#end(ended(why));
+      this.#end(sessionExpiredError(why));
       return;
     }
     if (this.#connection !== connection) return;
     this.#connection = undefined;
-    for (const listener of [...this.listeners]) listener.onCut(why);
+    for (const listener of [...this.listeners]) listener.onConnectionLoss(why);
     void this.#connect();
   }
 
   /** Whoever waits for a connection, and not as long as it takes, hears at once of what waiting does not mend. */
   #failed(error: unknown): void {
-    this.#connecting?.end(new Refusal(CODES.connectionLoss, 'The session could not be taken up on this connection.'));
+    this.#connecting?.end(
+      new KeeperError(CODES.connectionLoss, 'The session could not be taken up on this connection.'),
+    );
     this.#trouble = error;
-    if (isCut(error)) return;
-    this.#waiting.rejectImpatient(zookeeperError(error));
+    if (isConnectionLoss(error)) return;
+    this.#waiting.rejectTimedWaiters(toLockError(error));
   }
 
   #end(why: Error): void {
-    if (this.over.aborted) return;
+    if (this.endSignal.aborted) return;
     clearTimeout(this.#timer);
     this.outside(() => {
       this.#over.abort(why);
-      const gone = new Refusal(CODES.sessionExpired, 'The session has ended.', why);
+      const gone = new KeeperError(CODES.sessionExpired, 'The session has ended.', why);
       for (const connection of [this.#connection, this.#connecting]) connection?.end(gone);
       this.#connection = undefined;
       this.#waiting.reject(why);
       const listeners = [...this.listeners];
       this.listeners.clear();
-      for (const listener of listeners) listener.onOver();
+      for (const listener of listeners) listener.onSessionEnd();
     });
   }
 }
 
 /** Runs a task on demand, never concurrently. All calls that arrive during one run share the next run. */
-export class NextRun {
+export class CoalescingRunner {
   #current: Promise<unknown> = Promise.resolve();
   #next: Promise<void> | undefined;
 

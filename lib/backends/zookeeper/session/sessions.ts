@@ -3,9 +3,9 @@ import { sleep } from '../../../core/util/retry.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { Connection } from '../client/connection.js';
 import { CODES, type SessionIdentity } from '../client/raw-client.js';
-import { isRefusal, Refusal } from '../client/refusal.js';
-import { Rotation } from './rotation.js';
-import { type Outside, Session, type SessionSettings } from './session.js';
+import { isKeeperError, KeeperError } from '../client/refusal.js';
+import { ServerRotation } from './rotation.js';
+import { type ContextRunner, Session, type SessionSettings } from './session.js';
 
 /** For what a closing process may still be kept. */
 const CLOSE_MS = 1_500;
@@ -14,10 +14,10 @@ const HANDSHAKE_MS = 500;
 const CLOSED_WITHIN = 1 / 3;
 
 /** One session at a time, a new one when the last has ended. */
-export class Sessions {
+export class SessionManager {
   readonly #settings: SessionSettings;
   /** What is done for all is not part of the request that happens to begin it. */
-  readonly #outside: Outside = AsyncLocalStorage.snapshot();
+  readonly #outside: ContextRunner = AsyncLocalStorage.snapshot();
   #present: Session | undefined;
   readonly #closings = new Map<Promise<void>, AbortController>();
 
@@ -25,10 +25,10 @@ export class Sessions {
     this.#settings = settings;
   }
 
-  get present(): Session {
-    if (this.#present && !this.#present.isOver) return this.#present;
+  get current(): Session {
+    if (this.#present && !this.#present.hasEnded) return this.#present;
     const session = (this.#present = new Session(this.#settings, this.#outside));
-    session.over.addEventListener('abort', () => {
+    session.endSignal.addEventListener('abort', () => {
       if (this.#present !== session) return;
       this.#present = undefined;
       this.#closeAtServers(session, session.sessionMs * CLOSED_WITHIN);
@@ -37,8 +37,8 @@ export class Sessions {
   }
 
   /** The one to go on in after one that has ended of itself. */
-  successorOf(session: Session): Session | undefined {
-    return session.isOver && !session.isClosed ? this.present : undefined;
+  getSuccessor(session: Session): Session | undefined {
+    return session.hasEnded && !session.isClosed ? this.current : undefined;
   }
 
   /** What is to be kept stays until the server ends the session. */
@@ -46,7 +46,7 @@ export class Sessions {
     const session = this.#present;
     this.#present = undefined;
     const until = systemClock.mono() + CLOSE_MS;
-    if (session && session.keptNodes.size > 0) session.drop();
+    if (session && session.keptNodes.size > 0) session.disconnect();
     else if (session && !(await session.close(CLOSE_MS / 2))) this.#closeAtServers(session, until - systemClock.mono());
     const giveUp = setTimeout(() => {
       for (const closing of this.#closings.values()) closing.abort();
@@ -65,19 +65,19 @@ export class Sessions {
   }
 
   async #tellOneServer(identity: SessionIdentity, until: number, signal: AbortSignal): Promise<void> {
-    const rotation = new Rotation(this.#settings.servers);
+    const rotation = new ServerRotation(this.#settings.servers);
     while (systemClock.mono() < until) {
-      await sleep(rotation.pauseMs, { signal });
+      await sleep(rotation.delayMs, { signal });
       if (signal.aborted) return;
       const connection = new Connection({ ...this.#settings, server: rotation.next() }, identity);
-      const stop = (): void => connection.end(new Refusal(CODES.connectionLoss, 'The store was closed.'));
+      const stop = (): void => connection.end(new KeeperError(CODES.connectionLoss, 'The store was closed.'));
       signal.addEventListener('abort', stop);
       try {
-        await connection.opened(HANDSHAKE_MS);
+        await connection.waitUntilOpen(HANDSHAKE_MS);
         await connection.closeSession(HANDSHAKE_MS);
         return;
       } catch (error) {
-        if (isRefusal(error, 'sessionExpired')) return;
+        if (isKeeperError(error, 'sessionExpired')) return;
       } finally {
         signal.removeEventListener('abort', stop);
         stop();

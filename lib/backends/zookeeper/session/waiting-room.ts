@@ -6,7 +6,7 @@ interface Waiter<T> {
 }
 
 /** Who waits for one thing that all of them will have. */
-export class WaitingRoom<T> {
+export class ConnectionWaiters<T> {
   readonly #waiting = new Set<Waiter<T>>();
 
   get size(): number {
@@ -35,7 +35,7 @@ export class WaitingRoom<T> {
   }
 
   /** Sends away who waits for so many ms, and not for as long as it takes. */
-  rejectImpatient(why: Error): void {
+  rejectTimedWaiters(why: Error): void {
     const impatient = [...this.#waiting].filter(({ timer }) => timer !== undefined);
     for (const waiter of this.#dismissed(impatient)) waiter.reject(why);
   }

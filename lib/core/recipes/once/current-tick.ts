@@ -1,4 +1,4 @@
-import { findInLeases } from '../../lease/current-lease.js';
+import { findInLeaseScope } from '../../lease/current-lease.js';
 import { LockUsageError } from '../../contract/errors.js';
 import type { Lease } from '../../lease/lease.js';
 
@@ -10,7 +10,7 @@ export function setTick(lease: Lease, tick: number): void {
 }
 
 /** In ms since 1970; `undefined` for a lease that is no job's. */
-export function tickOf(lease: object): number | undefined {
+export function getTick(lease: object): number | undefined {
   return ticks.get(lease);
 }
 
@@ -21,7 +21,7 @@ export function tickOf(lease: object): number | undefined {
  * @throws LockUsageError outside of a job with `once: 'tick'`
  */
 export function currentTick(): Date {
-  const tick = findInLeases(tickOf);
+  const tick = findInLeaseScope(getTick);
   if (tick !== undefined) return new Date(tick);
   throw new LockUsageError("There is no tick here. Call currentTick() inside a method with `once: 'tick'`.");
 }

@@ -1,5 +1,5 @@
 import type { EndedRun } from './mark.js';
-import type { FoundMark } from './mark.register.js';
+import type { JobRecordSnapshot } from './mark.register.js';
 
 /** When a job ran, and when it is due. Every process that uses the store can ask. */
 export interface JobStatus {
@@ -22,7 +22,7 @@ export interface JobRun {
   readonly outcome: EndedRun['outcome'];
 }
 
-export function statusOf({ mark: { last, run, next }, now }: FoundMark): JobStatus {
+export function toJobStatus({ record: { last, run, next }, now }: JobRecordSnapshot): JobStatus {
   const begun = ({ tick, since }: { readonly tick?: number; readonly since: number }) => ({
     tick: tick === undefined ? undefined : new Date(tick),
     startedAt: new Date(since),

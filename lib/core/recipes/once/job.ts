@@ -1,15 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import type { LockerContext } from '../../lease/context.js';
-import { detached, findOwnLease, runHolding } from '../../lease/current-lease.js';
+import { detached, findJoinableLease, runWithLeases } from '../../lease/current-lease.js';
 import { LockLostError, LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import type { HeldLease } from '../../lease/held-lease.js';
-import { type Candidacy, LongWait } from '../long-wait.js';
+import { type Candidacy, RetryLoop } from '../long-wait.js';
 import { setTick } from './current-tick.js';
-import type { Mark, RunNote } from './mark.js';
-import { type FoundMark, MarkRegister } from './mark.register.js';
+import type { JobRecord, StartedRun } from './mark.js';
+import { type JobRecordSnapshot, JobRecordRepository } from './mark.register.js';
 import type { Schedule } from './schedule.js';
-import { tellLeftOut } from './left-out.js';
-import { type JobWork, Wishes } from './wishes.js';
+import { reportUnrunTicks } from './left-out.js';
+import { type JobWork, PendingTicks } from './wishes.js';
 import { warn } from '../../util/warn.js';
 
 /** Timers may ring a little early. */
@@ -19,7 +19,7 @@ const MOST_AHEAD_MS = 5_000;
 /** So many processes may die of a job before it is given up: it must not take all of them along. */
 const MOST_ATTEMPTS = 3;
 
-type TickRun = RunNote & { readonly tick: number };
+type TickRun = StartedRun & { readonly tick: number };
 
 /**
  * A job that is done once for each tick of its schedule, by whichever process. Every process has one, which stays until the tick is
@@ -27,9 +27,9 @@ type TickRun = RunNote & { readonly tick: number };
  */
 export class Job {
   readonly #stop = new AbortController();
-  readonly #wait: LongWait;
-  readonly #register: MarkRegister;
-  readonly #wishes = new Wishes();
+  readonly #wait: RetryLoop;
+  readonly #register: JobRecordRepository;
+  readonly #wishes = new PendingTicks();
   #isAttending = false;
   /** The tick of the last ring. */
   #rungFor = Infinity;
@@ -45,8 +45,8 @@ export class Job {
     private readonly schedule: Schedule,
     private readonly candidacy: Candidacy,
   ) {
-    this.#wait = new LongWait(context, label, this.#stop.signal);
-    this.#register = new MarkRegister(context, key);
+    this.#wait = new RetryLoop(context, label, this.#stop.signal);
+    this.#register = new JobRecordRepository(context, key);
   }
 
   /**
@@ -57,7 +57,7 @@ export class Job {
    *   lost; LockUsageError inside of the work itself
    */
   async ring(work: JobWork): Promise<void> {
-    if (findOwnLease(this.locker, this.key)) {
+    if (findJoinableLease(this.locker, this.key)) {
       const message = 'This work holds its own key already, and would wait for itself. Call the job outside of it.';
       throw new LockUsageError(message, { key: this.key, backend: this.context.backend.name });
     }
@@ -78,9 +78,9 @@ export class Job {
    * @throws as {@link ring} does; LockOptionsError when the store cannot keep marks
    */
   async catchUp(withinMs: number, work: JobWork): Promise<void> {
-    const found = await this.#wait.until(() => this.#lookAtStart());
+    const found = await this.#wait.retry(() => this.#lookAtStart());
     if (!found) return;
-    const { mark, now } = found;
+    const { record: mark, now } = found;
     const wishes = this.#passedOver(now).map((tick) => this.#wish(tick, work));
     const tick = this.schedule.lastDue(now);
     const isOpen = tick !== undefined && tick > (mark.settled ?? -Infinity);
@@ -106,15 +106,15 @@ export class Job {
   stop(): void {
     const error = new LockShutdownError({ key: this.key, backend: this.context.backend.name });
     this.#stop.abort(error);
-    this.#running?.askToEnd(error);
+    this.#running?.requestStop(error);
   }
 
-  async #lookAtStart(): Promise<FoundMark> {
-    const found = await this.#register.look();
+  async #lookAtStart(): Promise<JobRecordSnapshot> {
+    const found = await this.#register.read();
     if (found.text !== undefined) return found;
-    await this.#register.put(undefined, { settled: found.now, ...this.#nextAfter(found.now) });
+    await this.#register.replace(undefined, { settled: found.now, ...this.#nextAfter(found.now) });
     // Another process may have been quicker, and have begun a run.
-    return await this.#register.look();
+    return await this.#register.read();
   }
 
   #wish(tick: number, work: JobWork): Promise<void> {
@@ -128,11 +128,15 @@ export class Job {
   async #attend(): Promise<void> {
     this.#isAttending = true;
     try {
-      for (let tick = this.#wishes.first; tick !== undefined && !this.#stop.signal.aborted; tick = this.#wishes.first) {
+      for (
+        let tick = this.#wishes.oldest;
+        tick !== undefined && !this.#stop.signal.aborted;
+        tick = this.#wishes.oldest
+      ) {
         await this.#settle(tick);
       }
     } catch (error) {
-      if (!this.#stop.signal.aborted) this.#wishes.reject(error);
+      if (!this.#stop.signal.aborted) this.#wishes.rejectAll(error);
     } finally {
       // The end of the application is no error.
       this.#wishes.settle(Infinity);
@@ -142,13 +146,13 @@ export class Job {
 
   /** One step towards it. */
   async #settle(tick: number): Promise<void> {
-    const found = await this.#wait.until(() => this.#register.look());
+    const found = await this.#wait.retry(() => this.#register.read());
     if (!found) return;
     const aheadMs = tick - found.now;
-    const { settled = -Infinity } = found.mark;
+    const { settled = -Infinity } = found.record;
     if (tick <= settled) {
       // After a long run there are many.
-      for (const known of this.#wishes.until(settled)) this.#tell('skipped', known);
+      for (const known of this.#wishes.upTo(settled)) this.#tell('skipped', known);
       this.#wishes.settle(settled);
     } else if (aheadMs > MOST_AHEAD_MS) {
       this.#tell('early', tick);
@@ -157,7 +161,7 @@ export class Job {
     } else if (aheadMs > 0) {
       await this.#wait.pause(aheadMs);
     } else {
-      const lease = await this.#wait.forLease(this.candidacy);
+      const lease = await this.#wait.acquire(this.candidacy);
       if (lease) await this.#hold(lease);
     }
   }
@@ -165,10 +169,10 @@ export class Job {
   /** It has the key: what it came for may be settled meanwhile, or a newer tick of its timers may be due. */
   async #hold(lease: HeldLease): Promise<void> {
     try {
-      const found = await this.#wait.until(() => this.#register.look());
+      const found = await this.#wait.retry(() => this.#register.read());
       const due = found && this.#wishes.newestDue(found.now);
-      if (due && due.tick > (found.mark.settled ?? -Infinity)) {
-        const { run: before } = found.mark;
+      if (due && due.tick > (found.record.settled ?? -Infinity)) {
+        const { run: before } = found.record;
         const attempt = (before?.attempt ?? 0) + 1;
         if (!before || attempt <= MOST_ATTEMPTS) {
           const run = { id: randomUUID(), tick: due.tick, since: found.now, attempt };
@@ -178,49 +182,49 @@ export class Job {
         // Not the tick that is due now, if that is a newer one: it begins anew.
         await this.#giveUp(found, { ...before, tick: before.tick ?? due.tick });
       }
-      await lease.returnUnused();
+      await lease.releaseUnused();
     } catch (error) {
-      await lease.returnUnused();
+      await lease.releaseUnused();
       throw error;
     }
   }
 
-  async #run(lease: HeldLease, found: FoundMark, run: TickRun, work: JobWork): Promise<void> {
+  async #run(lease: HeldLease, found: JobRecordSnapshot, run: TickRun, work: JobWork): Promise<void> {
     const { tick, since } = run;
-    const { mark } = found;
+    const { record: mark } = found;
     const next = this.#nextAfter(tick);
-    const begun = await this.#wait.until(() => this.#register.put(found.text, { ...mark, run, ...next }));
+    const begun = await this.#wait.retry(() => this.#register.replace(found.text, { ...mark, run, ...next }));
     if (begun === undefined) {
-      await lease.returnUnused();
+      await lease.releaseUnused();
       return;
     }
     // Cut short, perhaps. That is no attempt which its process has died of.
-    const undone: Mark = { ...mark, run: { ...run, attempt: run.attempt - 1 }, ...next };
+    const undone: JobRecord = { ...mark, run: { ...run, attempt: run.attempt - 1 }, ...next };
     // Told to stop while nobody ran who could have heard it; or the store was silent until the lease was over.
     if (this.#isStopped() || !lease.isSafe) {
-      await this.#register.putAtLast(begun, undone, this.label);
-      await lease.returnUnused();
+      await this.#register.replaceWithRetry(begun, undone, this.label);
+      await lease.releaseUnused();
       return;
     }
     if (mark.run) this.#tell('takenOver', tick);
-    tellLeftOut(mark, tick, this.schedule, (what, newest, count) => this.#tell(what, newest, count));
+    reportUnrunTicks(mark, tick, this.schedule, (what, newest, count) => this.#tell(what, newest, count));
     const began = this.context.clock.mono();
     const failure = await this.#work(lease, tick, work);
     // Whoever has lost the lock could not end: the next one does it, perhaps this process again.
-    if (failure && lease.findLoss()) {
-      this.context.telemetry.trouble(this.label, failure.error);
+    if (failure && lease.detectLoss()) {
+      this.context.telemetry.backgroundError(this.label, failure.error);
       return;
     }
     const ended = since + Math.round(this.context.clock.mono() - began);
     const outcome = failure ? 'failed' : 'done';
-    const done: Mark = { settled: tick, last: { tick, since, ended, outcome }, ...next };
+    const done: JobRecord = { settled: tick, last: { tick, since, ended, outcome }, ...next };
     // A job that never asked for its signal was not told of the shutdown: if it has returned, it has done all.
     const isCutShort = this.#isStopped() && (failure !== undefined || lease.isSignalUsed);
-    const counts = await this.#register.putAtLast(begun, isCutShort ? undone : done, this.label);
-    const reason = lease.findLoss() ?? 'taken';
+    const counts = await this.#register.replaceWithRetry(begun, isCutShort ? undone : done, this.label);
+    const reason = lease.detectLoss() ?? 'taken';
     if (isCutShort) {
       // The next process is to do it at once, whatever `minHold` says.
-      await lease.returnUnused();
+      await lease.releaseUnused();
       return;
     }
     await lease[Symbol.asyncDispose]();
@@ -234,7 +238,7 @@ export class Job {
     this.#running = lease;
     setTick(lease, tick);
     try {
-      await runHolding(this.locker, [lease], () => work(lease));
+      await runWithLeases(this.locker, [lease], () => work(lease));
       return undefined;
     } catch (error) {
       return { error };
@@ -243,10 +247,10 @@ export class Job {
     }
   }
 
-  async #giveUp({ text, now }: FoundMark, { tick, since }: TickRun): Promise<void> {
+  async #giveUp({ text, now }: JobRecordSnapshot, { tick, since }: TickRun): Promise<void> {
     const last = { tick, since, ended: now, outcome: 'givenUp' as const };
-    const given: Mark = { settled: tick, last, ...this.#nextAfter(tick) };
-    if ((await this.#wait.until(() => this.#register.put(text, given))) === undefined) return;
+    const given: JobRecord = { settled: tick, last, ...this.#nextAfter(tick) };
+    if ((await this.#wait.retry(() => this.#register.replace(text, given))) === undefined) return;
     const what = `was given up: ${String(MOST_ATTEMPTS)} processes have died, or lost the lock, while they ran it.`;
     this.#tell('failed', tick, 1, new Error(`The job ${what}`));
     this.#warn(what);
@@ -257,7 +261,7 @@ export class Job {
     return this.#stop.signal.aborted;
   }
 
-  #nextAfter(tick: number): Pick<Mark, 'next'> {
+  #nextAfter(tick: number): Pick<JobRecord, 'next'> {
     const next = this.schedule.nextDue(tick);
     return next === undefined ? {} : { next };
   }

@@ -1,4 +1,4 @@
-import type { Mark } from './mark.js';
+import type { JobRecord } from './mark.js';
 import type { Schedule } from './schedule.js';
 
 /** No more are counted: a schedule of seconds that was dead for a day has left out 86,400. */
@@ -10,7 +10,12 @@ type Tell = (what: 'merged' | 'missed', newest: number, count: number) => void;
  * Tells of the ticks between the last one that is settled and the one that is run now. They were merged into this one if they came
  * due while a run was under way; otherwise nobody was there, and they were missed.
  */
-export function tellLeftOut({ settled, run, last }: Mark, tick: number, schedule: Schedule, tell: Tell): void {
+export function reportUnrunTicks(
+  { settled, run, last }: JobRecord,
+  tick: number,
+  schedule: Schedule,
+  tell: Tell,
+): void {
   if (settled === undefined) return;
   const merged: number[] = [];
   const missed: number[] = [];

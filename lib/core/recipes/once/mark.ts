@@ -4,7 +4,7 @@ import { LockBackendError } from '../../contract/errors.js';
 export type RunOutcome = 'done' | 'failed' | 'givenUp';
 
 /** A run that has begun. All times are ms since 1970 by the store's clock. */
-export interface RunNote {
+export interface StartedRun {
   /** Of this attempt. */
   readonly id: string;
   /** When it was due; a run without a schedule has none. */
@@ -22,11 +22,11 @@ export interface EndedRun {
 }
 
 /** What the store keeps about the runs of one key. */
-export interface Mark {
+export interface JobRecord {
   /** Everything that was due until then is settled. Without a schedule: when the work was done. */
   readonly settled?: number;
   /** Under way; or its process has died, or was shut down. */
-  readonly run?: RunNote;
+  readonly run?: StartedRun;
   readonly last?: EndedRun;
   /** The next instant of the schedule. */
   readonly next?: number;
@@ -35,7 +35,7 @@ export interface Mark {
 const TIMES = new Set(['settled', 'tick', 'since', 'ended', 'next']);
 
 /** As text, which people can read too. */
-export function writeMark(mark: Mark): string {
+export function serializeJobRecord(mark: JobRecord): string {
   return JSON.stringify(mark, (name, value: unknown) =>
     TIMES.has(name) && typeof value === 'number' ? new Date(value).toISOString() : value,
   );
@@ -46,7 +46,7 @@ export function writeMark(mark: Mark): string {
  *
  * @throws LockBackendError for a text that no version has written
  */
-export function readMark(key: string, text: string | undefined): Mark {
+export function parseJobRecord(key: string, text: string | undefined): JobRecord {
   if (text === undefined) return {};
   try {
     const mark: unknown = JSON.parse(text, (name, value: unknown) => (TIMES.has(name) ? timeOf(value) : value));
@@ -64,7 +64,7 @@ function timeOf(value: unknown): number {
   return ms;
 }
 
-function isMark(value: unknown): value is Mark {
+function isMark(value: unknown): value is JobRecord {
   if (!isRecord(value)) return false;
   const { run, last } = value;
   const isRun = run === undefined || (isRecord(run) && typeof run['id'] === 'string' && isCount(run['attempt']));

@@ -1,18 +1,18 @@
 import { randomUUID } from 'node:crypto';
 import type { LockerContext } from '../../lease/context.js';
-import { runHolding } from '../../lease/current-lease.js';
+import { runWithLeases } from '../../lease/current-lease.js';
 import { LockLostError, LockUsageError } from '../../contract/errors.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import type { Lease } from '../../lease/lease.js';
-import type { Mark } from './mark.js';
-import { type FoundMark, MarkRegister } from './mark.register.js';
+import type { JobRecord } from './mark.js';
+import { type JobRecordSnapshot, JobRecordRepository } from './mark.register.js';
 
 /** A mark of work that was not done is of no use for longer. */
 const UNDONE_MS = 30 * 24 * 60 * 60 * 1000;
 
 /** Work without a schedule, which is done once, by whichever process. */
 export class Once {
-  readonly #register: MarkRegister;
+  readonly #register: JobRecordRepository;
 
   constructor(
     private readonly context: LockerContext,
@@ -23,7 +23,7 @@ export class Once {
     private readonly keepMs: number | undefined,
     private readonly take: () => Promise<HeldLease>,
   ) {
-    this.#register = new MarkRegister(context, key);
+    this.#register = new JobRecordRepository(context, key);
   }
 
   /** @returns what `work` returns; `undefined` when it had been done already */
@@ -37,9 +37,9 @@ export class Once {
   }
 
   /** @throws LockUsageError when the mark is that of a job: it would say that this work is done, too */
-  async #look(): Promise<FoundMark> {
-    const found = await this.#register.look();
-    const { next, run, last } = found.mark;
+  async #look(): Promise<JobRecordSnapshot> {
+    const found = await this.#register.read();
+    const { next, run, last } = found.record;
     if ((next ?? run?.tick ?? last?.tick) === undefined) return found;
     const message = "A job with `once: 'tick'` has this key. Give `locks.once()` a key of its own.";
     throw new LockUsageError(message, { key: this.#register.key, backend: this.context.backend.name });
@@ -49,17 +49,17 @@ export class Once {
   async #begin(lease: HeldLease): Promise<{ readonly text: string; readonly since: number } | undefined> {
     try {
       const found = await this.#look();
-      const { mark, now: since } = found;
+      const { record: mark, now: since } = found;
       if (!isDone(found)) {
         const run = { id: randomUUID(), since, attempt: (mark.run?.attempt ?? 0) + 1 };
-        const text = await this.#register.put(found.text, { ...mark, run }, UNDONE_MS);
+        const text = await this.#register.replace(found.text, { ...mark, run }, UNDONE_MS);
         // The store may have been silent until the lease was over.
         if (text !== undefined && lease.isSafe) return { text, since };
       }
-      await lease.returnUnused();
+      await lease.releaseUnused();
       return undefined;
     } catch (error) {
-      await lease.returnUnused();
+      await lease.releaseUnused();
       throw error;
     }
   }
@@ -71,18 +71,18 @@ export class Once {
   ): Promise<T> {
     const began = this.context.clock.mono();
     try {
-      const result = await runHolding(this.locker, [lease], () => work(lease));
+      const result = await runWithLeases(this.locker, [lease], () => work(lease));
       const ended = since + Math.round(this.context.clock.mono() - began);
-      const done: Mark = { settled: ended, last: { since, ended, outcome: 'done' } };
-      if (await this.#register.putAtLast(text, done, this.label, this.keepMs)) return result;
+      const done: JobRecord = { settled: ended, last: { since, ended, outcome: 'done' } };
+      if (await this.#register.replaceWithRetry(text, done, this.label, this.keepMs)) return result;
       const { key } = this.#register;
-      throw new LockLostError(lease.findLoss() ?? 'taken', { key, backend: lease.backend, completed: true, result });
+      throw new LockLostError(lease.detectLoss() ?? 'taken', { key, backend: lease.backend, completed: true, result });
     } finally {
       await lease[Symbol.asyncDispose]();
     }
   }
 }
 
-function isDone({ mark }: FoundMark): boolean {
+function isDone({ record: mark }: JobRecordSnapshot): boolean {
   return mark.settled !== undefined;
 }

@@ -13,7 +13,7 @@ export interface TickFence {
 }
 
 /** @param tick in ms since 1970 */
-export function fencesOfTick(storeKey: string, tick: number): readonly [TickFence, TickFence] {
+export function createTickFences(storeKey: string, tick: number): readonly [TickFence, TickFence] {
   const fence = { storeKey: nameOf(storeKey) + TICKS, backend: 'tick' };
   const token = 2n * BigInt(tick);
   return [

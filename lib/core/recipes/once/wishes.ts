@@ -12,11 +12,11 @@ interface Wish {
 }
 
 /** The ticks of one job that this process waits for, in their order. */
-export class Wishes {
+export class PendingTicks {
   #all: Wish[] = [];
 
   /** The tick that is due first. */
-  get first(): number | undefined {
+  get oldest(): number | undefined {
     return this.#all[0]?.tick;
   }
 
@@ -26,18 +26,18 @@ export class Wishes {
     if (same) return same.settled;
     // As `Promise.withResolvers`, which Node has from version 22 on.
     let resolve!: Wish['resolve'];
-    let reject!: Wish['reject'];
+    let rejectAll!: Wish['reject'];
     const settled = new Promise<void>((done, failed) => {
       resolve = done;
-      reject = failed;
+      rejectAll = failed;
     });
-    this.#all.push({ tick, work, settled, resolve, reject });
+    this.#all.push({ tick, work, settled, resolve, reject: rejectAll });
     this.#all.sort((a, b) => a.tick - b.tick);
     return settled;
   }
 
   /** The ticks that are not later than `at`. */
-  until(at: number): number[] {
+  upTo(at: number): number[] {
     return this.#all.filter(({ tick }) => tick <= at).map(({ tick }) => tick);
   }
 
@@ -54,7 +54,7 @@ export class Wishes {
     for (const { resolve } of over) resolve();
   }
 
-  reject(error: unknown): void {
+  rejectAll(error: unknown): void {
     for (const wish of this.#all.splice(0)) wish.reject(error);
   }
 }

@@ -1,8 +1,8 @@
 import type { LockerContext } from '../../lease/context.js';
-import type { CacheLink } from './cache.link.js';
+import type { CacheWatchdog } from './cache.link.js';
 import type { RefreshCache } from './refresh.cache.js';
 import type { RefreshRequest } from './refresh.options.js';
-import { readDate, type ValueDate, writeDate } from './value.date.js';
+import { parseMetadata, type CacheMetadata, serializeMetadata } from './value.date.js';
 
 /** Behind the key of a value: where its date is. */
 const DATE = '#date';
@@ -13,15 +13,15 @@ const LONGEST_LOAD_MS = 60 * 60 * 1000;
 /** A date outlives its value: who comes late to a value that is kept only for a moment sees why it is gone. */
 const AFTERLIFE_MS = 60 * 1000;
 
-export interface Found {
+export interface CacheSnapshot {
   /** `outdated`: older than its caller allows; `unknown`: the cache has failed. */
   readonly state: 'fresh' | 'stale' | 'outdated' | 'missing' | 'unknown';
   readonly value: unknown;
-  readonly date: ValueDate;
+  readonly metadata: CacheMetadata;
 }
 
 /** Whether it can be returned to everybody. */
-export function isOfUse({ state }: Found): boolean {
+export function isUsable({ state }: CacheSnapshot): boolean {
   return state === 'fresh' || state === 'stale';
 }
 
@@ -32,48 +32,48 @@ export class CacheEntry {
     /** Who writes. */
     private readonly by: string,
     private readonly cache: RefreshCache,
-    private readonly link: CacheLink,
+    private readonly link: CacheWatchdog,
     private readonly key: string,
     private readonly request: RefreshRequest,
   ) {}
 
-  async read(): Promise<Found> {
+  async read(): Promise<CacheSnapshot> {
     const both = await this.#try(
       async () => await Promise.all([this.cache.get(this.key), this.cache.get(this.key + DATE)]),
     );
-    if (!both) return { state: 'unknown', value: undefined, date: {} };
+    if (!both) return { state: 'unknown', value: undefined, metadata: {} };
     const [value, text] = both;
-    const date = readDate(text);
+    const date = parseMetadata(text);
     const hasValue = value !== undefined && (value !== null || date.isNull === true);
-    return { state: hasValue ? this.#ageOf(date) : 'missing', value, date };
+    return { state: hasValue ? this.#ageOf(date) : 'missing', value, metadata: date };
   }
 
   /** Whether the date says why there is no value: it is being loaded, or its time was over. */
-  explains({ date }: Found): boolean {
+  isMissExpected({ metadata: date }: CacheSnapshot): boolean {
     return date.isLoading === true || (date.at !== undefined && this.#ageOf(date) === 'outdated');
   }
 
   /** Tells the others that a load has begun, and leaves the date of the present value as it is. */
-  async begin({ date }: Found): Promise<void> {
-    await this.#date({ ...date, isLoading: true }, this.request.keepMs + LONGEST_LOAD_MS);
+  async markLoading({ metadata: date }: CacheSnapshot): Promise<void> {
+    await this.#date({ ...date, isLoading: true }, this.request.ttlMs + LONGEST_LOAD_MS);
   }
 
   /** @returns `false`: the cache has refused it */
-  async put(value: unknown, before: Found): Promise<boolean> {
-    const { keepMs } = this.request;
+  async write(value: unknown, before: CacheSnapshot): Promise<boolean> {
+    const { ttlMs: keepMs } = this.request;
     const isKept = await this.#try(async () => {
       await this.cache.set(this.key, value, keepMs);
       return true;
     });
     // The date last: a value must not look newer than it is.
     const isNew = { at: this.context.clock.wall(), isNull: value === null };
-    const asBefore = before.state === 'missing' ? {} : before.date;
+    const asBefore = before.state === 'missing' ? {} : before.metadata;
     await this.#date({ ...(isKept ? isNew : asBefore), isLoading: false }, keepMs + AFTERLIFE_MS);
     return isKept ?? false;
   }
 
-  #ageOf({ at }: ValueDate): 'fresh' | 'stale' | 'outdated' {
-    const { freshMs, keepMs } = this.request;
+  #ageOf({ at }: CacheMetadata): 'fresh' | 'stale' | 'outdated' {
+    const { freshMs, ttlMs: keepMs } = this.request;
     // Other code has put it there, and nobody knows when.
     if (at === undefined) return keepMs > freshMs ? 'stale' : 'outdated';
     const ageMs = this.context.clock.wall() - at;
@@ -81,9 +81,9 @@ export class CacheEntry {
     return ageMs < keepMs ? 'stale' : 'outdated';
   }
 
-  async #date(date: ValueDate, ttlMs: number): Promise<void> {
+  async #date(date: CacheMetadata, ttlMs: number): Promise<void> {
     await this.#try(async () => {
-      await this.cache.set(this.key + DATE, writeDate({ ...date, by: this.by }), ttlMs);
+      await this.cache.set(this.key + DATE, serializeMetadata({ ...date, by: this.by }), ttlMs);
     });
   }
 
@@ -92,7 +92,7 @@ export class CacheEntry {
     try {
       return await this.link.call(call);
     } catch (error) {
-      this.context.telemetry.trouble(this.request.settings.label, error);
+      this.context.telemetry.backgroundError(this.request.settings.label, error);
       return undefined;
     }
   }

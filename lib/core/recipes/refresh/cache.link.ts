@@ -1,4 +1,4 @@
-import type { AlarmClock } from '../../util/alarm-clock.js';
+import type { TimerQueue } from '../../util/alarm-clock.js';
 import type { ClockTimer } from '../../util/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../contract/deadline.js';
 
@@ -9,13 +9,13 @@ const LONGEST_CALL_MS = 30_000;
  * The way to one cache. It fails when nothing has been answered for 2 s. A bound on each call would do harm: when thousands ask at once
  * they wait for longer, and nobody may take that for a cache that is away.
  */
-export class CacheLink {
+export class CacheWatchdog {
   /** How calls that are under way can be ended, and when they began; the oldest one first. */
   readonly #calls = new Map<(error: Error) => void, number>();
   #heardAt = 0;
   #alarm: ClockTimer | undefined;
 
-  constructor(private readonly clock: AlarmClock) {}
+  constructor(private readonly clock: TimerQueue) {}
 
   call<T>(work: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -35,7 +35,7 @@ export class CacheLink {
   }
 
   #watch(at: number): ClockTimer {
-    return this.clock.at(at, () => this.#look(), { afterReading: true });
+    return this.clock.at(at, () => this.#look(), { afterIo: true });
   }
 
   #look(): void {

@@ -6,7 +6,7 @@ import { LockAbortedError } from '../../contract/errors.js';
  *
  * @throws LockAbortedError
  */
-export function orAborted<T>(
+export function raceWithSignal<T>(
   begin: () => Promise<T>,
   signal: AbortSignal | undefined,
   where: { readonly key: string; readonly backend: string },

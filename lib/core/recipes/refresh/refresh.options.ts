@@ -1,4 +1,4 @@
-import { checkKnown } from '../../contract/check-known.js';
+import { assertKnownOptions } from '../../contract/check-known.js';
 import { type Duration, parseDuration } from '../../contract/duration.js';
 import { LockOptionsError, LockUsageError } from '../../contract/errors.js';
 import type { CallOptions, Settings } from '../../contract/options.js';
@@ -20,7 +20,7 @@ export interface RefreshOptions extends Pick<CallOptions, 'lease' | 'namespace' 
 export interface RefreshRequest {
   readonly freshMs: number;
   /** For how long a value is of use: fresh, and then stale. */
-  readonly keepMs: number;
+  readonly ttlMs: number;
   /** Of the caller alone: others wait for the same load. */
   readonly signal: AbortSignal | undefined;
   /** Of the lock. */
@@ -29,13 +29,13 @@ export interface RefreshRequest {
 
 /** @throws LockOptionsError naming the option that is missing, unknown or out of bounds */
 export function prepareRefresh(options: RefreshOptions, defaults: Settings): RefreshRequest {
-  checkKnown(options, ['fresh', 'stale', 'wait', 'lease', 'namespace', 'label', 'signal']);
+  assertKnownOptions(options, ['fresh', 'stale', 'wait', 'lease', 'namespace', 'label', 'signal']);
   const { fresh, stale = 0, ...ofLock } = options;
   const freshMs = parseDuration('fresh', fresh, { min: 1 });
   const { signal, ...settings } = prepare(ofLock, defaults);
   return {
     freshMs,
-    keepMs: Math.ceil(freshMs + parseDuration('stale', stale)),
+    ttlMs: Math.ceil(freshMs + parseDuration('stale', stale)),
     signal,
     // Whoever waits for the value is to have it as soon as it is there.
     settings: { ...settings, ...NO_HOLD_LIMITS, signal: undefined },
@@ -43,7 +43,7 @@ export function prepareRefresh(options: RefreshOptions, defaults: Settings): Ref
 }
 
 /** Given without types too. */
-export function checkRefresh(cache: unknown, load: unknown): void {
+export function assertRefreshArguments(cache: unknown, load: unknown): void {
   const given = Object(cache) as Partial<RefreshCache>;
   if (typeof given.get !== 'function' || typeof given.set !== 'function')
     throw new LockOptionsError('cache', 'must have the methods get(key) and set(key, value, ttlMs).');

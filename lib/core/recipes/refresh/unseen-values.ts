@@ -4,7 +4,7 @@ import { warn } from '../../util/warn.js';
 const MOST_KEYS = 1_000;
 
 /** Values that other processes load, and that this process does not find in its cache: it does not wait for them again. */
-export class UnseenValues {
+export class UnsharedKeys {
   readonly #keys = new Set<string>();
   #isWarned = false;
 
@@ -13,11 +13,11 @@ export class UnseenValues {
   }
 
   /** A value that another process has loaded has been found after all. */
-  found(key: string): void {
+  delete(key: string): void {
     this.#keys.delete(key);
   }
 
-  missed(key: string): void {
+  add(key: string): void {
     if (this.#keys.size >= MOST_KEYS) this.#keys.clear();
     this.#keys.add(key);
     if (this.#isWarned) return;

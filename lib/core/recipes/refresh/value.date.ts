@@ -1,5 +1,5 @@
 /** What is known of a value, under a key beside its own: other code reads the value as it is. */
-export interface ValueDate {
+export interface CacheMetadata {
   /** When the value was loaded, in ms since 1970. */
   readonly at?: number | undefined;
   /** The Locker that has written this. */
@@ -11,13 +11,13 @@ export interface ValueDate {
 }
 
 /** As text, which every cache keeps, and people can read too. */
-export function writeDate({ at, by, isLoading, isNull }: ValueDate): string {
+export function serializeMetadata({ at, by, isLoading, isNull }: CacheMetadata): string {
   const time = at === undefined ? undefined : new Date(at).toISOString();
   return JSON.stringify({ at: time, by, isLoading: isLoading || undefined, isNull: isNull || undefined });
 }
 
 /** What nobody of us has written says nothing. */
-export function readDate(text: unknown): ValueDate {
+export function parseMetadata(text: unknown): CacheMetadata {
   if (typeof text !== 'string') return {};
   try {
     const date: unknown = JSON.parse(text);

@@ -1,4 +1,4 @@
-import { nameOf } from '../../../../lib/backends/sql/mysql/owner-column.js';
+import { toShortName } from '../../../../lib/backends/sql/mysql/owner-column.js';
 import { MIN_HANDOFFS } from './handoffs.js';
 import { atStore, broken, granted, late, lost, over, type Script, verdict } from './script.fixture.js';
 
@@ -46,7 +46,7 @@ describe('a queue run', () => {
 
   it.each([
     ['the owner', String],
-    ['a hash of the owner', nameOf],
+    ['a hash of the owner', toShortName],
   ])('counts handoffs if the queue stores %s', (_, entryOf) => {
     const { violations, figures } = verdict(grants(['A', 'B'], entryOf), { usesQueue: true });
     expect([violations, figures.handoffs]).toEqual([[], MIN_HANDOFFS]);

@@ -1,4 +1,4 @@
-import { nameOf } from '../../../../lib/backends/sql/mysql/owner-column.js';
+import { toShortName } from '../../../../lib/backends/sql/mysql/owner-column.js';
 
 /** The entries that were seen in a server's queues. Redis and PostgreSQL store the owner, and MariaDB a hash of it. */
 export class QueueEntries {
@@ -16,6 +16,6 @@ export class QueueEntries {
   }
 
   has(owner: string): boolean {
-    return this.size > 0 && (this.#entries.has(owner) || this.#entries.has(nameOf(owner)));
+    return this.size > 0 && (this.#entries.has(owner) || this.#entries.has(toShortName(owner)));
   }
 }

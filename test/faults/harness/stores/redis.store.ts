@@ -1,4 +1,4 @@
-import { LONGEST_ALIVE_MS } from '../../../../lib/backends/redis/lua/lock.script.js';
+import { MAX_WAITER_TTL_MS } from '../../../../lib/backends/redis/lua/lock.script.js';
 import { RedisStage } from '../../../support/stages/redis.stage.js';
 import { type Definition, defineStore } from './store-kind.js';
 
@@ -11,7 +11,7 @@ export const redisDefinition: Definition<RedisStage> = {
   server: ({ server }) => server,
   residue: (stage) => stage.leftovers(),
   queue: {
-    provisionalMs: LONGEST_ALIVE_MS,
+    provisionalMs: MAX_WAITER_TTL_MS,
     entries: async ({ admin }, keys) => {
       const queues = await Promise.all(keys.map((key) => admin.zrange(`nestjs-locked:queue{lock:${key}}`, 0, -1)));
       // The entry of a shared request is the owner followed by ~ and the number of permits.

@@ -1,4 +1,4 @@
-import { GRANT_MS, NEXT } from '../../../../lib/backends/sql/table/lock-row.js';
+import { PROVISIONAL_GRANT_MS, ENTRY_END } from '../../../../lib/backends/sql/table/lock-row.js';
 import { type Engine, createLockTables, SqlStage } from '../../../support/stages/sql.stage.js';
 import { LOCKER } from '../../../support/servers/sql-accounts.js';
 import { type Definition, defineStore } from './store-kind.js';
@@ -66,13 +66,13 @@ function definitionOf(engine: Engine): Definition<SqlStage> {
       return rows.map(({ name }) => String(name));
     },
     queue: {
-      provisionalMs: GRANT_MS,
+      provisionalMs: PROVISIONAL_GRANT_MS,
       entries: async (stage, keys) => {
         const rows = await stage.sql('SELECT name, owner FROM nestjs_locked');
         // The column lists the holder and then the waiters, each followed by a separator.
         return rows
           .filter(({ name }) => keys.includes(String(name)))
-          .flatMap(({ owner }) => String(owner).split(NEXT).slice(1, -1));
+          .flatMap(({ owner }) => String(owner).split(ENTRY_END).slice(1, -1));
       },
     },
     prepare: ({ server }) => createLockTables(server),

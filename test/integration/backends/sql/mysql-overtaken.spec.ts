@@ -1,12 +1,12 @@
 import { isGrant } from '../../../../lib/backends/sql/table/lock-table.js';
 import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statements.js';
-import { nameOf } from '../../../../lib/backends/sql/mysql/owner-column.js';
+import { toShortName } from '../../../../lib/backends/sql/mysql/owner-column.js';
 import { SqlStage } from '../../../support/stages/sql.stage.js';
 
 const LEASE_MS = 10_000;
 const HOUR_MS = 3_600_000;
 const OWNER = 'owner';
-const NAME = nameOf(OWNER);
+const NAME = toShortName(OWNER);
 const PARAMS = { key: 'k', name: NAME, entry: `${NAME}|`, turns: 1, leaseMs: LEASE_MS, maxLength: 0 };
 
 /** A statement's clock stands still from its beginning, however long it waits for the table while later ones pass. */

@@ -8,7 +8,7 @@ import { withSql } from '../../../support/clients/with-sql.js';
 import { SqlStage } from '../../../support/stages/sql.stage.js';
 
 const LEASE_MS = 60_000;
-const WORD = { ms: LEASE_MS, enoughMs: LEASE_MS };
+const WORD = { ttlMs: LEASE_MS, refreshBelowMs: LEASE_MS };
 /** A token far ahead of the clock, and too large for a number. */
 const AHEAD = 9_100_000_000_000_001n;
 const STATEMENTS = Object.entries(postgresStatements('"nestjs_locked"', true));
@@ -102,11 +102,11 @@ describe('postgres: short statements for a key that nobody else wants', () => {
   });
 
   it.each([
-    ['in the queue', 'bob', { isPassedOn: true }],
+    ['in the queue', 'bob', { isHandedOff: true }],
     ['outside of the queue', undefined, { wanted: true }],
   ])('a release finds a waiter %s', async (_, waiter, result) => {
     await take();
-    await (waiter ? other.acquire('k', waiter, 10, LEASE_MS, true) : other.want('k', WORD));
+    await (waiter ? other.acquire('k', waiter, 10, LEASE_MS, true) : other.waitExclusive('k', WORD));
     expect(await free()).toMatchObject(result);
   });
 

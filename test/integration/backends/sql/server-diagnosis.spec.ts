@@ -15,14 +15,14 @@ describe.each([
   it.each(rivals)(
     'R20, F52: %s: somebody else was quicker, nothing was done, and the same again may succeed',
     (code) => {
-      const expected = { trouble: 'rival', outcome: 'not-applied' };
+      const expected = { kind: 'rival', outcome: 'not-applied' };
       expect(diagnose(errorOf(code))).toMatchObject(expected);
       expect(diagnose(new QueryFailedError('SELECT 1', [], errorOf(code)))).toMatchObject(expected);
     },
   );
 
   it('an error that nobody knows is no reason to try again, and is not repeated to others', () => {
-    const { trouble, message } = diagnose(errorOf('XX999'));
+    const { kind: trouble, message } = diagnose(errorOf('XX999'));
     expect(trouble).toBe('fault');
     expect(message).not.toContain('secret');
   });
@@ -30,7 +30,7 @@ describe.each([
 
 it('postgres: the words of a pooler count only where the code says nothing', () => {
   const missing = Object.assign(new Error('relation "circuitbreaker_locks" does not exist'), { code: '42P01' });
-  expect(diagnosePostgres(missing).trouble).toBe('unprepared');
+  expect(diagnosePostgres(missing).kind).toBe('unprepared');
 });
 
 /** As mysql2 tells what the server or TLS has said. */

@@ -111,16 +111,16 @@ describe.each(SERVERS)('%s: keys that wait for a connection share a statement', 
   it('a release does what it would do alone', async () => {
     await Promise.all([take('other', 'bob'), ...['over', 'queued', 'wanted', 'kept'].map((key) => take(key))]);
     await stage.sql(`UPDATE nestjs_locked SET expires_at = 1 WHERE name = 'over'`);
-    const word = { ms: LEASE_MS, enoughMs: LEASE_MS };
+    const word = { ttlMs: LEASE_MS, refreshBelowMs: LEASE_MS };
     const waiter = await stage.table();
     await waiter.acquire('queued', 'bob', 1, LEASE_MS, true);
-    await waiter.want('wanted', word);
+    await waiter.waitExclusive('wanted', word);
     await waiter.close();
     const calls = () => [free('other'), free('over'), free('queued'), free('wanted'), free('kept', 1, LEASE_MS)];
     expect(await behind(free, calls)).toMatchObject([
       undefined,
       undefined,
-      { isPassedOn: true },
+      { isHandedOff: true },
       { wanted: true },
       { wanted: false },
     ]);

@@ -26,7 +26,7 @@ describe.each(SQLITE_DRIVER_NAMES)('sqlite on %s: what an error means', (engine)
   it.each([undefined, null, 'text', new TypeError('The database connection is not open')])(
     '%s: not applied',
     (error) => {
-      expect(diagnoseSqlite(error)).toMatchObject({ trouble: 'fault', outcome: 'not-applied' });
+      expect(diagnoseSqlite(error)).toMatchObject({ kind: 'fault', outcome: 'not-applied' });
     },
   );
 });

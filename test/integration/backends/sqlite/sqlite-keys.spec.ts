@@ -1,4 +1,4 @@
-import { HOSTILE_KEYS } from '../../../../lib/testing/conformance/backend-suite.keys.js';
+import { EDGE_CASE_KEYS } from '../../../../lib/testing/conformance/backend-suite.keys.js';
 import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
 import { LockFile, granted, request } from '../../../support/stages/sqlite.lock-file.js';
 
@@ -6,8 +6,8 @@ const COUNT = 10_000;
 
 /** Every hostile key, and joined ones that begin, end or fold alike, until there are enough of them. */
 function hostileKeys(): string[] {
-  const short = HOSTILE_KEYS.filter((key) => Buffer.byteLength(key) < 200);
-  const keys = new Set(HOSTILE_KEYS);
+  const short = EDGE_CASE_KEYS.filter((key) => Buffer.byteLength(key) < 200);
+  const keys = new Set(EDGE_CASE_KEYS);
   for (const joint of ['', ':', ' ', '\u0301', '/']) {
     for (const head of short) {
       for (const tail of short) {

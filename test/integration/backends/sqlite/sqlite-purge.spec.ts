@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { Janitor } from '../../../../lib/backends/sql/janitor.js';
+import { PurgeScheduler } from '../../../../lib/backends/sql/janitor.js';
 import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
 import { LockFile, granted } from '../../../support/stages/sqlite.lock-file.js';
 
@@ -45,7 +45,7 @@ describe('janitor', () => {
   it('goes through the table, and again an hour later, until it is stopped', async () => {
     const asked: string[] = [];
     const rest: Record<string, string> = { '': 'a', a: 'b' };
-    const janitor = new Janitor((after) => {
+    const janitor = new PurgeScheduler((after) => {
       asked.push(after);
       return asked.length === 5 ? Promise.reject(new Error('trouble')) : Promise.resolve(rest[after]);
     });

@@ -1,14 +1,18 @@
 import { MessageChannel } from 'node:worker_threads';
-import { poll } from '../../../../lib/backends/redis/quorum/poll.js';
-import { block } from '../../../../lib/testing/conformance/backend-suite.scene.js';
+import { collectVotes } from '../../../../lib/backends/redis/quorum/poll.js';
+import { blockEventLoop } from '../../../../lib/testing/conformance/backend-suite.scene.js';
 
 describe('a poll of several servers', () => {
   it('counts an answer that came while this process stood still', async () => {
     const { port1: server, port2: client } = new MessageChannel();
     const answer = new Promise<string>((resolve) => client.once('message', resolve));
-    const polled = poll([answer], { judge: ([vote]) => vote, until: performance.now() + 5, silence: () => 'silent' });
+    const polled = collectVotes([answer], {
+      decide: ([vote]) => vote,
+      deadline: performance.now() + 5,
+      timeoutError: () => 'silent',
+    });
     server.postMessage('yes');
-    block(50);
+    blockEventLoop(50);
     expect((await polled).verdict).toEqual({ answer: 'yes' });
     client.close();
   });
@@ -16,10 +20,10 @@ describe('a poll of several servers', () => {
   it('counts silence as a failure', async () => {
     const silent = new Promise<string>(() => undefined);
     const rules = {
-      judge: ([vote]: readonly unknown[]) => vote,
-      until: performance.now() + 5,
-      silence: () => 'silent',
+      decide: ([vote]: readonly unknown[]) => vote,
+      deadline: performance.now() + 5,
+      timeoutError: () => 'silent',
     };
-    expect((await poll([silent], rules)).verdict).toEqual({ failure: 'silent' });
+    expect((await collectVotes([silent], rules)).verdict).toEqual({ failure: 'silent' });
   });
 });

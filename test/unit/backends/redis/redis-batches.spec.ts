@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { keyNames } from '../../../../lib/backends/redis/protocol/key-names.js';
+import { createKeyNames } from '../../../../lib/backends/redis/protocol/key-names.js';
 import { LockOperations } from '../../../../lib/backends/redis/protocol/lock.operations.js';
 import type { ScriptClient } from '../../../../lib/backends/redis/client/redis.client.js';
 
@@ -36,11 +36,11 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 describe('many operations at once on one Redis', () => {
   let server: SlowServer;
   let operations: LockOperations;
-  const names = keyNames('k', 'k', { isCluster: false });
+  const names = createKeyNames('k', 'k', { isCluster: false });
 
   beforeEach(() => {
     server = new SlowServer();
-    operations = new LockOperations(() => server, { isCluster: false, gapMs: 0, address: () => '' });
+    operations = new LockOperations(() => server, { isCluster: false, gapMs: 0, wakeAddress: () => '' });
   });
 
   afterEach(() => jest.useRealTimers());

@@ -10,9 +10,9 @@ class Connection extends EventEmitter {
 }
 
 const NOBODY = {
-  onLook: () => undefined,
-  onLive: () => undefined,
-  onRefused: () => undefined,
+  onWake: () => undefined,
+  onSubscribed: () => undefined,
+  onSubscribeDenied: () => undefined,
 };
 
 it('says that its listeners are counted only while the server counts them, and it listens', async () => {

@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { clientOf } from '../../../../lib/backends/redis/client/redis.url.js';
+import { parseRedisUrl } from '../../../../lib/backends/redis/client/redis.url.js';
 import { redis } from '../../../../lib/backends/redis/index.js';
 import * as ioredis from 'ioredis';
 
@@ -15,7 +15,7 @@ beforeAll(() => {
 afterAll(() => jest.restoreAllMocks());
 
 function madeFrom(url: string): { client: ioredis.Redis | ioredis.Cluster; isCluster: boolean } {
-  const { make, isCluster } = clientOf(url, ioredis);
+  const { create: make, isCluster } = parseRedisUrl(url, ioredis);
   return { client: make() as unknown as ioredis.Redis | ioredis.Cluster, isCluster };
 }
 

@@ -1,18 +1,18 @@
-import type { Dialect, LockTable, Standing } from '../../../../lib/backends/sql/table/lock-table.js';
+import type { Dialect, LockTable, RowSnapshot } from '../../../../lib/backends/sql/table/lock-table.js';
 import { diagnose } from '../../../../lib/sql-common/diagnosis.js';
 import { SqlBackend } from '../../../../lib/backends/sql/sql.backend.js';
 import { request } from '../../../support/stages/sqlite.lock-file.js';
 
 /** A key that others share, who are quicker all the time. */
 function crowded(): LockTable {
-  const seen = (): Standing => ({
+  const seen = (): RowSnapshot => ({
     ...{ sent: performance.now(), owner: '~a', expiresAt: 1e12 + 60_000, remainingMs: 60_000, isShared: true },
     ...{ wantedMs: 0, firstToken: 1n, last: 1n },
   });
   const table: Partial<LockTable> = {
-    share: () => Promise.resolve(seen()),
-    survey: () => Promise.resolve(seen()),
-    swap: () => Promise.resolve(false),
+    acquireShared: () => Promise.resolve(seen()),
+    readSnapshot: () => Promise.resolve(seen()),
+    swapHolders: () => Promise.resolve(false),
     close: () => undefined,
   };
   return table as LockTable;

@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { Lanes } from '../../../../lib/backends/sql/pool/lanes.js';
+import { ConnectionScheduler } from '../../../../lib/backends/sql/pool/lanes.js';
 import { Gate } from '../../../integration/nest/gate.js';
 
 describe('lanes to the lock store', () => {
@@ -11,7 +11,11 @@ describe('lanes to the lock store', () => {
   });
 
   /** Work that has begun when its name stands in `order`, and ends when its gate opens. */
-  function start(lanes: Lanes, lane: 'holder' | 'seeker', name: string): { done: Promise<void>; gate: Gate } {
+  function start(
+    lanes: ConnectionScheduler,
+    lane: 'holder' | 'seeker',
+    name: string,
+  ): { done: Promise<void>; gate: Gate } {
     const gate = new Gate();
     gates.push(gate);
     const done = lanes.run(lane, async () => {
@@ -23,7 +27,7 @@ describe('lanes to the lock store', () => {
   const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
   it('keep a connection free for holders, however many seek', async () => {
-    const lanes = new Lanes(3, 1_000);
+    const lanes = new ConnectionScheduler(3, 1_000);
     const seekers = [1, 2, 3, 4].map((n) => start(lanes, 'seeker', `seek ${String(n)}`));
     await settle();
     expect(order).toEqual(['seek 1', 'seek 2']);
@@ -36,7 +40,7 @@ describe('lanes to the lock store', () => {
   });
 
   it('let holders go first, each lane in order', async () => {
-    const lanes = new Lanes(2, 1_000);
+    const lanes = new ConnectionScheduler(2, 1_000);
     const first = [start(lanes, 'holder', 'renew 1'), start(lanes, 'holder', 'renew 2')];
     const later = [
       start(lanes, 'seeker', 'seek 1'),
@@ -50,7 +54,7 @@ describe('lanes to the lock store', () => {
   });
 
   it('let work that has waited before go first in its lane', async () => {
-    const lanes = new Lanes(2, 1_000);
+    const lanes = new ConnectionScheduler(2, 1_000);
     const seek = (name: string, hasWaited = false) =>
       lanes.run('seeker', () => Promise.resolve(order.push(name)), hasWaited);
     await Promise.all([seek('running'), seek('new'), seek('again', true)]);
@@ -58,7 +62,7 @@ describe('lanes to the lock store', () => {
   });
 
   it('use all connections while a holder has one of them', async () => {
-    const lanes = new Lanes(2, 1_000);
+    const lanes = new ConnectionScheduler(2, 1_000);
     const all = [start(lanes, 'holder', 'release'), start(lanes, 'seeker', 'seek')];
     expect(order).toEqual(['release', 'seek']);
     for (const { gate } of all) gate.open();
@@ -66,14 +70,14 @@ describe('lanes to the lock store', () => {
   });
 
   it('let work go first that has waited before', async () => {
-    const lanes = new Lanes(2, 1_000);
+    const lanes = new ConnectionScheduler(2, 1_000);
     const run = (name: string) => lanes.run('seeker', () => Promise.resolve(order.push(name)), name === 'again');
     await Promise.all(['running', 'again', 'waiting', 'again'].map(run));
     expect(order).toEqual(['running', 'again', 'again', 'waiting']);
   });
 
   it('go on when work fails', async () => {
-    const lanes = new Lanes(2, 1_000);
+    const lanes = new ConnectionScheduler(2, 1_000);
     for (let round = 0; round < 5; round++) {
       await expect(lanes.run('seeker', () => Promise.reject(new Error('refused')))).rejects.toThrow('refused');
     }
@@ -82,7 +86,7 @@ describe('lanes to the lock store', () => {
 
   it('send away who has waited long enough, and never begin its work', async () => {
     jest.useFakeTimers({ doNotFake: ['setImmediate'] });
-    const lanes = new Lanes(2, 1_000);
+    const lanes = new ConnectionScheduler(2, 1_000);
     const busy = start(lanes, 'seeker', 'busy');
     const late = start(lanes, 'seeker', 'late');
     // oxlint-disable-next-line jest/valid-expect -- awaited below

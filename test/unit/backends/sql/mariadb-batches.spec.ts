@@ -1,4 +1,4 @@
-import { Lanes } from '../../../../lib/backends/sql/pool/lanes.js';
+import { ConnectionScheduler } from '../../../../lib/backends/sql/pool/lanes.js';
 import { MariadbBatches } from '../../../../lib/backends/sql/mysql/mariadb.batches.js';
 import type { MysqlPool } from '../../../../lib/backends/sql/mysql/mysql.pool.js';
 
@@ -6,7 +6,7 @@ import type { MysqlPool } from '../../../../lib/backends/sql/mysql/mysql.pool.js
 function answering(owner: string | null, first: number, turns: number, remainingMs: number): MariadbBatches {
   const answer = [[Buffer.from('k'), owner, ...[first, turns, remainingMs].map(String)]];
   const pool = { execute: () => Promise.resolve({ answer, sent: 0 }) } as unknown as MysqlPool;
-  const lanes = new Lanes(2, 60_000);
+  const lanes = new ConnectionScheduler(2, 60_000);
   // A batch needs all connections to be busy.
   for (let i = 0; i < 2; i++) void lanes.run('holder', () => Promise.resolve());
   return new MariadbBatches(pool, lanes, 'locks');

@@ -1,10 +1,10 @@
 import { markStatements } from '../../../../lib/backends/sql/marks/mark.statements.js';
 import { MarkTable } from '../../../../lib/backends/sql/marks/mark.table.js';
-import { sqliteMarks } from '../../../../lib/backends/sql/sqlite/sqlite.statements.js';
+import { sqliteMarkDialect } from '../../../../lib/backends/sql/sqlite/sqlite.statements.js';
 
 it('prepares the table again after a synchronous failure, such as a busy SQLite file', async () => {
   let attempts = 0;
-  const table = new MarkTable(markStatements('marks', sqliteMarks), {
+  const table = new MarkTable(markStatements('marks', sqliteMarkDialect), {
     prepare: () => {
       if (++attempts === 1) throw new Error('SQLITE_BUSY');
     },

@@ -1,4 +1,4 @@
-import { Polling } from '../../../../lib/backends/sql/waiting/polling.js';
+import { PollSchedule } from '../../../../lib/backends/sql/waiting/polling.js';
 import { seeded } from '../../../support/random.js';
 
 const HELD_MS = 30;
@@ -8,7 +8,7 @@ const ECHO_MS = 10;
 
 interface Waiter {
   readonly process: number;
-  readonly polling: Polling;
+  readonly polling: PollSchedule;
   looksAt: number;
 }
 
@@ -18,7 +18,7 @@ function turns(count: number): number[] {
   const granted: number[] = [];
   const waiters: Waiter[] = [];
   const wait = (process: number, at: number): unknown =>
-    waiters.push({ process, polling: new Polling(at), looksAt: at });
+    waiters.push({ process, polling: new PollSchedule(at), looksAt: at });
   for (let process = 0; process < PROCESSES; process++) wait(process, process);
   let wantedUntil = 0;
   let freeAt = 0;
@@ -32,10 +32,10 @@ function turns(count: number): number[] {
       freeAt = now + HELD_MS;
       wait(waiter.process, freeAt + ECHO_MS);
     } else {
-      const word = waiter.polling.word(now);
+      const word = waiter.polling.marker(now);
       const row = { last: BigInt(granted.length), remainingMs: 1_000, wantedMs: wantedUntil - now };
-      if (row.wantedMs < word.enoughMs) wantedUntil = now + word.ms;
-      waiter.looksAt = now + waiter.polling.pace(row, word, now) * (0.75 + random() / 2);
+      if (row.wantedMs < word.refreshBelowMs) wantedUntil = now + word.ttlMs;
+      waiter.looksAt = now + waiter.polling.nextDelayMs(row, word, now) * (0.75 + random() / 2);
     }
   }
   return granted;
@@ -52,9 +52,9 @@ describe('polling', () => {
   });
 
   it('looks the less often the longer a hold lasts, and every 100 ms at least while it is one of seconds', () => {
-    const polling = new Polling(0);
+    const polling = new PollSchedule(0);
     const pace = (now: number, wantedMs: number): number =>
-      polling.pace({ last: 1n, remainingMs: 1_000, wantedMs }, polling.word(now), now);
+      polling.nextDelayMs({ last: 1n, remainingMs: 1_000, wantedMs }, polling.marker(now), now);
     // Who has waited longest, and then the others.
     expect([0, 80, 160, 5_000].map((now) => pace(now, 0))).toEqual([1, 10, 20, 50]);
     expect([0, 80, 160, 5_000].map((now) => pace(now, 60_000))).toEqual([4, 40, 80, 100]);

@@ -1,28 +1,32 @@
-import type { Standing } from '../../../../lib/backends/sql/table/lock-table.js';
-import { closedMs, firstSharer, Sharers } from '../../../../lib/backends/sql/shared-locks/sharers.js';
+import type { RowSnapshot } from '../../../../lib/backends/sql/table/lock-table.js';
+import {
+  blockedForMs,
+  encodeFirstHolder,
+  SharedHolderList,
+} from '../../../../lib/backends/sql/shared-locks/sharers.js';
 
 const NOW = 1_700_000_000_000;
 const LEASE_MS = 10_000;
 
 /** As a row tells it at this time. */
-function seen(owner: string, expiresAt: number, now = NOW, wantedMs = 0): Standing {
+function seen(owner: string, expiresAt: number, now = NOW, wantedMs = 0): RowSnapshot {
   const token = { firstToken: 1n, last: 1n };
   return {
     ...token,
-    ...{ sent: 0, owner, expiresAt, wantedMs, isWantedAlone: wantedMs > 0 },
+    ...{ sent: 0, owner, expiresAt, wantedMs, isWriterWaiting: wantedMs > 0 },
     ...{ remainingMs: expiresAt - now, isShared: owner.startsWith('~') },
   };
 }
 
-function open(...row: Parameters<typeof seen>): Sharers {
-  return Sharers.of(seen(...row));
+function open(...row: Parameters<typeof seen>): SharedHolderList {
+  return SharedHolderList.fromRow(seen(...row));
 }
 
 describe('those who share a key', () => {
   it('are all in one text, each with an end and a say of its own', () => {
-    const one = open(firstSharer('a', 3), NOW + 500);
+    const one = open(encodeFirstHolder('a', 3), NOW + 500);
     expect(one.remainingMs('a')).toBe(500);
-    const { owner, expiresAt } = one.joined('b', Infinity, LEASE_MS).holders;
+    const { owner, expiresAt } = one.withHolder('b', Infinity, LEASE_MS).columns;
     expect(owner).toBe(`~a:${NOW + 500}:3,b:${NOW + LEASE_MS}`);
     expect(expiresAt).toBe(NOW + LEASE_MS);
 
@@ -30,7 +34,7 @@ describe('those who share a key', () => {
     expect([both.remainingMs('a'), both.remainingMs('b'), both.remainingMs('c')]).toEqual([400, 9_900, undefined]);
     expect([both.limit(Infinity), both.limit(2)]).toEqual([3, 2]);
     expect(open(owner, expiresAt, NOW + 500).remainingMs('a')).toBeUndefined();
-    expect(both.renewed('a', LEASE_MS).holders).toEqual({
+    expect(both.withRenewal('a', LEASE_MS).columns).toEqual({
       owner: `~a:${NOW + 100 + LEASE_MS}:3,b:${NOW + LEASE_MS}`,
       expiresAt: NOW + 100 + LEASE_MS,
     });
@@ -38,16 +42,16 @@ describe('those who share a key', () => {
 
   it('leave a place that may be kept for a while', () => {
     const sharers = open(`~a:${NOW + 500}:2,b:${NOW + LEASE_MS}:2`, NOW + LEASE_MS);
-    expect([sharers.fullMs(2), sharers.fullMs(3)]).toEqual([500, 500]);
-    expect(sharers.left('b', 0).holders).toEqual({ owner: `~a:${NOW + 500}:2`, expiresAt: NOW + 500 });
-    const kept = sharers.left('b', 700);
-    expect(kept.holders).toEqual({ owner: `~a:${NOW + 500}:2,:${NOW + 700}:2`, expiresAt: NOW + 700 });
-    expect([kept.isOver, kept.left('a', 0).isOver, kept.fullMs(2)]).toEqual([false, true, 500]);
-    expect(open(`~a:${NOW + 500}:2`, NOW + 500).left('a', 0).holders).toEqual({ owner: '~', expiresAt: 0 });
+    expect([sharers.msUntilVacancy(2), sharers.msUntilVacancy(3)]).toEqual([500, 500]);
+    expect(sharers.withRelease('b', 0).columns).toEqual({ owner: `~a:${NOW + 500}:2`, expiresAt: NOW + 500 });
+    const kept = sharers.withRelease('b', 700);
+    expect(kept.columns).toEqual({ owner: `~a:${NOW + 500}:2,:${NOW + 700}:2`, expiresAt: NOW + 700 });
+    expect([kept.isReleased, kept.withRelease('a', 0).isReleased, kept.msUntilVacancy(2)]).toEqual([false, true, 500]);
+    expect(open(`~a:${NOW + 500}:2`, NOW + 500).withRelease('a', 0).columns).toEqual({ owner: '~', expiresAt: 0 });
   });
 
   it('let nobody join while somebody waits for the key alone', () => {
-    const closed = (...row: Parameters<typeof seen>): number => closedMs(seen(...row), open(...row), Infinity, 0);
+    const closed = (...row: Parameters<typeof seen>): number => blockedForMs(seen(...row), open(...row), Infinity, 0);
     expect(closed('~a', NOW + 500)).toBeLessThanOrEqual(0);
     expect(closed('~a', NOW + 500, NOW, 1_000)).toBe(1_000);
     // Nor when all of them have just left.
@@ -59,7 +63,7 @@ describe('those who share a key', () => {
     const wanted = seen('~a', NOW + 500, NOW, 1_000);
     const closed = (sharedMs: number): number => {
       const row = { ...wanted, sent: performance.now(), firstToken: BigInt(NOW - sharedMs) * 1_000n };
-      return closedMs(row, Sharers.of(row), Infinity, 0);
+      return blockedForMs(row, SharedHolderList.fromRow(row), Infinity, 0);
     };
     expect(closed(5)).toBeLessThanOrEqual(0);
     expect(closed(100)).toBe(1_000);

@@ -1,15 +1,15 @@
 import { jest } from '@jest/globals';
-import { Lanes } from '../../../../lib/backends/sql/pool/lanes.js';
-import { Batches } from '../../../../lib/backends/sql/pool/batches.js';
-import { postgresBatch } from '../../../../lib/backends/sql/postgres/postgres.batch.js';
+import { ConnectionScheduler } from '../../../../lib/backends/sql/pool/lanes.js';
+import { Batcher } from '../../../../lib/backends/sql/pool/batches.js';
+import { createPostgresBatch } from '../../../../lib/backends/sql/postgres/postgres.batch.js';
 import { Gate } from '../../../integration/nest/gate.js';
 
 describe('batches of SQL statements', () => {
-  let lanes: Lanes;
+  let lanes: ConnectionScheduler;
 
   beforeEach(() => {
     jest.useFakeTimers();
-    lanes = new Lanes(2, 60_000);
+    lanes = new ConnectionScheduler(2, 60_000);
   });
   afterEach(() => jest.useRealTimers());
 
@@ -21,10 +21,10 @@ describe('batches of SQL statements', () => {
   }
 
   function failingWith(code: string) {
-    const batches = new Batches(
+    const batches = new Batcher(
       lanes,
       'seeker',
-      postgresBatch(() => Promise.reject(Object.assign(new Error('failed'), { code }))),
+      createPostgresBatch(() => Promise.reject(Object.assign(new Error('failed'), { code }))),
     );
     crowd().open();
     return { batches, added: batches.add('k') };
@@ -41,20 +41,20 @@ describe('batches of SQL statements', () => {
     const { batches, added } = failingWith(code);
     expect(await added).toBeUndefined();
     crowd();
-    expect(batches.isUseful).toBe(false);
+    expect(batches.shouldBatch).toBe(false);
     jest.advanceTimersByTime(10_000);
-    expect(batches.isUseful).toBe(true);
+    expect(batches.shouldBatch).toBe(true);
   });
 
   it('the pause doubles with each failure up to 10 s, and a success resets it', async () => {
     const run = jest.fn(() => Promise.reject<Map<string, never>>(new Error('failed')));
-    const batches = new Batches(lanes, 'seeker', { run, isRolledBack: () => false });
+    const batches = new Batcher(lanes, 'seeker', { run, isRolledBack: () => false });
     const nextPause = async (): Promise<number> => {
       crowd().open();
       await Promise.allSettled([batches.add('k')]);
       const gate = crowd();
       let ms = 0;
-      for (; !batches.isUseful; ms += 50) jest.advanceTimersByTime(50);
+      for (; !batches.shouldBatch; ms += 50) jest.advanceTimersByTime(50);
       gate.open();
       return ms;
     };
@@ -65,10 +65,10 @@ describe('batches of SQL statements', () => {
 
   it('keys are sorted, and join no batch that is old or full', async () => {
     const sent: string[][] = [];
-    const batches = new Batches(
+    const batches = new Batcher(
       lanes,
       'seeker',
-      postgresBatch(([keys]) => {
+      createPostgresBatch(([keys]) => {
         sent.push(keys as string[]);
         return Promise.resolve({ rows: [], rowCount: 0, sent: 0 });
       }),

@@ -8,9 +8,9 @@ const SHARED_BY_OTHERS = { last: 1n, remainingMs: 3_600_000, wantedMs: 0, isShar
 it('whoever gives up a wait while the store is closed does not open it again', async () => {
   let opened = 0;
   const table: Partial<LockTable> = {
-    listen: () => ({ hears: true, close: () => undefined }),
-    want: () => Promise.resolve(SHARED_BY_OTHERS),
-    withdraw: () => undefined,
+    listen: () => ({ isListening: true, close: () => undefined }),
+    waitExclusive: () => Promise.resolve(SHARED_BY_OTHERS),
+    expireWriterMarker: () => undefined,
     close: () => undefined,
   };
   const backend = new SqlBackend({

@@ -1,5 +1,5 @@
-import { aheadOf, hasQueue } from '../../../../lib/backends/sql/table/queue.js';
-import { ShortMemory } from '../../../../lib/core/util/short-memory.js';
+import { countWaitersAhead, hasQueue } from '../../../../lib/backends/sql/table/queue.js';
+import { ExpiringMap } from '../../../../lib/core/util/short-memory.js';
 
 describe('the names in a row', () => {
   it('are a queue if each of them has its end', () => {
@@ -9,15 +9,15 @@ describe('the names in a row', () => {
   });
 
   it('say how many are before somebody, who is the last if he is not there yet', () => {
-    expect(['a', 'b', 'c', 'd'].map((name) => aheadOf(name, 'a|b|c|'))).toEqual([-1, 0, 1, 2]);
+    expect(['a', 'b', 'c', 'd'].map((name) => countWaitersAhead(name, 'a|b|c|'))).toEqual([-1, 0, 1, 2]);
   });
 });
 
 describe('a short memory', () => {
   it('gives a thing once, and not when its time is over', () => {
-    const memory = new ShortMemory<string>();
-    memory.keep('old', 'a', performance.now() - 1);
-    memory.keep('new', 'b', performance.now() + 60_000);
+    const memory = new ExpiringMap<string>();
+    memory.set('old', 'a', performance.now() - 1);
+    memory.set('new', 'b', performance.now() + 60_000);
     expect([memory.has('old'), memory.take('old')]).toEqual([false, undefined]);
     expect([memory.has('new'), memory.take('new'), memory.take('new')]).toEqual([true, 'b', undefined]);
   });

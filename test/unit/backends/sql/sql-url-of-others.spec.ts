@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readServerUrl } from '../../../../lib/backends/sql/config/sql.url.js';
+import { parseServerUrl } from '../../../../lib/backends/sql/config/sql.url.js';
 
 const POSTGRES = { engine: 'postgres', host: 'db', database: 'x' };
 const MYSQL = { engine: 'mysql', host: 'db', database: 'x' };
@@ -62,11 +62,13 @@ describe('URLs that are written for others', () => {
       { ...MYSQL, ssl: { ...AUTHORITY, pfx: content, passphrase: 'secret' } },
     ],
   ])('%s', (url, { engine, ...way }) => {
-    expect(readServerUrl(url)).toEqual({ engine, way, own: {} });
+    expect(parseServerUrl(url)).toEqual({ engine, way, own: {} });
   });
 
   it('the schema of Prisma is that of the lock table', () => {
-    expect(readServerUrl('postgres://db/x?schema=public&connection_limit=1')?.own).toEqual({ schema: 'public' });
+    expect(parseServerUrl('postgres://db/x?schema=public&connection_limit=1')?.backendOptions).toEqual({
+      schema: 'public',
+    });
   });
 
   it.each([
@@ -79,7 +81,7 @@ describe('URLs that are written for others', () => {
     ['a parameter of the other engine', 'postgres://db/x?ssl-mode=REQUIRED', 'ssl-mode'],
     ['no host at all', 'postgres://u:canary@/x', 'url'],
   ])('%s is refused', (_what, url, option) => {
-    expect(() => readServerUrl(url)).toThrow(expect.objectContaining({ code: 'LOCK_OPTIONS', option }) as Error);
-    expect(() => readServerUrl(url)).not.toThrow(/canary/);
+    expect(() => parseServerUrl(url)).toThrow(expect.objectContaining({ code: 'LOCK_OPTIONS', option }) as Error);
+    expect(() => parseServerUrl(url)).not.toThrow(/canary/);
   });
 });

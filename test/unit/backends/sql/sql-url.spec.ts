@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { readServerUrl } from '../../../../lib/backends/sql/config/sql.url.js';
+import { parseServerUrl } from '../../../../lib/backends/sql/config/sql.url.js';
 import { typeorm } from '../../../../lib/backends/typeorm/index.js';
 
 const PLAIN = { engine: 'postgres', host: 'db', database: 'x' };
@@ -16,16 +16,22 @@ describe('URLs of database servers', () => {
     ['postgres://db/x?application_name=shop', { ...PLAIN, application_name: 'shop' }],
     ['postgres://db/x?channel_binding=require', { ...PLAIN, enableChannelBinding: true }],
   ])('%s', (url, { engine, ...way }) => {
-    expect(readServerUrl(url)).toEqual({ engine, way, own: {} });
+    expect(parseServerUrl(url)).toEqual({ engine, way, own: {} });
   });
 
   it('carry our own options', () => {
     const url = 'postgres://db/x?table=t&schema=s&createTable=true&poolSize=7&listen=false';
-    expect(readServerUrl(url)?.own).toEqual({ table: 't', schema: 's', createTable: true, poolSize: 7, listen: false });
+    expect(parseServerUrl(url)?.backendOptions).toEqual({
+      table: 't',
+      schema: 's',
+      createTable: true,
+      poolSize: 7,
+      listen: false,
+    });
   });
 
   it.each(['sqlite:x.db', 'redis://h', 'x', ''])('%p is none', (url) => {
-    expect(readServerUrl(url)).toBeUndefined();
+    expect(parseServerUrl(url)).toBeUndefined();
   });
 
   it.each([

@@ -1,5 +1,5 @@
-import type { LockTable, Operate } from '../../../../lib/backends/sql/table/lock-table.js';
-import { untilFree, waitAlone } from '../../../../lib/backends/sql/waiting/until-free.js';
+import type { LockTable, RunOperation } from '../../../../lib/backends/sql/table/lock-table.js';
+import { waitUntilFree, createExclusiveWait } from '../../../../lib/backends/sql/waiting/until-free.js';
 
 const HELD = { last: 1n, remainingMs: 3_600_000, wantedMs: 0 };
 
@@ -10,13 +10,13 @@ describe('waiting until a key is free', () => {
     const table = {
       listen: (_key: string, woken: () => void) => {
         wake = woken;
-        return { hears: true, close: () => undefined };
+        return { isListening: true, close: () => undefined };
       },
       // Held, and before the waiter has heard of it, given back.
-      want: () => (asked++, wake?.(), Promise.resolve(HELD)),
+      waitExclusive: () => (asked++, wake?.(), Promise.resolve(HELD)),
     } as Partial<LockTable> as LockTable;
-    const operate: Operate = async (operation) => await operation(table, false);
-    await untilFree(table, 'k', new AbortController().signal, 0, waitAlone('k', operate, undefined));
+    const operate: RunOperation = async (operation) => await operation(table, false);
+    await waitUntilFree(table, 'k', new AbortController().signal, 0, createExclusiveWait('k', operate, undefined));
     expect(asked).toBe(1);
   });
 
@@ -24,19 +24,19 @@ describe('waiting until a key is free', () => {
     const caller = new AbortController();
     const done: string[] = [];
     const table = {
-      listen: () => ({ hears: true, close: () => undefined }),
-      want: () => {
+      listen: () => ({ isListening: true, close: () => undefined }),
+      waitExclusive: () => {
         done.push('want');
         caller.abort();
         return Promise.resolve(undefined);
       },
-      withdraw: () => {
+      expireWriterMarker: () => {
         done.push('withdraw');
         return Promise.resolve();
       },
     } as Partial<LockTable> as LockTable;
-    const operate: Operate = async (operation) => await operation(table, false);
-    await untilFree(table, 'k', caller.signal, 0, waitAlone('k', operate, undefined));
+    const operate: RunOperation = async (operation) => await operation(table, false);
+    await waitUntilFree(table, 'k', caller.signal, 0, createExclusiveWait('k', operate, undefined));
     expect(done).toEqual(['want', 'withdraw']);
   });
 });

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { zookeeper, type ZookeeperLockOptions } from '../../../../lib/backends/zookeeper/index.js';
-import { readUrl } from '../../../../lib/backends/zookeeper/zookeeper.url.js';
+import { parseZookeeperUrl } from '../../../../lib/backends/zookeeper/zookeeper.url.js';
 import { realProcess } from '../../core/support/stage.js';
 
 const LOOPBACK = { host: '127.0.0.1', port: 2181 };
@@ -24,7 +24,7 @@ describe('URLs of ZooKeeper', () => {
     ],
     ['zookeeper://u%3A:p%40ss@127.0.0.1', { servers: [LOOPBACK], chroot: '', credentials: 'u::p@ss' }],
   ])('%s', (url, target) => {
-    expect(readUrl(url)).toEqual(target);
+    expect(parseZookeeperUrl(url)).toEqual(target);
   });
 
   it.each([

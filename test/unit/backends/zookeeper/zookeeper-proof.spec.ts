@@ -1,4 +1,4 @@
-import { ProofOfLife } from '../../../../lib/backends/zookeeper/session/proof-of-life.js';
+import { SessionDeadline } from '../../../../lib/backends/zookeeper/session/proof-of-life.js';
 import { seeded } from '../../../support/random.js';
 
 const SESSION_MS = 10_000;
@@ -39,9 +39,9 @@ class Leader {
 
 describe('how long an answered write proves a session', () => {
   const proven = (...sent: number[]): number => {
-    const proof = new ProofOfLife(SESSION_MS);
-    proof.opened(0, SESSION_MS);
-    for (const at of sent) proof.written(at);
+    const proof = new SessionDeadline(SESSION_MS);
+    proof.recordHandshake(0, SESSION_MS);
+    for (const at of sent) proof.recordWrite(at);
     return proof.deadline;
   };
   const beats = (until: number): number[] => Array.from({ length: until / 1_250 }, (_, i) => (i + 1) * 1_250);
@@ -60,22 +60,22 @@ describe('how long an answered write proves a session', () => {
   });
 
   it('an answer to an older one shortens nothing', () => {
-    const proof = new ProofOfLife(SESSION_MS);
-    proof.opened(0, SESSION_MS);
-    proof.written(4_000);
+    const proof = new SessionDeadline(SESSION_MS);
+    proof.recordHandshake(0, SESSION_MS);
+    proof.recordWrite(4_000);
     const { deadline } = proof;
-    proof.written(3_000);
+    proof.recordWrite(3_000);
     expect(proof.deadline).toBe(deadline);
   });
 
   it('a handshake with a shorter session counts at once; a longer one only from the next write on', () => {
-    const proof = new ProofOfLife(SESSION_MS);
-    proof.opened(0, SESSION_MS);
-    proof.opened(1_000, 3_000);
+    const proof = new SessionDeadline(SESSION_MS);
+    proof.recordHandshake(0, SESSION_MS);
+    proof.recordHandshake(1_000, 3_000);
     expect(proof.deadline).toBe(3_000);
-    proof.opened(1_100, 30_000);
+    proof.recordHandshake(1_100, 30_000);
     expect(proof.deadline).toBe(3_000);
-    proof.written(1_200);
+    proof.recordWrite(1_200);
     expect(proof.deadline).toBe(21_200);
   });
 
@@ -85,13 +85,13 @@ describe('how long an answered write proves a session', () => {
     for (let run = 0; run < 2_000; run++) {
       const everyMs = (SESSION_MS / 4) * (0.1 + 0.9 * random());
       const leader = new Leader(0, everyMs, everyMs * random());
-      const proof = new ProofOfLife(SESSION_MS);
-      proof.opened(0, SESSION_MS);
+      const proof = new SessionDeadline(SESSION_MS);
+      proof.recordHandshake(0, SESSION_MS);
       for (let now = 0; ;) {
         now += random() < 0.7 ? 1_250 : random() * 9_000 * random();
         if (now >= proof.deadline) break;
         leader.touch(now);
-        proof.written(now);
+        proof.recordWrite(now);
         const left = leader.expiry(now) - proof.deadline;
         closest = Math.min(closest, left);
         if (now > 200_000) break;

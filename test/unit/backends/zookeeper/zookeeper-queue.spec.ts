@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { RECIPES } from '../../../../lib/backends/zookeeper/recipe/lock-node.js';
-import { isAwaited, positionOf } from '../../../../lib/backends/zookeeper/recipe/queue.js';
+import { hasWaiters, getQueuePosition } from '../../../../lib/backends/zookeeper/recipe/queue.js';
 import { casesOf } from '../../../support/rounds.js';
 
 const NAMES = RECIPES.mutex;
@@ -24,7 +24,7 @@ class Queue {
       permits === 1
         ? ({ mode: 'exclusive' } as const)
         : ({ mode: 'shared', permits: permits === Infinity ? undefined : permits } as const);
-    const name = NAMES.prefixOf('me', wish) + String(this.#next++).padStart(10, '0');
+    const name = NAMES.getPrefix('me', wish) + String(this.#next++).padStart(10, '0');
     this.#seen.set(name, []);
     this.#look(name);
     return name;
@@ -40,7 +40,7 @@ class Queue {
 
   #look(name: string): void {
     // In no order, as the server tells them.
-    this.#seen.set(name, positionOf(name, this.names.toReversed(), NAMES).inTheWay);
+    this.#seen.set(name, getQueuePosition(name, this.names.toReversed(), NAMES).blockers);
   }
 }
 
@@ -48,7 +48,7 @@ class Queue {
 function dueHolders(names: readonly string[]): string[] {
   let most = Infinity;
   return names.filter((name, before) => {
-    most = Math.min(most, NAMES.permitsOf(name));
+    most = Math.min(most, NAMES.parsePermits(name));
     return before < most;
   });
 }
@@ -67,8 +67,10 @@ describe('the queue of a key in ZooKeeper', () => {
           else if (queue.names.length > 0) queue.leave(queue.names[taken.leave % queue.names.length] as string);
           const { names, holders } = queue;
           expect(holders).toEqual(dueHolders(names));
-          expect(holders.length).toBeLessThanOrEqual(Math.min(Infinity, ...holders.map((one) => NAMES.permitsOf(one))));
-          expect(isAwaited(names.toReversed(), NAMES)).toBe(holders.length < names.length);
+          expect(holders.length).toBeLessThanOrEqual(
+            Math.min(Infinity, ...holders.map((one) => NAMES.parsePermits(one))),
+          );
+          expect(hasWaiters(names.toReversed(), NAMES)).toBe(holders.length < names.length);
         }
       }),
       casesOf(10_000),
@@ -88,7 +90,7 @@ describe('the queue of a key in ZooKeeper', () => {
   it('tells how many permits count, where somebody before it names fewer', () => {
     const queue = new Queue();
     const [few, many] = [queue.enter(2), queue.enter(5)];
-    expect(positionOf(few, queue.names, NAMES)).toEqual({ inTheWay: [], permits: undefined });
-    expect(positionOf(many, queue.names, NAMES)).toEqual({ inTheWay: [], permits: 2 });
+    expect(getQueuePosition(few, queue.names, NAMES)).toEqual({ inTheWay: [], permits: undefined });
+    expect(getQueuePosition(many, queue.names, NAMES)).toEqual({ inTheWay: [], permits: 2 });
   });
 });

@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
-import { NextRun } from '../../../../lib/backends/zookeeper/session/session.js';
-import { WaitingRoom } from '../../../../lib/backends/zookeeper/session/waiting-room.js';
+import { CoalescingRunner } from '../../../../lib/backends/zookeeper/session/session.js';
+import { ConnectionWaiters } from '../../../../lib/backends/zookeeper/session/waiting-room.js';
 
 describe('runs that follow one another', () => {
   const ends: { resolve: () => void; reject: (why: Error) => void }[] = [];
-  const runs = new NextRun(() => new Promise<void>((resolve, reject) => ends.push({ resolve, reject })));
+  const runs = new CoalescingRunner(() => new Promise<void>((resolve, reject) => ends.push({ resolve, reject })));
 
   it('who asks while one is under way gets the next, with all who ask meanwhile, also after one that failed', async () => {
     const first = runs.start();
@@ -23,10 +23,10 @@ describe('runs that follow one another', () => {
 
 describe('a waiting room', () => {
   it('sends away who waits for so many ms, and keeps who waits for as long as it takes', async () => {
-    const room = new WaitingRoom<string>();
+    const room = new ConnectionWaiters<string>();
     const patient = room.wait(Infinity, () => new Error('too late'));
     const impatient = room.wait(10_000, () => new Error('too late'));
-    room.rejectImpatient(new Error('refused'));
+    room.rejectTimedWaiters(new Error('refused'));
     await expect(impatient).rejects.toThrow('refused');
     expect(room.size).toBe(1);
     room.resolve('there');

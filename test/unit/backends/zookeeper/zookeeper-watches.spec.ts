@@ -1,12 +1,12 @@
-import { Watches } from '../../../../lib/backends/zookeeper/client/watches.js';
+import { DeletionWatches } from '../../../../lib/backends/zookeeper/client/watches.js';
 
 describe('watches', () => {
   /** The paths of watches that were left at the server. */
   let armed: string[];
-  let watches: Watches;
+  let watches: DeletionWatches;
   beforeEach(() => {
     armed = [];
-    watches = new Watches((path) => {
+    watches = new DeletionWatches((path) => {
       armed.push(path);
       return Promise.resolve(true);
     });
@@ -16,7 +16,7 @@ describe('watches', () => {
     const told: number[] = [];
     for (const waiter of [1, 2, 3]) watches.add('/a', () => told.push(waiter));
     expect(armed).toHaveLength(1);
-    watches.fired('/a', true);
+    watches.handleEvent('/a', true);
     expect(told).toEqual([1, 2, 3]);
     watches.add('/a', () => undefined);
     expect(armed).toHaveLength(2);
@@ -25,10 +25,10 @@ describe('watches', () => {
   it('a node that was only written to is watched again, and nobody is told', () => {
     const told: unknown[] = [];
     watches.add('/a', (trouble) => told.push(trouble));
-    watches.fired('/a', false);
+    watches.handleEvent('/a', false);
     expect(armed).toHaveLength(2);
     expect(told).toEqual([]);
-    watches.fired('/a', true);
+    watches.handleEvent('/a', true);
     expect(told).toEqual([undefined]);
   });
 
@@ -38,7 +38,7 @@ describe('watches', () => {
     const stop = watches.add('/a', (trouble) => told.push(trouble));
     expect(armed).toHaveLength(1);
     stop();
-    watches.fired('/a', false);
+    watches.handleEvent('/a', false);
     expect(armed).toHaveLength(1);
     watches.add('/a', () => undefined);
     expect(armed).toHaveLength(2);
@@ -50,11 +50,11 @@ describe('watches', () => {
     const told: unknown[] = [];
     watches.add('/a', (trouble) => told.push(trouble));
     watches.end(why);
-    watches.fired('/a', true);
+    watches.handleEvent('/a', true);
     expect(told).toEqual([why]);
-    const none = new Watches(() => Promise.reject(why));
+    const none = new DeletionWatches(() => Promise.reject(why));
     expect(await new Promise((resolve) => none.add('/b', resolve))).toBe(why);
-    const missing = new Watches(() => Promise.resolve(false));
+    const missing = new DeletionWatches(() => Promise.resolve(false));
     expect(await new Promise((resolve) => missing.add('/b', resolve))).toBeUndefined();
   });
 });

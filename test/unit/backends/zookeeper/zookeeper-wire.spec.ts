@@ -1,47 +1,49 @@
-import { idAfter } from '../../../../lib/backends/zookeeper/client/exchange.js';
+import { nextRequestId } from '../../../../lib/backends/zookeeper/client/exchange.js';
 import {
-  Answer,
-  bytes,
-  CREATOR,
-  flag,
-  int,
-  node,
-  numbered,
-  request,
+  Reply,
+  encodeBytes,
+  CREATOR_ACL,
+  encodeBoolean,
+  encodeInt,
+  encodeCreateBody,
+  setRequestId,
+  encodeRequest,
 } from '../../../../lib/backends/zookeeper/client/wire.js';
 import { answerTo } from '../../../support/proxy/zookeeper-messages.js';
 
-const answer = (body: Buffer): Answer => new Answer(answerTo(7, { body }));
+const answer = (body: Buffer): Reply => new Reply(answerTo(7, { body }));
 
 describe('requests', () => {
   it('say their length, number and kind, and then what they are about', () => {
-    expect(numbered(request('getChildren', '/ab', flag(true)), 258).toString('hex')).toBe(
+    expect(setRequestId(encodeRequest('getChildren', '/ab', encodeBoolean(true)), 258).toString('hex')).toBe(
       ['00000010', '00000102', '0000000c', '00000003', '2f6162', '01'].join(''),
     );
-    expect(numbered(request('closeSession'), 1).toString('hex')).toBe(['00000008', '00000001', 'fffffff5'].join(''));
+    expect(setRequestId(encodeRequest('closeSession'), 1).toString('hex')).toBe(
+      ['00000008', '00000001', 'fffffff5'].join(''),
+    );
   });
 
   it('to make a node say its data, who may touch it, and which kind of node it is', () => {
-    expect(node(Buffer.from('me'), CREATOR, 'EPHEMERAL_SEQUENTIAL').toString('hex')).toBe(
+    expect(encodeCreateBody(Buffer.from('me'), CREATOR_ACL, 'EPHEMERAL_SEQUENTIAL').toString('hex')).toBe(
       ['00000002', '6d65', '00000001', '0000001f', '00000004', '61757468', '00000000', '00000003'].join(''),
     );
   });
 
   it('are numbered from one on again when the numbers end', () => {
-    expect([0, 1, 2 ** 31 - 2, 2 ** 31 - 1].map(idAfter)).toEqual([1, 2, 2 ** 31 - 1, 1]);
+    expect([0, 1, 2 ** 31 - 2, 2 ** 31 - 1].map(nextRequestId)).toEqual([1, 2, 2 ** 31 - 1, 1]);
   });
 });
 
 describe('answers', () => {
   it('tell which request they answer, the transaction, and the error', () => {
-    const { id, zxid, code } = new Answer(answerTo(2 ** 31 - 1, { zxid: 2n ** 62n + 1n, error: -101 }));
+    const { id, zxid, code } = new Reply(answerTo(2 ** 31 - 1, { zxid: 2n ** 62n + 1n, error: -101 }));
     expect({ id, zxid, code }).toEqual({ id: 2 ** 31 - 1, zxid: 2n ** 62n + 1n, code: -101 });
   });
 
   it('are read from their beginning to their end', () => {
-    const texts = answer(Buffer.concat([int(3), bytes('a'), bytes(''), bytes('ö')]));
-    expect(texts.texts()).toEqual(['a', '', 'ö']);
-    const { kind, path } = answer(Buffer.concat([int(2), int(3), bytes('/a')])).event();
+    const texts = answer(Buffer.concat([encodeInt(3), encodeBytes('a'), encodeBytes(''), encodeBytes('ö')]));
+    expect(texts.readStrings()).toEqual(['a', '', 'ö']);
+    const { kind, path } = answer(Buffer.concat([encodeInt(2), encodeInt(3), encodeBytes('/a')])).readEvent();
     expect({ kind, path }).toEqual({ kind: 2, path: '/a' });
   });
 
@@ -52,16 +54,16 @@ describe('answers', () => {
     stat.writeInt32BE(7, 32);
     stat.write('0102030405060708', 44, 'hex');
     const session = Buffer.from('0102030405060708', 'hex');
-    expect(answer(stat).stat()).toEqual({ czxid: 5n, modified: 1_700_000_000_000, version: 7, session });
+    expect(answer(stat).readStat()).toEqual({ czxid: 5n, modified: 1_700_000_000_000, version: 7, session });
   });
 
   it('have no text where a node was made without any data', () => {
-    expect(answer(int(-1)).text()).toBe('');
+    expect(answer(encodeInt(-1)).readString()).toBe('');
   });
 
   it('that end too early are an error, and nothing that was made up', () => {
-    expect(() => answer(Buffer.concat([int(1), int(5)])).texts()).toThrow(RangeError);
-    expect(() => answer(int(1)).event()).toThrow(RangeError);
-    expect(() => answer(Buffer.alloc(40)).stat()).toThrow(RangeError);
+    expect(() => answer(Buffer.concat([encodeInt(1), encodeInt(5)])).readStrings()).toThrow(RangeError);
+    expect(() => answer(encodeInt(1)).readEvent()).toThrow(RangeError);
+    expect(() => answer(Buffer.alloc(40)).readStat()).toThrow(RangeError);
   });
 });

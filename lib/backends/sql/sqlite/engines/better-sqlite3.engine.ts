@@ -1,6 +1,6 @@
-import { checkDriver } from '../../../../core/backend/driver-package.js';
-import { besideTheProcess } from '../beside-the-process.js';
-import { engineOf } from './driver.engine.js';
+import { checkDriverVersion } from '../../../../core/backend/driver-package.js';
+import { requireDriverFromCwd } from '../beside-the-process.js';
+import { createDriverEngine } from './driver.engine.js';
 import type { SqliteDriver } from './sqlite.driver.js';
 import type { SqliteEngine } from './sqlite.handle.js';
 
@@ -8,19 +8,19 @@ import type { SqliteEngine } from './sqlite.handle.js';
 export async function betterSqlite3(): Promise<SqliteEngine | undefined> {
   checkBetterSqlite3();
   const driver = await load();
-  return driver === undefined ? undefined : engineOf(driver);
+  return driver === undefined ? undefined : createDriverEngine(driver);
 }
 
 /** @throws LockBackendError when an older one is installed than locks need */
 export function checkBetterSqlite3(): void {
   // Has SQLite 3.42, whose clock tells milliseconds.
-  checkDriver('better-sqlite3', { least: '8.4.0' }, 'sqlite');
+  checkDriverVersion('better-sqlite3', { minimum: '8.4.0' }, 'sqlite');
 }
 
 async function load(): Promise<SqliteDriver | undefined> {
   try {
     return (await import('better-sqlite3')).default;
   } catch (error) {
-    return besideTheProcess('better-sqlite3', error);
+    return requireDriverFromCwd('better-sqlite3', error);
   }
 }

@@ -1,9 +1,9 @@
-import { isLibsql, libsqlStatement } from './libsql.statement.js';
+import { isLibsql, wrapLibsqlStatement } from './libsql.statement.js';
 import type { SqliteDriver } from './sqlite.driver.js';
 import type { SqliteEngine, SqliteStatement } from './sqlite.handle.js';
 
 /** What a driver needs besides the file. */
-export interface DriverOptions {
+export interface SqliteDriverOptions {
   /** Where the native part of better-sqlite3 is. */
   readonly nativeBinding?: string | undefined;
   /** Of an encrypted file. */
@@ -11,7 +11,10 @@ export interface DriverOptions {
 }
 
 /** The engine that a driver has in it. */
-export function engineOf(driver: SqliteDriver, { nativeBinding, key }: DriverOptions = {}): SqliteEngine {
+export function createDriverEngine(
+  driver: SqliteDriver,
+  { nativeBinding, key }: SqliteDriverOptions = {},
+): SqliteEngine {
   return (file) => {
     const connection = new driver(file, { nativeBinding });
     // Before anything else is said to it.
@@ -21,7 +24,7 @@ export function engineOf(driver: SqliteDriver, { nativeBinding, key }: DriverOpt
         const prepared = connection.prepare(sql);
         if (prepared.reader) prepared.raw();
         const statement = prepared as SqliteStatement;
-        return isLibsql(connection) ? libsqlStatement(connection, statement, sql) : statement;
+        return isLibsql(connection) ? wrapLibsqlStatement(connection, statement, sql) : statement;
       },
       exec: (sql) => connection.exec(sql),
       close: () => {

@@ -1,5 +1,5 @@
-import { besideTheProcess } from '../beside-the-process.js';
-import { engineOf } from './driver.engine.js';
+import { requireDriverFromCwd } from '../beside-the-process.js';
+import { createDriverEngine } from './driver.engine.js';
 import type { SqliteDriver } from './sqlite.driver.js';
 import type { SqliteEngine } from './sqlite.handle.js';
 
@@ -10,13 +10,13 @@ import type { SqliteEngine } from './sqlite.handle.js';
  */
 export async function libsql(): Promise<SqliteEngine | undefined> {
   const driver = await load();
-  return driver === undefined ? undefined : engineOf(driver);
+  return driver === undefined ? undefined : createDriverEngine(driver);
 }
 
 async function load(): Promise<SqliteDriver | undefined> {
   try {
     return (await import('libsql')).default;
   } catch (error) {
-    return besideTheProcess('libsql', error);
+    return requireDriverFromCwd('libsql', error);
   }
 }

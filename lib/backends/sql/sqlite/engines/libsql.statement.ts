@@ -10,7 +10,7 @@ export function isLibsql(connection: DriverConnection): boolean {
  * A statement that finds the file busy stays half done in libsql, and until it is run again nothing that this connection
  * writes is committed. So the write lock is taken before it, by `exec`, which leaves nothing behind.
  */
-export function libsqlStatement(
+export function wrapLibsqlStatement(
   connection: DriverConnection,
   statement: SqliteStatement,
   sql: string,
