@@ -1,5 +1,5 @@
 // `npm run stryker`: changes lib/core and lib/keys in thousands of small ways and asks the specs which they notice.
-// `npm run stryker -- --mutate lib/core/queue/line.ts` asks about one file. coverage/stryker/report.html shows the others.
+// `npm run stryker -- --mutate lib/core/queue/key-queue.ts` asks about one file. coverage/stryker/report.html shows the others.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { join } from 'node:path';

@@ -1,14 +1,14 @@
 import { LockShutdownError } from './contract/errors.js';
 import { sortInLockOrder, toStoreKey } from './contract/key.js';
 import type { Settings } from './contract/options.js';
-import { createLockUpgradeError, createSelfDeadlockError } from './contract/refusals.js';
+import { createLockUpgradeError, createSelfDeadlockError } from './contract/usage-errors.js';
 import type { LockerContext } from './lease/context.js';
 import { findJoinableLease, getLeaseScope } from './lease/current-lease.js';
 import type { HeldLease } from './lease/held-lease.js';
-import { joinLease } from './lease/joined-lease.js';
-import type { InternalLease } from './lease/live-lease.js';
-import type { KeyQueueRegistry } from './queue/line-registry.js';
-import { releaseUnused } from './retake.js';
+import { joinLease } from './lease/reentrant-lease.js';
+import type { InternalLease } from './lease/internal-lease.js';
+import type { KeyQueueRegistry } from './queue/key-queue-registry.js';
+import { releaseUnused } from './stale-lease-retry.js';
 
 /**
  * Gets a caller its leases: checks the lock order, then joins the lease that the running work already holds (reentrancy, if

@@ -1,5 +1,5 @@
 import { LockBusyError, LockLostError, LockTimeoutError } from './contract/errors.js';
-import type { InternalLease } from './lease/live-lease.js';
+import type { InternalLease } from './lease/internal-lease.js';
 import type { Settings } from './contract/options.js';
 
 /** What the caller gets when the key stayed taken; every other error is thrown on. */

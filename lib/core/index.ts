@@ -63,14 +63,14 @@ export {
   StaleTokenError,
 } from './contract/errors.js';
 export { MAX_KEY_BYTES } from './contract/key.js';
-export type { LeaderWork } from './recipes/leadership.js';
+export type { LeaderWork } from './recipes/leader-election.js';
 export type { MarkStore, ReadMark } from './contract/marks.js';
 export type { Lease, LeaseState, ReleaseResult } from './lease/lease.js';
 export { currentTick } from './recipes/once/current-tick.js';
 export type { Job } from './recipes/once/job.js';
 export type { JobRun, JobStatus } from './recipes/once/job.status.js';
 export { every, type Schedule } from './recipes/once/schedule.js';
-export type { JobWork } from './recipes/once/wishes.js';
+export type { JobWork } from './recipes/once/pending-ticks.js';
 export type { RefreshCache } from './recipes/refresh/refresh.cache.js';
 export type { RefreshOptions } from './recipes/refresh/refresh.options.js';
 export { LeaseSet } from './lease/lease-set.js';

@@ -5,7 +5,7 @@
 
 import type { Clock } from './util/clock.js';
 import { LockLostError } from './contract/errors.js';
-import type { InternalLease } from './lease/live-lease.js';
+import type { InternalLease } from './lease/internal-lease.js';
 import type { Settings } from './contract/options.js';
 
 /** Only the newest grant must have half of its lease left. Earlier keys of a list are between two renewals, and only have to be valid. */

@@ -1,4 +1,4 @@
-import { assertKnownOptions } from '../core/contract/check-known.js';
+import { assertKnownOptions } from '../core/contract/known-options.js';
 import { LockOptionsError } from '../core/contract/errors.js';
 import { parseEngineName, quoteIdentifier, type SqlEngineName } from '../sql-common/engine.js';
 import { validateTableName } from '../sql-common/table-name.js';

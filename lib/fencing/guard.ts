@@ -1,7 +1,7 @@
 import { validateFenceOptions, type FenceOptions } from './fence.options.js';
 import { createFenceStatements } from './fence.statements.js';
 import { createTickFences } from '../core/recipes/once/tick-fence.js';
-import { type Fence, toFencingTokens } from './fences-of.js';
+import { type Fence, toFencingTokens } from './to-fencing-tokens.js';
 import { type FenceExecutor, createStatementRunner } from './executor.js';
 import { raiseFences } from './raise-fences.js';
 

@@ -1,5 +1,5 @@
 import type { LockKeyError } from '../core/contract/errors.js';
-import { getDeclaringClass, isStatic, type DecoratedMethod } from './key.site.js';
+import { getDeclaringClass, isStatic, type DecoratedMethod } from './decorated-method.js';
 import { findMemberParameters } from './class.reader.js';
 import { type Parameter, readParameters } from './parameter.reader.js';
 import { tokenize } from './source.tokenizer.js';

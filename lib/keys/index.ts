@@ -1,3 +1,3 @@
 export { compileKey, type CompiledKey } from './key.compiler.js';
-export type { DecoratedMethod } from './key.site.js';
-export { validateKeyFunctionResult } from './made.key.js';
+export type { DecoratedMethod } from './decorated-method.js';
+export { validateKeyFunctionResult } from './key-function.validator.js';

@@ -1,6 +1,6 @@
 import { LockKeyError } from '../core/contract/errors.js';
 import { assertNoBracedParameters, resolveArgument } from './argument.resolver.js';
-import { type DecoratedMethod, getMethodName } from './key.site.js';
+import { type DecoratedMethod, getMethodName } from './decorated-method.js';
 import { createPartEncoder } from './part.encoder.js';
 import { readPart } from './part.reader.js';
 import { parseTemplate } from './template.parser.js';

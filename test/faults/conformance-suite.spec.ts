@@ -2,15 +2,15 @@ import { MemoryBackend } from '../../lib/backends/memory/index.js';
 import type { LockBackend } from '../../lib/core/contract/backend.js';
 import { describeLockBackend } from '../../lib/testing/index.js';
 import type { Fault } from '../unit/testing/fault.js';
-import { FifoBackend } from '../unit/testing/fifo-store.js';
+import { FifoBackend } from '../unit/testing/fifo-backend.js';
 import { grantFaults } from '../unit/testing/grant-faults.js';
 import { holdFaults } from '../unit/testing/hold-faults.js';
 import { markFaults } from '../unit/testing/mark-faults.js';
-import { queueEntryFaults } from '../unit/testing/place-faults.js';
-import { HandoffBackend } from '../unit/testing/place-store.js';
+import { queueEntryFaults } from '../unit/testing/queue-entry-faults.js';
+import { HandoffBackend } from '../unit/testing/handoff-backend.js';
 import { queueFaults } from '../unit/testing/queue-faults.js';
 import { sharedFaults } from '../unit/testing/shared-faults.js';
-import { generalFaults } from '../unit/testing/store-faults.js';
+import { generalFaults } from '../unit/testing/general-faults.js';
 
 const FAULTS = {
   ...grantFaults,

@@ -1,4 +1,4 @@
-import { keyHash } from '../../lib/backends/sql/waiting/wakes.js';
+import { keyHash } from '../../lib/backends/sql/waiting/wake-registry.js';
 import type { Lease } from '../../lib/core/index.js';
 import { SqlStage } from '../support/stages/sql.stage.js';
 import { askUntil } from '../support/timing/ask-until.js';

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { MemoryBackend } from '../../lib/backends/memory/index.js';
 import { type Hold, isBusy, type Lease, type LockBackend, Locker, type UsingOptions } from '../../lib/core/index.js';
-import { blockEventLoop } from '../../lib/testing/conformance/backend-suite.scene.js';
+import { blockEventLoop } from '../../lib/testing/conformance/rule-context.js';
 import { connected } from '../support/clients/connected.js';
 import { QuorumStage } from '../support/stages/quorum-stage.js';
 import { storeOf } from '../support/clients/store-of.js';

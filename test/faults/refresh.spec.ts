@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { serializeMetadata } from '../../lib/core/recipes/refresh/value.date.js';
+import { serializeMetadata } from '../../lib/core/recipes/refresh/cache.metadata.js';
 import { type RedisServer, startRedis } from '../support/servers/redis-server.js';
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 import { boundOfRounds, rounds, some } from '../support/rounds.js';

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import type { SuiteRunner } from '../../lib/testing/conformance/backend-suite.js';
+import type { SuiteRunner } from '../../lib/testing/conformance/describe-lock-backend.js';
 
 /** How often tests repeat their work: the first number is the default, the second one for `npm run test:all`. */
 const ROUNDS = {

@@ -1,12 +1,12 @@
 import { setImmediate } from 'node:timers/promises';
 import type { AcquireRequest, Busy, Hold, LockBackend, ReleaseRequest, Wish } from '../../core/contract/backend.js';
-import { assertKnownOptions } from '../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../core/contract/known-options.js';
 import { type Clock, systemClock } from '../../core/util/clock.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { MemoryMarks } from './memory.marks.js';
-import { SharedHolders } from './sharers.js';
+import { SharedHolders } from './shared-holders.js';
 
 export interface MemoryOptions {
   /** Says that this application runs as one single process; without it `memory()` refuses to start in production. */

@@ -5,14 +5,14 @@ import { isLockError, LockBackendError } from '../../core/contract/errors.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { createKeyNames, type KeyNames } from './protocol/key-names.js';
 import { type AcquireArgs, LockOperations } from './protocol/lock.operations.js';
-import { runStartupChecks, PROBE_KEY } from './protocol/redis.checkup.js';
+import { runStartupChecks, PROBE_KEY } from './protocol/startup-checks.js';
 import { RedisConnections, type ClientSource } from './client/redis.connections.js';
 import { toBackendError } from './client/redis.errors.js';
 import { RedisHold } from './redis.hold.js';
 import { RedisMarks } from './redis.marks.js';
-import { encodeOwner } from './protocol/sharer.js';
+import { encodeOwner } from './protocol/owner.js';
 import { WakeChannel, type WakeListener } from './wake-channel.js';
-import { RedisWaiter } from './waiter.js';
+import { RedisWaiter } from './redis.waiter.js';
 
 export interface RedisSettings {
   readonly source: ClientSource;

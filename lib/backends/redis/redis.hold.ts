@@ -1,6 +1,6 @@
 import type { Hold, ReleaseRequest } from '../../core/contract/backend.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
-import type { LockValue } from './protocol/block.js';
+import type { LockValue } from './protocol/lock-value.js';
 import type { LockOperations } from './protocol/lock.operations.js';
 import type { KeyNames } from './protocol/key-names.js';
 

@@ -1,5 +1,5 @@
 import type { LockBackend } from '../../core/contract/backend.js';
-import { assertKnownOptions } from '../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../core/contract/known-options.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { RedisBackend } from './redis.backend.js';

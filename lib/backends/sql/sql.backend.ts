@@ -4,14 +4,14 @@ import { deadlineOf } from '../../core/contract/deadline.js';
 import type { MarkStore } from '../../core/contract/marks.js';
 import { type Dialect, isGrant } from './table/lock-table.js';
 import { PROVISIONAL_GRANT_MS, MAX_TURNS } from './table/lock-row.js';
-import { acquireShared } from './shared-locks/acquire-share.js';
-import { createReleaseChange } from './shared-locks/share.hold.js';
-import { SharedRowUpdater } from './shared-locks/shared-rows.js';
-import { createSharedWait } from './shared-locks/wait-for-share.js';
+import { acquireShared } from './shared-locks/acquire-shared.js';
+import { createReleaseChange } from './shared-locks/shared.hold.js';
+import { SharedRowUpdater } from './shared-locks/shared-row-updater.js';
+import { createSharedWait } from './shared-locks/shared-wait.js';
 import { SqlConnection } from './sql.connection.js';
 import { SqlHold } from './sql.hold.js';
-import { FairnessDelay } from './waiting/stand-back.js';
-import { withdrawWriterMarker, waitUntilFree, createExclusiveWait } from './waiting/until-free.js';
+import { FairnessDelay } from './waiting/fairness-delay.js';
+import { withdrawWriterMarker, waitUntilFree, createExclusiveWait } from './waiting/wait-until-free.js';
 
 /** The lock policy that all SQL engines share. Each key is one row, and each statement is its own transaction. */
 export class SqlBackend implements LockBackend {

@@ -2,7 +2,7 @@ import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { isLockError, LockBackendError } from '../../core/contract/errors.js';
 import { systemClock } from '../../core/util/clock.js';
 import { backOff } from '../../sql-common/back-off.js';
-import { PurgeScheduler } from './janitor.js';
+import { PurgeScheduler } from './purge-scheduler.js';
 import type { Dialect, LockTable, RunOperation, Operation } from './table/lock-table.js';
 
 /** Shorter than the caller's timeout, after which the caller must treat the outcome as unknown. */

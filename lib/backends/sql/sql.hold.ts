@@ -2,7 +2,7 @@ import type { Hold, ReleaseRequest } from '../../core/contract/backend.js';
 import { systemClock } from '../../core/util/clock.js';
 import { deadlineOf, renewTimeoutMs } from '../../core/contract/deadline.js';
 import type { Grant, RunOperation, Operation, SentAt } from './table/lock-table.js';
-import type { FairnessDelay } from './waiting/stand-back.js';
+import type { FairnessDelay } from './waiting/fairness-delay.js';
 
 /** A granted row, known to the table by its owner: the row holds the block's tokens, a turn's token would not match. */
 export class SqlHold implements Hold {

@@ -3,7 +3,7 @@ import { fenceTableDdl } from '../../fencing/fence.ddl.js';
 import { DEFAULT_FENCE_TABLE } from '../../fencing/fence.options.js';
 import type { SqlEngineName } from '../../sql-common/engine.js';
 import { validateTableName } from '../../sql-common/table-name.js';
-import { getDataSource } from '../../fencing/typeorm/data-source-of.js';
+import { getDataSource } from '../../fencing/typeorm/data-source.js';
 
 /**
  * Creates the fence table as one of the application's own migrations: list it in the DataSource's `migrations`. In the

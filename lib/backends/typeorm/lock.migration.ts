@@ -1,7 +1,7 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 import { validateTableName } from '../../sql-common/table-name.js';
 import { lockTableDdl } from '../sql/sql.ddl.js';
-import { getDataSource } from '../../fencing/typeorm/data-source-of.js';
+import { getDataSource } from '../../fencing/typeorm/data-source.js';
 
 /** Creates the lock table as one of the application's own migrations: list it in the DataSource's `migrations`. */
 export class CreateLocks1767225600000 implements MigrationInterface {

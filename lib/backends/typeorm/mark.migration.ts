@@ -2,7 +2,7 @@ import type { MigrationInterface, QueryRunner } from 'typeorm';
 import { validateTableName } from '../../sql-common/table-name.js';
 import { markTableDdl } from '../sql/sql.ddl.js';
 import { markTableName } from '../sql/marks/mark-table.name.js';
-import { getDataSource } from '../../fencing/typeorm/data-source-of.js';
+import { getDataSource } from '../../fencing/typeorm/data-source.js';
 
 /**
  * A migration that creates the second table, `nestjs_locked_marks`. `once` and the store for `@nestjs/locks` need it, and

@@ -2,9 +2,9 @@ import { setImmediate } from 'node:timers/promises';
 import type { AcquireRequest, Busy, Hold, LockBackend } from '../../core/contract/backend.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { type Layout, LockParent } from './recipe/parent.js';
-import { Acquisition } from './recipe/place.js';
+import { Acquisition } from './recipe/acquisition.js';
 import type { SessionSettings } from './session/session.js';
-import { SessionManager } from './session/sessions.js';
+import { SessionManager } from './session/session-manager.js';
 import { MAX_TURNS } from './recipe/zookeeper.hold.js';
 import { ZookeeperMarks } from './zookeeper.marks.js';
 

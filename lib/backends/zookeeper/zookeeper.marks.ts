@@ -4,8 +4,8 @@ import { systemClock } from '../../core/util/clock.js';
 import type { Connection } from './client/connection.js';
 import { ensurePath } from './client/nodes.js';
 import { CODES } from './client/raw-client.js';
-import { isConnectionLoss, isKeeperError, KeeperError } from './client/refusal.js';
-import type { SessionManager } from './session/sessions.js';
+import { isConnectionLoss, isKeeperError, KeeperError } from './client/keeper-error.js';
+import type { SessionManager } from './session/session-manager.js';
 import { toLockError } from './client/zookeeper.errors.js';
 
 /** Holds the marks of the locks beside it, under a name that no key can have. */

@@ -1,10 +1,10 @@
 import type { LockBackend } from '../../core/contract/backend.js';
-import { assertKnownOptions } from '../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../core/contract/known-options.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { checkDriverVersion } from '../../core/backend/driver-package.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { warn } from '../../core/util/warn.js';
-import { findPublicServers } from './exposure.js';
+import { findPublicServers } from './public-servers.js';
 import { type Recipe, RECIPES } from './recipe/lock-node.js';
 import { encodePathSegment } from './client/nodes.js';
 import type { CreateClient } from './client/raw-client.js';

@@ -1,5 +1,5 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { decodeUrlPart, parseHostAndPort } from '../../core/backend/url-text.js';
+import { decodeUrlPart, parseHostAndPort } from '../../core/backend/url-parts.js';
 import type { Server } from './client/raw-client.js';
 
 const FORM =

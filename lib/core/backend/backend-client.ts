@@ -7,12 +7,12 @@ import {
   type ReleaseRequest,
   type Wish,
 } from '../contract/backend.js';
-import type { TimerQueue } from '../util/alarm-clock.js';
+import type { TimerQueue } from '../util/timer-queue.js';
 import { BackgroundWork } from './background-work.js';
-import type { KeyQueueRequest } from './line-request.js';
+import type { KeyQueueRequest } from './key-queue-request.js';
 import type { MarkStore, ReadMark } from '../contract/marks.js';
 import { LockOptionsError, LockShutdownError } from '../contract/errors.js';
-import { type CallHandlers, BackendCall, toLockError } from './store-call.js';
+import { type CallHandlers, BackendCall, toLockError } from './backend-call.js';
 
 /** A store that fails is asked for so long to take a place back. */
 const PLACE_MS = 10_000;

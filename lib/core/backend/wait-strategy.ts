@@ -1,5 +1,5 @@
 import type { LockBackend } from '../contract/backend.js';
-import type { KeyQueueRequest } from './line-request.js';
+import type { KeyQueueRequest } from './key-queue-request.js';
 
 /** The polling interval when the backend cannot notify waiters of a release. */
 export const POLL_MS = 100;

@@ -1,7 +1,7 @@
 import type { LockMode } from '../contract/backend.js';
 import type { HeldLocks } from '../contract/options.js';
 import { CallSite } from './call-site.js';
-import { createLockOrderError } from '../contract/refusals.js';
+import { createLockOrderError } from '../contract/usage-errors.js';
 
 /** So many keys of earlier calls are kept in mind. The oldest calls are forgotten first. */
 const MOST_KEYS = 4_000;

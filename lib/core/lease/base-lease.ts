@@ -3,9 +3,9 @@ import type { LockerContext } from './context.js';
 import { isInsideReentrantCall } from './current-lease.js';
 import { LockUsageError, type LostReason } from '../contract/errors.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
-import type { InternalLease } from './live-lease.js';
+import type { InternalLease } from './internal-lease.js';
 import type { Settings } from '../contract/options.js';
-import { ReentrantCalls } from './siblings.js';
+import { ReentrantCalls } from './reentrant-calls.js';
 
 /** What leases of a turn and leases joined below them have in common: an end, once, after everybody below has ended. */
 export abstract class BaseLease implements InternalLease {

@@ -1,6 +1,6 @@
-import type { TimerQueue } from '../util/alarm-clock.js';
+import type { TimerQueue } from '../util/timer-queue.js';
 import type { LockOrderChecker } from '../diagnostics/lock-order.js';
-import type { BackendClient } from '../backend/store.js';
+import type { BackendClient } from '../backend/backend-client.js';
 import type { WaitStrategy } from '../backend/wait-strategy.js';
 import type { Telemetry } from '../diagnostics/telemetry.js';
 

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { LockUsageError } from '../contract/errors.js';
 import type { Lease } from './lease.js';
-import type { InternalLease } from './live-lease.js';
+import type { InternalLease } from './internal-lease.js';
 
 /** One lease of the running work, and those around it. */
 export interface LeaseScope {

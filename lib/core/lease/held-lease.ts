@@ -2,11 +2,11 @@ import type { LockMode } from '../contract/backend.js';
 import type { LockerContext } from './context.js';
 import { detached } from './current-lease.js';
 import { type HolderHere, LockLostError, type LockShutdownError, type LostReason } from '../contract/errors.js';
-import type { HoldMonitor } from './kept-hold.js';
+import type { HoldMonitor } from './hold-monitor.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
 import { BaseLease } from './base-lease.js';
 import type { ClockTimer } from '../util/clock.js';
-import type { Waiter } from './waiting-room.js';
+import type { Waiter } from './waiter-list.js';
 
 /** What a lease asks of its line when it ends. */
 export interface LeaseIssuer {

@@ -1,11 +1,11 @@
 import type { Hold, HoldWatcher } from '../contract/backend.js';
-import type { TimerQueue } from '../util/alarm-clock.js';
+import type { TimerQueue } from '../util/timer-queue.js';
 import type { ClockTimer } from '../util/clock.js';
 import { driftMs, marginMs, renewEveryMs, renewTimeoutMs } from '../contract/deadline.js';
 import type { LostReason } from '../contract/errors.js';
 import { type ConfirmedGrant, hasHalfLeft, getHoldLengthMs } from './grant.js';
 import type { Settings } from '../contract/options.js';
-import type { BackendClient } from '../backend/store.js';
+import type { BackendClient } from '../backend/backend-client.js';
 import { exponentialDelay } from '../util/retry.js';
 
 /** Renewals fall on a grid, so that a store can do many in one call: of 5 ms, or of this part of a long lease. */

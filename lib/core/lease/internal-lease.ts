@@ -3,7 +3,7 @@ import type { LockerContext } from './context.js';
 import type { LostReason } from '../contract/errors.js';
 import type { Lease } from './lease.js';
 import type { Settings } from '../contract/options.js';
-import type { ReentrantCalls } from './siblings.js';
+import type { ReentrantCalls } from './reentrant-calls.js';
 
 /** A lease as core sees it: work inside of it may join it. */
 export interface InternalLease extends Lease {

@@ -1,8 +1,8 @@
 import type { LockMode } from '../contract/backend.js';
 import type { LostReason } from '../contract/errors.js';
-import type { LeaseState } from './kept-hold.js';
+import type { LeaseState } from './hold-monitor.js';
 
-export type { LeaseState } from './kept-hold.js';
+export type { LeaseState } from './hold-monitor.js';
 
 /** How a lease ended. */
 export type ReleaseResult = { readonly released: true } | { readonly released: false; readonly reason: LostReason };

@@ -1,6 +1,6 @@
 import type { LockerContext } from './context.js';
 import type { Settings } from '../contract/options.js';
-import { WaiterList } from './waiting-room.js';
+import { WaiterList } from './waiter-list.js';
 
 interface RunningCall {
   rejectReentrantWaiters(error: unknown): void;

@@ -2,7 +2,7 @@ import type { LockMode } from '../contract/backend.js';
 import type { LostReason } from '../contract/errors.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
 import { BaseLease } from './base-lease.js';
-import type { InternalLease } from './live-lease.js';
+import type { InternalLease } from './internal-lease.js';
 import type { Settings } from '../contract/options.js';
 
 /** Takes part in `outer`: same token, and one at a time, except for readers. */

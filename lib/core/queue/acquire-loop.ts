@@ -4,12 +4,12 @@ import type { LockerContext } from '../lease/context.js';
 import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import { LockBackendError } from '../contract/errors.js';
 import { type ConfirmedGrant, hasHalfLeft, isProvisional, getHoldLengthMs } from '../lease/grant.js';
-import { HoldMonitor, type ClockReading } from '../lease/kept-hold.js';
+import { HoldMonitor, type ClockReading } from '../lease/hold-monitor.js';
 import { LazyAbort } from '../util/lazy-abort.js';
-import { KeyQueueRequest } from '../backend/line-request.js';
+import { KeyQueueRequest } from '../backend/key-queue-request.js';
 import { POLL_MS } from '../backend/wait-strategy.js';
 import type { Settings } from '../contract/options.js';
-import type { Waiter, WaiterList } from '../lease/waiting-room.js';
+import type { Waiter, WaiterList } from '../lease/waiter-list.js';
 import { jittered } from '../util/retry.js';
 
 /** Pause before a store that failed is asked again. */

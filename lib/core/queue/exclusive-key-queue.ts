@@ -1,8 +1,8 @@
 import type { LostReason } from '../contract/errors.js';
 import { HeldLease, type LeaseIssuer } from '../lease/held-lease.js';
-import type { HoldListener, HoldMonitor } from '../lease/kept-hold.js';
+import type { HoldListener, HoldMonitor } from '../lease/hold-monitor.js';
 import type { ReleaseResult } from '../lease/lease.js';
-import { KeyQueue, RELEASED } from './line.js';
+import { KeyQueue, RELEASED } from './key-queue.js';
 
 /** The line for a key that one caller at a time holds. */
 export class ExclusiveKeyQueue extends KeyQueue implements HoldListener, LeaseIssuer {

@@ -1,12 +1,12 @@
 import { LockQuotaError, LockShutdownError } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
 import { DEFAULT_SETTINGS } from '../contract/prepare.js';
-import { createSharedUnsupportedError } from '../contract/refusals.js';
+import { createSharedUnsupportedError } from '../contract/usage-errors.js';
 import type { LockerContext } from '../lease/context.js';
 import { YoungMap } from '../util/young-map.js';
-import { ExclusiveKeyQueue } from './exclusive-line.js';
-import type { KeyQueue } from './line.js';
-import { SharedKeyQueue } from './shared-line.js';
+import { ExclusiveKeyQueue } from './exclusive-key-queue.js';
+import type { KeyQueue } from './key-queue.js';
+import { SharedKeyQueue } from './shared-key-queue.js';
 
 /** The lines of one Locker, one per key and mode. A line exists while its key is held or waited for. */
 export class KeyQueueRegistry {

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import type { ReleaseRequest } from '../contract/backend.js';
-import { AcquireLoop, type AcquireLoopListener } from './contention.js';
+import { AcquireLoop, type AcquireLoopListener } from './acquire-loop.js';
 import type { LockerContext } from '../lease/context.js';
 import type { LockError, LostReason } from '../contract/errors.js';
 import type { HeldLease } from '../lease/held-lease.js';
-import type { HoldMonitor } from '../lease/kept-hold.js';
+import type { HoldMonitor } from '../lease/hold-monitor.js';
 import type { ReleaseResult } from '../lease/lease.js';
 import type { Settings } from '../contract/options.js';
-import { WaiterList } from '../lease/waiting-room.js';
+import { WaiterList } from '../lease/waiter-list.js';
 
 /** One for all: a promise per hand-over would be the most expensive part of it. */
 export const RELEASED: Promise<ReleaseResult> = Promise.resolve({ released: true });

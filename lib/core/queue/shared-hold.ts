@@ -1,6 +1,6 @@
 import type { LostReason } from '../contract/errors.js';
 import type { HeldLease, LeaseIssuer } from '../lease/held-lease.js';
-import type { HoldListener, HoldMonitor } from '../lease/kept-hold.js';
+import type { HoldListener, HoldMonitor } from '../lease/hold-monitor.js';
 import type { ReleaseResult } from '../lease/lease.js';
 
 interface SharedHoldListener {

@@ -1,8 +1,8 @@
 import type { LostReason } from '../contract/errors.js';
 import { HeldLease } from '../lease/held-lease.js';
-import type { HoldMonitor } from '../lease/kept-hold.js';
+import type { HoldMonitor } from '../lease/hold-monitor.js';
 import type { ReleaseResult } from '../lease/lease.js';
-import { KeyQueue, RELEASED } from './line.js';
+import { KeyQueue, RELEASED } from './key-queue.js';
 import { SharedHold } from './shared-hold.js';
 
 /**

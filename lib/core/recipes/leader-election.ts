@@ -3,7 +3,7 @@ import { detached, runWithLeases } from '../lease/current-lease.js';
 import { LockLostError, LockShutdownError } from '../contract/errors.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { Lease } from '../lease/lease.js';
-import { type Candidacy, RetryLoop } from './long-wait.js';
+import { type Candidacy, RetryLoop } from './retry-loop.js';
 import { exponentialDelay } from '../util/retry.js';
 import { warn } from '../util/warn.js';
 

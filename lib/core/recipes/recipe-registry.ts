@@ -1,8 +1,8 @@
 import type { Settings } from '../contract/options.js';
 import type { LockerContext } from '../lease/context.js';
-import type { KeyQueueRegistry } from '../queue/line-registry.js';
-import { LeaderElection, type LeaderWork } from './leadership.js';
-import type { Candidacy } from './long-wait.js';
+import type { KeyQueueRegistry } from '../queue/key-queue-registry.js';
+import { LeaderElection, type LeaderWork } from './leader-election.js';
+import type { Candidacy } from './retry-loop.js';
 import { Job } from './once/job.js';
 import type { Schedule } from './once/schedule.js';
 

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
-import { getDataSource, unwrapDataSource } from './data-source-of.js';
+import { getDataSource, unwrapDataSource } from './data-source.js';
 
 /** One open transaction of the running work, and those around it. */
 interface TransactionScope {

@@ -1,7 +1,7 @@
 import type { DataSource, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
-import { getSqliteTransactionQueue } from './sqlite.gate.js';
+import { getSqliteTransactionQueue } from './sqlite.transaction-queue.js';
 import { commitWith } from './transaction.js';
 
 /** Where the transactions of a DataSource run. */

@@ -4,14 +4,14 @@ import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { createTickFences } from '../../core/recipes/once/tick-fence.js';
 import { createFenceStatements, type FenceStatements } from '../fence.statements.js';
-import { toFencingTokens } from '../fences-of.js';
+import { toFencingTokens } from '../to-fencing-tokens.js';
 import type { FencingToken } from '../fencing-token.js';
 import { raiseFences } from '../raise-fences.js';
 import type { Statement } from '../statement.js';
 import { backOff } from '../../sql-common/back-off.js';
-import { createServerTimeouts } from './fence.bounds.js';
+import { createServerTimeouts } from './server-timeouts.js';
 import { diagnoseFenceError } from './fence.diagnosis.js';
-import type { EngineAdapter } from './place.js';
+import type { EngineAdapter } from './engine.adapter.js';
 import { connectFromPool } from './pool.js';
 import { beginTransaction, type FencedTransactionOptions, type OpenTransaction } from './transaction.js';
 

@@ -1,12 +1,12 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { assertKnownOptions } from '../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../core/contract/known-options.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { assertNoOpenTransaction, runInTransactionScope } from './current-transaction.js';
 import { toFenceError } from './fence.diagnosis.js';
-import { getErrorContext, FencedTransactionStarter } from './guarded.beginning.js';
-import { unwrapDataSource } from './data-source-of.js';
-import { createEngineAdapter } from './place.js';
+import { getErrorContext, FencedTransactionStarter } from './fenced-transaction.starter.js';
+import { unwrapDataSource } from './data-source.js';
+import { createEngineAdapter } from './engine.adapter.js';
 import { connectFromPool } from './pool.js';
 import { runAndCommit, type FencedTransactionOptions } from './transaction.js';
 

@@ -9,11 +9,11 @@ import {
   type SelectQueryBuilder,
 } from 'typeorm';
 import { LockUsageError, StaleTokenError } from '../../core/contract/errors.js';
-import { toFencingTokens } from '../fences-of.js';
+import { toFencingTokens } from '../to-fencing-tokens.js';
 import type { FencingToken } from '../fencing-token.js';
 import { castToBigInt } from '../statement.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
-import { getDataSource } from './data-source-of.js';
+import { getDataSource } from './data-source.js';
 
 export interface FencedUpdateOptions {
   /** The entity's property that keeps the token: a nullable `bigint` column. Default `fence`. */

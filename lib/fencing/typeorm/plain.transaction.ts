@@ -1,8 +1,8 @@
 import type { DataSource, EntityManager } from 'typeorm';
 import { systemClock } from '../../core/util/clock.js';
 import { assertNoOpenTransaction, runInTransactionScope } from './current-transaction.js';
-import { unwrapDataSource } from './data-source-of.js';
-import { createEngineAdapter } from './place.js';
+import { unwrapDataSource } from './data-source.js';
+import { createEngineAdapter } from './engine.adapter.js';
 import { beginTransaction, runAndCommit } from './transaction.js';
 
 /** How long a transaction waits for the write lock of SQLite, which other processes may hold. */

@@ -1,6 +1,6 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
-import { QueryMonitor } from './work.statements.js';
+import { QueryMonitor } from './query.monitor.js';
 
 /** Levels that every engine but SQLite knows; SQLite's transactions are serializable whatever is asked for. */
 export type Isolation = 'READ COMMITTED' | 'REPEATABLE READ' | 'SERIALIZABLE';

@@ -3,7 +3,7 @@ import { toStoreKey } from '../../core/contract/key.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeadOptions } from '../../core/contract/options.js';
 import { prepareLead } from '../../core/recipes/recipe-options.js';
-import { DEFAULT_BACKEND } from '../module/default-store.js';
+import { DEFAULT_BACKEND } from '../module/default-backend.js';
 import { injectLockService } from '../invocation/lock.binding.js';
 import { formatMethodName } from './lock.metadata.js';
 

@@ -1,5 +1,5 @@
 import { UseInterceptors } from '@nestjs/common';
-import { DisconnectSignalInterceptor } from '../invocation/caller-signal.js';
+import { DisconnectSignalInterceptor } from '../invocation/disconnect-signal.js';
 import { LockKeyError, LockUsageError } from '../../core/contract/errors.js';
 import { returnsObservable, returnsPromise } from '../results/declared-result.js';
 import type { JobOptions } from '../../core/contract/options.js';
@@ -11,7 +11,7 @@ import { type DecoratorOptions, LockRule, type TickOptions, type TransactionOpti
 import { callLocked } from '../invocation/locked.method.js';
 import type { LockedMethod, Method } from './method.description.js';
 import type { BusyAnswer, KeySource, LockedDecorator, NoAnswer } from './locked.types.js';
-import { addErrorHandling } from '../invocation/tell-errors.js';
+import { addErrorHandling } from '../invocation/error-handling.js';
 
 /** Options of {@link Locked}. */
 export type LockedOptions<

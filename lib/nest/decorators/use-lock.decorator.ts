@@ -4,7 +4,7 @@ import { applyDecorator, moveEnhancerFirst } from './enhancers.js';
 import { LockInterceptor } from '../invocation/lock.interceptor.js';
 import { registerMethodRule, type ContextKey, formatMethodName, setHandlerLock } from './lock.metadata.js';
 import { type DecoratorOptions, LockRule } from '../invocation/lock.rule.js';
-import { addErrorHandling } from '../invocation/tell-errors.js';
+import { addErrorHandling } from '../invocation/error-handling.js';
 
 /** Options of {@link UseLock}; a function in `onBusy` gets the ExecutionContext. */
 export type UseLockOptions = DecoratorOptions<'throw' | 'skip' | ((busy: Taken, context: ExecutionContext) => unknown)>;

@@ -1,10 +1,10 @@
 import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
 import { catchError, type Observable, throwError } from 'rxjs';
 import { LockError } from '../../core/contract/errors.js';
-import { getRawResponse } from '../invocation/caller-signal.js';
+import { getRawResponse } from '../invocation/disconnect-signal.js';
 import { logLockError } from './lock-error.log.js';
 import { lockErrorToHttp } from './lock-error-to-http.js';
-import { toNonHttpLockError } from './message-error.js';
+import { toNonHttpLockError } from './non-http-error.js';
 
 /**
  * Sees lock errors leave handlers. Over HTTP it writes the headers and the log line, whichever filter will answer; for all

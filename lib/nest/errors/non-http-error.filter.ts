@@ -1,7 +1,7 @@
 import { type ArgumentsHost, Catch, type ExceptionFilter } from '@nestjs/common';
 import type { LockError } from '../../core/contract/errors.js';
 import { replyWithLockError } from './lock-error-reply.js';
-import { LocalNonHttpLockError, NonHttpLockError } from './message-error.js';
+import { LocalNonHttpLockError, NonHttpLockError } from './non-http-error.js';
 
 /** Answers whoever did not call over HTTP. */
 @Catch(NonHttpLockError)

@@ -1,6 +1,6 @@
 import { UseFilters, UseInterceptors } from '@nestjs/common';
 import { LockErrorInterceptor } from '../errors/lock-error.interceptor.js';
-import { LocalNonHttpErrorFilter, NonHttpErrorFilter } from '../errors/message-error.filter.js';
+import { LocalNonHttpErrorFilter, NonHttpErrorFilter } from '../errors/non-http-error.filter.js';
 import { applyDecorator, moveEnhancerFirst } from '../decorators/enhancers.js';
 
 const interceptor = new LockErrorInterceptor(false);

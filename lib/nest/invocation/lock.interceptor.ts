@@ -1,9 +1,9 @@
 import { type CallHandler, type ExecutionContext, Injectable, type NestInterceptor } from '@nestjs/common';
 import { defaultIfEmpty, finalize, type Observable } from 'rxjs';
 import { validateKeyFunctionResult } from '../../keys/index.js';
-import { createDisconnectSignal } from './caller-signal.js';
+import { createDisconnectSignal } from './disconnect-signal.js';
 import { isSseHandler } from '../decorators/handler.kind.js';
-import { type RunUnderLock, lockObservable } from '../results/held-result.js';
+import { type RunUnderLock, lockObservable } from '../results/locked-result.js';
 import { getHandlerLock } from '../decorators/lock.metadata.js';
 import { getLocker, LockService, describeReplacement } from '../module/lock.service.js';
 import { LockNotBoundError } from '../../core/contract/errors.js';

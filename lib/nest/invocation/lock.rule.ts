@@ -9,7 +9,7 @@ import { parseDuration, type Duration } from '../../core/contract/duration.js';
 import type { CallOptions, JobOptions, Settings, Taken, UsingOptions } from '../../core/contract/options.js';
 import { prepare } from '../../core/contract/prepare.js';
 import { prepareJob } from '../../core/recipes/recipe-options.js';
-import { DEFAULT_BACKEND } from '../module/default-store.js';
+import { DEFAULT_BACKEND } from '../module/default-backend.js';
 
 /** Name of the data source that `transaction: true` means. */
 const DEFAULT_DATA_SOURCE = 'default';

@@ -1,6 +1,6 @@
 import { callJob } from './job.method.js';
-import { getDisconnectSignal, runWithoutDisconnectSignal } from './caller-signal.js';
-import { lockPromise, lockObservable, type RunUnderLock } from '../results/held-result.js';
+import { getDisconnectSignal, runWithoutDisconnectSignal } from './disconnect-signal.js';
+import { lockPromise, lockObservable, type RunUnderLock } from '../results/locked-result.js';
 import { getBoundLocker, getBoundTransactionRunner, isUnderConstruction, warnIfInTransaction } from './lock.binding.js';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { LockCallback, LockedMethod, Method } from '../decorators/method.description.js';

@@ -7,7 +7,7 @@ import { mayCallSuper, type LockedMember, getLockedMethods } from '../decorators
 import { getMethodSchedule, type TimerKind } from '../schedule/method.schedule.js';
 import { discoverInstances } from './instances.js';
 import { getLocker } from '../module/lock.service.js';
-import { checkBackend } from './store.check.js';
+import { checkBackend } from './backend.check.js';
 
 /** Token of the options of ScheduleModule, which say what timers it has. */
 const SCHEDULE_MODULE_OPTIONS = 'SCHEDULE_MODULE_OPTIONS';

@@ -2,7 +2,7 @@ import { Injectable, Logger, Module, type OnApplicationShutdown } from '@nestjs/
 import { ModulesContainer } from '@nestjs/core';
 import type { Locker } from '../../core/locker.js';
 import { FARTHEST, setModuleDistance } from './module-order.js';
-import { LockerRegistry } from '../module/shared-lockers.js';
+import { LockerRegistry } from '../module/locker.registry.js';
 
 /** Ends the locks of an application after all its other modules have ended: until then their work may need locks. */
 @Injectable()

@@ -17,10 +17,10 @@ import {
   getLockedMethods,
   findUnlockedOverrides,
 } from '../decorators/lock.metadata.js';
-import { StartupWarnings } from './boot.warnings.js';
-import { addFallbackErrorHandling } from '../invocation/tell-errors.js';
+import { StartupWarnings } from './startup.warnings.js';
+import { addFallbackErrorHandling } from '../invocation/error-handling.js';
 import { returnsPromise } from '../results/declared-result.js';
-import { DEFAULT_BACKEND } from '../module/default-store.js';
+import { DEFAULT_BACKEND } from '../module/default-backend.js';
 import { getLocker, LockService, getTransactionRunner } from '../module/lock.service.js';
 import { TypeOrmTransactionRunner } from '../module/lock.transactions.js';
 

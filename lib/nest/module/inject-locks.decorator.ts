@@ -1,5 +1,5 @@
 import { Inject, type InjectionToken } from '@nestjs/common';
-import { DEFAULT_BACKEND } from './default-store.js';
+import { DEFAULT_BACKEND } from './default-backend.js';
 import { LockService } from './lock.service.js';
 
 /** Injection token of the LockService of one store; that of the default store is the class itself. */

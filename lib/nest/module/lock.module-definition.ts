@@ -1,16 +1,16 @@
 import { ConfigurableModuleBuilder, type DynamicModule, type Provider } from '@nestjs/common';
 import { APP_FILTER, APP_INTERCEPTOR, DiscoveryModule, ModuleRef, ModulesContainer } from '@nestjs/core';
 import { ApplicationLocks, ApplicationLocksModule } from '../lifecycle/application-locks.module.js';
-import { BackgroundTasksModule } from '../lifecycle/application-work.module.js';
+import { BackgroundTasksModule } from '../lifecycle/background-tasks.module.js';
 import { getLocksToken } from './inject-locks.decorator.js';
 import { LockErrorInterceptor } from '../errors/lock-error.interceptor.js';
-import { NonHttpErrorFilter } from '../errors/message-error.filter.js';
+import { NonHttpErrorFilter } from '../errors/non-http-error.filter.js';
 import { LockExplorer } from '../lifecycle/lock.explorer.js';
 import type { LockModuleExtras, LockModuleOptions } from './lock.options.js';
-import { DEFAULT_BACKEND } from './default-store.js';
+import { DEFAULT_BACKEND } from './default-backend.js';
 import { type Lockers, LockService } from './lock.service.js';
 import { LockShutdown } from '../lifecycle/lock.shutdown.js';
-import { LOCKERS, openLockers } from './lock.stores.js';
+import { LOCKERS, openLockers } from './open-lockers.js';
 import { TypeOrmTransactionRunner } from './lock.transactions.js';
 
 const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModuleBuilder<LockModuleOptions>({

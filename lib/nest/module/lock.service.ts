@@ -1,6 +1,6 @@
 import type { Locker } from '../../core/locker.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { DEFAULT_BACKEND } from './default-store.js';
+import { DEFAULT_BACKEND } from './default-backend.js';
 import type { TransactionRunner } from './lock.transactions.js';
 
 export type Lockers = ReadonlyMap<string, Locker>;

@@ -2,7 +2,7 @@ import type { ModuleRef } from '@nestjs/core';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { getTick } from '../../core/recipes/once/current-tick.js';
 import type { LeaseOrSet } from '../invocation/lock.rule.js';
-import { OpenTransactionDetector } from './open-transactions.js';
+import { OpenTransactionDetector } from './open-transaction.detector.js';
 
 /** Where the methods with `transaction` get theirs. */
 export interface TransactionRunner {

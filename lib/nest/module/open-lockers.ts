@@ -3,11 +3,11 @@ import type { LockBackend } from '../../core/contract/backend.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import type { ConfiguredLockOptions } from '../../core/contract/options.js';
 import type { Locker } from '../../core/locker.js';
-import { DEFAULT_BACKEND } from './default-store.js';
+import { DEFAULT_BACKEND } from './default-backend.js';
 import type { Lockers } from './lock.service.js';
 import type { BackendSource, LockModuleOptions, StoreOptions } from './lock.options.js';
-import { checkBackend } from '../lifecycle/store.check.js';
-import { LockerRegistry } from './shared-lockers.js';
+import { checkBackend } from '../lifecycle/backend.check.js';
+import { LockerRegistry } from './locker.registry.js';
 
 const OURS = new Set(['backend', 'backends', 'quota', 'shutdown']);
 

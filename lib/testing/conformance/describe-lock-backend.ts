@@ -1,15 +1,15 @@
-import type { BackendFixture } from './backend-suite.fixture.js';
-import { freedRules } from './backend-suite.freed.js';
-import { grantRules } from './backend-suite.grants.js';
-import { leaseRules } from './backend-suite.leases.js';
-import { markRules } from './backend-suite.marks.js';
-import { queueEntryRules } from './backend-suite.places.js';
-import { queueRules } from './backend-suite.queue.js';
-import { releaseRules } from './backend-suite.releases.js';
-import { type Rules, RuleContext } from './backend-suite.scene.js';
-import { sharedRules } from './backend-suite.shared.js';
-import { generalRules } from './backend-suite.store.js';
-import { tokenRules } from './backend-suite.tokens.js';
+import type { BackendFixture } from './backend-fixture.js';
+import { freedRules } from './freed-rules.js';
+import { grantRules } from './grant-rules.js';
+import { leaseRules } from './lease-rules.js';
+import { markRules } from './mark-rules.js';
+import { queueEntryRules } from './queue-entry-rules.js';
+import { queueRules } from './queue-rules.js';
+import { releaseRules } from './release-rules.js';
+import { type Rules, RuleContext } from './rule-context.js';
+import { sharedRules } from './shared-rules.js';
+import { generalRules } from './general-rules.js';
+import { tokenRules } from './token-rules.js';
 
 /** `describe` and `it` of jest, vitest or node:test. */
 export interface SuiteRunner {

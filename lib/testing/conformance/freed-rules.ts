@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LockBackend } from '../../core/contract/backend.js';
-import { type Rules, type RuleContext, expectSoon } from './backend-suite.scene.js';
+import { type Rules, type RuleContext, expectSoon } from './rule-context.js';
 
 /** The rules of `freed`, for the stores that have it. */
 export const freedRules: Rules = {

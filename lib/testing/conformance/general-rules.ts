@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Hold } from '../../core/contract/backend.js';
-import { EDGE_CASE_KEYS } from './backend-suite.keys.js';
-import { type Rules, type RuleContext, expectSoon } from './backend-suite.scene.js';
+import { EDGE_CASE_KEYS } from './edge-case-keys.js';
+import { type Rules, type RuleContext, expectSoon } from './rule-context.js';
 
 export const generalRules: Rules = {
   'answers a ping': async (scene) => {

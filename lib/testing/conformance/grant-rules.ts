@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { getEventListeners } from 'node:events';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { isBusy, type LockBackend } from '../../core/contract/backend.js';
-import { ROUNDING_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './backend-suite.scene.js';
+import { ROUNDING_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './rule-context.js';
 
 export const grantRules: Rules = {
   'grants a free key': async (scene) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { blockEventLoop, ROUNDING_MS, type Rules, expectSoon } from './backend-suite.scene.js';
+import { blockEventLoop, ROUNDING_MS, type Rules, expectSoon } from './rule-context.js';
 
 /** Much longer than a round trip, shorter than half a lease. */
 const LATE_MS = 60;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type MarkStore, MAX_MARK_LENGTH } from '../../core/contract/marks.js';
-import { EDGE_CASE_KEYS } from './backend-suite.keys.js';
-import { ROUNDING_MS, type Rules, type RuleContext } from './backend-suite.scene.js';
+import { EDGE_CASE_KEYS } from './edge-case-keys.js';
+import { ROUNDING_MS, type Rules, type RuleContext } from './rule-context.js';
 
 type Check = (scene: RuleContext, one: MarkStore, two: MarkStore) => Promise<void>;
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type AcquireRequest, type Hold, isBusy } from '../../core/contract/backend.js';
-import { LONG_LEASE_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './backend-suite.scene.js';
+import { LONG_LEASE_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './rule-context.js';
 
 /** How long it may take until who waits has its place: a busy machine needs longer. */
 const PATIENCE_MS = [20, 100, 500, 1_000];

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../../core/contract/backend.js';
-import { LONG_LEASE_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './backend-suite.scene.js';
+import { LONG_LEASE_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './rule-context.js';
 
 const RULES: Rules = {
   'a release grants the key to who waits': async (scene) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { ROUNDING_MS, type Rules } from './backend-suite.scene.js';
+import { ROUNDING_MS, type Rules } from './rule-context.js';
 
 export const releaseRules: Rules = {
   'a release frees the key at once': async (scene) => {

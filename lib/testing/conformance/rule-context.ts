@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../../core/contract/backend.js';
 import { LockBackendError } from '../../core/contract/errors.js';
-import type { BackendFixture } from './backend-suite.fixture.js';
+import type { BackendFixture } from './backend-fixture.js';
 
 /** Name of a rule → what shows that it is kept. */
 export type Rules = Readonly<Record<string, (scene: RuleContext) => Promise<void>>>;

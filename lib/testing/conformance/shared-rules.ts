@@ -2,14 +2,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../../core/contract/backend.js';
-import {
-  LONG_LEASE_MS,
-  ROUNDING_MS,
-  type Rules,
-  type RuleContext,
-  expectSoon,
-  tokenAfter,
-} from './backend-suite.scene.js';
+import { LONG_LEASE_MS, ROUNDING_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './rule-context.js';
 
 const SHARED = { mode: 'shared' } as const;
 const LOOK_AGAIN_MS = 5;

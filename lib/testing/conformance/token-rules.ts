@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { ROUNDING_MS, type Rules, tokenAfter } from './backend-suite.scene.js';
+import { ROUNDING_MS, type Rules, tokenAfter } from './rule-context.js';
 
 export const tokenRules: Rules = {
   'as many tokens as were asked for, or fewer, never none': async (scene) => {

@@ -4,7 +4,7 @@ import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { Locker } from '../../core/locker.js';
 import type { CallOptions, Settings, Taken } from '../../core/contract/options.js';
-import { handleBusy } from '../../core/after-work.js';
+import { handleBusy } from '../../core/call-outcome.js';
 import type { FakeBackend, FakeKeys } from './fake-backend.js';
 
 type Keys = string | readonly string[];

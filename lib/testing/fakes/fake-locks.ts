@@ -3,7 +3,7 @@ import type { Provider } from '@nestjs/common';
 import { LockUsageError } from '../../core/contract/errors.js';
 import { bindLockService } from '../../nest/invocation/lock.binding.js';
 import { getLocksToken } from '../../nest/module/inject-locks.decorator.js';
-import { DEFAULT_BACKEND } from '../../nest/module/default-store.js';
+import { DEFAULT_BACKEND } from '../../nest/module/default-backend.js';
 import { LockService } from '../../nest/module/lock.service.js';
 import type { TransactionRunner } from '../../nest/module/lock.transactions.js';
 import { FakeBackend } from './fake-backend.js';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MarkLocks } from '../../../lib/nest/nestjs-locks/mark-locks.js';
-import { EDGE_CASE_KEYS } from '../../../lib/testing/conformance/backend-suite.keys.js';
+import { EDGE_CASE_KEYS } from '../../../lib/testing/conformance/edge-case-keys.js';
 import { MARKED_STORES, type MarkedStore } from '../../support/clients/marked-stores.js';
 
 const CALLERS = 32;

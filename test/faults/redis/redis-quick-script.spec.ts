@@ -1,6 +1,6 @@
 import { Redis } from 'ioredis';
 import { SOURCE } from '../../../lib/backends/redis/lua/lock.script.js';
-import { FAST_PATH_SOURCE } from '../../../lib/backends/redis/lua/quick.script.js';
+import { FAST_PATH_SOURCE } from '../../../lib/backends/redis/lua/fast-path.script.js';
 import { seeded } from '../../support/random.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { rounds, SEED } from '../../support/rounds.js';

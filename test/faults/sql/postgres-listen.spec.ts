@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Client } from 'pg';
 import type { PgClient } from '../../../lib/backends/sql/postgres/postgres.pool.js';
 import { WakeChannel } from '../../../lib/backends/sql/postgres/wake-channel.js';
-import { keyHash } from '../../../lib/backends/sql/waiting/wakes.js';
+import { keyHash } from '../../../lib/backends/sql/waiting/wake-registry.js';
 import { SqlStage } from '../../support/stages/sql.stage.js';
 import { askUntil } from '../../support/timing/ask-until.js';
 import { startPgBouncer } from '../../support/servers/pg-bouncer.js';

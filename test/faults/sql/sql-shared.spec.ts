@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isGrant, type LockTable } from '../../../lib/backends/sql/table/lock-table.js';
-import { encodeFirstHolder, SharedHolderList } from '../../../lib/backends/sql/shared-locks/sharers.js';
+import { encodeFirstHolder, SharedHolderList } from '../../../lib/backends/sql/shared-locks/shared-holder-list.js';
 import { type AcquireRequest, isBusy, type LockBackend, Locker } from '../../../lib/core/index.js';
 import { askUntil } from '../../support/timing/ask-until.js';
 import { COUNTER, countAndRead, READER } from '../../support/processes/count-together.js';

@@ -35,7 +35,7 @@ import {
   memory,
   UseLock,
 } from 'nestjs-locked';
-import { LOCKERS } from '../../../lib/nest/module/lock.stores.js';
+import { LOCKERS } from '../../../lib/nest/module/open-lockers.js';
 import type { Lockers } from '../../../lib/nest/module/lock.service.js';
 import { Gate } from './gate.js';
 import { nextRefusal } from './refusal.js';

@@ -7,7 +7,7 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { DataSource } from 'typeorm';
 import { Locked } from 'nestjs-locked';
 import type { Lockers } from '../../../lib/nest/module/lock.service.js';
-import { LOCKERS } from '../../../lib/nest/module/lock.stores.js';
+import { LOCKERS } from '../../../lib/nest/module/open-lockers.js';
 import { Gate } from './gate.js';
 import { boot, outcome, until } from './support.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';

@@ -5,7 +5,7 @@ import { Controller, Get, Module, Param } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { setImmediate } from 'node:timers/promises';
 import { Locked, LockModule, LockService } from 'nestjs-locked';
-import { LOCKERS } from '../../../dist/lib/nest/module/lock.stores.js';
+import { LOCKERS } from '../../../dist/lib/nest/module/open-lockers.js';
 
 const [file] = process.argv.slice(2);
 const say = (what) => process.send(what);

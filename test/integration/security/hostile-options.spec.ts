@@ -6,7 +6,7 @@ import { sqlite, typeorm } from '../../../lib/backends/typeorm/index.js';
 import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { Locker, LockOptionsError } from '../../../lib/core/index.js';
-import { openLockers } from '../../../lib/nest/module/lock.stores.js';
+import { openLockers } from '../../../lib/nest/module/open-lockers.js';
 import { LockShutdown } from '../../../lib/nest/lifecycle/lock.shutdown.js';
 import { casesOf } from '../../support/rounds.js';
 

@@ -1,4 +1,4 @@
-import { TimerQueue } from '../../../lib/core/util/alarm-clock.js';
+import { TimerQueue } from '../../../lib/core/util/timer-queue.js';
 import type { Clock, ClockTimer } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 

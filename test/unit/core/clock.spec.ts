@@ -2,7 +2,7 @@ import { stat } from 'node:fs';
 import { setImmediate, setTimeout as pause } from 'node:timers/promises';
 import { Locker, systemClock } from '../../../lib/core/index.js';
 import { startWatchdog } from '../../../lib/core/util/watchdog.js';
-import { blockEventLoop } from '../../../lib/testing/conformance/backend-suite.scene.js';
+import { blockEventLoop } from '../../../lib/testing/conformance/rule-context.js';
 import { FaultyStore } from './support/faulty-store.js';
 import { gate, listenForWarnings, Stage } from './support/stage.js';
 

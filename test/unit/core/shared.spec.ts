@@ -1,5 +1,5 @@
 import { type Lease, lockChannels, Locker, LockOptionsError } from '../../../lib/core/index.js';
-import { toFencingTokens } from '../../../lib/fencing/fences-of.js';
+import { toFencingTokens } from '../../../lib/fencing/to-fencing-tokens.js';
 import { hear } from '../../support/hear.js';
 import { failure, LEASE, NOTHING, Stage, watch } from './support/stage.js';
 

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { lockPromise, type RunUnderLock } from '../../../lib/nest/results/held-result.js';
+import { lockPromise, type RunUnderLock } from '../../../lib/nest/results/locked-result.js';
 
 describe('a stream under a lock', () => {
   it('ends with its client, also where NestJS stops reading and says nothing', async () => {

@@ -3,7 +3,7 @@ import { type ExecutionContext, HttpException, Logger } from '@nestjs/common';
 import { lastValueFrom, throwError } from 'rxjs';
 import { LockBackendError, LockBusyError } from 'nestjs-locked';
 import { LockErrorInterceptor } from '../../../lib/nest/errors/lock-error.interceptor.js';
-import { LocalNonHttpLockError, NonHttpLockError } from '../../../lib/nest/errors/message-error.js';
+import { LocalNonHttpLockError, NonHttpLockError } from '../../../lib/nest/errors/non-http-error.js';
 
 const contextOf = (type: string) =>
   ({ getType: () => type, switchToHttp: () => ({ getResponse: () => undefined }) }) as unknown as ExecutionContext;

@@ -5,8 +5,8 @@ const file = (...statuses: string[]) => ({ mutants: statuses.map((status) => ({ 
 describe('the score of Stryker', () => {
   it('counts per folder what was noticed among what could run', () => {
     const files = {
-      'lib/core/queue/line.ts': file('Killed', 'Timeout', 'Survived'),
-      'lib/core/backend/store.ts': file('NoCoverage', 'RuntimeError', 'CompileError', 'Ignored'),
+      'lib/core/queue/key-queue.ts': file('Killed', 'Timeout', 'Survived'),
+      'lib/core/backend/backend-client.ts': file('NoCoverage', 'RuntimeError', 'CompileError', 'Ignored'),
       'lib/keys/index.ts': file('Killed'),
     };
     expect(scores({ files })).toEqual([

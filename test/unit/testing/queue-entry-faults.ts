@@ -1,6 +1,6 @@
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import { clientFault, type Fault, type Faults, overrideHolds } from './fault.js';
-import { HandoffBackend } from './place-store.js';
+import { HandoffBackend } from './handoff-backend.js';
 
 /** Clients of one store with places, sound but for what changes. */
 function placing(changes: (places: HandoffBackend) => Partial<LockBackend>): Fault {

@@ -9,7 +9,7 @@ import {
 } from '../../../lib/core/contract/backend.js';
 import { deadlineOf } from '../../../lib/core/contract/deadline.js';
 import { clientFault, type Fault, type Faults, overrideHolds, holdFault, renew } from './fault.js';
-import { FifoBackend } from './fifo-store.js';
+import { FifoBackend } from './fifo-backend.js';
 
 /** A store that queues, sound but for what changes. */
 function queueing(changes: (queue: LockBackend, store: LockBackend) => Partial<LockBackend>): Fault {

@@ -3,7 +3,7 @@ import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { checkDriverVersion } from '../../../core/backend/driver-package.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { CONNECTION_SETTINGS } from './connection.settings.js';
-import { applyWorkarounds } from './driver.faults.js';
+import { applyWorkarounds } from './ioredis.workarounds.js';
 import { isNodeRedis, type NodeRedis, NodeRedisClient } from './node-redis.client.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';
 import { parseRedisUrl } from './redis.url.js';

@@ -1,8 +1,8 @@
 import type { RedisOptions } from 'ioredis';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { decodeUrlPart, parseHostAndPort } from '../../../core/backend/url-text.js';
+import { decodeUrlPart, parseHostAndPort } from '../../../core/backend/url-parts.js';
 import { CLUSTER_SETTINGS, CONNECTION_SETTINGS } from './connection.settings.js';
-import { applyWorkarounds } from './driver.faults.js';
+import { applyWorkarounds } from './ioredis.workarounds.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';
 
 const FORM =

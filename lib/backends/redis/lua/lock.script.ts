@@ -1,6 +1,6 @@
 import { QUEUE_SOURCE } from './queue.script.js';
-import { FAST_PATH_SOURCE } from './quick.script.js';
-import { SHARED_LOCK_OPERATIONS, SHARED_LOCK_SOURCE } from './share.script.js';
+import { FAST_PATH_SOURCE } from './fast-path.script.js';
+import { SHARED_LOCK_OPERATIONS, SHARED_LOCK_SOURCE } from './shared-lock.script.js';
 
 /** How long a waiter is taken for alive after it has looked, in ms, at most. */
 export const MAX_WAITER_TTL_MS = 5_000;

@@ -1,4 +1,4 @@
-import { TimerQueue } from '../../../core/util/alarm-clock.js';
+import { TimerQueue } from '../../../core/util/timer-queue.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';

@@ -1,12 +1,12 @@
 import type { AcquireRequest, ReleaseRequest } from '../../../core/contract/backend.js';
 import { Batcher, type Operation } from './batcher.js';
-import { type TokenBlock, type LockValue, parseLockValue } from './block.js';
+import { type TokenBlock, type LockValue, parseLockValue } from './lock-value.js';
 import type { KeyNames } from './key-names.js';
 import type { Reply } from './run-script.js';
 import type { ScriptClient } from '../client/redis.client.js';
 import type { ConnectionRole } from '../client/redis.connections.js';
 import { isCrossSlot, isSlotMigration, toBackendError } from '../client/redis.errors.js';
-import { isSharedOwner } from './sharer.js';
+import { isSharedOwner } from './owner.js';
 
 export interface BusyReply {
   readonly granted: false;

@@ -1,6 +1,6 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { jittered, sleep } from '../../../core/util/retry.js';
-import { ExpiringMap } from '../../../core/util/short-memory.js';
+import { ExpiringMap } from '../../../core/util/expiring-map.js';
 
 /** How long a process may go on taking a key before others, who look only now and then, have a chance. */
 const TENURE_MS = 25;

@@ -1,5 +1,5 @@
 import type { AcquireRequest, ReleaseRequest } from '../../../core/contract/backend.js';
-import type { TokenBlock } from '../protocol/block.js';
+import type { TokenBlock } from '../protocol/lock-value.js';
 import type { AcquireReply } from '../protocol/lock.operations.js';
 import type { QuorumNode } from './quorum.node.js';
 

@@ -2,11 +2,11 @@ import { type AcquireRequest, type Busy, isBusy } from '../../../core/contract/b
 import { deadlineOf, driftMs } from '../../../core/contract/deadline.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { systemClock } from '../../../core/util/clock.js';
-import type { TokenBlock } from '../protocol/block.js';
-import { NodeGrant } from './member.js';
+import type { TokenBlock } from '../protocol/lock-value.js';
+import { NodeGrant } from './node-grant.js';
 import { QuorumHold } from './quorum.hold.js';
 import { createSplitVoteBackoff, MAX_ROUND_MS, type Quorum } from './quorum.js';
-import type { FairnessDelay } from './stand-back.js';
+import type { FairnessDelay } from './fairness-delay.js';
 
 /**
  * One attempt at a key, in two rounds: a majority grants it; then a majority is given the largest of the tokens that

@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import type { AcquireRequest, Busy, Hold, LockBackend } from '../../../core/contract/backend.js';
-import { acquireOnQuorum } from './claim.js';
+import { acquireOnQuorum } from './quorum.acquire.js';
 import { Quorum } from './quorum.js';
 import type { QuorumNode } from './quorum.node.js';
-import { FairnessDelay } from './stand-back.js';
+import { FairnessDelay } from './fairness-delay.js';
 
 /** Locks that a majority of independent servers grants. Without a common queue: waiting processes look again. */
 export class QuorumBackend implements LockBackend {

@@ -1,6 +1,6 @@
 import * as ioredis from 'ioredis';
 import type { LockBackend } from '../../../core/contract/backend.js';
-import { assertKnownOptions } from '../../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../../core/contract/known-options.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { type RedisTarget, createClientSource, TARGET_OPTIONS } from '../client/redis.target.js';
 import { parseSharedOptions, SHARED_OPTIONS, type SharedOptions } from '../client/shared.options.js';

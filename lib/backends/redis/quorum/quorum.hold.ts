@@ -1,10 +1,10 @@
 import type { Hold, ReleaseRequest } from '../../../core/contract/backend.js';
 import { deadlineOf } from '../../../core/contract/deadline.js';
 import { systemClock } from '../../../core/util/clock.js';
-import type { TokenBlock } from '../protocol/block.js';
-import type { NodeGrant } from './member.js';
+import type { TokenBlock } from '../protocol/lock-value.js';
+import type { NodeGrant } from './node-grant.js';
 import type { Quorum } from './quorum.js';
-import type { FairnessDelay } from './stand-back.js';
+import type { FairnessDelay } from './fairness-delay.js';
 
 /** A key that a majority of the servers holds for this process. */
 export class QuorumHold implements Hold {

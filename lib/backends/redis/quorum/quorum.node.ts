@@ -1,9 +1,9 @@
 import type { AcquireRequest, ReleaseRequest } from '../../../core/contract/backend.js';
 import { isLockError } from '../../../core/contract/errors.js';
-import type { TokenBlock } from '../protocol/block.js';
+import type { TokenBlock } from '../protocol/lock-value.js';
 import { createKeyNames, type KeyNames } from '../protocol/key-names.js';
 import { type AcquireReply, LockOperations } from '../protocol/lock.operations.js';
-import { runStartupChecks, PROBE_KEY } from '../protocol/redis.checkup.js';
+import { runStartupChecks, PROBE_KEY } from '../protocol/startup-checks.js';
 import type { RedisClient } from '../client/redis.client.js';
 import { type ClientSource, RedisConnections } from '../client/redis.connections.js';
 import { toBackendError } from '../client/redis.errors.js';

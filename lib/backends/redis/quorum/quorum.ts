@@ -2,7 +2,7 @@ import type { Busy } from '../../../core/contract/backend.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { systemClock } from '../../../core/util/clock.js';
 import type { AcquireReply } from '../protocol/lock.operations.js';
-import { hasAnswer, hasFailure, collectVotes, type Vote } from './poll.js';
+import { hasAnswer, hasFailure, collectVotes, type Vote } from './votes.js';
 import { createNoQuorumError } from './quorum.errors.js';
 import type { QuorumNode } from './quorum.node.js';
 

@@ -1,5 +1,5 @@
 import type { LockBackend } from '../../../core/contract/backend.js';
-import { assertKnownOptions } from '../../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../../core/contract/known-options.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import type { DriverOptions } from '../pool/server.js';
 import {

@@ -1,6 +1,6 @@
-import { assertKnownOptions } from '../../../core/contract/check-known.js';
+import { assertKnownOptions } from '../../../core/contract/known-options.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { decodeUrlPart } from '../../../core/backend/url-text.js';
+import { decodeUrlPart } from '../../../core/backend/url-parts.js';
 import type { DriverOptions } from '../pool/server.js';
 import { SERVER_SETTINGS, type ServerEngine, type ServerOwnOptions } from './server.options.js';
 import { TLS_PARAMETERS, parseTlsOptions } from './url.tls.js';

@@ -1,6 +1,6 @@
-import { Batcher, type BatchStatement } from '../pool/batches.js';
+import { Batcher, type BatchStatement } from '../pool/batcher.js';
 import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
-import type { ConnectionScheduler } from '../pool/lanes.js';
+import type { ConnectionScheduler } from '../pool/connection-scheduler.js';
 import { type Grant, createGrant, type SentAt } from '../table/lock-table.js';
 import { parseToken } from '../table/common.statements.js';
 import type { MysqlPool } from './mysql.pool.js';

@@ -1,6 +1,6 @@
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { quoteIdentifier } from '../../../sql-common/engine.js';
-import { ConnectionScheduler } from '../pool/lanes.js';
+import { ConnectionScheduler } from '../pool/connection-scheduler.js';
 import type { Dialect, LockTable } from '../table/lock-table.js';
 import { markTableName } from '../marks/mark-table.name.js';
 import { markStatements, buildMarkTableDdl } from '../marks/mark.statements.js';

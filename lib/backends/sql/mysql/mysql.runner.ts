@@ -1,4 +1,4 @@
-import type { Priority, ConnectionScheduler } from '../pool/lanes.js';
+import type { Priority, ConnectionScheduler } from '../pool/connection-scheduler.js';
 import { type Grant, createGrant, type SentAt } from '../table/lock-table.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
 import type { MysqlPool } from './mysql.pool.js';

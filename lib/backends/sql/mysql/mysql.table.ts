@@ -1,6 +1,6 @@
 import { RowChangedError } from '../../../sql-common/diagnosis.js';
 import { ContendedKeys } from '../pool/contended-keys.js';
-import type { Priority } from '../pool/lanes.js';
+import type { Priority } from '../pool/connection-scheduler.js';
 import { PURGE_IDLE_MS, ENTRY_END } from '../table/lock-row.js';
 import type {
   Grant,
@@ -16,7 +16,7 @@ import type {
   WaitMarker,
 } from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
-import { capMarkerForRow } from '../waiting/polling.js';
+import { capMarkerForRow } from '../waiting/poll-schedule.js';
 import { countWaitersAhead, hasQueue } from '../table/queue.js';
 import { parseRow, parseSnapshot } from '../table/common.statements.js';
 import type { Columns } from '../table/statement.js';

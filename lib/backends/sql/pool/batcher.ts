@@ -1,6 +1,6 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { exponentialDelay } from '../../../core/util/retry.js';
-import type { Priority, ConnectionScheduler } from './lanes.js';
+import type { Priority, ConnectionScheduler } from './connection-scheduler.js';
 
 /** A larger batch saves little more, and keeps its rows locked for longer. */
 const LARGEST_BATCH = 64;

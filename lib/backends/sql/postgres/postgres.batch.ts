@@ -1,4 +1,4 @@
-import type { BatchStatement } from '../pool/batches.js';
+import type { BatchStatement } from '../pool/batcher.js';
 import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import type { SentAt } from '../table/lock-table.js';
 import type { Columns } from '../table/statement.js';

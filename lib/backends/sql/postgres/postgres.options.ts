@@ -1,5 +1,5 @@
 import type { LockBackend } from '../../../core/contract/backend.js';
-import { createServerBackend, type ServerSource } from '../config/server.open.js';
+import { createServerBackend, type ServerSource } from '../config/server.factory.js';
 import type { ServerOwnOptions } from '../config/server.options.js';
 import { checkSqlDriverVersion } from '../config/sql.drivers.js';
 import { type Pg, createPgPoolOpener, getPgConnectionOptions } from './pg.driver.js';

@@ -1,6 +1,6 @@
-import { Batcher } from '../pool/batches.js';
+import { Batcher } from '../pool/batcher.js';
 import { ContendedKeys } from '../pool/contended-keys.js';
-import type { Priority, ConnectionScheduler } from '../pool/lanes.js';
+import type { Priority, ConnectionScheduler } from '../pool/connection-scheduler.js';
 import {
   type Grant,
   createGrant,
@@ -22,7 +22,7 @@ import { ENTRY_END } from '../table/lock-row.js';
 import { countWaitersAhead, hasQueue } from '../table/queue.js';
 import { parseRow, type SnapshotColumn, parseSnapshot, parseToken } from '../table/common.statements.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
-import { keyHash } from '../waiting/wakes.js';
+import { keyHash } from '../waiting/wake-registry.js';
 import { createPostgresBatch, type TimedRow } from './postgres.batch.js';
 import type { PgPool, PreparedStatements, TimedResult } from './postgres.pool.js';
 import type { postgresStatements } from './postgres.statements.js';

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
 import { exponentialDelay, jittered } from '../../../core/util/retry.js';
 import type { Listener } from '../table/lock-table.js';
-import { WakeRegistry } from '../waiting/wakes.js';
+import { WakeRegistry } from '../waiting/wake-registry.js';
 import type { PgClient } from './postgres.pool.js';
 
 /** How long the connection stays when nobody waits any more: hot keys are waited for again at once. */

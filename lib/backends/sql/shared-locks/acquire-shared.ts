@@ -3,10 +3,10 @@ import { systemClock } from '../../../core/util/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { RowChangedError } from '../../../sql-common/diagnosis.js';
 import { isGrant, type RunOperation } from '../table/lock-table.js';
-import type { FairnessDelay } from '../waiting/stand-back.js';
-import { type SharedGrant, SharedHold } from './share.hold.js';
-import { RowChange, type RowDraft, type SharedRowUpdater } from './shared-rows.js';
-import { blockedForMs, encodeFirstHolder, remainingYieldMs } from './sharers.js';
+import type { FairnessDelay } from '../waiting/fairness-delay.js';
+import { type SharedGrant, SharedHold } from './shared.hold.js';
+import { RowChange, type RowDraft, type SharedRowUpdater } from './shared-row-updater.js';
+import { blockedForMs, encodeFirstHolder, remainingYieldMs } from './shared-holder-list.js';
 
 /** Who is overtaken for so long is told that the key is busy, and comes again. */
 const PATIENCE_MS = OPERATION_TIMEOUT_MS / 2;

@@ -1,9 +1,9 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { sleep } from '../../../core/util/retry.js';
 import { RowChangedError } from '../../../sql-common/diagnosis.js';
-import type { Priority } from '../pool/lanes.js';
+import type { Priority } from '../pool/connection-scheduler.js';
 import type { LockTable, RowSnapshot } from '../table/lock-table.js';
-import { SharedHolderList } from './sharers.js';
+import { SharedHolderList } from './shared-holder-list.js';
 
 const FEW = 8;
 const LONGEST_ASIDE_MS = 100;

@@ -1,8 +1,8 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { STALE_WRITER_MARKER_MS, MAX_PERMIT_MARKER_MS } from '../table/lock-row.js';
 import type { RunOperation, RowSnapshot, WaitMarker } from '../table/lock-table.js';
-import type { WaitStrategy } from '../waiting/until-free.js';
-import { blockedForMs, remainingYieldMs, SharedHolderList } from './sharers.js';
+import type { WaitStrategy } from '../waiting/wait-until-free.js';
+import { blockedForMs, remainingYieldMs, SharedHolderList } from './shared-holder-list.js';
 
 /** So long the first word of who waits for a place lasts. A word outlives its waiter, and slows the others down until it ends. */
 const SHORTEST_WORD_MS = 250;

@@ -2,8 +2,8 @@ import type { AcquireRequest, Hold, ReleaseRequest } from '../../../core/contrac
 import { systemClock } from '../../../core/util/clock.js';
 import { deadlineOf, renewTimeoutMs } from '../../../core/contract/deadline.js';
 import type { RunOperation, SentAt } from '../table/lock-table.js';
-import type { FairnessDelay } from '../waiting/stand-back.js';
-import { RowChange, type SharedRowUpdater } from './shared-rows.js';
+import type { FairnessDelay } from '../waiting/fairness-delay.js';
+import { RowChange, type SharedRowUpdater } from './shared-row-updater.js';
 
 /** What one process is granted of a key that others hold, too. */
 export interface SharedGrant extends Pick<Hold, 'first' | 'count' | 'permits'> {

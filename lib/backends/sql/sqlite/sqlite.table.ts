@@ -15,7 +15,7 @@ import type {
 import type { MarkTable } from '../marks/mark.table.js';
 import { parseRow, parseSnapshot, parseToken } from '../table/common.statements.js';
 import type { Params, Statement } from '../table/statement.js';
-import { capMarkerForRow } from '../waiting/polling.js';
+import { capMarkerForRow } from '../waiting/poll-schedule.js';
 import type { SqliteRunner } from './sqlite.runner.js';
 import type { sqliteStatements } from './sqlite.statements.js';
 import type { WakeFiles } from './wake-files.js';

@@ -1,6 +1,6 @@
 import type { LockBackend } from '../../../core/contract/backend.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { decodeUrlPart } from '../../../core/backend/url-text.js';
+import { decodeUrlPart } from '../../../core/backend/url-parts.js';
 import { openSqlite } from './sqlite.options.js';
 
 const FORMS = 'sqlite:./locks.db or sqlite:/absolute/locks.db';

@@ -2,7 +2,7 @@ import { type FSWatcher, constants, closeSync, mkdirSync, openSync, watch, write
 import { join } from 'node:path';
 import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
 import type { Listener } from '../table/lock-table.js';
-import { keyHash, WakeRegistry } from '../waiting/wakes.js';
+import { keyHash, WakeRegistry } from '../waiting/wake-registry.js';
 
 /** How long the watch stays open when nobody waits any more: hot keys are waited for again at once. */
 const LINGER_MS = 500;

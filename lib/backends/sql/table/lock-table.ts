@@ -5,7 +5,7 @@
 
 import type { MarkStore } from '../../../core/contract/marks.js';
 import type { Diagnosis } from '../../../sql-common/diagnosis.js';
-import type { Priority } from '../pool/lanes.js';
+import type { Priority } from '../pool/connection-scheduler.js';
 
 /** SQLite's drivers are synchronous, and the others are not. */
 export type Awaitable<T> = T | Promise<T>;

@@ -1,8 +1,8 @@
 import { systemClock } from '../../../core/util/clock.js';
 import type { Awaitable, RowStatus } from '../table/lock-table.js';
 import { jittered, sleep } from '../../../core/util/retry.js';
-import { basePollIntervalMs } from './polling.js';
-import { ExpiringMap } from '../../../core/util/short-memory.js';
+import { basePollIntervalMs } from './poll-schedule.js';
+import { ExpiringMap } from '../../../core/util/expiring-map.js';
 
 const LONGEST_MS = 5;
 /** A waiter hears, looks and asks: so many times the way to the store and back, which the release has just taken. */

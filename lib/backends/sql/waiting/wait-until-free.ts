@@ -1,7 +1,7 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { jittered, sleep } from '../../../core/util/retry.js';
 import type { LockTable, RunOperation, RowStatus, WaitMarker } from '../table/lock-table.js';
-import { PollSchedule, MARKER_TTL_MS } from './polling.js';
+import { PollSchedule, MARKER_TTL_MS } from './poll-schedule.js';
 
 /** A telling can get lost, and a holder can die: so often a waiter looks by itself. */
 export const FALLBACK_POLL_MS = 1_000;

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
-import { Transport, type TransportSettings } from './exchange.js';
+import { Transport, type TransportSettings } from './transport.js';
 import { CODES, type SessionIdentity } from './raw-client.js';
-import { isKeeperError, KeeperError } from './refusal.js';
+import { isKeeperError, KeeperError } from './keeper-error.js';
 import { type DeletionListener, DeletionWatches } from './watches.js';
 import {
   type Acl,

@@ -1,5 +1,5 @@
 import type { Connection } from './connection.js';
-import { isKeeperError } from './refusal.js';
+import { isKeeperError } from './keeper-error.js';
 
 /** Makes a node, and what stands above it as far as that is missing: elsewhere one may have no right to make anything. */
 export async function ensurePath(connection: Connection, path: string): Promise<void> {

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { startWatchdog } from '../../../core/util/watchdog.js';
 import { systemClock } from '../../../core/util/clock.js';
-import { FrameDecoder } from './frames.js';
+import { FrameDecoder } from './frame-decoder.js';
 import {
   AUTH_FAILED,
   CODES,
@@ -14,7 +14,7 @@ import {
   type Server,
   type SessionIdentity,
 } from './raw-client.js';
-import { KeeperError } from './refusal.js';
+import { KeeperError } from './keeper-error.js';
 import { Reply, NOTIFICATION_ID, setRequestId } from './wire.js';
 
 export interface TransportSettings {

@@ -1,6 +1,6 @@
 import { isLockError, LockBackendError, type LockError } from '../../../core/contract/errors.js';
 import { CODES } from './raw-client.js';
-import { isConnectionLoss, KeeperError } from './refusal.js';
+import { isConnectionLoss, KeeperError } from './keeper-error.js';
 
 const NAME = 'zookeeper';
 

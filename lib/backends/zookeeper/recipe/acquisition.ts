@@ -3,12 +3,12 @@ import { systemClock } from '../../../core/util/clock.js';
 import type { Connection, CreatedNode } from '../client/connection.js';
 import { belongsToOwner } from './lock-node.js';
 import type { LockParent } from './parent.js';
-import { CancellableWait } from './patience.js';
+import { CancellableWait } from './cancellable-wait.js';
 import { getQueuePosition } from './queue.js';
-import { isConnectionLoss } from '../client/refusal.js';
-import { deleteGuaranteed } from './removal.js';
+import { isConnectionLoss } from '../client/keeper-error.js';
+import { deleteGuaranteed } from './guaranteed-delete.js';
 import type { Session } from '../session/session.js';
-import type { SessionManager } from '../session/sessions.js';
+import type { SessionManager } from '../session/session-manager.js';
 import { toLockError } from '../client/zookeeper.errors.js';
 import { MAX_TURNS, ZookeeperHold } from './zookeeper.hold.js';
 

@@ -1,5 +1,5 @@
 import { exponentialDelay, sleep } from '../../../core/util/retry.js';
-import { isConnectionLoss, isKeeperError } from '../client/refusal.js';
+import { isConnectionLoss, isKeeperError } from '../client/keeper-error.js';
 import type { Session } from '../session/session.js';
 import { toLockError } from '../client/zookeeper.errors.js';
 

@@ -4,8 +4,8 @@ import type { Connection, CreatedNode } from '../client/connection.js';
 import { belongsToOwner, type NodeNames } from './lock-node.js';
 import { ensurePath, ignoreNodeExists } from '../client/nodes.js';
 import { hasWaiters } from './queue.js';
-import { isConnectionLoss, isKeeperError } from '../client/refusal.js';
-import { deleteGuaranteed } from './removal.js';
+import { isConnectionLoss, isKeeperError } from '../client/keeper-error.js';
+import { deleteGuaranteed } from './guaranteed-delete.js';
 import type { Session } from '../session/session.js';
 
 /** What all keys of one store have in common. */

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Connection } from '../client/connection.js';
 import { ensurePath } from '../client/nodes.js';
-import { isKeeperError } from '../client/refusal.js';
+import { isKeeperError } from '../client/keeper-error.js';
 
 /** Holds the node of every session, under a name that no key can have. */
 const FOLDER = '%sessions';

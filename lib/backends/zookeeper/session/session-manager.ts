@@ -3,8 +3,8 @@ import { sleep } from '../../../core/util/retry.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { Connection } from '../client/connection.js';
 import { CODES, type SessionIdentity } from '../client/raw-client.js';
-import { isKeeperError, KeeperError } from '../client/refusal.js';
-import { ServerRotation } from './rotation.js';
+import { isKeeperError, KeeperError } from '../client/keeper-error.js';
+import { ServerRotation } from './server-rotation.js';
 import { type ContextRunner, Session, type SessionSettings } from './session.js';
 
 /** For what a closing process may still be kept. */

@@ -3,11 +3,11 @@ import { sleep } from '../../../core/util/retry.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { Connection, type ConnectionSettings, type FoundNode } from '../client/connection.js';
 import { Heartbeat } from './heartbeat.js';
-import { SessionDeadline } from './proof-of-life.js';
+import { SessionDeadline } from './session-deadline.js';
 import { CODES, type Server, type SessionIdentity } from '../client/raw-client.js';
-import { isConnectionLoss, KeeperError } from '../client/refusal.js';
-import { ServerRotation } from './rotation.js';
-import { ConnectionWaiters } from './waiting-room.js';
+import { isConnectionLoss, KeeperError } from '../client/keeper-error.js';
+import { ServerRotation } from './server-rotation.js';
+import { ConnectionWaiters } from './connection-waiters.js';
 import { sessionClosedError, sessionExpiredError, unreachableError, toLockError } from '../client/zookeeper.errors.js';
 
 export interface SessionSettings extends Omit<ConnectionSettings, 'server' | 'onWritten' | 'onEnded'> {

@@ -1,5 +1,5 @@
 import type { LockerContext } from '../../lease/context.js';
-import { type JobRecord, parseJobRecord, serializeJobRecord } from './mark.js';
+import { type JobRecord, parseJobRecord, serializeJobRecord } from './job-record.js';
 
 /** A mark as it stood in the store. */
 export interface JobRecordSnapshot {

@@ -1,5 +1,5 @@
-import type { EndedRun } from './mark.js';
-import type { JobRecordSnapshot } from './mark.register.js';
+import type { EndedRun } from './job-record.js';
+import type { JobRecordSnapshot } from './job-record.repository.js';
 
 /** When a job ran, and when it is due. Every process that uses the store can ask. */
 export interface JobStatus {

@@ -3,13 +3,13 @@ import type { LockerContext } from '../../lease/context.js';
 import { detached, findJoinableLease, runWithLeases } from '../../lease/current-lease.js';
 import { LockLostError, LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import type { HeldLease } from '../../lease/held-lease.js';
-import { type Candidacy, RetryLoop } from '../long-wait.js';
+import { type Candidacy, RetryLoop } from '../retry-loop.js';
 import { setTick } from './current-tick.js';
-import type { JobRecord, StartedRun } from './mark.js';
-import { type JobRecordSnapshot, JobRecordRepository } from './mark.register.js';
+import type { JobRecord, StartedRun } from './job-record.js';
+import { type JobRecordSnapshot, JobRecordRepository } from './job-record.repository.js';
 import type { Schedule } from './schedule.js';
-import { reportUnrunTicks } from './left-out.js';
-import { type JobWork, PendingTicks } from './wishes.js';
+import { reportUnrunTicks } from './unrun-ticks.js';
+import { type JobWork, PendingTicks } from './pending-ticks.js';
 import { warn } from '../../util/warn.js';
 
 /** Timers may ring a little early. */

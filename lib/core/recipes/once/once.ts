@@ -4,8 +4,8 @@ import { runWithLeases } from '../../lease/current-lease.js';
 import { LockLostError, LockUsageError } from '../../contract/errors.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import type { Lease } from '../../lease/lease.js';
-import type { JobRecord } from './mark.js';
-import { type JobRecordSnapshot, JobRecordRepository } from './mark.register.js';
+import type { JobRecord } from './job-record.js';
+import { type JobRecordSnapshot, JobRecordRepository } from './job-record.repository.js';
 
 /** A mark of work that was not done is of no use for longer. */
 const UNDONE_MS = 30 * 24 * 60 * 60 * 1000;

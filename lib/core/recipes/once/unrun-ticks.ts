@@ -1,4 +1,4 @@
-import type { JobRecord } from './mark.js';
+import type { JobRecord } from './job-record.js';
 import type { Schedule } from './schedule.js';
 
 /** No more are counted: a schedule of seconds that was dead for a day has left out 86,400. */

@@ -1,8 +1,8 @@
 import type { LockerContext } from '../../lease/context.js';
-import type { CacheWatchdog } from './cache.link.js';
+import type { CacheWatchdog } from './cache.watchdog.js';
 import type { RefreshCache } from './refresh.cache.js';
 import type { RefreshRequest } from './refresh.options.js';
-import { parseMetadata, type CacheMetadata, serializeMetadata } from './value.date.js';
+import { parseMetadata, type CacheMetadata, serializeMetadata } from './cache.metadata.js';
 
 /** Behind the key of a value: where its date is. */
 const DATE = '#date';

@@ -1,7 +1,7 @@
 import type { LockerContext } from '../../lease/context.js';
 import { runWithLeases } from '../../lease/current-lease.js';
 import { isLockError, LockBusyError } from '../../contract/errors.js';
-import type { InternalLease } from '../../lease/live-lease.js';
+import type { InternalLease } from '../../lease/internal-lease.js';
 import type { Settings } from '../../contract/options.js';
 import type { CacheEntry, CacheSnapshot } from './cache.entry.js';
 

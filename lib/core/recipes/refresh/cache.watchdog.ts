@@ -1,4 +1,4 @@
-import type { TimerQueue } from '../../util/alarm-clock.js';
+import type { TimerQueue } from '../../util/timer-queue.js';
 import type { ClockTimer } from '../../util/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../contract/deadline.js';
 

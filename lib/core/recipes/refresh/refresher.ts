@@ -3,15 +3,15 @@ import type { LockerContext } from '../../lease/context.js';
 import { detached } from '../../lease/current-lease.js';
 import { LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import { toStoreKey } from '../../contract/key.js';
-import type { InternalLease } from '../../lease/live-lease.js';
+import type { InternalLease } from '../../lease/internal-lease.js';
 import type { Settings } from '../../contract/options.js';
 import { CacheEntry, isUsable } from './cache.entry.js';
-import { CacheWatchdog } from './cache.link.js';
-import { CacheLoad, type LoadResult } from './load.js';
-import { raceWithSignal } from './or-aborted.js';
+import { CacheWatchdog } from './cache.watchdog.js';
+import { CacheLoad, type LoadResult } from './cache.load.js';
+import { raceWithSignal } from './race-with-signal.js';
 import type { RefreshCache } from './refresh.cache.js';
 import type { RefreshRequest } from './refresh.options.js';
-import { UnsharedKeys } from './unseen-values.js';
+import { UnsharedKeys } from './unshared-keys.js';
 
 /** Behind the key of a value: the key of its lock. So the method that asks for a value can have a lock of the same name. */
 const LOCK = '#refresh';

@@ -1,4 +1,4 @@
-import { EDGE_CASE_KEYS } from '../../../../lib/testing/conformance/backend-suite.keys.js';
+import { EDGE_CASE_KEYS } from '../../../../lib/testing/conformance/edge-case-keys.js';
 import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
 import { LockFile, granted, request } from '../../../support/stages/sqlite.lock-file.js';
 

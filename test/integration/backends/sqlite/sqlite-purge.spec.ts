@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { PurgeScheduler } from '../../../../lib/backends/sql/janitor.js';
+import { PurgeScheduler } from '../../../../lib/backends/sql/purge-scheduler.js';
 import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
 import { LockFile, granted } from '../../../support/stages/sqlite.lock-file.js';
 

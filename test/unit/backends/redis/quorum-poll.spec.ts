@@ -1,6 +1,6 @@
 import { MessageChannel } from 'node:worker_threads';
-import { collectVotes } from '../../../../lib/backends/redis/quorum/poll.js';
-import { blockEventLoop } from '../../../../lib/testing/conformance/backend-suite.scene.js';
+import { collectVotes } from '../../../../lib/backends/redis/quorum/votes.js';
+import { blockEventLoop } from '../../../../lib/testing/conformance/rule-context.js';
 
 describe('a poll of several servers', () => {
   it('counts an answer that came while this process stood still', async () => {

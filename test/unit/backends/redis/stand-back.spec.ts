@@ -1,5 +1,5 @@
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { FairnessDelay } from '../../../../lib/backends/redis/quorum/stand-back.js';
+import { FairnessDelay } from '../../../../lib/backends/redis/quorum/fairness-delay.js';
 
 describe('standing back from a key', () => {
   async function passes(standBack: FairnessDelay, key: string): Promise<'at once' | 'later'> {

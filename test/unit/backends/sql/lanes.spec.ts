@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { ConnectionScheduler } from '../../../../lib/backends/sql/pool/lanes.js';
+import { ConnectionScheduler } from '../../../../lib/backends/sql/pool/connection-scheduler.js';
 import { Gate } from '../../../integration/nest/gate.js';
 
 describe('lanes to the lock store', () => {

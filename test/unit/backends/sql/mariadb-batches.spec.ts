@@ -1,4 +1,4 @@
-import { ConnectionScheduler } from '../../../../lib/backends/sql/pool/lanes.js';
+import { ConnectionScheduler } from '../../../../lib/backends/sql/pool/connection-scheduler.js';
 import { MariadbBatches } from '../../../../lib/backends/sql/mysql/mariadb.batches.js';
 import type { MysqlPool } from '../../../../lib/backends/sql/mysql/mysql.pool.js';
 

@@ -1,4 +1,4 @@
-import { PollSchedule } from '../../../../lib/backends/sql/waiting/polling.js';
+import { PollSchedule } from '../../../../lib/backends/sql/waiting/poll-schedule.js';
 import { seeded } from '../../../support/random.js';
 
 const HELD_MS = 30;

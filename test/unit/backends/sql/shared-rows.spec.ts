@@ -4,8 +4,12 @@ import type {
   HolderUpdate,
   RowSnapshot,
 } from '../../../../lib/backends/sql/table/lock-table.js';
-import { RowChange, type RowDraft, SharedRowUpdater } from '../../../../lib/backends/sql/shared-locks/shared-rows.js';
-import { createReleaseChange } from '../../../../lib/backends/sql/shared-locks/share.hold.js';
+import {
+  RowChange,
+  type RowDraft,
+  SharedRowUpdater,
+} from '../../../../lib/backends/sql/shared-locks/shared-row-updater.js';
+import { createReleaseChange } from '../../../../lib/backends/sql/shared-locks/shared.hold.js';
 
 const END = Date.now() + 60_000;
 const LEASE_MS = 10_000;

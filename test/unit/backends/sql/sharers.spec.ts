@@ -3,7 +3,7 @@ import {
   blockedForMs,
   encodeFirstHolder,
   SharedHolderList,
-} from '../../../../lib/backends/sql/shared-locks/sharers.js';
+} from '../../../../lib/backends/sql/shared-locks/shared-holder-list.js';
 
 const NOW = 1_700_000_000_000;
 const LEASE_MS = 10_000;

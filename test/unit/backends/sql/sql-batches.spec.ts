@@ -1,6 +1,6 @@
 import { jest } from '@jest/globals';
-import { ConnectionScheduler } from '../../../../lib/backends/sql/pool/lanes.js';
-import { Batcher } from '../../../../lib/backends/sql/pool/batches.js';
+import { ConnectionScheduler } from '../../../../lib/backends/sql/pool/connection-scheduler.js';
+import { Batcher } from '../../../../lib/backends/sql/pool/batcher.js';
 import { createPostgresBatch } from '../../../../lib/backends/sql/postgres/postgres.batch.js';
 import { Gate } from '../../../integration/nest/gate.js';
 

@@ -1,5 +1,5 @@
 import { countWaitersAhead, hasQueue } from '../../../../lib/backends/sql/table/queue.js';
-import { ExpiringMap } from '../../../../lib/core/util/short-memory.js';
+import { ExpiringMap } from '../../../../lib/core/util/expiring-map.js';
 
 describe('the names in a row', () => {
   it('are a queue if each of them has its end', () => {

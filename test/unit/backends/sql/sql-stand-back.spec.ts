@@ -1,5 +1,5 @@
-import { basePollIntervalMs } from '../../../../lib/backends/sql/waiting/polling.js';
-import { FairnessDelay } from '../../../../lib/backends/sql/waiting/stand-back.js';
+import { basePollIntervalMs } from '../../../../lib/backends/sql/waiting/poll-schedule.js';
+import { FairnessDelay } from '../../../../lib/backends/sql/waiting/fairness-delay.js';
 
 const LAST = 7n;
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { exceedsOwnerColumn } from '../../../../lib/backends/sql/mysql/owner-column.js';
-import { encodeFirstHolder } from '../../../../lib/backends/sql/shared-locks/sharers.js';
+import { encodeFirstHolder } from '../../../../lib/backends/sql/shared-locks/shared-holder-list.js';
 import {
   MARKER_GRACE_MS,
   PROVISIONAL_GRANT_MS,
@@ -11,8 +11,8 @@ import {
   MAX_TURNS,
   WRITER_MARKER,
 } from '../../../../lib/backends/sql/table/lock-row.js';
-import { MARKER_TTL_MS } from '../../../../lib/backends/sql/waiting/polling.js';
-import { FALLBACK_POLL_MS } from '../../../../lib/backends/sql/waiting/until-free.js';
+import { MARKER_TTL_MS } from '../../../../lib/backends/sql/waiting/poll-schedule.js';
+import { FALLBACK_POLL_MS } from '../../../../lib/backends/sql/waiting/wait-until-free.js';
 import { OPERATION_TIMEOUT_MS } from '../../../../lib/core/contract/deadline.js';
 
 /** The longest poll interval, with jitter. */

@@ -1,5 +1,5 @@
 import type { LockTable, RunOperation } from '../../../../lib/backends/sql/table/lock-table.js';
-import { waitUntilFree, createExclusiveWait } from '../../../../lib/backends/sql/waiting/until-free.js';
+import { waitUntilFree, createExclusiveWait } from '../../../../lib/backends/sql/waiting/wait-until-free.js';
 
 const HELD = { last: 1n, remainingMs: 3_600_000, wantedMs: 0 };
 

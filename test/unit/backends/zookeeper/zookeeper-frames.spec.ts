@@ -1,4 +1,4 @@
-import { FrameDecoder } from '../../../../lib/backends/zookeeper/client/frames.js';
+import { FrameDecoder } from '../../../../lib/backends/zookeeper/client/frame-decoder.js';
 
 function message(text: string): Buffer {
   const body = Buffer.from(text);

@@ -1,4 +1,4 @@
-import { SessionDeadline } from '../../../../lib/backends/zookeeper/session/proof-of-life.js';
+import { SessionDeadline } from '../../../../lib/backends/zookeeper/session/session-deadline.js';
 import { seeded } from '../../../support/random.js';
 
 const SESSION_MS = 10_000;

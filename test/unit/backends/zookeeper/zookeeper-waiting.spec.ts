@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { CoalescingRunner } from '../../../../lib/backends/zookeeper/session/session.js';
-import { ConnectionWaiters } from '../../../../lib/backends/zookeeper/session/waiting-room.js';
+import { ConnectionWaiters } from '../../../../lib/backends/zookeeper/session/connection-waiters.js';
 
 describe('runs that follow one another', () => {
   const ends: { resolve: () => void; reject: (why: Error) => void }[] = [];

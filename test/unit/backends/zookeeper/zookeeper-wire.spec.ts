@@ -1,4 +1,4 @@
-import { nextRequestId } from '../../../../lib/backends/zookeeper/client/exchange.js';
+import { nextRequestId } from '../../../../lib/backends/zookeeper/client/transport.js';
 import {
   Reply,
   encodeBytes,

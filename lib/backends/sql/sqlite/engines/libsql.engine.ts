@@ -1,4 +1,4 @@
-import { requireDriverFromCwd } from '../beside-the-process.js';
+import { requireDriverFromCwd } from '../require-driver.js';
 import { createDriverEngine } from './driver.engine.js';
 import type { SqliteDriver } from './sqlite.driver.js';
 import type { SqliteEngine } from './sqlite.handle.js';
