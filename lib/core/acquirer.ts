@@ -11,8 +11,8 @@ import type { KeyQueueRegistry } from './queue/key-queue-registry.js';
 import { releaseUnused } from './stale-lease-retry.js';
 
 /**
- * Gets a caller its leases: checks the lock order, then joins the lease that the running work already holds (reentrancy, if
- * `mayJoin`), or queues the caller in the key's line.
+ * Acquires leases for a caller. It checks the lock order first. If the current async context already holds the key and
+ * `mayJoin` is set, the caller joins that lease as a reentrant call. Otherwise the caller enters the key's local queue.
  */
 export class Acquirer {
   constructor(
@@ -21,15 +21,18 @@ export class Acquirer {
     private readonly queues: KeyQueueRegistry,
   ) {}
 
-  /** Neither this method nor its callees are `async`: nearly every lock passes here, and each promise costs time. */
+  /**
+   * Neither this method nor its callees are `async`: nearly every acquisition uses them, and extra promises are slow.
+   */
   acquire(key: string, settings: Settings, mayJoin: boolean): Promise<InternalLease> {
     this.#checkOrder(key, settings);
     return this.joinOrEnqueue(key, settings, mayJoin);
   }
 
   /**
-   * Takes several keys. Usually all are free, so they are first requested together without waiting, in one round trip. If one is
-   * busy, the others are released and all are taken one by one in byte order, because waiting for them concurrently could deadlock.
+   * Acquires several keys. Usually all are free, so they are first requested together without waiting, in one round
+   * trip. If any key is busy, the others are released and all are acquired one by one in byte order, because waiting
+   * for them concurrently could deadlock.
    */
   async acquireAll(keys: readonly string[], settings: Settings, mayJoin: boolean): Promise<InternalLease[]> {
     // Validates all keys before the first one is acquired.
@@ -37,16 +40,20 @@ export class Acquirer {
     this.#checkOrder(keys, settings);
     const { clock } = this.context;
     const deadline = clock.mono() + settings.waitMs;
-    const ordered = sortInLockOrder(keys);
+    const orderedKeys = sortInLockOrder(keys);
     let held: Settings['held'] = getLeaseScope();
-    // Among callers that do not wait, only the order guarantees that one of them gets all keys.
-    if (ordered.length > 1 && settings.waitMs > 0) {
-      const leases = await this.#tryTogether(ordered, { ...settings, held, waitMs: 0, trialUntil: deadline }, mayJoin);
+    // Callers with `wait: 0` skip the concurrent attempt: two of them could each get some of the keys, and both fail.
+    if (orderedKeys.length > 1 && settings.waitMs > 0) {
+      const leases = await this.#tryAcquireConcurrently(
+        orderedKeys,
+        { ...settings, held, waitMs: 0, trialUntil: deadline },
+        mayJoin,
+      );
       if (leases) return leases;
     }
     const leases: InternalLease[] = [];
     try {
-      for (const key of ordered) {
+      for (const key of orderedKeys) {
         const waitMs = settings.waitMs === 0 ? 0 : Math.max(1, deadline - clock.mono());
         const lease = await this.joinOrEnqueue(key, { ...settings, waitMs, held }, mayJoin);
         leases.push(lease);
@@ -61,9 +68,9 @@ export class Acquirer {
     }
   }
 
-  /** Takes a new exclusive lease, and never joins one. */
+  /** Acquires a new exclusive lease. Throws instead of joining a lease that the current async context holds. */
   async acquireExclusive(key: string, storeKey: string, settings: Settings): Promise<HeldLease> {
-    if (findJoinableLease(this.locker, storeKey)) throw createSelfDeadlockError(this.#where(storeKey));
+    if (findJoinableLease(this.locker, storeKey)) throw createSelfDeadlockError(this.#errorContext(storeKey));
     this.#checkOrder(key, settings);
     this.assertOpen(storeKey);
     return await this.queues.getOrCreate(storeKey).enqueue(key, settings, false);
@@ -73,41 +80,50 @@ export class Acquirer {
   joinOrEnqueue(key: string, settings: Settings, mayJoin: boolean): Promise<InternalLease> {
     const storeKey = toStoreKey(settings.namespace, key);
     const held = settings.held ?? getLeaseScope();
-    const own = held && findJoinableLease(this.locker, storeKey);
-    if (own?.mode === 'shared' && settings.mode === 'exclusive') throw createLockUpgradeError(this.#where(storeKey));
-    if (own && mayJoin) return joinLease(own, key, settings);
-    if (own && settings.waitMs > 0) throw createSelfDeadlockError(this.#where(storeKey));
+    const ownLease = held && findJoinableLease(this.locker, storeKey);
+    if (ownLease?.mode === 'shared' && settings.mode === 'exclusive')
+      throw createLockUpgradeError(this.#errorContext(storeKey));
+    if (ownLease && mayJoin) return joinLease(ownLease, key, settings);
+    if (ownLease && settings.waitMs > 0) throw createSelfDeadlockError(this.#errorContext(storeKey));
     this.assertOpen(storeKey);
-    const line = this.queues.getOrCreate(storeKey, settings);
-    return line.enqueue(key, held === settings.held ? settings : { ...settings, held }, !mayJoin);
+    const queue = this.queues.getOrCreate(storeKey, settings);
+    return queue.enqueue(key, held === settings.held ? settings : { ...settings, held }, !mayJoin);
   }
 
   assertOpen(storeKey: string): void {
-    if (this.locker.isClosed) throw new LockShutdownError(this.#where(storeKey));
+    if (this.locker.isClosed) throw new LockShutdownError(this.#errorContext(storeKey));
   }
 
-  /** @returns `undefined` if a key is busy or fails. The ordered attempt that follows reports the reason */
-  async #tryTogether(keys: readonly string[], trial: Settings, mayJoin: boolean): Promise<InternalLease[] | undefined> {
-    const tries = await Promise.allSettled(keys.map(async (key) => await this.joinOrEnqueue(key, trial, mayJoin)));
-    const leases = tries.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+  /**
+   * @returns `undefined` if any key is busy or its request fails. The ordered attempt that follows reports the reason
+   */
+  async #tryAcquireConcurrently(
+    keys: readonly string[],
+    trialSettings: Settings,
+    mayJoin: boolean,
+  ): Promise<InternalLease[] | undefined> {
+    const results = await Promise.allSettled(
+      keys.map(async (key) => await this.joinOrEnqueue(key, trialSettings, mayJoin)),
+    );
+    const leases = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     if (leases.length === keys.length && leases.every((lease) => lease.isSafe)) return leases;
     await releaseUnused(leases);
     return undefined;
   }
 
-  /** @throws LockUsageError in development, if waiting for these keys could deadlock */
+  /** @throws LockUsageError if `checkOrder` is enabled and waiting for these keys could deadlock */
   #checkOrder(keys: string | readonly string[], settings: Settings): void {
     const { order } = this.context;
     // A caller that does not wait cannot deadlock.
     if (!order || settings.waitMs === 0) return;
     const held = getLeaseScope();
     if (!held && !isKeyList(keys)) return;
-    const inOrder = isKeyList(keys) ? sortInLockOrder(keys) : [keys];
-    const storeKeys = inOrder.map((key) => toStoreKey(settings.namespace, key));
+    const orderedKeys = isKeyList(keys) ? sortInLockOrder(keys) : [keys];
+    const storeKeys = orderedKeys.map((key) => toStoreKey(settings.namespace, key));
     order.check(storeKeys, held, settings);
   }
 
-  #where(storeKey: string): { readonly key: string; readonly backend: string } {
+  #errorContext(storeKey: string): { readonly key: string; readonly backend: string } {
     return { key: storeKey, backend: this.context.backend.name };
   }
 }

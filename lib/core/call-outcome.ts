@@ -2,45 +2,47 @@ import { LockBusyError, LockLostError, LockTimeoutError } from './contract/error
 import type { InternalLease } from './lease/internal-lease.js';
 import type { Settings } from './contract/options.js';
 
-/** What the caller gets when the key stayed taken; every other error is thrown on. */
+/** Applies the `onBusy` option to a LockBusyError or LockTimeoutError. Rethrows any other error. */
 export async function handleBusy(error: unknown, { onBusy }: Settings): Promise<unknown> {
-  const taken = error instanceof LockBusyError || error instanceof LockTimeoutError;
-  if (!taken || onBusy === 'throw') throw error;
+  const isBusyError = error instanceof LockBusyError || error instanceof LockTimeoutError;
+  if (!isBusyError || onBusy === 'throw') throw error;
   return onBusy === 'skip' ? undefined : await onBusy(error);
 }
 
 /**
- * Ends the leases together, the last one first.
+ * Releases the leases concurrently after the callback has finished, starting with the last one acquired.
  *
- * @returns a lease that had been lost, if any
+ * @returns a lease that was lost before its release, if any
  */
 export function releaseAll(leases: readonly InternalLease[], settings: Settings): Promise<InternalLease | undefined> {
-  const [only] = leases;
-  if (only && leases.length === 1) return end(only, settings);
-  const ends = leases.toReversed().map((lease) => end(lease, settings));
-  return Promise.all(ends).then((all) => {
-    const lost = all.filter((lease) => lease !== undefined);
-    // One that knows why says more.
+  const [first] = leases;
+  if (first && leases.length === 1) return releaseOne(first, settings);
+  const releases = leases.toReversed().map((lease) => releaseOne(lease, settings));
+  return Promise.all(releases).then((results) => {
+    const lost = results.filter((lease) => lease !== undefined);
+    // Prefer a lease with a known reason, which gives a more useful error.
     return lost.find(({ lostReason }) => lostReason !== undefined) ?? lost[0];
   });
 }
 
 /**
- * A release that fails is no reason to fail work that was done while the lease held: it is reported, and repeated in the background.
+ * Releases one lease. A failed release does not fail the call, because the callback ran under a valid lease. The
+ * failure is published as a background error, and the release is retried in the background.
  *
- * @returns the lease if it had been lost
+ * @returns the lease, if it was lost before its release
  */
-function end(lease: InternalLease, { awaitRelease }: Settings): Promise<InternalLease | undefined> {
-  // Work that joined it goes on: the key goes back with the last of them, and the caller need not wait for that.
-  const { hasReentrantCalls: isShared } = lease;
+function releaseOne(lease: InternalLease, { awaitRelease }: Settings): Promise<InternalLease | undefined> {
+  // If reentrant calls are still running, the key is released after the last of them. The caller does not wait for
+  // that.
+  const { hasReentrantCalls } = lease;
   const releasing = lease.release();
-  // A lease that is still live after the call is being verified, and may turn out to be lost.
-  const isAwaited = !isShared && (awaitRelease || lease.isLive);
-  const ended = releasing.then(
+  // A lease that is still live after `release()` is being verified with the backend, and may turn out to be lost.
+  const isAwaited = !hasReentrantCalls && (awaitRelease || lease.isLive);
+  const outcome = releasing.then(
     ({ released }) => {
       if (released) return undefined;
       if (isAwaited) return lease;
-      if (lease.lostReason === undefined) lease.reportError(takenFrom(lease));
+      if (lease.lostReason === undefined) lease.reportError(createLateLossError(lease));
       return undefined;
     },
     (error: unknown) => {
@@ -48,12 +50,12 @@ function end(lease: InternalLease, { awaitRelease }: Settings): Promise<Internal
       return undefined;
     },
   );
-  if (isAwaited) return ended;
-  const loss = (): InternalLease | undefined => lease.detectLoss() && lease;
-  return lease.verify()?.then(loss) ?? Promise.resolve(loss());
+  if (isAwaited) return outcome;
+  const getLeaseIfLost = (): InternalLease | undefined => lease.detectLoss() && lease;
+  return lease.verify()?.then(getLeaseIfLost) ?? Promise.resolve(getLeaseIfLost());
 }
 
-/** For who did the work, and had lost a lease meanwhile. */
+/** Creates the error for a callback that completed, but whose lease was lost while it ran. */
 export function createLostError(
   { storeKey: key, backend, lostReason, signal }: InternalLease,
   result: unknown,
@@ -62,7 +64,7 @@ export function createLostError(
   return new LockLostError(lostReason ?? 'taken', { key, backend, cause, completed: true, result });
 }
 
-/** This was found out when the caller had its result already. */
-function takenFrom({ storeKey: key, backend }: InternalLease): LockLostError {
+/** Creates the background error for a loss that is discovered after the caller has received its result. */
+function createLateLossError({ storeKey: key, backend }: InternalLease): LockLostError {
   return new LockLostError('taken', { key, backend, completed: true });
 }

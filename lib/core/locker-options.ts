@@ -4,47 +4,67 @@ import { DEFAULT_QUOTA, type Quota } from './lease/context.js';
 import { LockOptionsError } from './contract/errors.js';
 import type { ConfiguredLockOptions } from './contract/options.js';
 
-/** Defaults for all locks of one Locker, and its limits. */
+/** The options of a Locker: the defaults for all its locks, and its limits. */
 export interface LockerOptions extends ConfiguredLockOptions {
-  /** Name in telemetry; default `default`. */
+  /** The name of this Locker in telemetry events. Default: `'default'`. */
   readonly name?: string | undefined;
+  /** Limits on the number of held keys and waiting callers. */
   readonly quota?: Partial<Quota> | undefined;
-  /** Whether two calls that take the same locks in opposite orders are an error. Default: yes, except in production (`NODE_ENV`). */
+  /**
+   * Whether to throw when two calls acquire the same locks in opposite orders, which could deadlock. Default: `true`,
+   * unless `NODE_ENV` is `production`.
+   */
   readonly checkOrder?: boolean | undefined;
-  /** For tests. */
+  /** Replaces the system clock in tests. */
   readonly clock?: Clock | undefined;
 }
 
-/** What one caller wants is no default for all: a result that is skipped where nobody expects it, for example. */
-const OF_CALLS = ['onBusy', 'onLost', 'awaitRelease', 'signal', 'label', 'permits'];
+/**
+ * Options that are unsafe as defaults. For example, a default `onBusy: 'skip'` would skip calls whose authors do not
+ * expect it.
+ */
+const PER_CALL_OPTIONS = ['onBusy', 'onLost', 'awaitRelease', 'signal', 'label', 'permits'];
 
-/** What only a Locker has, given without types too. */
+/**
+ * Validates the backend and the options that only a Locker has. Callers may not use TypeScript, so the types are
+ * checked too.
+ */
 export function validateLockerOptions(backend: Partial<LockBackend> | undefined, options: LockerOptions | null): void {
   if (typeof backend?.acquire !== 'function') {
-    throw new LockOptionsError('backend', 'must be a lock store: what memory() or another backend factory returns.');
+    throw new LockOptionsError(
+      'backend',
+      'must be a lock backend. Pass the result of a backend factory such as redis() or memory().',
+    );
   }
   if (typeof options !== 'object' || options === null) throw new LockOptionsError('options', 'must be an object.');
-  const given = new Map(Object.entries(options));
-  const ofCalls = OF_CALLS.find((option) => given.get(option) !== undefined);
-  if (ofCalls !== undefined)
-    throw new LockOptionsError(ofCalls, 'belongs to a call or a decorator: it is no default for all.');
+  const provided = new Map(Object.entries(options));
+  const perCallOption = PER_CALL_OPTIONS.find((option) => provided.get(option) !== undefined);
+  if (perCallOption !== undefined)
+    throw new LockOptionsError(
+      perCallOption,
+      'cannot be a default for all locks. Set it on the individual call or decorator.',
+    );
   if (options.mode === 'shared')
-    throw new LockOptionsError('mode', "must not be 'shared' for all locks: give it to a call or a decorator.");
+    throw new LockOptionsError(
+      'mode',
+      "cannot be 'shared' by default for all locks. Set it on the individual call or decorator.",
+    );
   const { name = 'default', clock = systemClock, checkOrder = true } = options;
-  if (typeof name !== 'string' || name === '')
-    throw new LockOptionsError('name', 'must be a string that is not empty.');
+  if (typeof name !== 'string' || name === '') throw new LockOptionsError('name', 'must be a non-empty string.');
   if (typeof checkOrder !== 'boolean') throw new LockOptionsError('checkOrder', 'must be true or false.');
-  if (typeof (clock as Clock | null)?.setTimer !== 'function') throw new LockOptionsError('clock', 'must be a Clock.');
+  if (typeof (clock as Clock | null)?.setTimer !== 'function')
+    throw new LockOptionsError('clock', 'must be a Clock: an object with mono(), wall() and setTimer().');
 }
 
-/** Limits that were not given are the defaults. */
+/** Validates the `quota` option and fills in the default for each missing limit. */
 export function parseQuota(quota: unknown = {}): Quota {
   if (typeof quota !== 'object' || quota === null) throw new LockOptionsError('quota', 'must be an object.');
   for (const [name, limit] of Object.entries(quota) as [string, unknown][]) {
-    if (!Object.hasOwn(DEFAULT_QUOTA, name)) throw new LockOptionsError(`quota.${name}`, 'is unknown here.');
+    if (!Object.hasOwn(DEFAULT_QUOTA, name))
+      throw new LockOptionsError(`quota.${name}`, 'is unknown. Valid options: held, waiting, waitingPerKey.');
     if (limit === undefined || (typeof limit === 'number' && limit >= 1)) continue;
     throw new LockOptionsError(`quota.${name}`, 'must be a number of at least 1.');
   }
-  const given = Object.entries(quota).filter(([, limit]) => limit !== undefined);
-  return { ...DEFAULT_QUOTA, ...(Object.fromEntries(given) as Partial<Quota>) };
+  const provided = Object.entries(quota).filter(([, limit]) => limit !== undefined);
+  return { ...DEFAULT_QUOTA, ...(Object.fromEntries(provided) as Partial<Quota>) };
 }

@@ -49,28 +49,30 @@ type Throwing = UsingOptions & { readonly onBusy?: 'throw' | undefined };
 type Answering<B> = UsingOptions<B> & { readonly onBusy: (busy: Taken) => B | Promise<B> };
 
 /**
- * Policy over one backend: takes, keeps and gives back locks. `LockService` is this, as NestJS injects it; without
- * NestJS use it directly and `close()` it at the end.
+ * Acquires, renews and releases locks on one backend. In a NestJS application, inject `LockService`, which wraps a
+ * Locker. Without NestJS, create a Locker directly and call `close()` at shutdown.
  */
 export class Locker {
+  /** A random ID that identifies this Locker in telemetry events. */
   readonly id = randomUUID();
+  /** The `name` option. */
   readonly name: string;
   readonly #context: LockerContext;
   readonly #defaults: Settings;
-  readonly #lines: KeyQueueRegistry;
+  readonly #queues: KeyQueueRegistry;
   readonly #acquirer: Acquirer;
   readonly #recipes: RecipeRegistry;
   readonly #refresher: Refresher;
   #closing: Promise<void> | undefined;
 
-  /** @throws LockOptionsError naming the option that is unknown or out of bounds */
+  /** @throws LockOptionsError if an option is unknown or invalid */
   constructor(
     readonly backend: LockBackend,
     options: LockerOptions = {},
   ) {
     validateLockerOptions(backend, options);
-    const { name = 'default', quota, clock: machine = systemClock, checkOrder, ...defaults } = options;
-    const clock = new TimerQueue(machine);
+    const { name = 'default', quota, clock: baseClock = systemClock, checkOrder, ...defaults } = options;
+    const clock = new TimerQueue(baseClock);
     this.name = name;
     this.#defaults = prepare(defaults);
     this.#context = {
@@ -87,31 +89,35 @@ export class Locker {
       counts: { held: 0, waiting: 0 },
       maxWaitMs: Infinity,
     };
-    this.#lines = new KeyQueueRegistry(this.#context);
-    this.#acquirer = new Acquirer(this.#context, this, this.#lines);
-    this.#recipes = new RecipeRegistry(this.#context, this, this.#lines);
+    this.#queues = new KeyQueueRegistry(this.#context);
+    this.#acquirer = new Acquirer(this.#context, this, this.#queues);
+    this.#recipes = new RecipeRegistry(this.#context, this, this.#queues);
     this.#refresher = new Refresher(this.#context, this, (key, settings) =>
       this.#acquirer.joinOrEnqueue(key, settings, true),
     );
   }
 
   /**
-   * Checks options once, for many calls: what it returns is accepted wherever options are.
+   * Validates options once so that many calls can reuse them. Pass the result in place of an options object.
    *
-   * @throws LockOptionsError
+   * @throws LockOptionsError if an option is unknown or invalid
    */
   prepare(options?: UsingOptions): Settings {
     return prepareForReuse(options, this.#defaults);
   }
 
   /**
-   * Does `work` while holding the key; gives the key back when it has settled, whatever happens. Inside of work that
-   * holds the same key already it joins that lease (same token; `wait`, `signal`, `onBusy` and `onLost` apply, the rest
-   * is the outer lease's).
+   * Acquires the lock, runs `work`, and releases the lock when `work` returns or throws.
    *
-   * @returns what `work` returns
-   * @throws what `work` throws, never wrapped; LockBusyError, LockTimeoutError, LockAbortedError, LockBackendError,
-   *   LockQuotaError, LockShutdownError before it; LockLostError after it, when the lease was lost meanwhile
+   * The lock is reentrant. If the current async context already holds the key, the call joins that lease and gets the
+   * same fencing token. A reentrant call uses its own `wait`, `signal`, `onBusy` and `onLost`, and the other options of
+   * the outer lease.
+   *
+   * @returns the result of `work`
+   * @throws any error thrown by `work`, unwrapped
+   * @throws LockBusyError, LockTimeoutError, LockAbortedError, LockBackendError, LockQuotaError or LockShutdownError if
+   * the lock could not be acquired
+   * @throws LockLostError after `work` has finished, if the lease was lost while it ran
    */
   using<T>(key: string, work: Work<Lease, T>): Promise<T>;
   using<T>(key: string, options: Skipping, work: Work<Lease, T>): Promise<T | undefined>;
@@ -121,15 +127,25 @@ export class Locker {
   using<T>(keys: readonly string[], options: Skipping, work: Work<LeaseSet, T>): Promise<T | undefined>;
   using<T, B>(keys: readonly string[], options: Answering<B>, work: Work<LeaseSet, T>): Promise<T | B>;
   using<T>(keys: readonly string[], options: Throwing | undefined, work: Work<LeaseSet, T>): Promise<T>;
-  async using(keys: string | readonly string[], second: unknown, third?: Work<never, unknown>): Promise<unknown> {
-    const [options, work] = typeof second === 'function' ? [undefined, second] : [second, third];
-    if (typeof work !== 'function' || (work === second && third !== undefined)) {
-      throw new LockUsageError('using() takes a key, options if there are any, and last the work, a function.');
+  async using(
+    keys: string | readonly string[],
+    optionsOrWork: unknown,
+    workAfterOptions?: Work<never, unknown>,
+  ): Promise<unknown> {
+    const [options, work] =
+      typeof optionsOrWork === 'function' ? [undefined, optionsOrWork] : [optionsOrWork, workAfterOptions];
+    if (typeof work !== 'function' || (work === optionsOrWork && workAfterOptions !== undefined)) {
+      throw new LockUsageError(
+        'using() requires a callback as its last argument. Call using(key, callback) or using(key, options, callback).',
+      );
     }
     return await this.run(keys, prepare(options, this.#defaults), work as Work<Lease | LeaseSet, unknown>);
   }
 
-  /** `using` for integrations: options {@link prepare}d, and one kind of work for one key or several. */
+  /**
+   * A variant of `using()` without overloads, for integrations. It takes the result of {@link prepare}, and one key or
+   * several.
+   */
   async run(
     keys: string | readonly string[],
     settings: Settings,
@@ -139,11 +155,11 @@ export class Locker {
     try {
       const { clock } = this.#context;
       const acquirer = this.#acquirer;
-      const retakes = new StaleLeaseRetry(settings, clock.mono(), clock);
-      for (let next = settings; ; next = await retakes.prepareNextAttempt(leases)) {
+      const staleRetry = new StaleLeaseRetry(settings, clock.mono(), clock);
+      for (let attemptSettings = settings; ; attemptSettings = await staleRetry.prepareNextAttempt(leases)) {
         leases = isKeyList(keys)
-          ? await acquirer.acquireAll(keys, next, true)
-          : [await acquirer.acquire(keys, next, true)];
+          ? await acquirer.acquireAll(keys, attemptSettings, true)
+          : [await acquirer.acquire(keys, attemptSettings, true)];
         if (!hasStaleLease(leases)) break;
       }
     } catch (error) {
@@ -151,9 +167,9 @@ export class Locker {
     }
     let result: unknown;
     try {
-      result = await runWithLeases(this, leases, () => work(viewOf(keys, leases)));
+      result = await runWithLeases(this, leases, () => work(toLeaseOrSet(keys, leases)));
     } catch (error) {
-      // The work's own error always wins.
+      // The callback's error takes precedence over a lost lease or a failed release.
       await releaseAll(leases, settings);
       throw error;
     }
@@ -163,22 +179,25 @@ export class Locker {
   }
 
   /**
-   * Takes the key and leaves it to the caller to give it back: `await using lease = await locks.acquire('order:42')`.
+   * Acquires the lock and returns its lease, which the caller must release:
+   * `await using lease = await locks.acquire('order:42')`.
    *
-   * @throws LockBusyError (`wait: 0`), LockTimeoutError, LockAbortedError, LockBackendError, LockQuotaError,
-   *   LockShutdownError; LockUsageError inside of work that holds the same key, because it would wait for itself
+   * @throws LockBusyError (with `wait: 0`), LockTimeoutError, LockAbortedError, LockBackendError, LockQuotaError or
+   * LockShutdownError if the lock could not be acquired
+   * @throws LockUsageError if the current async context already holds the key. `acquire()` is not reentrant, so waiting
+   * would deadlock
    */
   acquire(key: string, options?: CallOptions): Promise<Lease>;
   acquire(keys: readonly string[], options?: CallOptions): Promise<LeaseSet>;
   async acquire(keys: string | readonly string[], options?: CallOptions): Promise<Lease | LeaseSet> {
-    return await this.#takeByHand(keys, prepare(options, this.#defaults));
+    return await this.#acquireManually(keys, prepare(options, this.#defaults));
   }
 
   /**
-   * Tries once and does not wait.
+   * Makes one attempt to acquire the lock, without waiting. The caller must release the lease.
    *
-   * @returns the lease, or `undefined` when the key is taken
-   * @throws LockBackendError, LockQuotaError, LockShutdownError
+   * @returns the lease, or `undefined` if the key is busy
+   * @throws LockBackendError, LockQuotaError or LockShutdownError
    */
   tryAcquire(key: string, options?: Omit<CallOptions, 'wait'>): Promise<Lease | undefined>;
   tryAcquire(keys: readonly string[], options?: Omit<CallOptions, 'wait'>): Promise<LeaseSet | undefined>;
@@ -187,7 +206,7 @@ export class Locker {
     options?: Omit<CallOptions, 'wait'>,
   ): Promise<Lease | LeaseSet | undefined> {
     try {
-      return await this.#takeByHand(keys, { ...prepare(options, this.#defaults), waitMs: 0 });
+      return await this.#acquireManually(keys, { ...prepare(options, this.#defaults), waitMs: 0 });
     } catch (error) {
       if (error instanceof LockBusyError) return undefined;
       throw error;
@@ -195,65 +214,86 @@ export class Locker {
   }
 
   /**
-   * Has one process at a time lead: the function runs while this process holds the key, and ends when `lease.signal` aborts. Where
-   * it ends sooner, the process gives the role back, and stands for it again after 1 s, later after up to 30 s.
+   * Runs a leader election on `key`, and calls `work` whenever this process becomes the leader. `work` should keep
+   * running until `lease.signal` aborts. If it returns or throws earlier, the process gives up leadership and rejoins
+   * the election after a delay, which grows from 1 s to 30 s.
    *
-   * @returns when the application shuts down, and the function has ended: do not await it while the application starts
-   * @throws LockOptionsError, LockKeyError; LockShutdownError when the application is shutting down already
+   * @returns a promise that resolves only at shutdown, after `work` has finished. Do not await it during application
+   * startup
+   * @throws LockOptionsError or LockKeyError if an argument is invalid
+   * @throws LockShutdownError if the application is already shutting down
    */
   lead(key: string, work: LeaderWork): Promise<void>;
   lead(key: string, options: LeadOptions | undefined, work: LeaderWork): Promise<void>;
-  async lead(key: string, second: unknown, third?: LeaderWork): Promise<void> {
-    const [options, work] = typeof second === 'function' ? [undefined, second as LeaderWork] : [second, third];
+  async lead(key: string, optionsOrWork: unknown, workAfterOptions?: LeaderWork): Promise<void> {
+    const [options, work] =
+      typeof optionsOrWork === 'function'
+        ? [undefined, optionsOrWork as LeaderWork]
+        : [optionsOrWork, workAfterOptions];
     if (typeof work !== 'function')
-      throw new LockUsageError('lead() takes a key, options if there are any, and a function.');
+      throw new LockUsageError(
+        'lead() requires a callback as its last argument. Call lead(key, callback) or lead(key, options, callback).',
+      );
     const settings = prepareLead(options, this.#defaults);
     const storeKey = toStoreKey(settings.namespace, key);
     this.#acquirer.assertOpen(storeKey);
     await this.#recipes.lead(key, storeKey, settings, work);
   }
 
-  /** Whether this process leads at this very moment. */
+  /** Whether this process is currently the leader for `key`. See {@link lead}. */
   leads(key: string, { namespace }: Pick<LeadOptions, 'namespace'> = {}): boolean {
     return this.#recipes.isLeader(toStoreKey(prepare({ namespace }, this.#defaults).namespace, key));
   }
 
-  /** The marks of the store, each call with a bound; `undefined` where it keeps none. */
+  /**
+   * The backend's marks (small compare-and-set records), with a timeout on each request. `undefined` if the backend
+   * does not support marks.
+   */
   get marks(): MarkStore | undefined {
-    const { client: store } = this.#context;
+    const { client } = this.#context;
     if (!this.backend.marks) return undefined;
     return {
-      read: (key) => store.readMark(key),
-      replace: (key, ...change) => store.replaceMark(key, ...change),
+      read: (key) => client.readMark(key),
+      replace: (key, ...change) => client.replaceMark(key, ...change),
     };
   }
 
   /**
-   * Does `work` if no process has done it yet: a migration, for example, or the first filling of a table. While one process does it,
-   * other callers wait. If `work` throws or its process dies, it counts as not done, and the next caller does it.
+   * Runs `work` unless some process has already completed it, for example a migration or seeding a table. While one
+   * process runs `work`, other callers wait. If `work` throws or its process dies, it does not count as completed, and
+   * the next caller runs it.
    *
-   * @returns what `work` returns; `undefined` when another call has done it
-   * @throws what `work` throws; LockLostError when the lock was lost and another process has begun the work, too; LockAbortedError,
-   *   LockBackendError, LockShutdownError; LockOptionsError when the store cannot remember what was done, as a Redis quorum
+   * @returns the result of `work`, or `undefined` if another call has completed it
+   * @throws any error thrown by `work`
+   * @throws LockLostError if the lock was lost and another process has also started `work`
+   * @throws LockOptionsError if the backend does not support marks, such as a Redis quorum
+   * @throws LockAbortedError, LockBackendError or LockShutdownError
    */
   once<T>(key: string, work: Work<Lease, T>): Promise<T | undefined>;
   once<T>(key: string, options: OnceOptions | undefined, work: Work<Lease, T>): Promise<T | undefined>;
-  async once<T>(key: string, second: unknown, third?: Work<Lease, T>): Promise<T | undefined> {
-    const [options, work] = typeof second === 'function' ? [undefined, second as Work<Lease, T>] : [second, third];
+  async once<T>(key: string, optionsOrWork: unknown, workAfterOptions?: Work<Lease, T>): Promise<T | undefined> {
+    const [options, work] =
+      typeof optionsOrWork === 'function'
+        ? [undefined, optionsOrWork as Work<Lease, T>]
+        : [optionsOrWork, workAfterOptions];
     if (typeof work !== 'function')
-      throw new LockUsageError('once() takes a key, options if there are any, and a function.');
+      throw new LockUsageError(
+        'once() requires a callback as its last argument. Call once(key, callback) or once(key, options, callback).',
+      );
     const { settings, keepMs } = prepareOnce(options as OnceOptions | undefined, this.#defaults);
     const storeKey = toStoreKey(settings.namespace, key);
-    const take = (): Promise<HeldLease> => this.#acquirer.acquireExclusive(key, storeKey, settings);
-    return await new Once(this.#context, this, storeKey, settings.label, keepMs, take).run(work);
+    const acquire = (): Promise<HeldLease> => this.#acquirer.acquireExclusive(key, storeKey, settings);
+    return await new Once(this.#context, this, storeKey, settings.label, keepMs, acquire).run(work);
   }
 
   /**
-   * The value of `key` in a cache that all processes share. If it is missing or no longer fresh, one of all processes loads it and puts
-   * it there. A stale value is returned at once, while that process loads a newer one.
+   * Reads `key` from a cache that all processes share, and prevents a cache stampede. If the value is missing or no
+   * longer fresh, only one process calls `load` and caches the result. A stale value is returned immediately while that
+   * process loads a new one.
    *
-   * @returns the value; also when the cache or the lock store is away: then each process loads it for itself
-   * @throws what `load` throws when there is no value; LockAbortedError, LockShutdownError, LockOptionsError, LockKeyError
+   * @returns the value. If the cache or the lock backend is unavailable, each process loads the value itself
+   * @throws any error thrown by `load`, if there is no cached value to return
+   * @throws LockAbortedError, LockShutdownError, LockOptionsError or LockKeyError
    */
   async refresh<T>(cache: RefreshCache, key: string, options: RefreshOptions, load: () => T | Promise<T>): Promise<T> {
     assertRefreshArguments(cache, load);
@@ -261,9 +301,10 @@ export class Locker {
   }
 
   /**
-   * A job that runs in one process for each tick of its schedule. A tick runs again if that process dies or loses the lock.
-   * `@Locked` with `once: 'tick'` uses it. Without NestJS,
-   * call {@link Job.ring} from your own timer. Every call with the same key returns the same job.
+   * Returns a job that runs in one process for each tick of its schedule. A tick runs again if that process dies or
+   * loses the lock. Every call with the same key returns the same job.
+   *
+   * `@Locked` with `once: 'tick'` uses this method. Without NestJS, call {@link Job.ring} from your own timer.
    */
   job(key: string, schedule: Schedule, options?: JobOptions): Job {
     const settings = prepareJob(options, this.#defaults);
@@ -271,16 +312,17 @@ export class Locker {
   }
 
   /**
-   * When a job ran last, and when it is due next, in whichever process. It also knows the work of {@link once}.
+   * Returns when a job last ran in any process, and when it is next due. Also accepts the key of a {@link once} call.
    *
-   * @throws LockBackendError; LockOptionsError when the store cannot remember what was done, as a Redis quorum
+   * @throws LockBackendError if the backend fails or does not respond
+   * @throws LockOptionsError if the backend does not support marks, such as a Redis quorum
    */
   async jobStatus(key: string, { namespace }: Pick<JobOptions, 'namespace'> = {}): Promise<JobStatus> {
     const storeKey = toStoreKey(prepare({ namespace }, this.#defaults).namespace, key);
     return toJobStatus(await new JobRecordRepository(this.#context, storeKey).read());
   }
 
-  /** How many leases are held and how many callers wait in this process. */
+  /** Returns how many leases this Locker currently holds, and how many of its callers are waiting. */
   counts(): { readonly held: number; readonly waiting: number } {
     return { ...this.#context.counts };
   }
@@ -290,27 +332,31 @@ export class Locker {
     return this.#closing !== undefined;
   }
 
-  /** @throws LockBackendError when the store does not answer */
+  /** @throws LockBackendError if the backend fails or does not respond */
   async ping(): Promise<void> {
     await this.#context.client.ping();
   }
 
   /**
-   * Has all leaders and jobs of this process end, and stands for no role and no tick any more. Their keys stay held until they have
-   * ended.
+   * Stops this Locker's leader elections and scheduled jobs, and aborts the `lease.signal` of their running callbacks.
+   * The locks stay held until those callbacks finish.
    */
   stepDown(): void {
     this.#recipes.stepDown();
   }
 
-  /** First step of a shutdown, while the server still serves: locks are granted, but nobody waits longer than `wait`. */
+  /**
+   * The first step of a graceful shutdown, while the server still handles requests. Locks are still granted, but
+   * current and future waits are limited to `wait`.
+   */
   quiesce(wait: ConfiguredDuration): void {
-    this.#lines.capWaits(parseDuration('wait', wait));
+    this.#queues.capWaits(parseDuration('wait', wait));
   }
 
   /**
-   * Refuses new callers, sends the waiting ones away, lets holders work on for `drain` (default 10 s), takes the key
-   * from those who are left, gives all back, and closes what the backend opened.
+   * Shuts the Locker down. Rejects new and waiting callers, and gives current holders up to `drain` (default 10 s) to
+   * finish. Then revokes the remaining leases, releases their locks, and closes the connections that the backend
+   * opened.
    */
   async close({ drain = 10_000 }: { drain?: ConfiguredDuration | undefined } = {}): Promise<void> {
     await (this.#closing ??= this.#close(parseDuration('drain', drain)));
@@ -318,27 +364,27 @@ export class Locker {
 
   async #close(drainMs: number): Promise<void> {
     this.stepDown();
-    await this.#lines.drain(drainMs);
+    await this.#queues.drain(drainMs);
     await this.#context.client.close();
     this.#context.clock.close();
   }
 
-  async #takeByHand(keys: string | readonly string[], settings: Settings): Promise<Lease | LeaseSet> {
+  async #acquireManually(keys: string | readonly string[], settings: Settings): Promise<Lease | LeaseSet> {
     const { clock } = this.#context;
     const acquirer = this.#acquirer;
-    const retakes = new StaleLeaseRetry(settings, clock.mono(), clock);
-    for (let next = settings; ;) {
+    const staleRetry = new StaleLeaseRetry(settings, clock.mono(), clock);
+    for (let attemptSettings = settings; ;) {
       const leases = isKeyList(keys)
-        ? await acquirer.acquireAll(keys, next, false)
-        : [await acquirer.acquire(keys, next, false)];
-      if (!hasStaleLease(leases)) return viewOf(keys, leases);
-      next = await retakes.prepareNextAttempt(leases);
+        ? await acquirer.acquireAll(keys, attemptSettings, false)
+        : [await acquirer.acquire(keys, attemptSettings, false)];
+      if (!hasStaleLease(leases)) return toLeaseOrSet(keys, leases);
+      attemptSettings = await staleRetry.prepareNextAttempt(leases);
     }
   }
 }
 
-/** One key, one lease; a list of keys, a set, also when it is a list of one. */
-function viewOf(keys: string | readonly string[], leases: readonly InternalLease[]): Lease | LeaseSet {
+/** Returns a Lease for a single key, and a LeaseSet for an array of keys, even if the array has only one element. */
+function toLeaseOrSet(keys: string | readonly string[], leases: readonly InternalLease[]): Lease | LeaseSet {
   const [first] = leases;
   return !isKeyList(keys) && first ? first : new LeaseSet(leases);
 }

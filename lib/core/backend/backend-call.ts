@@ -3,54 +3,58 @@ import type { ClockTimer } from '../util/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import { isLockError, LockBackendError, type LockError } from '../contract/errors.js';
 
-/** Callbacks in place of a promise: under AsyncLocalStorage, promises are the largest cost of a lock. They must not throw. */
+/**
+ * Callbacks used instead of a promise, because promises are the largest cost of a lock under AsyncLocalStorage. They
+ * must not throw.
+ */
 export interface CallHandlers<T> {
   resolve(value: T): void;
   reject(error: LockError): void;
 }
 
-/** One call to a store. It tells its outcome once, and never synchronously. */
+/** One request to a backend, with an optional timeout. Calls at most one handler, once, and never synchronously. */
 export class BackendCall<T> {
-  #outcome: CallHandlers<T> | undefined;
+  #handlers: CallHandlers<T> | undefined;
   #timer: ClockTimer | undefined;
 
   constructor(
     private readonly backend: string,
     private readonly operation: string,
     private readonly key: string | undefined,
-    answer: Promise<T>,
-    outcome: CallHandlers<T>,
+    reply: Promise<T>,
+    handlers: CallHandlers<T>,
   ) {
-    this.#outcome = outcome;
-    answer.then(
-      (value) => this.#end()?.resolve(value),
-      (cause: unknown) => this.#end()?.reject(toLockError(backend, operation, key, cause)),
+    this.#handlers = handlers;
+    reply.then(
+      (value) => this.#settle()?.resolve(value),
+      (cause: unknown) => this.#settle()?.reject(toLockError(backend, operation, key, cause)),
     );
   }
 
-  /** The call fails if the store does not answer within 2 s from now. */
-  startTimeout(clock: TimerQueue, onSilence?: () => void): void {
-    if (!this.#outcome) return;
-    const fallSilent = (): void => {
+  /** Fails the call if the backend has not replied within `OPERATION_TIMEOUT_MS` from now. */
+  startTimeout(clock: TimerQueue, onTimeout?: () => void): void {
+    if (!this.#handlers) return;
+    const failWithTimeout = (): void => {
       const { backend, operation, key } = this;
-      const message = `The lock store did not answer ${operation} within ${String(OPERATION_TIMEOUT_MS)} ms. Check that it is reachable.`;
-      onSilence?.();
-      this.#end()?.reject(new LockBackendError(message, { key, backend, outcome: 'unknown' }));
+      const message = `The lock backend did not respond to the ${operation} request within ${String(OPERATION_TIMEOUT_MS)} ms. Check that the backend is reachable.`;
+      onTimeout?.();
+      this.#settle()?.reject(new LockBackendError(message, { key, backend, outcome: 'unknown' }));
     };
-    this.#timer = clock.at(clock.mono() + OPERATION_TIMEOUT_MS, fallSilent, { afterIo: true });
+    this.#timer = clock.at(clock.mono() + OPERATION_TIMEOUT_MS, failWithTimeout, { afterIo: true });
   }
 
-  #end(): CallHandlers<T> | undefined {
-    const outcome = this.#outcome;
-    this.#outcome = undefined;
+  /** Cancels the timeout and returns the handlers, or `undefined` if the call has already settled. */
+  #settle(): CallHandlers<T> | undefined {
+    const handlers = this.#handlers;
+    this.#handlers = undefined;
     this.#timer?.cancel();
-    return outcome;
+    return handlers;
   }
 }
 
-/** Turns whatever a driver throws into a LockError. */
+/** Wraps anything that a driver throws in a LockBackendError. A LockError is returned unchanged. */
 export function toLockError(backend: string, operation: string, key: string | undefined, cause: unknown): LockError {
   if (isLockError(cause)) return cause;
-  const message = `The lock store failed to ${operation}. Check that it is reachable and healthy.`;
+  const message = `The ${operation} request to the lock backend failed. Check that the backend is reachable and healthy.`;
   return new LockBackendError(message, { key, backend, cause, outcome: 'unknown' });
 }

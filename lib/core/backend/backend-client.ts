@@ -14,12 +14,21 @@ import type { MarkStore, ReadMark } from '../contract/marks.js';
 import { LockOptionsError, LockShutdownError } from '../contract/errors.js';
 import { type CallHandlers, BackendCall, toLockError } from './backend-call.js';
 
-/** A store that fails is asked for so long to take a place back. */
-const PLACE_MS = 10_000;
+/** How long the cancellation of a queue entry is retried while the backend fails. */
+const CANCEL_RETRY_PERIOD_MS = 10_000;
 
 /**
- * Wraps a backend so that every call has a timeout, because drivers can hang, and every driver error becomes a LockBackendError.
- * Releases and cancellations that fail are retried in the background.
+ * Wraps a backend with timeouts, error handling and retries. All of core's requests to the backend go through this
+ * class.
+ *
+ * - Drivers can hang, so a request fails after `OPERATION_TIMEOUT_MS`. A backend with `hasTimeouts` applies its own
+ *   timeouts to requests for a key. Waiting has no such limit, and HoldMonitor sets the timeout of periodic renewals.
+ * - Driver errors become LockBackendError, except in `waitForRelease`, whose caller ignores the error and polls.
+ * - A request that timed out may still be applied. If an acquire request is granted after its timeout, the grant is
+ *   released.
+ * - Failed releases and cancellations are retried in the background, so that the key is not blocked until the lease
+ *   expires.
+ * - `close` waits up to 2 s for the background work. After that, no request reaches the backend.
  */
 export class BackendClient {
   readonly background: BackgroundWork;
@@ -33,51 +42,60 @@ export class BackendClient {
   }
 
   /**
-   * A grant that comes after the bound is given back. A store that queues waits as long as the signal lets it, and has
-   * to answer within the bound from then on.
+   * Requests the key. If the request may block in the backend's queue, the timeout starts only when the request is
+   * cancelled. A grant or queue entry that arrives after the timeout is undone.
    */
-  acquire(request: KeyQueueRequest, outcome: CallHandlers<Hold | Busy>): void {
+  acquire(request: KeyQueueRequest, handlers: CallHandlers<Hold | Busy>): void {
     const { key } = request;
-    const answer = this.#start(key, () => this.backend.acquire(request));
-    const call = new BackendCall(this.backend.name, 'acquire', key, answer, outcome);
+    const reply = this.#send(key, () => this.backend.acquire(request));
+    const call = new BackendCall(this.backend.name, 'acquire', key, reply, handlers);
     if (this.backend.hasTimeouts) return;
-    const bound = (): void => {
+    const startTimeout = (): void => {
       call.startTimeout(this.clock, () => {
-        const undo = async (late: Hold | Busy): Promise<void> => {
-          if (!isBusy(late)) await this.release(key, late, { used: 0 });
+        const undo = async (lateReply: Hold | Busy): Promise<void> => {
+          if (!isBusy(lateReply)) await this.release(key, lateReply, { used: 0 });
           else if (request.joinsQueue) await this.cancelQueueEntry(key, request.owner);
         };
-        void this.background.track(answer.then(undo).catch(() => undefined));
+        void this.background.track(reply.then(undo).catch(() => undefined));
       });
     };
-    if (this.backend.waits && request.mayWait) request.cancellation.onAbort(bound);
-    else bound();
+    if (this.backend.waits && request.mayWait) request.cancellation.onAbort(startTimeout);
+    else startTimeout();
   }
 
-  /** Settles when the key may be free. Who gives up takes back its word in the store: that, too, ends before the store is closed. */
-  waitForRelease(key: string, signal: AbortSignal, since: number, wish?: Wish | AcquireRequest): Promise<void> {
-    const none = (): Promise<void> => Promise.reject(new Error('no hints'));
-    return this.background.track(this.#start(key, () => this.backend.freed?.(key, signal, since, wish) ?? none()));
+  /**
+   * Resolves when the key may be free. After `signal` aborts, the backend removes the wait marker, and `close` waits
+   * for that too.
+   */
+  waitForRelease(key: string, signal: AbortSignal, since: number, access?: Wish | AcquireRequest): Promise<void> {
+    const rejectUnsupported = (): Promise<void> =>
+      Promise.reject(new Error('The backend does not send wake-up notifications.'));
+    return this.background.track(
+      this.#send(key, () => this.backend.freed?.(key, signal, since, access) ?? rejectUnsupported()),
+    );
   }
 
-  release(key: string, hold: Hold, how: ReleaseRequest): Promise<boolean> {
-    return new Promise((resolve, reject) => this.releaseWithHandlers(key, hold, how, { resolve, reject }));
+  release(key: string, hold: Hold, request: ReleaseRequest): Promise<boolean> {
+    return new Promise((resolve, reject) => this.releaseWithHandlers(key, hold, request, { resolve, reject }));
   }
 
-  /** As {@link release}, without a promise. */
-  releaseWithHandlers(key: string, hold: Hold, how: ReleaseRequest, outcome: CallHandlers<boolean>): void {
-    const answer = this.#start(key, () => hold.release(how));
-    this.#tell('release', key, answer, outcome);
+  /** Like {@link release}, but with callbacks instead of a promise. */
+  releaseWithHandlers(key: string, hold: Hold, request: ReleaseRequest, handlers: CallHandlers<boolean>): void {
+    const reply = this.#send(key, () => hold.release(request));
+    this.#forwardReply('release', key, reply, handlers);
   }
 
-  /** Repeats a release whose outcome is unknown, until the lease has ended by itself; once more when all closes. */
-  async retryRelease(key: string, hold: Hold, how: () => ReleaseRequest, until: number): Promise<void> {
-    await this.background.track(this.background.retryUntil(() => this.release(key, hold, how()), until));
+  /** Retries a release whose outcome is unknown, until the monotonic time `until`. Shutdown allows one last attempt. */
+  async retryRelease(key: string, hold: Hold, request: () => ReleaseRequest, until: number): Promise<void> {
+    await this.background.track(this.background.retryUntil(() => this.release(key, hold, request()), until));
   }
 
-  /** Releases a hold at the monotonic time `at`, never earlier, and retries until `until`. If all closes first, it is left to expire. */
-  releaseAt(key: string, hold: Hold, how: ReleaseRequest, at: number, until: number): Promise<void> {
-    const attempt = (): Promise<boolean> => this.release(key, hold, how);
+  /**
+   * Releases a hold at the monotonic time `at`, never earlier, and retries until `until`. If shutdown comes first, the
+   * hold is left to expire.
+   */
+  releaseAt(key: string, hold: Hold, request: ReleaseRequest, at: number, until: number): Promise<void> {
+    const attempt = (): Promise<boolean> => this.release(key, hold, request);
     const releaseWhenDue = async (): Promise<void> => {
       await this.background.delay(at - this.clock.mono());
       if (!this.background.isClosing()) await attempt().catch(() => this.background.retryUntil(attempt, until));
@@ -88,41 +106,46 @@ export class BackendClient {
   /**
    * Renews a hold and waits for the reply. A renewal is idempotent, so a failed one is retried once.
    *
-   * @param sent a renewal that is already in flight, to be used as the first attempt
+   * @param inFlightRenewal a renewal that is already in flight, to be used as the first attempt
    * @returns the new deadline, or `false` if the hold has expired
    */
-  confirm(key: string, hold: Hold, leaseMs: number, sent?: Promise<number | false>): Promise<number | false> {
+  confirm(
+    key: string,
+    hold: Hold,
+    leaseMs: number,
+    inFlightRenewal?: Promise<number | false>,
+  ): Promise<number | false> {
     const attempt = (renewal = this.renew(key, hold, leaseMs)): Promise<number | false> =>
       new Promise((resolve, reject) => {
         new BackendCall(this.backend.name, 'renew', key, renewal, { resolve, reject }).startTimeout(this.clock);
       });
-    return attempt(sent).catch(() => attempt());
+    return attempt(inFlightRenewal).catch(() => attempt());
   }
 
   /**
-   * Takes back what `owner` may have been granted; again and again while the store cannot be reached, until the lease has
-   * ended by itself, because nobody else could have the key meanwhile.
+   * Cancels any grant or queue entry that `owner` may have. After a failure it retries for the length of the lease,
+   * because an unnoticed grant would block the key for that long.
    */
-  abandon(key: string, owner: string, leaseMs: number, wish: Wish): Promise<void> {
+  abandon(key: string, owner: string, leaseMs: number, access: Wish): Promise<void> {
     const until = this.clock.mono() + leaseMs;
-    const attempt = (): Promise<void> => this.#call('abandon', key, () => this.backend.abandon(key, owner, wish));
+    const attempt = (): Promise<void> => this.#call('abandon', key, () => this.backend.abandon(key, owner, access));
     return this.background.track(attempt().catch(() => this.background.retryUntil(attempt, until)));
   }
 
-  /** Takes back the place of `owner` in the queue, and what was granted to it. */
+  /** Removes `owner` from the backend's queue, and releases any grant that was reserved for that owner. */
   cancelQueueEntry(key: string, owner: string): Promise<void> {
-    return this.abandon(key, owner, PLACE_MS, { mode: 'exclusive' });
+    return this.abandon(key, owner, CANCEL_RETRY_PERIOD_MS, { mode: 'exclusive' });
   }
 
-  /** @throws LockOptionsError when it keeps no marks */
+  /** @throws LockOptionsError if the backend does not support marks */
   readMark(key: string): Promise<ReadMark> {
-    const marks = this.#marks(key);
-    return this.#call('read a mark', key, () => marks.read(key));
+    const marks = this.#requireMarks(key);
+    return this.#call('marks.read', key, () => marks.read(key));
   }
 
   replaceMark(key: string, expected: string | undefined, text: string, keepMs?: number): Promise<boolean> {
-    const marks = this.#marks(key);
-    return this.#call('put a mark', key, () => marks.replace(key, expected, text, keepMs));
+    const marks = this.#requireMarks(key);
+    return this.#call('marks.replace', key, () => marks.replace(key, expected, text, keepMs));
   }
 
   ping(): Promise<void> {
@@ -137,12 +160,14 @@ export class BackendClient {
   }
 
   /**
-   * A session is renewed by the store's client; an answer of the store shows that it lives. Bounded by the hold, whose
-   * renewals have less time than other calls.
+   * Renews a hold. The driver keeps a session alive by itself, so a session-based hold is only checked with a ping.
+   * This method has no timeout: HoldMonitor applies one that depends on the length of the lease.
+   *
+   * @returns the new deadline, or `false` if the backend no longer has the hold
    */
   async renew(key: string, hold: Hold, leaseMs: number): Promise<number | false> {
     try {
-      return await this.#start(key, async () => {
+      return await this.#send(key, async () => {
         if (hold.renew) return await hold.renew(leaseMs);
         await this.backend.ping();
         return hold.deadline;
@@ -152,24 +177,24 @@ export class BackendClient {
     }
   }
 
-  /** Whether further readers may begin in a hold that this process has. */
+  /** Asks the backend whether more local readers may join a shared hold. They may not while a writer is waiting. */
   admitsReaders(key: string, hold: Hold): Promise<boolean> {
     if (!hold.admits) return Promise.resolve(false);
-    return this.#call('say whether others wait', key, () => hold.admits?.() ?? Promise.resolve(false));
+    return this.#call('admits', key, () => hold.admits?.() ?? Promise.resolve(false));
   }
 
-  #marks(key: string): MarkStore {
+  #requireMarks(key: string): MarkStore {
     const { marks, name } = this.backend;
     if (marks) return marks;
-    const message = `is a store, '${name}', that keeps no marks of what was done: \`once\` needs another one.`;
+    const message = `is '${name}', which does not support marks. once(), jobStatus() and scheduled jobs need marks to record completed work. Use another backend for them.`;
     throw new LockOptionsError('backend', message, { key, backend: name });
   }
 
-  #start<T>(key: string | undefined, call: () => Promise<T>): Promise<T> {
-    // A closed backend would open itself again.
+  #send<T>(key: string | undefined, call: () => Promise<T>): Promise<T> {
+    // A request to a closed backend would reopen its connections.
     if (this.#closed) return Promise.reject(new LockShutdownError({ key, backend: this.backend.name }));
     try {
-      // Also what a store of somebody else answers without a promise.
+      // A custom backend may return a plain value instead of a promise.
       return Promise.resolve(call());
     } catch (error) {
       return Promise.reject(error instanceof Error ? error : new Error(String(error)));
@@ -177,13 +202,13 @@ export class BackendClient {
   }
 
   #call<T>(operation: string, key: string | undefined, call: () => Promise<T>): Promise<T> {
-    const answer = this.#start(key, call);
-    return new Promise((resolve, reject) => this.#tell(operation, key, answer, { resolve, reject }));
+    const reply = this.#send(key, call);
+    return new Promise((resolve, reject) => this.#forwardReply(operation, key, reply, { resolve, reject }));
   }
 
-  #tell<T>(operation: string, key: string | undefined, answer: Promise<T>, outcome: CallHandlers<T>): void {
-    const call = new BackendCall(this.backend.name, operation, key, answer, outcome);
-    // The backend's own time-outs cover only calls for a key.
+  #forwardReply<T>(operation: string, key: string | undefined, reply: Promise<T>, handlers: CallHandlers<T>): void {
+    const call = new BackendCall(this.backend.name, operation, key, reply, handlers);
+    // The backend's own timeouts cover only requests for a key.
     if (key === undefined || !this.backend.hasTimeouts) call.startTimeout(this.clock);
   }
 }

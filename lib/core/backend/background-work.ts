@@ -6,7 +6,10 @@ import { exponentialDelay, sleep } from '../util/retry.js';
 
 const retryDelay = (retry: number): number => exponentialDelay(retry, 50, 5_000);
 
-/** Retries and other work that may outlive its caller. Shutdown cuts the delays short, and waits for the work before the backend closes. */
+/**
+ * Tracks retries and other work that may outlive its caller. Shutdown ends the delays early, and waits for the work
+ * before the backend closes.
+ */
 export class BackgroundWork {
   readonly #closing = new AbortController();
   readonly #pending = new Set<Promise<unknown>>();
@@ -22,22 +25,22 @@ export class BackgroundWork {
 
   /** Makes {@link close} wait for `work`. */
   track<T>(work: Promise<T>): Promise<T> {
-    const ended = (): void => {
+    const untrack = (): void => {
       this.#pending.delete(work);
     };
     this.#pending.add(work);
-    work.then(ended, ended);
+    work.then(untrack, untrack);
     return work;
   }
 
   /** Retries after backend errors until an attempt succeeds. Shutdown allows one last attempt. */
   async retryUntilClosed<T>(attempt: () => Promise<T>, onFailure: (error: LockError) => void): Promise<T> {
     for (let retry = 0; ; retry++) {
-      const isLast = this.isClosing();
+      const isLastAttempt = this.isClosing();
       try {
         return await attempt();
       } catch (error) {
-        if (isLast || !isLockError(error) || error.code !== 'LOCK_BACKEND') throw error;
+        if (isLastAttempt || !isLockError(error) || error.code !== 'LOCK_BACKEND') throw error;
         onFailure(error);
         // A caller awaits the result, so the process must not exit during the delay.
         await this.delay(retryDelay(retry), true);

@@ -3,64 +3,71 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { LockBackendError, LockOptionsError } from '../contract/errors.js';
 
-/** Versions of a driver that a store works with. */
+/** The driver versions that a backend supports. */
 export type VersionRequirement = { readonly minimum: string } | { readonly exact: string };
 
 /**
- * Looks at the version of a driver that is installed. The ranges in package.json cannot: an optional package that fits none of
- * them keeps npm from installing us, also in applications that use it for something else.
+ * Checks the installed version of a driver at run time. Version ranges in package.json cannot do this: npm refuses to
+ * install this library if an optional peer dependency is out of range, even if the application does not use that driver
+ * for locks.
  *
- * @throws LockBackendError which names the version that is needed
+ * @throws LockBackendError that names the required version
  */
-export function checkDriverVersion(name: string, needed: VersionRequirement, backend: string): void {
-  const version = installedVersion(name);
+export function checkDriverVersion(name: string, requirement: VersionRequirement, backend: string): void {
+  const version = readInstalledVersion(name);
   if (version === undefined) return;
-  const fits = 'exact' in needed ? version === needed.exact : !isOlder(version, needed.minimum);
-  if (fits) return;
-  const wanted = 'exact' in needed ? `exactly ${needed.exact}` : `${needed.minimum} or newer`;
-  throw new LockBackendError(`${name} ${version} is installed, but locks need ${wanted}.`, {
-    backend,
-    outcome: 'not-applied',
+  const isSupported = 'exact' in requirement ? version === requirement.exact : !isOlder(version, requirement.minimum);
+  if (isSupported) return;
+  const supportedVersions = 'exact' in requirement ? `exactly ${requirement.exact}` : `${requirement.minimum} or newer`;
+  throw new LockBackendError(
+    `${name} ${version} is installed, but nestjs-locked requires ${supportedVersions}. Install a supported version of ${name}.`,
+    {
+      backend,
+      outcome: 'not-applied',
+    },
+  );
+}
+
+/**
+ * Reports a failed import of a driver.
+ *
+ * @throws LockOptionsError with the command that installs `packages`, if a package is missing. Otherwise rethrows
+ * `cause`
+ */
+export function throwDriverLoadError(cause: unknown, option: string, packages: string): never {
+  if (!isModuleNotFound(cause)) throw cause;
+  throw new LockOptionsError(option, `requires packages that are not installed. Run: npm install ${packages}`, {
+    cause,
   });
 }
 
 /**
- * Throws what is to be told when a driver could not be loaded.
- *
- * @throws LockOptionsError with the command that installs `packages`, when one is missing; else `cause`
+ * Returns `undefined` if the version cannot be read, for example because a bundled driver has no package.json. A
+ * missing or broken package reports its own error when it is imported.
  */
-export function throwDriverLoadError(cause: unknown, option: string, packages: string): never {
-  if (!isModuleNotFound(cause)) throw cause;
-  throw new LockOptionsError(option, `needs packages that are not installed: npm install ${packages}`, { cause });
-}
-
-/**
- * Nothing where it cannot be read: the drivers of a bundle have no package.json. What is wrong with a package is said by itself
- * when it is loaded.
- */
-function installedVersion(name: string): string | undefined {
-  const here = import.meta.url as string | undefined;
-  if (here === undefined) return undefined;
+function readInstalledVersion(name: string): string | undefined {
+  const moduleUrl = import.meta.url as string | undefined;
+  if (moduleUrl === undefined) return undefined;
   try {
-    const main = createRequire(here).resolve(name);
+    const main = createRequire(moduleUrl).resolve(name);
     const folder = join('node_modules', name);
     const root = main.slice(0, main.lastIndexOf(folder) + folder.length);
-    // As a file: `mysql2` 2 and some versions of `pg` do not export theirs.
+    // Read the file directly: `mysql2` 2 and some versions of `pg` do not export their package.json.
     return (JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version?: string }).version;
   } catch {
     return undefined;
   }
 }
 
-/** Whether an import failed because there is no such package. */
+/** Whether an import failed because the package is not installed. */
 export function isModuleNotFound(error: unknown): boolean {
   const { code } = Object(error) as { code?: unknown };
   return code === 'ERR_MODULE_NOT_FOUND' || code === 'MODULE_NOT_FOUND';
 }
 
-/** "5.4.2-beta.1" counts as 5.4.2. */
-function isOlder(version: string, least: string): boolean {
-  const [have, want] = [version, least].map((text) => text.split(/[.+-]/, 3).map(Number));
-  const at = want?.findIndex((number, i) => number !== have?.[i]) ?? -1;
-  return at >= 0 && (have?.[at] ?? 0) < (want?.[at] ?? 0);
+/** Compares major, minor and patch only: "5.4.2-beta.1" counts as 5.4.2. */
+function isOlder(version: string, minimum: string): boolean {
+  const [actual, required] = [version, minimum].map((text) => text.split(/[.+-]/, 3).map(Number));
+  const firstDifference = required?.findIndex((number, i) => number !== actual?.[i]) ?? -1;
+  return firstDifference >= 0 && (actual?.[firstDifference] ?? 0) < (required?.[firstDifference] ?? 0);
 }

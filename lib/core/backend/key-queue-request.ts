@@ -1,7 +1,7 @@
 import type { AcquireRequest, LockMode, Wish } from '../contract/backend.js';
 import type { LazyAbort } from '../util/lazy-abort.js';
 
-/** A line's request, whose signal is made only for the stores that look at it. */
+/** The acquire request of a local queue. Its AbortSignal is created lazily, because most backends never read it. */
 export class KeyQueueRequest implements AcquireRequest {
   constructor(
     readonly key: string,
@@ -21,7 +21,7 @@ export class KeyQueueRequest implements AcquireRequest {
     this.listener.onQueued();
   }
 
-  /** Without the owner. */
+  /** The requested mode and permits, without the owner ID. */
   get access(): Wish {
     return { mode: this.mode, permits: this.permits };
   }

@@ -7,7 +7,10 @@ import type { InternalLease } from './internal-lease.js';
 import type { Settings } from '../contract/options.js';
 import { ReentrantCalls } from './reentrant-calls.js';
 
-/** What leases of a turn and leases joined below them have in common: an end, once, after everybody below has ended. */
+/**
+ * The release logic shared by HeldLease and ReentrantLease: a lease is released once, after all its reentrant calls
+ * have finished.
+ */
 export abstract class BaseLease implements InternalLease {
   abstract readonly storeKey: string;
   abstract readonly token: bigint;
@@ -23,10 +26,10 @@ export abstract class BaseLease implements InternalLease {
   protected ended = false;
   protected isUnused = false;
   #isEnding = false;
-  #siblings: ReentrantCalls | undefined;
-  #release: Promise<ReleaseResult> | undefined;
+  #reentrantCalls: ReentrantCalls | undefined;
+  #releaseResult: Promise<ReleaseResult> | undefined;
 
-  // Private to the language, not only to the compiler: who logs a lease must not log a store's configuration.
+  // A `#private` field is hidden at run time too, so logging a lease cannot expose the backend's configuration.
   readonly #context: LockerContext;
 
   constructor(
@@ -44,7 +47,7 @@ export abstract class BaseLease implements InternalLease {
   abstract assertHeld(): void;
   abstract detectLoss(): LostReason | undefined;
   abstract verify(): Promise<void> | undefined;
-  /** The actual end; called once. */
+  /** Performs the release. Called once. */
   protected abstract end(): Promise<ReleaseResult>;
 
   get isLive(): boolean {
@@ -56,7 +59,7 @@ export abstract class BaseLease implements InternalLease {
   }
 
   get hasReentrantCalls(): boolean {
-    return this.#siblings?.isIdle === false;
+    return this.#reentrantCalls?.isIdle === false;
   }
 
   isNestedIn(_lease: InternalLease): boolean {
@@ -64,20 +67,22 @@ export abstract class BaseLease implements InternalLease {
   }
 
   get reentrantCalls(): ReentrantCalls {
-    return (this.#siblings ??= new ReentrantCalls(this.context, this.storeKey, this.isReadLock));
+    return (this.#reentrantCalls ??= new ReentrantCalls(this.context, this.storeKey, this.isReadLock));
   }
 
   rejectReentrantWaiters(error: unknown): void {
-    this.#siblings?.rejectWaiters(error);
+    this.#reentrantCalls?.rejectWaiters(error);
   }
 
   release(): Promise<ReleaseResult> {
-    if (this.hasReentrantCalls && !this.#release && isInsideReentrantCall(this)) {
+    if (this.hasReentrantCalls && !this.#releaseResult && isInsideReentrantCall(this)) {
       const message =
-        'The work that has joined this lease would wait for its own end. Release it outside of that work.';
+        'release() was called inside a reentrant call on the same lease. This would deadlock, because release() waits for reentrant calls to finish. Release the lease outside the nested using() or @Locked call.';
       return Promise.reject(new LockUsageError(message, { key: this.storeKey, backend: this.backend }));
     }
-    return (this.#release ??= this.#siblings ? this.#endAfterSiblings(this.#siblings) : this.#verifyAndEnd());
+    return (this.#releaseResult ??= this.#reentrantCalls
+      ? this.#endAfterReentrantCalls(this.#reentrantCalls)
+      : this.#verifyAndEnd());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -102,21 +107,24 @@ export abstract class BaseLease implements InternalLease {
     return this.context.backend.name;
   }
 
-  async #endAfterSiblings(siblings: ReentrantCalls): Promise<ReleaseResult> {
-    // Others may join between the end of the last one and this line.
-    while (!siblings.isIdle) await siblings.waitUntilIdle();
+  async #endAfterReentrantCalls(calls: ReentrantCalls): Promise<ReleaseResult> {
+    // A new reentrant call can join after the last one finishes and before this method resumes.
+    while (!calls.isIdle) await calls.waitUntilIdle();
     return await this.#verifyAndEnd();
   }
 
   #verifyAndEnd(): Promise<ReleaseResult> {
     this.#isEnding = true;
-    // No work has run in an unused lease, so it is released immediately even if it has expired.
+    // No callback has run under an unused lease, so the lease needs no verification even if it may have expired.
     const verifying = this.isUnused ? undefined : this.verify();
     return verifying ? verifying.then(() => this.end()) : this.end();
   }
 
   protected createReleasedError(): LockUsageError {
-    const where = { key: this.storeKey, backend: this.backend };
-    return new LockUsageError('This lease was released already. Do the work before the release.', where);
+    const errorContext = { key: this.storeKey, backend: this.backend };
+    return new LockUsageError(
+      'This lease has already been released. Finish the protected work before releasing the lease.',
+      errorContext,
+    );
   }
 }

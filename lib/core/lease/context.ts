@@ -4,19 +4,24 @@ import type { BackendClient } from '../backend/backend-client.js';
 import type { WaitStrategy } from '../backend/wait-strategy.js';
 import type { Telemetry } from '../diagnostics/telemetry.js';
 
-/** Limits of one process. What is beyond them gets LockQuotaError instead of memory. */
+/**
+ * Limits on the locks of one Locker, which cap its memory use. A call that exceeds a limit fails with LockQuotaError.
+ */
 export interface Quota {
-  /** Keys held at once, those included that are being waited for. */
+  /** The maximum number of keys that are held or waited for at the same time. Default: 10,000. */
   readonly held: number;
-  /** Callers waiting, over all keys: all that are not granted yet. */
+  /**
+   * The maximum number of waiting callers across all keys. A caller counts as waiting until it has its lease. Default:
+   * 10,000.
+   */
   readonly waiting: number;
-  /** Callers waiting for one key. */
+  /** The maximum number of callers waiting for one key. Default: 1,000. */
   readonly waitingPerKey: number;
 }
 
 export const DEFAULT_QUOTA: Quota = { held: 10_000, waiting: 10_000, waitingPerKey: 1_000 };
 
-/** What all lines of one Locker share. */
+/** The services and counters shared by all local queues and leases of one Locker. */
 export interface LockerContext {
   readonly backend: { readonly name: string };
   readonly client: BackendClient;
@@ -24,9 +29,9 @@ export interface LockerContext {
   readonly clock: TimerQueue;
   readonly telemetry: Telemetry;
   readonly quota: Quota;
-  /** Only in development. */
+  /** `undefined` if `checkOrder` is off, which is the default in production. */
   readonly order: LockOrderChecker | undefined;
   readonly counts: { held: number; waiting: number };
-  /** Caps every wait; infinite until the application begins to shut down. */
+  /** The upper limit on every wait. Infinite until the application begins to shut down. */
   maxWaitMs: number;
 }

@@ -3,7 +3,7 @@ import { LockUsageError } from '../contract/errors.js';
 import type { Lease } from './lease.js';
 import type { InternalLease } from './internal-lease.js';
 
-/** One lease of the running work, and those around it. */
+/** A node in the linked list of leases that an async context holds, innermost first. */
 export interface LeaseScope {
   readonly locker: object;
   readonly lease: InternalLease;
@@ -12,59 +12,70 @@ export interface LeaseScope {
 
 const scopes = new AsyncLocalStorage<LeaseScope | undefined>();
 
-/** Runs `work` as the one that holds `leases`. */
+/** Runs `work` in an async context that holds `leases`, in addition to the leases of the current context. */
 export function runWithLeases<T>(locker: object, leases: readonly InternalLease[], work: () => T): T {
   let scope = scopes.getStore();
   for (const lease of leases) scope = { locker, lease, outer: scope };
   return scopes.run(scope, work);
 }
 
-/** The leases of the running work, those included that have ended. */
+/** Returns the leases of the current async context, including those already released or lost. */
 export function getLeaseScope(): LeaseScope | undefined {
   return scopes.getStore();
 }
 
-/** The live lease on this key of this locker that the running work holds, if any. */
+/** Finds a live lease on this key and Locker that the current async context holds and a reentrant call may join. */
 export function findJoinableLease(locker: object, storeKey: string): InternalLease | undefined {
-  return find((scope) => scope.locker === locker && scope.lease.storeKey === storeKey && scope.lease.isJoinable);
+  return findLease((scope) => scope.locker === locker && scope.lease.storeKey === storeKey && scope.lease.isJoinable);
 }
 
-/** Whether the running work takes part in `lease` by having joined it, at whatever depth. */
+/** Whether the current async context is a reentrant call on `lease`, at any depth. */
 export function isInsideReentrantCall(lease: InternalLease): boolean {
-  return find((scope) => scope.lease.isNestedIn(lease)) !== undefined;
+  return findLease((scope) => scope.lease.isNestedIn(lease)) !== undefined;
 }
 
 /**
- * The lease of the running method: the one on `key`, or the innermost.
+ * Returns the lease of the enclosing `@Locked` method or `using()` callback. With `key`, returns the lease on that key.
+ * Without `key`, returns the innermost lease.
  *
- * @throws LockUsageError outside of a `@Locked` method or `using`, or when the running one holds another key
+ * @throws LockUsageError if the current async context holds no lease, or no lease on `key`
  */
 export function currentLease(key?: string): Lease {
   const lease = findCurrentLease(key);
   if (lease) return lease;
-  const where = 'Call it inside a @Locked method or inside using(), in the same async context.';
-  throw new LockUsageError(`No lease is held here${key === undefined ? '' : ' on this key'}. ${where}`, { key });
+  const advice = 'Call it inside a @Locked method or a using() callback, in the same async context.';
+  throw new LockUsageError(`currentLease() found no lease${key === undefined ? '' : ' on this key'}. ${advice}`, {
+    key,
+  });
 }
 
-/** As {@link currentLease}, but `undefined` outside. A lease that was lost is still found: ask its `state`. */
+/**
+ * Like {@link currentLease}, but returns `undefined` instead of throwing. A lost lease is still returned, so check its
+ * `state`.
+ */
 export function findCurrentLease(key?: string): Lease | undefined {
-  return find(
+  return findLease(
     ({ lease }) => lease.state !== 'released' && (key === undefined || lease.key === key || lease.storeKey === key),
   );
 }
 
-/** Runs `work` outside of every lease of the running method: locks that it takes are its own. */
+/**
+ * Runs `work` in an async context that holds no leases. Locks acquired inside `work` are independent of the caller's
+ * locks, and are not reentrant calls on them.
+ */
 export function detached<T>(work: () => T): T {
   return scopes.run(undefined, work);
 }
 
-/** What `of` knows about the innermost lease of the running work that it knows anything about. */
-export function findInLeaseScope<T>(of: (lease: Lease) => T | undefined): T | undefined {
-  const lease = find((scope) => of(scope.lease) !== undefined);
-  return lease && of(lease);
+/**
+ * Applies `select` to the leases of the current async context, innermost first, and returns the first defined result.
+ */
+export function findInLeaseScope<T>(select: (lease: Lease) => T | undefined): T | undefined {
+  const lease = findLease((scope) => select(scope.lease) !== undefined);
+  return lease && select(lease);
 }
 
-function find(wanted: (scope: LeaseScope) => boolean): InternalLease | undefined {
-  for (let scope = scopes.getStore(); scope; scope = scope.outer) if (wanted(scope)) return scope.lease;
+function findLease(predicate: (scope: LeaseScope) => boolean): InternalLease | undefined {
+  for (let scope = scopes.getStore(); scope; scope = scope.outer) if (predicate(scope)) return scope.lease;
   return undefined;
 }

@@ -12,12 +12,15 @@ export function isProvisional(hold: Hold, leaseMs: number): boolean {
   return hold.renew !== undefined && (hold.renewal !== undefined || (hold.grantedMs ?? leaseMs) < leaseMs);
 }
 
-/** The length of a confirmed hold in ms. A hold without `renew` lasts as long as a session, whatever lease was requested. */
+/**
+ * The length of a confirmed hold in ms. A hold without `renew` lasts as long as a session, whatever lease was
+ * requested.
+ */
 export function getHoldLengthMs(hold: Hold, leaseMs: number): number {
   return hold.renew ? leaseMs : (hold.grantedMs ?? leaseMs);
 }
 
-/** Work may start only if at least half of the lease is left until its deadline. */
+/** Whether at least half of the lease remains before its deadline. A callback may start only if this is true. */
 export function hasHalfLeft(deadline: number, lengthMs: number, now: number): boolean {
   return deadline - now >= lengthMs / 2;
 }

@@ -8,39 +8,45 @@ import { BaseLease } from './base-lease.js';
 import type { ClockTimer } from '../util/clock.js';
 import type { Waiter } from './waiter-list.js';
 
-/** What a lease asks of its line when it ends. */
+/** The local queue or shared hold that issued a lease, and is notified when the lease ends. */
 export interface LeaseIssuer {
-  /** Passes the hold on, or gives it back and keeps the key away from everybody for `keepMs`. */
+  /**
+   * Hands the hold over to the next local waiter, or releases it. A positive `keepMs` keeps the key locked for that
+   * much longer (`minHold`).
+   */
   endTurn(keepMs: number, lease: HeldLease): Promise<ReleaseResult>;
 }
 
-/** The lease of one turn. Final by itself: what happens to it later never reaches the turns after it. */
+/**
+ * The lease for one caller's turn on a hold. Once the lease has ended, its state is final and it cannot affect later
+ * turns on the same hold.
+ */
 export class HeldLease extends BaseLease {
   readonly token: bigint;
-  readonly #kept: HoldMonitor;
-  readonly #home: LeaseIssuer;
-  readonly #since: number;
-  readonly #byHand: boolean;
+  readonly #monitor: HoldMonitor;
+  readonly #issuer: LeaseIssuer;
+  readonly #grantedAt: number;
+  readonly #isManual: boolean;
   readonly #maxHoldTimer: ClockTimer | undefined;
   lostReason: LostReason | undefined;
   #controller: AbortController | undefined;
   #isSignalUsed = false;
 
-  constructor(context: LockerContext, turn: Waiter<HeldLease>, kept: HoldMonitor, home: LeaseIssuer) {
-    super(context, turn.key, turn.settings);
-    this.#kept = kept;
-    this.#home = home;
-    this.#byHand = turn.isManual;
-    this.token = kept.nextToken();
-    this.#since = context.clock.mono();
+  constructor(context: LockerContext, waiter: Waiter<HeldLease>, monitor: HoldMonitor, issuer: LeaseIssuer) {
+    super(context, waiter.key, waiter.settings);
+    this.#monitor = monitor;
+    this.#issuer = issuer;
+    this.#isManual = waiter.isManual;
+    this.token = monitor.nextToken();
+    this.#grantedAt = context.clock.mono();
     context.counts.held++;
     if (this.settings.maxHoldMs < Infinity) {
-      this.#maxHoldTimer = context.clock.at(this.#since + this.settings.maxHoldMs, () => this.revoke('maxHold'));
+      this.#maxHoldTimer = context.clock.at(this.#grantedAt + this.settings.maxHoldMs, () => this.revoke('maxHold'));
     }
   }
 
   get storeKey(): string {
-    return this.#kept.storeKey;
+    return this.#monitor.storeKey;
   }
 
   get mode(): LockMode {
@@ -48,110 +54,115 @@ export class HeldLease extends BaseLease {
   }
 
   get isReadLock(): boolean {
-    return this.#kept.isReadLock;
+    return this.#monitor.isReadLock;
   }
 
   get state(): LeaseState {
     if (this.lostReason) return 'lost';
-    return this.ended ? 'released' : this.#kept.state;
+    return this.ended ? 'released' : this.#monitor.state;
   }
 
   get remainingMs(): number {
-    return this.isLive ? this.#kept.remainingMs : 0;
+    return this.isLive ? this.#monitor.remainingMs : 0;
   }
 
   get lengthMs(): number {
-    return this.#kept.lengthMs;
+    return this.#monitor.lengthMs;
   }
 
   get isStale(): boolean {
-    return this.ended || !this.#kept.hasHalfLeft;
+    return this.ended || !this.#monitor.hasHalfLeft;
   }
 
   get signal(): AbortSignal {
     this.#isSignalUsed = true;
     if (!this.#controller) {
-      // Made when first asked for: most work never looks at it, and every turn would pay.
+      // Created lazily: most callbacks never read the signal, and creating one would slow down every turn.
       this.#controller = new AbortController();
-      if (this.lostReason) this.#controller.abort(this.#lostError(this.lostReason));
+      if (this.lostReason) this.#controller.abort(this.#createLostError(this.lostReason));
     }
     return this.#controller.signal;
   }
 
   assertHeld(): void {
     if (this.state === 'released') throw this.createReleasedError();
-    // Not safe and not lost: the machine may have slept, and the store has not answered yet.
-    if (this.ended || !this.#kept.isSafe()) throw this.#lostError(this.lostReason ?? 'expired');
+    // A hold can be unsafe without being lost: the machine may have slept, and the backend has not confirmed the hold
+    // yet.
+    if (this.ended || !this.#monitor.isSafe()) throw this.#createLostError(this.lostReason ?? 'expired');
   }
 
-  /** For a caller who has waited for it since then; nothing if it was granted later. */
+  /**
+   * Describes this holder for the timeout error of a caller that began waiting at `since`. Returns `undefined` if the
+   * lease was granted after that.
+   */
   describeIfHeldSince(since: number): HolderHere | undefined {
-    if (this.#since > since) return undefined;
-    return { heldMs: this.context.clock.mono() - this.#since, byHand: this.#byHand };
+    if (this.#grantedAt > since) return undefined;
+    return { heldMs: this.context.clock.mono() - this.#grantedAt, byHand: this.#isManual };
   }
 
-  /** The hold is gone; the line has moved on. */
+  /** Marks the lease as lost and aborts its signal. Does not release the hold or notify the issuer. */
   markLost(reason: LostReason): void {
     if (this.ended) return;
-    this.#over();
+    this.#markEnded();
     this.lostReason = reason;
     this.context.telemetry.lost(this.settings.label, this.token, reason);
-    const error = this.#lostError(reason);
+    const error = this.#createLostError(reason);
     this.rejectReentrantWaiters(error);
-    // Whoever's timer it was: the handlers are not part of that one's work.
+    // The current async context may belong to another caller. The abort listeners must not inherit that caller's
+    // leases.
     detached(() => this.#controller?.abort(error));
   }
 
-  /** Takes the lease away from its holder, although the hold itself is fine. */
+  /** Ends the lease as lost although the hold is still valid, for example after `maxHold`. */
   revoke(reason: LostReason): void {
     if (this.ended) return;
     this.markLost(reason);
-    this.#home.endTurn(0, this).catch((error: unknown) => this.reportError(error));
+    this.#issuer.endTurn(0, this).catch((error: unknown) => this.reportError(error));
   }
 
-  /** The holder is to end its work soon; until then the lease stays its own. */
+  /** Aborts the signal to ask the holder to stop. The lease stays valid until the holder releases it. */
   requestStop(error: LockShutdownError): void {
     const controller = (this.#controller ??= new AbortController());
     detached(() => controller.abort(error));
   }
 
-  /** Whether its holder may have heard that it is to end. */
+  /** Whether the holder has accessed `signal`, and so may have seen a stop request. */
   get isSignalUsed(): boolean {
     return this.#isSignalUsed;
   }
 
-  /** Whether work may begin with it at this very line. */
+  /** Whether the lease can be relied on right now. */
   get isSafe(): boolean {
-    return !this.ended && this.#kept.isSafe();
+    return !this.ended && this.#monitor.isSafe();
   }
 
   detectLoss(): LostReason | undefined {
-    if (!this.ended) this.#kept.isSafe();
+    if (!this.ended) this.#monitor.isSafe();
     return this.lostReason;
   }
 
   verify(): Promise<void> | undefined {
-    return this.isSafe || this.ended ? undefined : this.#kept.verify();
+    return this.isSafe || this.ended ? undefined : this.#monitor.verify();
   }
 
   protected end(): Promise<ReleaseResult> {
     const reason = this.lostReason;
     if (reason) return Promise.resolve({ released: false, reason });
-    this.#over();
-    this.context.telemetry.released(this.settings.label, this.token, this.#since);
+    this.#markEnded();
+    this.context.telemetry.released(this.settings.label, this.token, this.#grantedAt);
     const { minHoldMs } = this.settings;
-    const isKept = minHoldMs > 0 && !this.isUnused;
-    return this.#home.endTurn(isKept ? this.#since + minHoldMs - this.context.clock.mono() : 0, this);
+    const appliesMinHold = minHoldMs > 0 && !this.isUnused;
+    return this.#issuer.endTurn(appliesMinHold ? this.#grantedAt + minHoldMs - this.context.clock.mono() : 0, this);
   }
 
-  #over(): void {
+  #markEnded(): void {
     this.ended = true;
     this.context.counts.held--;
     this.#maxHoldTimer?.cancel();
   }
 
-  #lostError(reason: LostReason): LockLostError {
-    const cause = reason === 'expired' || reason === 'session' ? this.#kept.suspectCause : undefined;
+  #createLostError(reason: LostReason): LockLostError {
+    const cause = reason === 'expired' || reason === 'session' ? this.#monitor.suspectCause : undefined;
     return new LockLostError(reason, { key: this.storeKey, backend: this.backend, cause });
   }
 }

@@ -8,19 +8,31 @@ import type { Settings } from '../contract/options.js';
 import type { BackendClient } from '../backend/backend-client.js';
 import { exponentialDelay } from '../util/retry.js';
 
-/** Renewals fall on a grid, so that a store can do many in one call: of 5 ms, or of this part of a long lease. */
-const SHORTEST_GRID_MS = 5;
-const GRID_PART = 1 / 250;
+/**
+ * Renewal times are rounded up to a grid so that a backend can batch them. The step is 1/250 of the lease, and at least
+ * 5 ms.
+ */
+const MIN_GRID_MS = 5;
+const GRID_FRACTION = 1 / 250;
 
+/**
+ * The state of a lease.
+ *
+ * - `held`: the lease is valid.
+ * - `suspect`: a renewal failed, the session was disconnected, or the machine may have slept. The lease becomes `held`
+ *   again or `lost`.
+ * - `lost`: the lease ended before its holder released it. This state is final.
+ * - `released`: the holder released the lease. This state is final.
+ */
 export type LeaseState = 'held' | 'suspect' | 'lost' | 'released';
 
-/** Both clocks at the moment a request was sent. */
+/** The monotonic and wall-clock times at which a request was sent. */
 export interface ClockReading {
   readonly mono: number;
   readonly wall: number;
 }
 
-/** What a hold tells its line. */
+/** Receives the events of a HoldMonitor. */
 export interface HoldListener {
   onLost(reason: LostReason): void;
   onSuspect(error: unknown): void;
@@ -29,15 +41,30 @@ export interface HoldListener {
 }
 
 /**
- * One hold and the truth about it: `held` → `suspect` → `held` or `lost`; `lost` and `released` are final. It renews
- * itself, and is lost at deadline − margin at the latest, before it can end at the store.
+ * Renews a hold and tracks its state: `held` → `suspect` → `held` or `lost`. The states `lost` and `released` are
+ * final.
+ *
+ * The hold is renewed about three times per lease. A renewal that fails or times out makes the hold suspect, and is
+ * retried with exponential backoff. A session-based hold is not renewed: its deadline follows the session, and a ping
+ * confirms it when it is suspect.
+ *
+ * Invariants:
+ * - The hold is marked as lost at `deadline − margin` at the latest, so its holder can stop before the backend grants
+ *   the key again.
+ * - Timers do not fire while a process is paused, so `isSafe` reads the clocks instead of trusting `state`.
+ * - A late renewal reply never revives a lost or released hold.
+ * - The monotonic clock can stop while the machine sleeps. If the wall clock gains more than the margin on it, the hold
+ *   becomes suspect.
  */
 export class HoldMonitor implements HoldWatcher {
   state: LeaseState = 'held';
   lostReason: LostReason | undefined;
-  /** What put it in doubt last: if it ends by that, its holder is told. */
+  /**
+   * The latest error that made the hold suspect. It becomes the `cause` of the LockLostError if the hold expires or its
+   * session ends.
+   */
   suspectCause: unknown;
-  /** Tokens handed out so far. */
+  /** The number of fencing tokens issued so far. */
   usedTokens = 0;
   readonly hold: Hold;
   readonly lengthMs: number;
@@ -45,31 +72,35 @@ export class HoldMonitor implements HoldWatcher {
   #timer: ClockTimer | undefined;
   #renewedUntil: number;
   #mayLastUntil = -Infinity;
-  #stamp: ClockReading;
-  /** The bound of the one that is under way. */
-  #renewal: ClockTimer | undefined;
+  /** When the request that last confirmed the hold was sent. This is the baseline for detecting sleep. */
+  #confirmedAt: ClockReading;
+  /** The timeout of the renewal in flight, if any. It also identifies that renewal. */
+  #renewalTimeout: ClockTimer | undefined;
   #renewAt: number;
   #failures = 0;
-  /** Since then it serves callers without asking the store. */
-  #servesSince: number;
+  /**
+   * The start of the period (`handOver.time`) in which local callers may get the hold without a request to the backend.
+   */
+  #handoverWindowStart: number;
 
   constructor(
     { hold, deadline }: ConfirmedGrant,
     readonly storeKey: string,
     readonly settings: Settings,
-    sent: ClockReading,
+    sentAt: ClockReading,
     now: number,
     private readonly client: BackendClient,
     private readonly clock: TimerQueue,
   ) {
-    this.#servesSince = now;
+    this.#handoverWindowStart = now;
     this.hold = hold;
     this.lengthMs = getHoldLengthMs(hold, settings.leaseMs);
     this.#renewedUntil = deadline;
-    this.#stamp = sent;
-    // When its lease began: long after the request in a store that queues, and before it, if an earlier one whose answer
-    // was lost had been granted.
-    this.#renewAt = this.#nextRenewal(deadline - settings.leaseMs + driftMs(settings.leaseMs));
+    this.#confirmedAt = sentAt;
+    // Derive the start of the lease from its deadline. The lease can start long after the request, if the request
+    // waited in the backend's queue. It can also start before the request, if an earlier request was granted but its
+    // reply was lost.
+    this.#renewAt = this.#getNextRenewalTime(deadline - settings.leaseMs + driftMs(settings.leaseMs));
     hold.watch?.(this);
   }
 
@@ -77,18 +108,21 @@ export class HoldMonitor implements HoldWatcher {
     this.markLost(reason);
   }
 
-  /** A renewal that is under way already does not count: it was sent before the doubt arose. */
-  suspected(why: unknown): void {
+  /**
+   * Marks the hold as suspect and sends a new renewal. A renewal already in flight was sent too early to clear the
+   * suspicion.
+   */
+  suspected(cause: unknown): void {
     if (this.isFinal) return;
-    this.#doubt(why);
+    this.#markSuspect(cause);
     this.#renew(this.clock.mono());
   }
 
-  /** From now on it is looked after, and whoever relies on it is told. */
+  /** Starts renewing the hold and reporting its state changes to `listener`. */
   start(listener: HoldListener): void {
     this.#listener = listener;
     this.#schedule();
-    // Its session ended before anybody listened.
+    // The session may have ended before the listener was set.
     if (this.lostReason) listener.onLost(this.lostReason);
   }
 
@@ -96,17 +130,20 @@ export class HoldMonitor implements HoldWatcher {
     return marginMs(this.lengthMs);
   }
 
-  /** A session's moves by itself. */
+  /** The backend itself advances the deadline of a session-based hold. */
   get #deadline(): number {
     return this.hold.renew ? this.#renewedUntil : this.hold.deadline;
   }
 
-  /** When holders are told at the latest: `deadline − margin`. */
+  /** The monotonic time at which the hold counts as lost unless it is renewed: `deadline − margin`. */
   get safeUntil(): number {
     return this.#deadline - this.#margin;
   }
 
-  /** Until then the store may keep it for us, also if the last renewal was never answered. */
+  /**
+   * The monotonic time until which the backend may keep the hold, allowing for a renewal that was applied but not
+   * acknowledged.
+   */
   get mayBeHeldUntil(): number {
     return Math.max(this.safeUntil, this.#mayLastUntil);
   }
@@ -124,9 +161,9 @@ export class HoldMonitor implements HoldWatcher {
   }
 
   /**
-   * Whether the hold may be relied on at this very line; the only check that a stopped process cannot outrun. When the
-   * wall clock ran ahead of the monotonic one, the machine may have slept: the difference counts until a renewal has
-   * been answered.
+   * Whether the hold can be relied on right now. Marks the hold as lost if it has expired, even if the process was
+   * paused and no timer has fired yet. Time that the machine may have slept counts as elapsed until a new renewal
+   * succeeds.
    */
   isSafe(): boolean {
     if (this.isFinal) return false;
@@ -135,11 +172,11 @@ export class HoldMonitor implements HoldWatcher {
       this.markLost('expired');
       return false;
     }
-    const slept = this.#slept(now);
-    return slept === 0 || now + slept < this.safeUntil;
+    const sleptMs = this.#detectSleep(now);
+    return sleptMs === 0 || now + sleptMs < this.safeUntil;
   }
 
-  /** Asks the backend whether the hold is still valid, and loses it unless the backend confirms that. */
+  /** Asks the backend whether the hold is still valid, and marks the hold as lost unless the backend confirms it. */
   async verify(): Promise<void> {
     try {
       if ((await this.client.confirm(this.storeKey, this.hold, this.settings.leaseMs)) === false)
@@ -150,18 +187,18 @@ export class HoldMonitor implements HoldWatcher {
     }
   }
 
-  /** Whether several callers have it at the same time: readers. */
+  /** Whether this is a shared hold without `permits`, which any number of local readers can use concurrently. */
   get isReadLock(): boolean {
     const { mode, permits } = this.settings;
     return mode === 'shared' && permits === Infinity;
   }
 
-  /** Whether the next caller of this process may have it without a round trip. */
+  /** Whether the next local caller may use this hold without a request to the backend. */
   canHandOver(next: Settings): boolean {
-    return this.clock.mono() - this.#servesSince < this.settings.handOverMs && this.isReusableFor(next);
+    return this.clock.mono() - this.#handoverWindowStart < this.settings.handOverMs && this.isReusableFor(next);
   }
 
-  /** The same, if the store is asked first. */
+  /** Whether this hold could serve the next local caller, ignoring the `handOver.time` limit. */
   isReusableFor(next: Settings): boolean {
     const { settings } = this;
     const turns = Math.min(this.hold.count, settings.turns);
@@ -176,12 +213,12 @@ export class HoldMonitor implements HoldWatcher {
     );
   }
 
-  /** The store has been asked, at that time. */
+  /** Restarts the `handOver.time` period at the monotonic time `at`. `-Infinity` ends the period. */
   resetHandoverWindow(at: number): void {
-    this.#servesSince = at;
+    this.#handoverWindowStart = at;
   }
 
-  /** Handed out in order, each larger than the one before. Readers all get the same: there is no order among them. */
+  /** Issues the next fencing token of the hold's block. Readers are not ordered, so they all get the same token. */
   nextToken(): bigint {
     if (!this.isReadLock) return this.hold.first + BigInt(this.usedTokens++);
     this.usedTokens = 1;
@@ -191,17 +228,17 @@ export class HoldMonitor implements HoldWatcher {
   #schedule(): void {
     this.#timer?.cancel();
     if (this.isFinal) return;
-    const at = this.#renewal ? this.safeUntil : Math.min(this.safeUntil, this.#renewAt);
-    const look = (): void => this.#look(this.clock.mono());
-    this.#timer = this.clock.at(at, look);
+    const at = this.#renewalTimeout ? this.safeUntil : Math.min(this.safeUntil, this.#renewAt);
+    const onTimer = (): void => this.#onTimer(this.clock.mono());
+    this.#timer = this.clock.at(at, onTimer);
   }
 
-  /** Loses what is over, renews when it is due. */
-  #look(now: number): void {
+  /** Marks an expired hold as lost, or starts a renewal if one is due. */
+  #onTimer(now: number): void {
     if (now >= this.safeUntil) this.markLost('expired');
     if (this.isFinal) return;
-    this.#slept(now);
-    if (!this.#renewal && now >= this.#renewAt) this.#renew(now);
+    this.#detectSleep(now);
+    if (!this.#renewalTimeout && now >= this.#renewAt) this.#renew(now);
     this.#schedule();
   }
 
@@ -214,18 +251,18 @@ export class HoldMonitor implements HoldWatcher {
   }
 
   /**
-   * The backend may keep an expired hold beyond its deadline: a session can live on, and an unanswered renewal may have been applied.
-   * The holder has until the deadline to stop, so the release is never sent earlier.
+   * The backend may keep an expired hold beyond its deadline: a session can live on, and an unanswered renewal may have
+   * been applied. The holder has until the deadline to stop, so the release is never sent earlier.
    */
   #releaseAtDeadline(): void {
     const deadline = this.#deadline;
-    const how = { used: this.usedTokens };
+    const request = { used: this.usedTokens };
     this.#listener?.reportFailure(
-      this.client.releaseAt(this.storeKey, this.hold, how, deadline, deadline + this.lengthMs),
+      this.client.releaseAt(this.storeKey, this.hold, request, deadline, deadline + this.lengthMs),
     );
   }
 
-  /** The line gives it back; nothing that arrives later changes it any more. */
+  /** Stops renewing because the local queue is releasing the hold. Later replies and events are ignored. */
   markReleased(): void {
     if (!this.isFinal) this.#end('released');
   }
@@ -233,73 +270,79 @@ export class HoldMonitor implements HoldWatcher {
   #end(state: 'lost' | 'released'): void {
     this.state = state;
     this.#timer?.cancel();
-    this.#renewal?.cancel();
-    // What becomes of it is not why the hold has ended.
-    this.#renewal = undefined;
+    this.#renewalTimeout?.cancel();
+    // Ignore the renewal in flight, so that its failure cannot overwrite `suspectCause`.
+    this.#renewalTimeout = undefined;
   }
 
-  #slept(now: number): number {
-    const ahead = this.clock.wall() - this.#stamp.wall - (now - this.#stamp.mono);
-    if (ahead <= this.#margin) return 0;
-    if (this.state === 'held') this.suspected(new Error('the wall clock ran ahead: the machine may have slept'));
-    return ahead;
+  /**
+   * Returns how long the machine may have slept in ms, or 0 if that is within the margin. Sleep makes the hold suspect.
+   */
+  #detectSleep(now: number): number {
+    const aheadMs = this.clock.wall() - this.#confirmedAt.wall - (now - this.#confirmedAt.mono);
+    if (aheadMs <= this.#margin) return 0;
+    if (this.state === 'held')
+      this.suspected(new Error('The wall clock jumped ahead of the monotonic clock. The machine may have slept.'));
+    return aheadMs;
   }
 
   #renew(now: number): void {
-    const fallSilent = (): void => this.#failed(new Error('the renewal was not answered in time'));
-    const renewal = this.clock.at(now + renewTimeoutMs(this.lengthMs), fallSilent, { afterIo: true });
-    const sent = { mono: now, wall: this.clock.wall() };
-    this.#renewal?.cancel();
-    this.#renewal = renewal;
+    const onTimeout = (): void =>
+      this.#onRenewalFailed(new Error('The lock backend did not respond to the lease renewal in time.'));
+    const timeout = this.clock.at(now + renewTimeoutMs(this.lengthMs), onTimeout, { afterIo: true });
+    const sentAt = { mono: now, wall: this.clock.wall() };
+    this.#renewalTimeout?.cancel();
+    this.#renewalTimeout = timeout;
     this.#schedule();
     this.#mayLastUntil = now + this.settings.leaseMs;
     this.client.renew(this.storeKey, this.hold, this.settings.leaseMs).then(
-      (deadline) => this.#answered(deadline, sent, renewal),
+      (deadline) => this.#onRenewalReply(deadline, sentAt, timeout),
       (error: unknown) => {
-        if (this.#renewal === renewal) this.#failed(error);
+        if (this.#renewalTimeout === timeout) this.#onRenewalFailed(error);
       },
     );
   }
 
-  #answered(deadline: number | false, sent: ClockReading, renewal: ClockTimer): void {
+  #onRenewalReply(deadline: number | false, sentAt: ClockReading, timeout: ClockTimer): void {
     if (this.isFinal) return;
     if (deadline === false) {
       this.markLost('taken');
       return;
     }
-    renewal.cancel();
-    if (this.#renewal === renewal) this.#renewal = undefined;
+    timeout.cancel();
+    if (this.#renewalTimeout === timeout) this.#renewalTimeout = undefined;
     this.#renewedUntil = Math.max(this.#renewedUntil, deadline);
-    if (sent.mono >= this.#stamp.mono) this.#stamp = sent;
-    this.#renewAt = Math.max(this.#renewAt, this.#nextRenewal(sent.mono));
+    if (sentAt.mono >= this.#confirmedAt.mono) this.#confirmedAt = sentAt;
+    this.#renewAt = Math.max(this.#renewAt, this.#getNextRenewalTime(sentAt.mono));
     this.#failures = 0;
-    // One that was sent later is under way: it was sent because of a doubt that this answer cannot end.
-    if (!this.#renewal) {
+    // If a newer renewal is in flight, this reply predates the suspicion and cannot clear it.
+    if (!this.#renewalTimeout) {
       this.state = 'held';
       this.suspectCause = undefined;
     }
     this.#schedule();
   }
 
-  /** A session needs none; its hold is verified only when the machine may have slept. */
-  #nextRenewal(sent: number): number {
+  /** Returns when the next renewal is due. A session-based hold needs no periodic renewal. */
+  #getNextRenewalTime(sentAt: number): number {
     if (!this.hold.renew) return Infinity;
     const { leaseMs } = this.settings;
-    const grid = Math.max(SHORTEST_GRID_MS, leaseMs * GRID_PART);
-    return Math.ceil((sent + renewEveryMs(leaseMs)) / grid) * grid;
+    const gridMs = Math.max(MIN_GRID_MS, leaseMs * GRID_FRACTION);
+    return Math.ceil((sentAt + renewEveryMs(leaseMs)) / gridMs) * gridMs;
   }
 
-  #failed(error: unknown): void {
-    this.#renewal?.cancel();
-    this.#renewal = undefined;
-    // 1/30, 1/15, 2/15 … of the lease: several tries fit before the deadline, without a storm on a sick store.
-    const firstMs = this.lengthMs / 30;
-    this.#renewAt = this.clock.mono() + exponentialDelay(this.#failures++, firstMs, 8 * firstMs);
-    this.#doubt(error);
+  #onRenewalFailed(error: unknown): void {
+    this.#renewalTimeout?.cancel();
+    this.#renewalTimeout = undefined;
+    // Back off by 1/30, 1/15, 2/15 … of the lease. Several retries fit before the deadline without overloading a
+    // failing backend.
+    const baseDelayMs = this.lengthMs / 30;
+    this.#renewAt = this.clock.mono() + exponentialDelay(this.#failures++, baseDelayMs, 8 * baseDelayMs);
+    this.#markSuspect(error);
     this.#schedule();
   }
 
-  #doubt(error: unknown): void {
+  #markSuspect(error: unknown): void {
     this.suspectCause = error;
     if (this.state !== 'held') return;
     this.state = 'suspect';

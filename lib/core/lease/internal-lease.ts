@@ -5,42 +5,45 @@ import type { Lease } from './lease.js';
 import type { Settings } from '../contract/options.js';
 import type { ReentrantCalls } from './reentrant-calls.js';
 
-/** A lease as core sees it: work inside of it may join it. */
+/** A lease with the internal members that core needs for reentrancy and loss detection. */
 export interface InternalLease extends Lease {
   readonly context: LockerContext;
-  /** In which the key is held, whatever calls inside have asked for. */
+  /** The mode in which the key is held, which can differ from the mode that a reentrant call requested. */
   readonly mode: LockMode;
-  /** Whether others have the key with it, without a number: what joins it need not take turns. */
+  /** Whether this is a shared lock without `permits`. Reentrant calls on such a lease run concurrently. */
   readonly isReadLock: boolean;
   readonly settings: Settings;
   readonly lengthMs: number;
-  /** Whether work must not start with this lease, because it is lost or less than half of it is left. */
+  /** Whether a callback must not start with this lease, because the lease has ended or less than half of it remains. */
   readonly isStale: boolean;
-  /** Whether it is valid right now, also if the machine has slept. */
+  /** Whether the lease is valid right now, allowing for time that the machine may have slept. */
   readonly isSafe: boolean;
   readonly lostReason: LostReason | undefined;
-  /** Whether it is neither released nor lost. */
+  /** Whether the lease is neither released nor lost. */
   readonly isLive: boolean;
-  /** Whether calls in its async context may still join it. */
+  /** Whether reentrant calls may still join the lease. */
   readonly isJoinable: boolean;
-  /** Whether somebody below it is at work or waits to be. */
+  /** Whether any reentrant call on this lease is running or waiting. */
   readonly hasReentrantCalls: boolean;
-  /** Those who take part in it. */
   readonly reentrantCalls: ReentrantCalls;
-  /** Whether it is a part of `lease`. */
+  /** Whether this lease belongs to a reentrant call on `lease`, at any depth. */
   isNestedIn(lease: InternalLease): boolean;
-  /** Why it is lost, also when a stop of the process has kept everybody from being told. */
+  /**
+   * Returns why the lease was lost, if it was. Checks the clock, so it also detects an expiry while the process was
+   * paused.
+   */
   detectLoss(): LostReason | undefined;
   /**
-   * Asks the backend whether the lease has lasted, if the machine may have slept past its deadline. Afterwards `findLoss` is reliable.
+   * Confirms the lease with the backend if the machine may have slept past its deadline. Afterwards `detectLoss` is
+   * reliable.
    *
-   * @returns `undefined` if there is no such doubt, so that the usual case needs no promise
+   * @returns `undefined` if no request is needed, so that the usual case creates no promise
    */
   verify(): Promise<void> | undefined;
-  /** Nobody gets a turn below it any more, at any depth. */
+  /** Rejects all reentrant calls that are waiting for their turn on this lease, at any depth. */
   rejectReentrantWaiters(error: unknown): void;
-  /** Gives it back at once, whatever `minHold` says: no work was done in it. */
+  /** Releases a lease under which no callback has run. Ignores `minHold`, and never rejects. */
   releaseUnused(): Promise<void>;
-  /** For what goes wrong where no caller may be told. */
+  /** Publishes an error that cannot be thrown to a caller as a background error. */
   reportError(error: unknown): void;
 }

@@ -1,20 +1,31 @@
 import { LockUsageError } from '../contract/errors.js';
 import type { Lease, ReleaseResult } from './lease.js';
 
-/** Leases on several keys, taken and given back together. There is no token of a set: each key has its own. */
+/**
+ * Leases on several keys that are acquired and released together. Each lease has its own fencing token, and the set has
+ * none.
+ */
 export class LeaseSet implements AsyncDisposable {
   #signal: AbortSignal | undefined;
 
   /** @internal */
   constructor(
-    /** In locking order. */
+    /** The leases, in the order in which their keys are locked. */
     readonly leases: readonly Lease[],
   ) {}
 
-  /** @throws LockUsageError when the key is not one of the set's */
+  /**
+   * Returns the lease on `key`.
+   *
+   * @throws LockUsageError if the key is not in this set
+   */
   of(key: string): Lease {
-    const lease = this.leases.find((one) => one.key === key);
-    if (!lease) throw new LockUsageError('This set holds no lease on that key.', { key });
+    const lease = this.leases.find((candidate) => candidate.key === key);
+    if (!lease)
+      throw new LockUsageError(
+        'LeaseSet.of() found no lease on this key. Pass one of the keys that the set was acquired with.',
+        { key },
+      );
     return lease;
   }
 
@@ -23,22 +34,22 @@ export class LeaseSet implements AsyncDisposable {
     return (this.#signal ??= AbortSignal.any(this.leases.map((lease) => lease.signal)));
   }
 
-  /** @throws LockLostError when any of the leases is lost */
+  /** @throws LockLostError if any lease in the set is lost */
   assertHeld(): void {
     for (const lease of this.leases) lease.assertHeld();
   }
 
   /**
-   * Gives all keys back, in reverse order.
+   * Releases all leases, in reverse order.
    *
-   * @returns the first loss, if there was one
-   * @throws the first error, after every key has been tried
+   * @returns the result of the first lease that was lost, or `{ released: true }` if none was
+   * @throws the first release error, after all releases have been attempted
    */
   async release(): Promise<ReleaseResult> {
-    const ends = await Promise.allSettled(this.leases.toReversed().map((lease) => lease.release()));
-    const failed = ends.find((end) => end.status === 'rejected');
+    const outcomes = await Promise.allSettled(this.leases.toReversed().map((lease) => lease.release()));
+    const failed = outcomes.find((outcome) => outcome.status === 'rejected');
     if (failed) throw failed.reason;
-    const results = ends.flatMap((end) => (end.status === 'fulfilled' ? [end.value] : []));
+    const results = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
     return results.find((result) => !result.released) ?? { released: true };
   }
 

@@ -4,49 +4,64 @@ import type { LeaseState } from './hold-monitor.js';
 
 export type { LeaseState } from './hold-monitor.js';
 
-/** How a lease ended. */
+/** The result of `release()`. `released: false` means that the lease had already been lost, and `reason` says why. */
 export type ReleaseResult = { readonly released: true } | { readonly released: false; readonly reason: LostReason };
 
-/** The right to a key until it is released or lost. */
+/** A caller's handle on an acquired lock. The lease is renewed automatically until it is released or lost. */
 export interface Lease extends AsyncDisposable {
-  /** As the caller wrote it. */
+  /** The key as the caller passed it, without the namespace. */
   readonly key: string;
-  /** The key's name in the store: namespace included. */
+  /** The full key in the backend, including the namespace. */
   readonly storeKey: string;
-  /** Kind of the store: `redis`, `postgres` … Tokens of different kinds cannot be compared. */
+  /** The type of backend, such as `redis` or `postgres`. Tokens from different types of backend cannot be compared. */
   readonly backend: string;
   /**
-   * Fencing token: grows with every grant of the key, also across crashes and restarts, unless the backend loses its data. It is not a
-   * secret. The protected resource should reject a write whose token is smaller than one it has seen.
+   * The fencing token. It increases with every grant of the key, even across crashes and restarts, unless the backend
+   * loses its data. The protected resource should reject a write whose token is smaller than one it has already seen.
+   * The token is not a secret.
    */
   readonly token: bigint;
-  /** `shared`: others may hold the key at the same time, with tokens that say nothing about their order. */
+  /**
+   * The mode in which the key is held. With `shared`, other callers may hold the key concurrently, and their tokens do
+   * not indicate an order.
+   */
   readonly mode?: LockMode;
-  /** `suspect`: a renewal failed or the clocks disagree; it becomes `held` again, or `lost`. The rest is final. */
+  /**
+   * `suspect` means that a renewal failed or the clocks disagree. A suspect lease becomes `held` again or `lost`. The
+   * states `lost` and `released` are final.
+   */
   readonly state: LeaseState;
   /**
-   * Aborts with LockLostError before the lease can end at the store, as long as the event loop turns. That of a leader also aborts
-   * with LockShutdownError when the application begins to shut down; the lease is held on until the leader has ended.
+   * Aborts with a LockLostError when the lease is lost. Unless the event loop is blocked, this happens before the lease
+   * can expire in the backend.
+   *
+   * The signal of a leader or a scheduled job also aborts with a LockShutdownError when the application begins to shut
+   * down. In that case the lock stays held while the callback finishes.
    */
   readonly signal: AbortSignal;
-  /** How long this may still be relied on without a renewal, in ms. */
+  /** How much longer the lease can be relied on without another renewal, in ms. */
   readonly remainingMs: number;
-  /** The full length of the lease in ms: the `lease` option, or on ZooKeeper two thirds of the session. */
+  /** The full length of the lease in ms: the `lease` option, or on ZooKeeper two thirds of the session timeout. */
   readonly lengthMs?: number;
   /**
-   * Call it before what must not be done by two. The only check that holds also when the process was stopped in between.
+   * Throws unless the lease is still valid. Call it right before a step that requires the lock. Unlike `state` and
+   * `signal`, it reads the clock, so it detects an expiry immediately after the process was paused.
    *
-   * @throws LockLostError when the lease is lost; LockUsageError when it was released already
+   * @throws LockLostError if the lease is lost
+   * @throws LockUsageError if the lease has already been released
    */
   assertHeld(): void;
   /**
-   * Gives the key back, or passes it on inside this process. Repeated calls answer the same.
+   * Releases the lock, or hands it over to the next waiter in this process. Repeated calls return the same result.
    *
-   * @throws LockBackendError when the store did not answer: the release is repeated in the background until the lease
-   *   would have ended by itself
+   * @throws LockBackendError if the backend fails or does not respond. The release is then retried in the background
+   * until the lease would have expired
    */
   release(): Promise<ReleaseResult>;
-  /** The token as a decimal string, as it travels: `parseFencingToken` of 'nestjs-locked/fencing' reads it again. */
+  /**
+   * Serialises the lease, with the token as a decimal string. Parse the token with `parseFencingToken` from
+   * 'nestjs-locked/fencing'.
+   */
   toJSON(): {
     readonly key: string;
     readonly storeKey: string;
@@ -54,6 +69,9 @@ export interface Lease extends AsyncDisposable {
     readonly token: string;
     readonly state: LeaseState;
   };
-  /** Releases and never rejects: whatever went wrong in the block is what its caller gets to see. */
+  /**
+   * Releases the lease at the end of an `await using` block. Never rejects, so a failed release cannot hide an error
+   * thrown in the block.
+   */
   [Symbol.asyncDispose](): Promise<void>;
 }

@@ -6,70 +6,73 @@ interface RunningCall {
   rejectReentrantWaiters(error: unknown): void;
 }
 
-/** Calls that joined the same lease: they take turns below it, in order. Readers do not. */
+/**
+ * The reentrant calls on one lease. They run one at a time in FIFO order, or concurrently if the lease is a read lock.
+ */
 export class ReentrantCalls {
-  readonly #room: WaiterList<void>;
-  /** Those who have just been called, and have no lease yet. */
-  #called = 0;
-  readonly #atWork = new Set<RunningCall>();
-  #whenIdle: (() => void)[] = [];
+  readonly #waiters: WaiterList<void>;
+  /** The number of calls that have been admitted but have no lease yet. */
+  #admittedCount = 0;
+  readonly #running = new Set<RunningCall>();
+  #idleCallbacks: (() => void)[] = [];
 
   constructor(
     context: LockerContext,
     storeKey: string,
     private readonly allowsConcurrency: boolean,
   ) {
-    this.#room = new WaiterList(context, storeKey, () => undefined);
+    this.#waiters = new WaiterList(context, storeKey, () => undefined);
   }
 
   get isIdle(): boolean {
-    return !this.#isAtWork && this.#room.size === 0;
+    return !this.#hasActiveCalls && this.#waiters.size === 0;
   }
 
-  get #isAtWork(): boolean {
-    return this.#called + this.#atWork.size > 0;
+  get #hasActiveCalls(): boolean {
+    return this.#admittedCount + this.#running.size > 0;
   }
 
+  /** Resolves when the call is admitted. The caller must then call `markRunning` or `leave`. */
   async enter(key: string, settings: Settings): Promise<void> {
     if (settings.waitMs === 0 && !this.allowsConcurrency && !this.isIdle)
-      throw this.#room.createBusyError(settings, 0, { busy: true });
-    const turn = this.#room.enqueue(key, settings);
-    this.#advance();
-    await turn.promise;
+      throw this.#waiters.createBusyError(settings, 0, { busy: true });
+    const waiter = this.#waiters.enqueue(key, settings);
+    this.#admitNext();
+    await waiter.promise;
   }
 
-  /** One that was called works below `lease` now. */
+  /** Records that an admitted call has received `lease` and is running. */
   markRunning(lease: RunningCall): void {
-    this.#called--;
-    this.#atWork.add(lease);
+    this.#admittedCount--;
+    this.#running.add(lease);
   }
 
-  /** The lease around them is lost: who still waits for a turn gets none. */
+  /** Rejects the waiting calls, including those nested in running calls, because the outer lease is lost. */
   rejectWaiters(error: unknown): void {
-    this.#room.rejectAll(error);
-    for (const lease of this.#atWork) lease.rejectReentrantWaiters(error);
+    this.#waiters.rejectAll(error);
+    for (const lease of this.#running) lease.rejectReentrantWaiters(error);
   }
 
-  /** @param lease without it: one that was called, and did not begin */
+  /** @param lease the lease of the call that has finished. Omit it for a call that was admitted but never started */
   leave(lease?: RunningCall): void {
-    if (lease) this.#atWork.delete(lease);
-    else this.#called--;
-    this.#advance();
+    if (lease) this.#running.delete(lease);
+    else this.#admittedCount--;
+    this.#admitNext();
   }
 
-  /** Settles when nobody is at work and nobody waits. */
+  /** Resolves when no call is running or waiting. */
   waitUntilIdle(): Promise<void> {
     if (this.isIdle) return Promise.resolve();
-    return new Promise((resolve) => this.#whenIdle.push(resolve));
+    return new Promise((resolve) => this.#idleCallbacks.push(resolve));
   }
 
-  #advance(): void {
-    while (this.allowsConcurrency || !this.#isAtWork) {
-      const next = this.#room.dequeue();
+  #admitNext(): void {
+    while (this.allowsConcurrency || !this.#hasActiveCalls) {
+      const next = this.#waiters.dequeue();
       if (!next) break;
-      this.#called++;
+      this.#admittedCount++;
       next.resolve();
     }
-    if (this.isIdle) for (const resolve of this.#whenIdle.splice(0)) resolve();
+    if (this.isIdle) for (const resolve of this.#idleCallbacks.splice(0)) resolve();
   }
 }

@@ -5,28 +5,33 @@ import { BaseLease } from './base-lease.js';
 import type { InternalLease } from './internal-lease.js';
 import type { Settings } from '../contract/options.js';
 
-/** Takes part in `outer`: same token, and one at a time, except for readers. */
+/**
+ * Joins `outer` as a reentrant call, with the same fencing token. Waits for earlier reentrant calls unless `outer` is a
+ * read lock.
+ */
 export async function joinLease(outer: InternalLease, key: string, settings: Settings): Promise<InternalLease> {
-  const { reentrantCalls: siblings } = outer;
-  await siblings.enter(key, settings);
+  const { reentrantCalls } = outer;
+  await reentrantCalls.enter(key, settings);
   const verifying = outer.verify();
   if (verifying) await verifying;
   if (!outer.isLive) {
-    siblings.leave();
+    reentrantCalls.leave();
     outer.assertHeld();
   }
-  const joined = new ReentrantLease(outer, key, settings);
-  siblings.markRunning(joined);
-  return joined;
+  const lease = new ReentrantLease(outer, key, settings);
+  reentrantCalls.markRunning(lease);
+  return lease;
 }
 
-/** A part in an outer lease of the same async context. */
+/** The lease of a reentrant call. It delegates to the outer lease, and releasing it does not release the key. */
 class ReentrantLease extends BaseLease {
-  /** The outer work has already started, and a reentrant call cannot get a newer lease. */
+  /** Never stale: the outer callback is already running, and a reentrant call cannot get a newer lease. */
   readonly isStale = false;
   readonly #outer: InternalLease;
-  /** Why it was lost when it ended: what happens to the outer lease later does not reach it. */
-  #loss: LostReason | undefined;
+  /**
+   * The outer lease's loss reason at the time this lease ended. A later loss does not change the state of this lease.
+   */
+  #finalLostReason: LostReason | undefined;
 
   constructor(outer: InternalLease, key: string, settings: Settings) {
     super(outer.context, key, settings);
@@ -55,10 +60,10 @@ class ReentrantLease extends BaseLease {
 
   get state(): LeaseState {
     if (!this.ended) return this.#outer.state;
-    return this.#loss ? 'lost' : 'released';
+    return this.#finalLostReason ? 'lost' : 'released';
   }
 
-  /** The outer lease's own: it tells of that one's loss, also when this part has been released. */
+  /** The outer lease's signal. It aborts when the outer lease is lost, even after this lease has been released. */
   get signal(): AbortSignal {
     return this.#outer.signal;
   }
@@ -76,7 +81,7 @@ class ReentrantLease extends BaseLease {
   }
 
   get lostReason(): LostReason | undefined {
-    return this.ended ? this.#loss : this.#outer.lostReason;
+    return this.ended ? this.#finalLostReason : this.#outer.lostReason;
   }
 
   assertHeld(): void {
@@ -85,7 +90,7 @@ class ReentrantLease extends BaseLease {
   }
 
   detectLoss(): LostReason | undefined {
-    return this.ended ? this.#loss : this.#outer.detectLoss();
+    return this.ended ? this.#finalLostReason : this.#outer.detectLoss();
   }
 
   verify(): Promise<void> | undefined {
@@ -93,7 +98,7 @@ class ReentrantLease extends BaseLease {
   }
 
   protected end(): Promise<ReleaseResult> {
-    const reason = (this.#loss = this.detectLoss());
+    const reason = (this.#finalLostReason = this.detectLoss());
     this.ended = true;
     this.#outer.reentrantCalls.leave(this);
     return Promise.resolve(reason === undefined ? { released: true } : { released: false, reason });

@@ -14,12 +14,12 @@ import { Fifo, type FifoEntry } from '../util/fifo.js';
 import { getHeldKeys } from '../diagnostics/lock-order.js';
 import type { Settings } from '../contract/options.js';
 
-/** A last try that began before the deadline may answer so long after it. */
+/** How long after a waiter's deadline the reply to its last attempt may still arrive. */
 const GRACE_MS = 50;
 
 const BUSY: Busy = { busy: true };
 
-/** One caller's place in a line. */
+/** One caller that is waiting for a key. */
 export class Waiter<Granted> implements FifoEntry<Waiter<Granted>> {
   previous: Waiter<Granted> | undefined = undefined;
   next: Waiter<Granted> | undefined = undefined;
@@ -28,15 +28,15 @@ export class Waiter<Granted> implements FifoEntry<Waiter<Granted>> {
   resolve!: (granted: Granted) => void;
   reject!: (error: unknown) => void;
   removeAbortListener: (() => void) | undefined = undefined;
-  /** When the caller has waited long enough. */
+  /** The monotonic time at which the wait times out. */
   deadline: number;
 
   constructor(
-    /** As the caller wrote it. */
+    /** The key as the caller passed it, without the namespace. */
     readonly key: string,
     readonly settings: Settings,
     readonly since: number,
-    /** Who gets the lease has to give it back itself. */
+    /** Whether the caller must release the lease itself, as with `acquire()` and `tryAcquire()`. */
     readonly isManual: boolean,
   ) {
     this.deadline = since + settings.waitMs;
@@ -46,12 +46,15 @@ export class Waiter<Granted> implements FifoEntry<Waiter<Granted>> {
     });
   }
 
-  /** Has its answer from the first try, whatever that takes: calls to the store have their own bound. */
+  /**
+   * Whether the caller has `wait: 0`. It gets the result of one attempt, limited by the request timeout instead of
+   * `deadline`.
+   */
   get triesOnce(): boolean {
     return this.settings.waitMs === 0;
   }
 
-  /** When it is sent away even if a try is still under way. */
+  /** The monotonic time at which the waiter is rejected even if an attempt is still in flight. */
   get hardDeadline(): number {
     const { trialUntil = Infinity } = this.settings;
     return (this.triesOnce ? trialUntil : this.deadline) + GRACE_MS;
@@ -59,195 +62,211 @@ export class Waiter<Granted> implements FifoEntry<Waiter<Granted>> {
 }
 
 /**
- * Callers of this process who wait for one key, in order. Each has its own bound and its own signal; the whole room
- * has one timer, because a timer per caller would cost more than the hand-over it guards.
+ * The callers in this process that are waiting for one key, in FIFO order. Each waiter has its own deadline and abort
+ * signal. The list uses one timer for all deadlines, because a timer per waiter would cost more than a local handover.
  */
 export class WaiterList<Granted> {
-  /** Since then the store is asked, and has not answered. */
-  #askedSince = Infinity;
-  #heardAt = -Infinity;
-  readonly #turns = new Fifo<Waiter<Granted>>();
-  #alarm: ClockTimer | undefined;
-  #alarmAt = Infinity;
+  /** When the oldest request without a reply was sent, or `Infinity` if there is none. */
+  #unansweredSince = Infinity;
+  #lastReplyAt = -Infinity;
+  readonly #waiters = new Fifo<Waiter<Granted>>();
+  #timer: ClockTimer | undefined;
+  #timerAt = Infinity;
 
   constructor(
     private readonly context: LockerContext,
     private readonly storeKey: string,
-    /** Told when a caller gave up, so that whoever contends for the room can stop when it is empty. */
+    /** Called after a waiter times out or aborts, so that the acquire loop can stop if the list is empty. */
     private readonly onWaiterLeft: () => void,
-    /** Whoever of this process has held the key since then. */
+    /** Describes the caller in this process that has held the key since the given time, if there is one. */
     private readonly describeLocalHolder: (since: number) => HolderHere | undefined = () => undefined,
   ) {}
 
   get head(): Waiter<Granted> | undefined {
-    return this.#turns.head;
+    return this.#waiters.head;
   }
 
   get size(): number {
-    return this.#turns.size;
+    return this.#waiters.size;
   }
 
-  /** @throws LockQuotaError, LockAbortedError at once; the turn's promise carries everything later */
-  enqueue(key: string, settings: Settings, byHand = false): Waiter<Granted> {
-    const { clock, counts: tally, telemetry } = this.context;
+  /**
+   * Adds a waiter. Later failures reject the waiter's promise.
+   *
+   * @throws LockQuotaError or LockAbortedError, synchronously
+   */
+  enqueue(key: string, settings: Settings, isManual = false): Waiter<Granted> {
+    const { clock, counts, telemetry } = this.context;
     const { signal } = settings;
-    const refusal = this.#refusal(signal);
-    if (refusal) {
-      telemetry.refused(settings, refusal, clock.mono());
-      throw refusal;
+    const error = this.#getAdmissionError(signal);
+    if (error) {
+      telemetry.refused(settings, error, clock.mono());
+      throw error;
     }
-    const turn = new Waiter<Granted>(key, settings, clock.mono(), byHand);
-    turn.deadline = Math.min(turn.deadline, turn.since + this.context.maxWaitMs);
+    const waiter = new Waiter<Granted>(key, settings, clock.mono(), isManual);
+    waiter.deadline = Math.min(waiter.deadline, waiter.since + this.context.maxWaitMs);
     if (signal) {
-      const abort = (): void => {
+      const onAbort = (): void => {
         // `once` has removed this listener already. Removing it again would search through all the others.
-        turn.removeAbortListener = undefined;
-        this.#refuse(turn, new LockAbortedError(this.#where(signal.reason)));
+        waiter.removeAbortListener = undefined;
+        this.#reject(waiter, new LockAbortedError(this.#errorContext(signal.reason)));
         this.onWaiterLeft();
       };
-      // Many may wait with one signal: that of a request, of a shutdown. Each listener is removed in the end.
+      // Many waiters may share one signal, such as that of a request or of shutdown. Every listener is removed again,
+      // so this is not a leak.
       setMaxListeners(0, signal);
-      signal.addEventListener('abort', abort, { once: true });
-      turn.removeAbortListener = () => signal.removeEventListener('abort', abort);
+      signal.addEventListener('abort', onAbort, { once: true });
+      waiter.removeAbortListener = () => signal.removeEventListener('abort', onAbort);
     }
-    this.#turns.push(turn);
-    tally.waiting++;
-    this.#setAlarm(turn.hardDeadline);
-    return turn;
+    this.#waiters.push(waiter);
+    counts.waiting++;
+    this.#scheduleTimer(waiter.hardDeadline);
+    return waiter;
   }
 
-  /** The store is asked for the key. */
+  /** Records that an acquire request was sent to the backend. */
   recordRequest(at: number): void {
-    this.#askedSince = Math.min(this.#askedSince, at);
+    this.#unansweredSince = Math.min(this.#unansweredSince, at);
   }
 
-  /** The store has answered, or has queued who asks: its silence from now on says that the key is taken. */
+  /**
+   * Records that the backend has replied or has queued the request. A later timeout then means a busy key, not an
+   * unreachable backend.
+   */
   recordReply(at: number): void {
-    this.#askedSince = Infinity;
-    this.#heardAt = at;
+    this.#unansweredSince = Infinity;
+    this.#lastReplyAt = at;
   }
 
-  /** Takes the head out of the room; its promise is the caller's business now. */
+  /** Removes and returns the first waiter. The code that calls this method must settle the waiter's promise. */
   dequeue(): Waiter<Granted> | undefined {
-    const turn = this.#turns.head;
-    if (turn) this.#leave(turn);
-    return turn;
+    const waiter = this.#waiters.head;
+    if (waiter) this.#remove(waiter);
+    return waiter;
   }
 
-  /** A try that began at `triedAt` brought nothing: whoever's time was up by then has had the last one. */
-  rejectExpired(triedAt: number, answer: Busy | LockBackendError): void {
-    for (const turn of [...this.#turns]) {
-      if (turn.deadline > triedAt) continue;
-      this.#refuse(turn, isBusy(answer) ? this.createBusyError(turn.settings, turn.since, answer) : answer);
+  /**
+   * Handles an unsuccessful attempt that began at `triedAt`. Waiters whose deadline had passed by then have had their
+   * last attempt, and are rejected.
+   */
+  rejectExpired(triedAt: number, reply: Busy | LockBackendError): void {
+    for (const waiter of [...this.#waiters]) {
+      if (waiter.deadline > triedAt) continue;
+      this.#reject(waiter, isBusy(reply) ? this.createBusyError(waiter.settings, waiter.since, reply) : reply);
     }
   }
 
   /**
-   * The key is known to be taken: who does not want to wait need not ask.
+   * Rejects the waiters with `wait: 0` without a request to the backend, because the key is known to be busy.
    *
-   * @param isHeadToo it does not ask either
+   * @param includeHead whether to also reject the first waiter, which otherwise gets its own attempt
    */
-  rejectTryOnce(isHeadToo = false): void {
-    for (const turn of [...this.#turns]) {
-      if (turn.triesOnce && (isHeadToo || turn !== this.head))
-        this.#refuse(turn, this.createBusyError(turn.settings, turn.since, BUSY));
+  rejectTryOnce(includeHead = false): void {
+    for (const waiter of [...this.#waiters]) {
+      if (waiter.triesOnce && (includeHead || waiter !== this.head))
+        this.#reject(waiter, this.createBusyError(waiter.settings, waiter.since, BUSY));
     }
   }
 
-  /** Sends everybody away. */
   rejectAll(error: unknown): void {
-    for (const turn of [...this.#turns]) this.#refuse(turn, error);
+    for (const waiter of [...this.#waiters]) this.#reject(waiter, error);
   }
 
-  /** Nobody waits longer than until `until`. */
+  /** Shortens every waiter's deadline to the monotonic time `until` at the latest. */
   capWaits(until: number): void {
-    for (const turn of this.#turns) {
-      turn.deadline = Math.min(turn.deadline, until);
-      this.#setAlarm(turn.hardDeadline);
+    for (const waiter of this.#waiters) {
+      waiter.deadline = Math.min(waiter.deadline, until);
+      this.#scheduleTimer(waiter.hardDeadline);
     }
   }
 
   createBusyError(settings: Settings, since: number, busy: Busy): LockBusyError | LockTimeoutError {
     return settings.waitMs === 0
-      ? new LockBusyError({ ...busy, ...this.#where(undefined) })
+      ? new LockBusyError({ ...busy, ...this.#errorContext(undefined) })
       : new LockTimeoutError(this.context.clock.mono() - since, {
-          ...this.#where(undefined),
+          ...this.#errorContext(undefined),
           holderHere: this.describeLocalHolder(since),
           held: getHeldKeys(settings.held).filter((key) => key !== this.storeKey),
         });
   }
 
-  /** Why a caller may not even wait. */
-  #refusal(signal: AbortSignal | undefined): LockQuotaError | LockAbortedError | undefined {
-    const { counts: tally, quota } = this.context;
-    if (this.size >= quota.waitingPerKey) return this.#tooMany('callers waiting for this key', quota.waitingPerKey);
-    if (tally.waiting >= quota.waiting) return this.#tooMany('callers waiting for locks', quota.waiting);
-    return signal?.aborted ? new LockAbortedError(this.#where(signal.reason)) : undefined;
+  /** Returns the error that prevents a new caller from waiting, if any. */
+  #getAdmissionError(signal: AbortSignal | undefined): LockQuotaError | LockAbortedError | undefined {
+    const { counts, quota } = this.context;
+    if (this.size >= quota.waitingPerKey)
+      return this.#createQuotaError('callers waiting for this key', quota.waitingPerKey);
+    if (counts.waiting >= quota.waiting) return this.#createQuotaError('callers waiting for locks', quota.waiting);
+    return signal?.aborted ? new LockAbortedError(this.#errorContext(signal.reason)) : undefined;
   }
 
-  #refuse(turn: Waiter<Granted>, error: unknown): void {
-    // Told of another's refusal, a subscriber may have had this one leave.
-    if (!turn.isWaiting) return;
-    this.#leave(turn);
-    this.context.telemetry.refused(turn.settings, error, turn.since);
-    turn.reject(error);
+  #reject(waiter: Waiter<Granted>, error: unknown): void {
+    // A telemetry subscriber may have aborted this waiter while handling the rejection of an earlier one.
+    if (!waiter.isWaiting) return;
+    this.#remove(waiter);
+    this.context.telemetry.refused(waiter.settings, error, waiter.since);
+    waiter.reject(error);
   }
 
-  #leave(turn: Waiter<Granted>): void {
-    turn.isWaiting = false;
-    this.#turns.remove(turn);
+  #remove(waiter: Waiter<Granted>): void {
+    waiter.isWaiting = false;
+    this.#waiters.remove(waiter);
     this.context.counts.waiting--;
-    turn.removeAbortListener?.();
-    if (this.size === 0) this.#clearAlarm();
+    waiter.removeAbortListener?.();
+    if (this.size === 0) this.#clearTimer();
   }
 
-  #setAlarm(at: number): void {
-    if (at >= this.#alarmAt || at === Infinity) return;
-    this.#clearAlarm();
-    this.#alarmAt = at;
+  #scheduleTimer(at: number): void {
+    if (at >= this.#timerAt || at === Infinity) return;
+    this.#clearTimer();
+    this.#timerAt = at;
     const { clock } = this.context;
-    const ring = (now: number): void => this.#ring(now);
-    // Somebody awaits the outcome: a script that does nothing else must not end before.
-    this.#alarm = clock.at(at, ring, { keepAlive: true, afterIo: true });
+    const onTimer = (now: number): void => this.#onTimer(now);
+    // Keep the process alive: a script that only waits for a lock must not exit before the wait ends.
+    this.#timer = clock.at(at, onTimer, { keepAlive: true, afterIo: true });
   }
 
-  #clearAlarm(): void {
-    this.#alarm?.cancel();
-    this.#alarm = undefined;
-    this.#alarmAt = Infinity;
+  #clearTimer(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#timerAt = Infinity;
   }
 
-  #ring(now: number): void {
-    this.#clearAlarm();
-    let left = false;
-    for (const turn of [...this.#turns]) {
-      if (turn.hardDeadline > now) this.#setAlarm(turn.hardDeadline);
+  #onTimer(now: number): void {
+    this.#clearTimer();
+    let hasRejected = false;
+    for (const waiter of [...this.#waiters]) {
+      if (waiter.hardDeadline > now) this.#scheduleTimer(waiter.hardDeadline);
       else {
-        this.#refuse(
-          turn,
-          this.#isUnanswered(turn) ? this.#silence() : this.createBusyError(turn.settings, turn.since, BUSY),
+        this.#reject(
+          waiter,
+          this.#isUnanswered(waiter)
+            ? this.#createNoReplyError()
+            : this.createBusyError(waiter.settings, waiter.since, BUSY),
         );
-        left = true;
+        hasRejected = true;
       }
     }
-    if (left) this.onWaiterLeft();
+    if (hasRejected) this.onWaiterLeft();
   }
 
-  /** The store was asked during its wait, and was not heard in all of it: nobody knows whether the key was taken. */
+  /**
+   * Whether a request was sent but the backend did not reply during the entire wait. It is then unknown whether the key
+   * was busy.
+   */
   #isUnanswered({ since, deadline }: Waiter<Granted>): boolean {
-    return this.#askedSince <= deadline && this.#heardAt < since;
+    return this.#unansweredSince <= deadline && this.#lastReplyAt < since;
   }
 
-  #silence(): LockBackendError {
-    const message = 'The lock store gave no answer before the wait was over. Check that it is reachable.';
-    return new LockBackendError(message, { ...this.#where(undefined), outcome: 'unknown' });
+  #createNoReplyError(): LockBackendError {
+    const message = 'The lock backend did not respond before the `wait` timeout. Check that the backend is reachable.';
+    return new LockBackendError(message, { ...this.#errorContext(undefined), outcome: 'unknown' });
   }
 
-  #tooMany(what: string, limit: number): LockQuotaError {
-    return new LockQuotaError(what, limit, this.#where(undefined));
+  #createQuotaError(subject: string, limit: number): LockQuotaError {
+    return new LockQuotaError(subject, limit, this.#errorContext(undefined));
   }
 
-  #where(cause: unknown): { key: string; backend: string; cause?: unknown } {
+  #errorContext(cause: unknown): { key: string; backend: string; cause?: unknown } {
     return { key: this.storeKey, backend: this.context.backend.name, ...(cause === undefined ? {} : { cause }) };
   }
 }

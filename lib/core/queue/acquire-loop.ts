@@ -12,42 +12,58 @@ import type { Settings } from '../contract/options.js';
 import type { Waiter, WaiterList } from '../lease/waiter-list.js';
 import { jittered } from '../util/retry.js';
 
-/** Pause before a store that failed is asked again. */
-const RETRY_MS = 50;
+/** The delay before a retry after a transient backend error. */
+const RETRY_DELAY_MS = 50;
 
-/** What a contention tells its line. It ends with one call of `contended` or `failed`. */
+/** Receives the events of an AcquireLoop. The loop ends with exactly one call to `onLoopEnded` or `onLoopFailed`. */
 export interface AcquireLoopListener {
-  /** Somebody else has the key. */
+  /** The backend has replied that the key is busy, or has queued the request. */
   onBusy(): void;
-  /** @param kept the hold, or `undefined` if all callers have left */
-  onLoopEnded(kept: HoldMonitor | undefined): void;
-  /** The store stayed unreachable. What it may have granted is taken back. */
+  /** @param monitor the acquired hold, or `undefined` if all waiters have left */
+  onLoopEnded(monitor: HoldMonitor | undefined): void;
+  /**
+   * An error was permanent or outlasted the retry period. The loop abandons any grant that the backend may have made.
+   */
   onLoopFailed(error: unknown): void;
-  /** Reports the failure of work that no caller waits for. */
+  /** Reports the failure of background work that no caller awaits. */
   reportFailure(work: Promise<unknown>): void;
 }
 
 interface Attempt extends ClockReading {
   readonly settings: Settings;
-  /** Whether the grant of the attempt before it came too late. */
+  /** Whether the previous attempt's grant arrived too late to be used. */
   readonly wasLate: boolean;
 }
 
 /**
- * One line's way to a hold. It contends for the whole line, so that an impatient caller does not send its process to
- * the tail of the store's queue, and goes on until it is granted or the line is empty.
+ * Acquires one hold from the backend on behalf of a whole local queue. The loop belongs to the queue and not to one
+ * caller, so a caller that times out does not cost the process its position in the backend's queue.
+ *
+ * Each attempt uses the settings of the first waiter, and has one of three outcomes:
+ * - Granted: a provisional grant is first renewed to the full lease. The loop ends if at least half of the lease
+ *   remains. Otherwise it releases the grant and treats that as a transient error.
+ * - Busy: waiters past their deadline are rejected. The next attempt follows a wake-up notification or the polling
+ *   interval.
+ * - Error: transient errors are retried for `OPERATION_TIMEOUT_MS`. After that, or after any other error, the loop
+ *   fails.
+ *
+ * Invariants:
+ * - The loop waits for one request at a time.
+ * - Retries reuse the owner ID, so a request whose reply was lost cannot create a second grant. The ID changes only
+ *   when its grant is released or its queue entry is cancelled.
+ * - A loop that ends without a hold abandons any grant, queue entry or wait marker that it may have left in the
+ *   backend.
  */
 export class AcquireLoop<Granted> {
-  /** One owner for all tries until a grant is given back: a try whose answer was lost is repeated, not doubled. */
   #owner: string;
-  #cancelled = new LazyAbort();
-  #wake: (() => void) | undefined;
+  #cancellation = new LazyAbort();
+  #endDelay: (() => void) | undefined;
   #failingSince: number | undefined;
-  /** Whether the store may still tell others that somebody waits here. */
-  #isAnnounced: boolean;
-  /** Whether the owner may have a place in the store's queue. */
-  #hasPlace: boolean;
-  /** The last request, if there was one. */
+  /** Whether the backend may still have a wait marker or queue entry for this loop. */
+  #isRegisteredAsWaiter: boolean;
+  /** Whether the owner may have an entry in the backend's queue. */
+  #hasQueueEntry: boolean;
+  /** The most recent request, if any. */
   #request: KeyQueueRequest | undefined;
 
   constructor(
@@ -56,113 +72,125 @@ export class AcquireLoop<Granted> {
     private readonly waiters: WaiterList<Granted>,
     private readonly listener: AcquireLoopListener,
     private readonly since: number,
-    /** Who may have a place in the queue already. */
-    placed?: string,
+    /** An owner ID that the previous release may already have added to the backend's queue. */
+    queuedOwner?: string,
   ) {
-    this.#owner = placed ?? randomUUID();
-    this.#isAnnounced = this.#hasPlace = placed !== undefined;
+    this.#owner = queuedOwner ?? randomUUID();
+    this.#isRegisteredAsWaiter = this.#hasQueueEntry = queuedOwner !== undefined;
   }
 
-  /** By a store that queues: from now on it is silent until the grant. */
+  /** Called when a blocking backend has queued the request. The backend then sends nothing more until the grant. */
   onQueued(): void {
     this.waiters.recordReply(this.context.clock.mono());
     this.listener.onBusy();
   }
 
-  /** Looks again now: the head of the line changed, or the line is empty. */
+  /**
+   * Ends the current delay because the waiters or their deadlines have changed. Cancels the request if no waiter is
+   * left.
+   */
   wake(): void {
-    if (!this.waiters.head) this.#cancelled.abort();
-    this.#wake?.();
+    if (!this.waiters.head) this.#cancellation.abort();
+    this.#endDelay?.();
   }
 
-  /** Makes the next attempt, or ends if nobody waits any more. */
+  /** Makes the next attempt, or ends the loop if no waiter is left. */
   attempt(now: number, wasLate = false): void {
     const { head } = this.waiters;
     if (!head) {
-      // The outcome of the last attempt may be unknown.
-      if (this.#failingSince !== undefined || this.#isAnnounced) this.#abandon();
+      // A failed attempt may still have been granted, and a wait marker or queue entry may remain.
+      if (this.#failingSince !== undefined || this.#isRegisteredAsWaiter) this.#abandon();
       this.listener.onLoopEnded(undefined);
       return;
     }
-    const { clock, client: store } = this.context;
+    const { clock, client } = this.context;
     this.waiters.recordRequest(now);
     const attempt: Attempt = { mono: now, wall: clock.wall(), settings: head.settings, wasLate };
-    store.acquire((this.#request = this.#requestFor(head)), {
-      resolve: (answer) => {
-        let kept: HoldMonitor | undefined;
+    client.acquire((this.#request = this.#createRequest(head)), {
+      resolve: (reply) => {
+        let monitor: HoldMonitor | undefined;
         try {
-          kept = this.#answered(answer, attempt);
+          monitor = this.#handleReply(reply, attempt);
         } catch (error) {
-          // A store of the user may answer with anything.
+          // A custom backend may return a malformed reply.
           this.#fail(error);
         }
-        if (kept) this.listener.onLoopEnded(kept);
+        if (monitor) this.listener.onLoopEnded(monitor);
       },
-      reject: (error) => this.#bear(error, now),
+      reject: (error) => this.#handleError(error, now),
     });
   }
 
-  /** @returns the hold, if the answer is one that can be used. Otherwise the contention goes on */
-  #answered(answer: Hold | Busy, attempt: Attempt): HoldMonitor | undefined {
+  /** @returns the hold, if the reply is a grant that can be used immediately. Otherwise the loop continues */
+  #handleReply(reply: Hold | Busy, attempt: Attempt): HoldMonitor | undefined {
     const now = this.context.clock.mono();
-    if (isBusy(answer)) {
+    if (isBusy(reply)) {
       this.waiters.recordReply(now);
       this.#failingSince = undefined;
-      this.#missed(answer, attempt.mono);
-    } else if (isProvisional(answer, attempt.settings.leaseMs)) {
-      this.#confirm(answer, attempt).catch((error: unknown) => this.#bear(error, attempt.mono));
+      this.#scheduleRetry(reply, attempt.mono);
+    } else if (isProvisional(reply, attempt.settings.leaseMs)) {
+      this.#confirm(reply, attempt).catch((error: unknown) => this.#handleError(error, attempt.mono));
     } else {
-      return this.#accept({ hold: answer, deadline: answer.deadline }, attempt, now);
+      return this.#accept({ hold: reply, deadline: reply.deadline }, attempt, now);
     }
     return undefined;
   }
 
-  /** No work starts on a provisional grant: if its holder blocked the event loop, the grant would expire long before the lease. */
+  /**
+   * Renews a provisional grant before any callback starts. If a callback blocked the event loop, the short grant would
+   * expire long before the requested lease.
+   */
   async #confirm(hold: Hold, attempt: Attempt): Promise<void> {
-    const { clock, client: store } = this.context;
-    const deadline = await store.confirm(this.storeKey, hold, attempt.settings.leaseMs, hold.renewal);
-    const kept = this.#accept({ hold, deadline: deadline === false ? -Infinity : deadline }, attempt, clock.mono());
-    if (kept) this.listener.onLoopEnded(kept);
+    const { clock, client } = this.context;
+    const deadline = await client.confirm(this.storeKey, hold, attempt.settings.leaseMs, hold.renewal);
+    const monitor = this.#accept({ hold, deadline: deadline === false ? -Infinity : deadline }, attempt, clock.mono());
+    if (monitor) this.listener.onLoopEnded(monitor);
   }
 
-  /** @returns `undefined` if too little of the lease is left. The grant is then released, and the contention continues */
+  /**
+   * @returns `undefined` if the hold is lost or less than half of the lease remains. The grant is then released, and
+   * the loop continues
+   */
   #accept(grant: ConfirmedGrant, attempt: Attempt, now: number): HoldMonitor | undefined {
-    const { clock, client: store } = this.context;
+    const { clock, client } = this.context;
     const { hold, deadline } = grant;
     this.waiters.recordReply(now);
     if (hasHalfLeft(deadline, getHoldLengthMs(hold, attempt.settings.leaseMs), now) && !hold.isLost) {
-      return new HoldMonitor(grant, this.storeKey, attempt.settings, attempt, now, store, clock);
+      return new HoldMonitor(grant, this.storeKey, attempt.settings, attempt, now, client, clock);
     }
-    this.#tryAgain(hold, attempt).catch((error: unknown) => this.#bear(error, attempt.mono));
+    this.#handleLateGrant(hold, attempt).catch((error: unknown) => this.#handleError(error, attempt.mono));
     return undefined;
   }
 
-  #missed(answer: Busy | LockBackendError, triedAt: number): void {
-    this.waiters.rejectExpired(triedAt, answer);
-    if (isBusy(answer)) this.listener.onBusy();
+  #scheduleRetry(reply: Busy | LockBackendError, triedAt: number): void {
+    this.waiters.rejectExpired(triedAt, reply);
+    if (isBusy(reply)) this.listener.onBusy();
     const next = (): void => this.attempt(this.context.clock.mono());
-    const skipsPause = isBusy(answer) && this.#request && this.context.waitStrategy.skipsDelay(this.#request);
-    if (this.waiters.head && !skipsPause)
-      void this.#pause(this.#pauseMs(answer, this.waiters.head), isBusy(answer)).then(next);
+    const skipsDelay = isBusy(reply) && this.#request && this.context.waitStrategy.skipsDelay(this.#request);
+    if (this.waiters.head && !skipsDelay)
+      void this.#delay(this.#getDelayMs(reply, this.waiters.head), isBusy(reply)).then(next);
     else next();
   }
 
-  /** A caller that does not wait gets a second attempt after a late grant: the first one may have waited for a connection. */
-  async #tryAgain(late: Hold, { mono: triedAt, wasLate }: Attempt): Promise<void> {
-    const error = await this.#returned(late);
+  /**
+   * Releases a grant that arrived too late. A caller with `wait: 0` gets one more attempt, because the first may have
+   * spent its time waiting for a connection.
+   */
+  async #handleLateGrant(lateHold: Hold, { mono: triedAt, wasLate }: Attempt): Promise<void> {
+    const error = await this.#releaseLateGrant(lateHold);
     const now = this.context.clock.mono();
     const mayRetry = !wasLate && now - triedAt < OPERATION_TIMEOUT_MS / 2;
-    // A caller that waits tries again anyway.
+    // The error is transient, so a caller that is willing to wait gets the normal retries.
     if (!mayRetry || !this.waiters.head?.triesOnce) throw error;
     this.attempt(now, true);
   }
 
-  /** Goes on after an error, if another attempt makes sense. */
-  #bear(error: unknown, triedAt: number): void {
+  /** Retries after a transient error within the retry period. Otherwise fails the loop. */
+  #handleError(error: unknown, triedAt: number): void {
     const { clock, waitStrategy } = this.context;
     this.#failingSince ??= waitStrategy.failingSince(triedAt, clock.mono());
     const mayRetry = error instanceof LockBackendError && error.transient;
-    if (mayRetry && clock.mono() - this.#failingSince < OPERATION_TIMEOUT_MS) this.#missed(error, triedAt);
+    if (mayRetry && clock.mono() - this.#failingSince < OPERATION_TIMEOUT_MS) this.#scheduleRetry(error, triedAt);
     else this.#fail(error);
   }
 
@@ -171,100 +199,117 @@ export class AcquireLoop<Granted> {
     this.listener.onLoopFailed(error);
   }
 
-  async #returned(hold: Hold): Promise<LockBackendError> {
-    const { client: store, backend } = this.context;
+  /** Releases an unusable grant, and returns the error that describes it. */
+  async #releaseLateGrant(hold: Hold): Promise<LockBackendError> {
+    const { client, backend } = this.context;
     const owner = this.#owner;
-    // A release can still be under way when its repetition has been answered: it must not find a grant that came later.
+    // Switch to a new owner ID. If the release is retried, a delayed copy could otherwise release a later grant.
     this.#owner = randomUUID();
     try {
-      await store.release(this.storeKey, hold, { used: 0 });
+      await client.release(this.storeKey, hold, { used: 0 });
     } catch (error) {
       this.#abandon(owner);
       throw error;
     }
-    const message = 'The lock store answers too slowly for this lease. Give a longer `lease`, or check the store.';
-    const where = { key: this.storeKey, backend: backend.name };
-    return new LockBackendError(message, { ...where, outcome: 'not-applied', transient: true });
+    const message =
+      'The lock backend responded too slowly: less than half of the lease remained when the grant arrived. Increase `lease`, or check the latency of the backend.';
+    const errorContext = { key: this.storeKey, backend: backend.name };
+    return new LockBackendError(message, { ...errorContext, outcome: 'not-applied', transient: true });
   }
 
-  #requestFor(head: Waiter<Granted>): KeyQueueRequest {
+  #createRequest(head: Waiter<Granted>): KeyQueueRequest {
     const { leaseMs, turns, mode, permits } = head.settings;
     const { maxTurns } = this.context.client.backend;
-    // Everybody had left, and before the store had answered somebody new came.
-    if (this.#cancelled.aborted) this.#cancelled = new LazyAbort();
-    const keepsPlace = this.context.waitStrategy.keepsQueueEntry(leaseMs);
-    if (this.#hasPlace && !keepsPlace) this.#leavePlace();
-    const carried = Math.min(turns, maxTurns);
+    // All waiters left and cancelled the previous request, but a new waiter arrived before the backend replied.
+    if (this.#cancellation.aborted) this.#cancellation = new LazyAbort();
+    const keepsQueueEntry = this.context.waitStrategy.keepsQueueEntry(leaseMs);
+    if (this.#hasQueueEntry && !keepsQueueEntry) this.#cancelQueueEntry();
+    const requestedTurns = Math.min(turns, maxTurns);
     const mayWait = !head.triesOnce;
-    const joinsQueue = keepsPlace && mayWait && mode === 'exclusive';
-    if (joinsQueue) this.#isAnnounced = this.#hasPlace = true;
-    const most = permits === Infinity ? undefined : permits;
+    const joinsQueue = keepsQueueEntry && mayWait && mode === 'exclusive';
+    if (joinsQueue) this.#isRegisteredAsWaiter = this.#hasQueueEntry = true;
+    const permitLimit = permits === Infinity ? undefined : permits;
     return new KeyQueueRequest(
       this.storeKey,
       this.#owner,
       leaseMs,
-      carried,
+      requestedTurns,
       mode,
-      most,
+      permitLimit,
       mayWait,
       joinsQueue,
       this.since,
-      this.#cancelled,
+      this.#cancellation,
       this,
     );
   }
 
-  /** The pause ends no later than the holder's lease, or the wait timeout of the first caller, who gets a last attempt. */
-  #pauseMs(answer: Busy | LockBackendError, head: Waiter<Granted>): number {
+  /**
+   * Returns the delay before the next attempt. It ends no later than the holder's lease, or the deadline of the first
+   * waiter, which then gets a last attempt.
+   */
+  #getDelayMs(reply: Busy | LockBackendError, head: Waiter<Granted>): number {
     const { clock, waitStrategy } = this.context;
-    const untilLastTry = head.deadline - clock.mono();
-    const delayMs = isBusy(answer)
-      ? Math.min(jittered(waitStrategy.pollMs(head.settings.leaseMs)), (answer.remainingMs ?? Infinity) + 1)
-      : jittered(RETRY_MS);
-    return Math.max(1, Math.min(untilLastTry, delayMs));
+    const untilLastAttemptMs = head.deadline - clock.mono();
+    const delayMs = isBusy(reply)
+      ? Math.min(jittered(waitStrategy.pollMs(head.settings.leaseMs)), (reply.remainingMs ?? Infinity) + 1)
+      : jittered(RETRY_DELAY_MS);
+    return Math.max(1, Math.min(untilLastAttemptMs, delayMs));
   }
 
-  #pause(ms: number, hinted: boolean): Promise<void> {
+  /** Resolves after `ms`, or earlier on a call to `wake` or a wake-up notification. */
+  #delay(ms: number, listensForRelease: boolean): Promise<void> {
     const { clock } = this.context;
     return new Promise((resolve) => {
-      const round = new AbortController();
-      const wake = (): void => {
-        if (round.signal.aborted) return;
+      const controller = new AbortController();
+      const endDelay = (): void => {
+        if (controller.signal.aborted) return;
         timer.cancel();
-        // Without a reason Node makes an error with a stack, which delays every hand-off.
-        round.abort('The pause is over.');
-        // Of this round: one that is long over must not disarm the next.
-        if (this.#wake === wake) this.#wake = undefined;
+        // Without a reason, Node creates an error with a stack trace, which slows down every handoff.
+        controller.abort('The delay has ended.');
+        // Clear only this delay's callback, never that of a later delay.
+        if (this.#endDelay === endDelay) this.#endDelay = undefined;
         resolve();
       };
-      const poll = (): void => {
-        if (round.signal.aborted) return;
+      const fallBackToPolling = (): void => {
+        if (controller.signal.aborted) return;
         timer.cancel();
-        timer = clock.at(clock.mono() + Math.min(ms, jittered(POLL_MS)), wake);
+        timer = clock.at(clock.mono() + Math.min(ms, jittered(POLL_MS)), endDelay);
       };
-      let timer = clock.at(clock.mono() + ms, wake);
-      this.#wake = wake;
-      if (hinted) this.#hint(round.signal).then(wake, poll);
+      let timer = clock.at(clock.mono() + ms, endDelay);
+      this.#endDelay = endDelay;
+      if (listensForRelease) this.#waitForRelease(controller.signal).then(endDelay, fallBackToPolling);
     });
   }
 
-  /** Resolves when the key may be free. Rejects if the backend cannot notify, and the pause then falls back to polling. */
-  async #hint(signal: AbortSignal): Promise<void> {
-    const { client: store, waitStrategy } = this.context;
-    const keepsPlace = this.#request !== undefined && waitStrategy.keepsQueueEntry(this.#request.leaseMs);
-    // A place stays when this signal aborts, because the next attempt may be under way.
-    this.#isAnnounced = keepsPlace;
-    this.#hasPlace = keepsPlace && this.#request?.mode === 'exclusive';
-    await store.waitForRelease(this.storeKey, signal, this.since, keepsPlace ? this.#request : this.#request?.access);
-    // If the signal aborts, `freed` tells the store itself that nobody waits any more.
-    if (!signal.aborted) this.#isAnnounced = true;
+  /**
+   * Resolves when the key may be free. Rejects if the backend cannot send notifications, and the delay then falls back
+   * to polling.
+   */
+  async #waitForRelease(signal: AbortSignal): Promise<void> {
+    const { client, waitStrategy } = this.context;
+    const keepsQueueEntry = this.#request !== undefined && waitStrategy.keepsQueueEntry(this.#request.leaseMs);
+    // A queue entry remains after this signal aborts, because the next attempt may already be in flight.
+    this.#isRegisteredAsWaiter = keepsQueueEntry;
+    this.#hasQueueEntry = keepsQueueEntry && this.#request?.mode === 'exclusive';
+    await client.waitForRelease(
+      this.storeKey,
+      signal,
+      this.since,
+      keepsQueueEntry ? this.#request : this.#request?.access,
+    );
+    // If the signal aborted, the backend's `freed` has removed the wait marker. Otherwise the marker may remain.
+    if (!signal.aborted) this.#isRegisteredAsWaiter = true;
   }
 
-  /** The caller that had the place has left, and the store does not queue the lease of the next one. */
-  #leavePlace(): void {
+  /**
+   * Cancels the queue entry when its waiter has left and the backend does not queue requests with the next waiter's
+   * lease length.
+   */
+  #cancelQueueEntry(): void {
     this.listener.reportFailure(this.context.client.cancelQueueEntry(this.storeKey, this.#owner));
     this.#owner = randomUUID();
-    this.#hasPlace = false;
+    this.#hasQueueEntry = false;
   }
 
   #abandon(owner = this.#owner): void {

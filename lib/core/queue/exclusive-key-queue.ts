@@ -4,29 +4,36 @@ import type { HoldListener, HoldMonitor } from '../lease/hold-monitor.js';
 import type { ReleaseResult } from '../lease/lease.js';
 import { KeyQueue, RELEASED } from './key-queue.js';
 
-/** The line for a key that one caller at a time holds. */
+/**
+ * The local queue for an exclusive lock. It has at most one hold and at most one live lease.
+ *
+ * When a lease ends, the queue hands the hold over to the next waiter with a new fencing token, without a request to
+ * the backend. The `handOver` options limit the number of turns and their total time, so that other processes are not
+ * starved. Once a limit is reached, or if `minHold` applies or the next waiter needs different settings, the queue
+ * releases the hold and acquires a new one.
+ */
 export class ExclusiveKeyQueue extends KeyQueue implements HoldListener, LeaseIssuer {
-  #kept: HoldMonitor | undefined;
+  #monitor: HoldMonitor | undefined;
   #lease: HeldLease | undefined;
 
   endTurn(keepMs: number): Promise<ReleaseResult> {
     this.#lease = undefined;
-    const kept = this.#kept;
-    if (!kept) return RELEASED;
+    const monitor = this.#monitor;
+    if (!monitor) return RELEASED;
     const next = this.waiters.head;
-    if (next && keepMs <= 0 && kept.canHandOver(next.settings)) {
-      this.#serve(kept, true);
+    if (next && keepMs <= 0 && monitor.canHandOver(next.settings)) {
+      this.#grantLease(monitor, true);
       return RELEASED;
     }
-    this.#kept = undefined;
-    return this.releaseHold(kept, Math.max(0, keepMs));
+    this.#monitor = undefined;
+    return this.releaseHold(monitor, Math.max(0, keepMs));
   }
 
   onLost(reason: LostReason): void {
     const lease = this.#lease;
-    this.#lease = this.#kept = undefined;
+    this.#lease = this.#monitor = undefined;
     lease?.markLost(reason);
-    // The lost turn frees the line now, not when its function settles.
+    // Serve the next waiter now, without waiting for the callback of the lost lease to finish.
     this.advance();
   }
 
@@ -47,34 +54,35 @@ export class ExclusiveKeyQueue extends KeyQueue implements HoldListener, LeaseIs
   }
 
   protected get needsNoHold(): boolean {
-    return this.#kept !== undefined;
+    return this.#monitor !== undefined;
   }
 
   protected get hasNoHolds(): boolean {
+    // `advance` reads this only when the queue has no hold.
     return true;
   }
 
-  protected onGranted(kept: HoldMonitor): void {
-    this.#kept = kept;
-    kept.start(this);
-    // The machine may have slept since it was granted: nobody begins on what is in doubt.
-    const isSafe = kept.isSafe();
-    if (kept.isFinal) return;
+  protected onGranted(monitor: HoldMonitor): void {
+    this.#monitor = monitor;
+    monitor.start(this);
+    // The machine may have slept since the grant. No callback may start on a hold that might have expired.
+    const isSafe = monitor.isSafe();
+    if (monitor.isFinal) return;
     const head = this.waiters.head;
-    // Whoever contended may have left, and another kind of lease be wanted by now.
-    if (isSafe && head?.settings.leaseMs === kept.settings.leaseMs) {
-      this.#serve(kept, false);
+    // The waiter that the hold was requested for may have left, and the next one may need a different lease length.
+    if (isSafe && head?.settings.leaseMs === monitor.settings.leaseMs) {
+      this.#grantLease(monitor, false);
       return;
     }
-    this.#kept = undefined;
-    this.reportFailure(this.releaseHold(kept, 0));
+    this.#monitor = undefined;
+    this.reportFailure(this.releaseHold(monitor, 0));
   }
 
-  #serve(kept: HoldMonitor, handedOver: boolean): void {
-    const turn = this.waiters.dequeue();
-    if (!turn) return;
-    this.#lease = new HeldLease(this.context, turn, kept, this);
-    this.context.telemetry.granted(turn.settings.label, this.#lease.token, turn.since, handedOver);
-    turn.resolve(this.#lease);
+  #grantLease(monitor: HoldMonitor, handedOver: boolean): void {
+    const waiter = this.waiters.dequeue();
+    if (!waiter) return;
+    this.#lease = new HeldLease(this.context, waiter, monitor, this);
+    this.context.telemetry.granted(waiter.settings.label, this.#lease.token, waiter.since, handedOver);
+    waiter.resolve(this.#lease);
   }
 }

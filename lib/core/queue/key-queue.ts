@@ -9,130 +9,143 @@ import type { ReleaseResult } from '../lease/lease.js';
 import type { Settings } from '../contract/options.js';
 import { WaiterList } from '../lease/waiter-list.js';
 
-/** One for all: a promise per hand-over would be the most expensive part of it. */
+/** A shared result for local handovers. Creating a promise each time would be the most expensive part of a handover. */
 export const RELEASED: Promise<ReleaseResult> = Promise.resolve({ released: true });
 
 /**
- * All callers of this process who want one key in the same way. The line owns the entry in the store, not its first caller: one
- * contender for all of them, and a hold that passes from turn to turn.
+ * The local queue: all callers of one Locker that want the same key with the same mode and permits.
+ *
+ * The queue, not an individual caller, competes for the key in the backend. It runs an AcquireLoop to get a hold, and
+ * issues leases on that hold to its waiters. Subclasses decide how many holds the queue needs and when a hold passes to
+ * the next waiter. `advance` runs after each state change and decides whether to start a loop.
+ *
+ * Invariants:
+ * - Waiters are served in FIFO order.
+ * - At most one acquire loop runs at a time, however many callers are waiting.
+ * - No loop starts while a release is in flight, unless requests block in the backend's own queue (`overlapsRelease`).
+ * - `onIdle` is called, and the registry drops the queue, once it has no waiter, hold, loop or release in flight.
  */
 export abstract class KeyQueue implements AcquireLoopListener {
   protected readonly waiters: WaiterList<HeldLease>;
-  #contention: AcquireLoop<HeldLease> | undefined;
-  /** Releases under way. */
-  #givingBack = 0;
-  /** The store has refused the present contender, or has given it a place behind others. */
-  #isRefused = false;
-  /** Who may have a place in the store's queue already, before there is a contender. */
-  #placed: string | undefined;
+  #acquireLoop: AcquireLoop<HeldLease> | undefined;
+  #releasesInFlight = 0;
+  /** Whether the backend has replied busy to the latest acquire loop, or has queued its request behind others. */
+  #hasSeenBusy = false;
+  /** The owner ID for the next acquire loop, if a release may already have added it to the backend's queue. */
+  #queuedOwner: string | undefined;
 
   constructor(
     protected readonly context: LockerContext,
     protected readonly storeKey: string,
     private readonly onIdle: () => void,
   ) {
-    // The contender looks again: its head has changed, or nobody is left to contend for.
+    // When a waiter leaves, wake the acquire loop: the first waiter may have changed, or the list may be empty.
     this.waiters = new WaiterList(
       context,
       storeKey,
-      () => this.#contention?.wake(),
+      () => this.#acquireLoop?.wake(),
       (since) => this.localHolder?.describeIfHeldSince(since),
     );
   }
 
   /** @throws LockBusyError, LockTimeoutError, LockAbortedError, LockQuotaError, LockBackendError, LockShutdownError */
-  enqueue(key: string, settings: Settings, byHand: boolean): Promise<HeldLease> {
-    // Busy means busy: no call to the store, and nobody is overtaken.
-    if (settings.waitMs === 0 && this.isKnownBusy) return Promise.reject(this.#busy(settings));
+  enqueue(key: string, settings: Settings, isManual: boolean): Promise<HeldLease> {
+    // If the key is known to be busy, fail `wait: 0` without a request to the backend and without overtaking any
+    // waiter.
+    if (settings.waitMs === 0 && this.isKnownBusy) return Promise.reject(this.#reportBusy(settings));
     try {
-      return this.waiters.enqueue(key, settings, byHand).promise;
+      return this.waiters.enqueue(key, settings, isManual).promise;
     } finally {
-      // Also when it was refused: a line of nobody must not remain.
+      // Also runs if the caller was rejected, so that an empty queue is removed from the registry.
       this.advance();
     }
   }
 
-  /** Sends all waiting callers away. */
   rejectWaiters(error: LockError): void {
     this.waiters.rejectAll(error);
-    this.#contention?.wake();
+    this.#acquireLoop?.wake();
   }
 
-  /** Nobody waits longer than until `until`. */
+  /** Shortens every waiter's deadline to the monotonic time `until` at the latest. */
   capWaits(until: number): void {
     this.waiters.capWaits(until);
-    this.#contention?.wake();
+    this.#acquireLoop?.wake();
   }
 
   onBusy(): void {
-    this.#isRefused = true;
+    this.#hasSeenBusy = true;
   }
 
-  onLoopEnded(kept: HoldMonitor | undefined): void {
-    this.#contention = undefined;
-    if (kept) this.onGranted(kept);
+  onLoopEnded(monitor: HoldMonitor | undefined): void {
+    this.#acquireLoop = undefined;
+    if (monitor) this.onGranted(monitor);
     else this.advance();
   }
 
   onLoopFailed(error: unknown): void {
-    this.#contention = undefined;
+    this.#acquireLoop = undefined;
     this.waiters.rejectAll(error);
     this.advance();
   }
 
-  /** Takes the key from all who hold it. */
+  /** Revokes all live leases of this queue. */
   abstract revoke(reason: LostReason): void;
 
-  /** The lease that keeps the callers of this line waiting, if it is one of its own. */
+  /** The lease of this queue that is blocking its waiters, if any. Used in timeout errors. */
   protected abstract get localHolder(): HeldLease | undefined;
-  /** Whether who does not want to wait need not ask the store. */
+  /** Whether a caller with `wait: 0` can be rejected without a request to the backend. */
   protected abstract get isKnownBusy(): boolean;
-  /** Whether it holds the key, and wants no other hold beside that. */
+  /** Whether the queue should not request another hold right now. */
   protected abstract get needsNoHold(): boolean;
-  /** Whether nothing is left to do for it. */
+  /** Whether the queue has no holds left, and can be removed once it has no waiters. */
   protected abstract get hasNoHolds(): boolean;
-  protected abstract onGranted(kept: HoldMonitor): void;
+  /** Takes over a hold from the acquire loop, and either issues a lease on it or releases it. */
+  protected abstract onGranted(monitor: HoldMonitor): void;
 
   protected get hasSeenBusy(): boolean {
-    return this.#isRefused;
+    return this.#hasSeenBusy;
   }
 
+  /** Starts an acquire loop if the waiters need one, or cleans up if the queue is idle. */
   protected advance(): void {
-    if (this.#contention !== undefined || this.needsNoHold) return;
-    if (this.#givingBack > 0 && !(this.context.waitStrategy.overlapsRelease && this.waiters.head)) return;
-    const placed = this.#placed;
-    this.#placed = undefined;
+    if (this.#acquireLoop !== undefined || this.needsNoHold) return;
+    if (this.#releasesInFlight > 0 && !(this.context.waitStrategy.overlapsRelease && this.waiters.head)) return;
+    const queuedOwner = this.#queuedOwner;
+    this.#queuedOwner = undefined;
     if (!this.waiters.head) {
-      if (placed) this.reportFailure(this.context.client.cancelQueueEntry(this.storeKey, placed));
+      if (queuedOwner) this.reportFailure(this.context.client.cancelQueueEntry(this.storeKey, queuedOwner));
       if (this.hasNoHolds) this.onIdle();
       return;
     }
     const now = this.context.clock.mono();
-    this.#contention = new AcquireLoop(this.context, this.storeKey, this.waiters, this, now, placed);
-    this.#isRefused = false;
-    this.#contention.attempt(now);
+    this.#acquireLoop = new AcquireLoop(this.context, this.storeKey, this.waiters, this, now, queuedOwner);
+    this.#hasSeenBusy = false;
+    this.#acquireLoop.attempt(now);
   }
 
-  /** Not `async`: every lock passes here, and each promise costs time. */
-  protected releaseHold(kept: HoldMonitor, keepMs: number): Promise<ReleaseResult> {
-    if (kept.lostReason) return Promise.resolve({ released: false, reason: kept.lostReason });
-    this.#givingBack++;
-    kept.markReleased();
-    const { client: store, clock } = this.context;
-    const { hold, usedTokens: used } = kept;
-    const keptUntil = keepMs > 0 ? clock.mono() + keepMs : -Infinity;
-    if (keepMs <= 0 && kept.settings.mode === 'exclusive') this.#placed ??= this.#nextOwner();
-    const how = { used, keepMs, again: this.#placed };
+  /**
+   * Releases a hold in the backend, and retries in the background on failure. Not `async`, because this is a hot path
+   * and extra promises are slow.
+   */
+  protected releaseHold(monitor: HoldMonitor, keepMs: number): Promise<ReleaseResult> {
+    if (monitor.lostReason) return Promise.resolve({ released: false, reason: monitor.lostReason });
+    this.#releasesInFlight++;
+    monitor.markReleased();
+    const { client, clock } = this.context;
+    const { hold, usedTokens: used } = monitor;
+    const keepUntil = keepMs > 0 ? clock.mono() + keepMs : -Infinity;
+    if (keepMs <= 0 && monitor.settings.mode === 'exclusive') this.#queuedOwner ??= this.#createNextOwner();
+    const request = { used, keepMs, again: this.#queuedOwner };
     return new Promise((resolve, reject) => {
-      store.releaseWithHandlers(this.storeKey, hold, how, {
+      client.releaseWithHandlers(this.storeKey, hold, request, {
         resolve: (wasHeld) => {
-          this.#gaveBack();
+          this.#onReleaseSettled();
           resolve(wasHeld ? { released: true } : { released: false, reason: 'taken' });
         },
         reject: (error) => {
-          const later = (): ReleaseRequest => ({ used, keepMs: Math.max(0, keptUntil - clock.mono()) });
-          this.reportFailure(store.retryRelease(this.storeKey, hold, later, kept.mayBeHeldUntil));
-          this.#gaveBack();
+          const createRetryRequest = (): ReleaseRequest => ({ used, keepMs: Math.max(0, keepUntil - clock.mono()) });
+          this.reportFailure(client.retryRelease(this.storeKey, hold, createRetryRequest, monitor.mayBeHeldUntil));
+          this.#onReleaseSettled();
           reject(error);
         },
       });
@@ -140,24 +153,27 @@ export abstract class KeyQueue implements AcquireLoopListener {
     });
   }
 
-  /** If callers remain and the backend keeps queue entries, the release also enqueues the owner of the next request. */
-  #nextOwner(): string | undefined {
+  /**
+   * Returns an owner ID for the next request, if a waiter remains and the backend keeps queue entries. The release then
+   * also enqueues that owner.
+   */
+  #createNextOwner(): string | undefined {
     const next = this.waiters.head;
     const isQueued = next?.triesOnce === false && this.context.waitStrategy.keepsQueueEntry(next.settings.leaseMs);
     return isQueued ? randomUUID() : undefined;
   }
 
-  #gaveBack(): void {
-    this.#givingBack--;
+  #onReleaseSettled(): void {
+    this.#releasesInFlight--;
     this.advance();
   }
 
-  /** For what happens when no caller is there to be told. */
+  /** Publishes a failure of `work` as a background error, because no caller awaits it. */
   reportFailure(work: Promise<unknown>): void {
     work.catch((error: unknown) => this.context.telemetry.backgroundError('', error));
   }
 
-  #busy(settings: Settings): LockError {
+  #reportBusy(settings: Settings): LockError {
     const { telemetry, clock } = this.context;
     const error = this.waiters.createBusyError(settings, clock.mono(), { busy: true });
     telemetry.refused(settings, error, clock.mono());

@@ -10,12 +10,18 @@ interface SharedHoldListener {
   reportFailure(work: Promise<unknown>): void;
 }
 
-/** A hold that others have beside it. Readers of one process share it; a permit serves one caller after another. */
+/**
+ * One hold of a SharedKeyQueue, with its live leases. A read lock serves many local readers concurrently. A permit
+ * serves one caller at a time.
+ */
 export class SharedHold implements HoldListener, LeaseIssuer {
   readonly leases = new Set<HeldLease>();
-  /** Monotonic time until which `minHold` keeps it. */
+  /** The monotonic time until which `minHold` keeps the key locked. */
   keepUntil = -Infinity;
-  /** Somebody waits for the key alone: no further reader begins in this hold. */
+  /**
+   * Whether the backend reported a waiting writer or failed to answer that check. No more readers may then join this
+   * hold.
+   */
   isClosed = false;
 
   constructor(

@@ -6,15 +6,22 @@ import { KeyQueue, RELEASED } from './key-queue.js';
 import { SharedHold } from './shared-hold.js';
 
 /**
- * The line for a key that several hold together. All readers of this process stand on one hold, so the store sees processes, not
- * requests. Each permit is a hold of its own.
+ * The local queue for a shared lock: the read side of a read-write lock, or a semaphore.
+ *
+ * Read lock: local readers share one hold, so the backend sees processes instead of individual callers. The last reader
+ * to finish releases the hold. New readers join without a request for `handOver.time`. After that, the queue first asks
+ * the backend whether a writer is waiting. If so, the hold is closed and new readers acquire a new hold behind the
+ * writer, which prevents writer starvation.
+ *
+ * Semaphore: each permit is a separate hold that serves one caller at a time, with local handover as for an exclusive
+ * lock. The queue acquires permits one at a time, and never holds more than `permits` of them.
  */
 export class SharedKeyQueue extends KeyQueue {
   readonly #holds = new Set<SharedHold>();
-  /** Where further readers may begin. */
-  #open: SharedHold | undefined;
-  /** The store is asked whether they still may. */
-  #isAsking = false;
+  /** The newest read hold, which new readers try to join. */
+  #joinableHold: SharedHold | undefined;
+  /** Whether the queue is asking the backend if more readers may join. */
+  #isCheckingAdmission = false;
 
   revoke(reason: LostReason): void {
     for (const { leases } of [...this.#holds]) for (const lease of [...leases]) lease.revoke(reason);
@@ -26,23 +33,23 @@ export class SharedKeyQueue extends KeyQueue {
   }
 
   endTurn(hold: SharedHold, lease: HeldLease, keepMs: number): Promise<ReleaseResult> {
-    const { monitor: kept, leases } = hold;
+    const { monitor, leases } = hold;
     const now = this.context.clock.mono();
     hold.keepUntil = Math.max(hold.keepUntil, now + keepMs);
     leases.delete(lease);
     if (leases.size > 0) return RELEASED;
     const next = this.waiters.head;
-    if (next && hold.keepUntil <= now && kept.canHandOver(next.settings)) {
-      this.#serve(hold, true);
+    if (next && hold.keepUntil <= now && monitor.canHandOver(next.settings)) {
+      this.#grantLease(hold, true);
       this.advance();
       return RELEASED;
     }
-    this.#forget(hold);
-    return this.releaseHold(kept, Math.max(0, hold.keepUntil - now));
+    this.#removeHold(hold);
+    return this.releaseHold(monitor, Math.max(0, hold.keepUntil - now));
   }
 
   onHoldLost(hold: SharedHold, reason: LostReason): void {
-    this.#forget(hold);
+    this.#removeHold(hold);
     for (const lease of [...hold.leases]) lease.markLost(reason);
     this.advance();
   }
@@ -66,7 +73,7 @@ export class SharedKeyQueue extends KeyQueue {
   }
 
   protected get needsNoHold(): boolean {
-    return this.#isAsking || this.#hasAllPermits;
+    return this.#isCheckingAdmission || this.#hasAllPermits;
   }
 
   protected get hasNoHolds(): boolean {
@@ -74,65 +81,68 @@ export class SharedKeyQueue extends KeyQueue {
   }
 
   protected override advance(): void {
-    if (this.#open) this.#letIn(this.#open);
+    if (this.#joinableHold) this.#admitReaders(this.#joinableHold);
     if (this.#hasAllPermits) this.waiters.rejectTryOnce(true);
     super.advance();
   }
 
-  protected onGranted(kept: HoldMonitor): void {
-    const hold = new SharedHold(kept, this);
+  protected onGranted(monitor: HoldMonitor): void {
+    const hold = new SharedHold(monitor, this);
     this.#holds.add(hold);
-    kept.start(hold);
-    // The machine may have slept since it was granted: nobody begins on what is in doubt.
-    const isSafe = kept.isSafe();
-    if (kept.isFinal) return;
-    const { hasSeenBusy: isRefused } = this;
+    monitor.start(hold);
+    // The machine may have slept since the grant. No callback may start on a hold that might have expired.
+    const isSafe = monitor.isSafe();
+    if (monitor.isFinal) return;
+    const { hasSeenBusy } = this;
     const head = this.waiters.head;
-    // Whoever contended may have left, and another kind of lease be wanted by now.
-    if (isSafe && head?.settings.leaseMs === kept.settings.leaseMs) {
-      this.context.telemetry.permits(head.settings, kept.hold.permits);
-      this.#serve(hold, false);
-      if (kept.isReadLock) this.#open = hold;
-      // All who waited with it begin now, or contend for the next permit.
+    // The waiter that the hold was requested for may have left, and the next one may need a different lease length.
+    if (isSafe && head?.settings.leaseMs === monitor.settings.leaseMs) {
+      this.context.telemetry.permits(head.settings, monitor.hold.permits);
+      this.#grantLease(hold, false);
+      if (monitor.isReadLock) this.#joinableHold = hold;
+      // Admit the other waiting readers, or start acquiring the next permit.
       this.advance();
-      // Where the key was wanted by others, somebody may wait for it alone already: the store is asked before a newcomer begins.
-      if (isRefused) kept.resetHandoverWindow(-Infinity);
+      // The key was contended, so a writer may already be waiting. Ask the backend before admitting any later reader.
+      if (hasSeenBusy) monitor.resetHandoverWindow(-Infinity);
       return;
     }
-    this.#forget(hold);
-    this.reportFailure(this.releaseHold(kept, 0));
+    this.#removeHold(hold);
+    this.reportFailure(this.releaseHold(monitor, 0));
   }
 
-  /** Readers begin without a round trip, for a moment. Then the store is asked first, or nobody could ever hold the key alone. */
-  #letIn(hold: SharedHold): void {
-    const { monitor: kept } = hold;
-    for (let { head } = this.waiters; head && kept.canHandOver(head.settings); { head } = this.waiters)
-      this.#serve(hold, true);
+  /**
+   * Admits waiting readers to `hold`. Once `handOver.time` has passed, asks the backend first, so that readers cannot
+   * starve a writer.
+   */
+  #admitReaders(hold: SharedHold): void {
+    const { monitor } = hold;
+    for (let { head } = this.waiters; head && monitor.canHandOver(head.settings); { head } = this.waiters)
+      this.#grantLease(hold, true);
     const next = this.waiters.head;
-    if (!next || this.#isAsking || hold.isClosed || !kept.isReusableFor(next.settings)) return;
-    this.#isAsking = true;
-    const askedAt = this.context.clock.mono();
-    const answered = (admits: boolean): void => {
-      this.#isAsking = false;
-      if (admits) kept.resetHandoverWindow(askedAt);
+    if (!next || this.#isCheckingAdmission || hold.isClosed || !monitor.isReusableFor(next.settings)) return;
+    this.#isCheckingAdmission = true;
+    const sentAt = this.context.clock.mono();
+    const onReply = (admits: boolean): void => {
+      this.#isCheckingAdmission = false;
+      if (admits) monitor.resetHandoverWindow(sentAt);
       else hold.isClosed = true;
       this.advance();
     };
-    // If the store fails, whoever contends for a hold is told what is wrong.
-    this.context.client.admitsReaders(this.storeKey, kept.hold).then(answered, () => answered(false));
+    // If the check fails, close the hold. The acquire loop then reports any persistent backend error to the waiters.
+    this.context.client.admitsReaders(this.storeKey, monitor.hold).then(onReply, () => onReply(false));
   }
 
-  #serve(hold: SharedHold, handedOver: boolean): void {
-    const turn = this.waiters.dequeue();
-    if (!turn) return;
-    const lease = new HeldLease(this.context, turn, hold.monitor, hold);
+  #grantLease(hold: SharedHold, handedOver: boolean): void {
+    const waiter = this.waiters.dequeue();
+    if (!waiter) return;
+    const lease = new HeldLease(this.context, waiter, hold.monitor, hold);
     hold.leases.add(lease);
-    this.context.telemetry.granted(turn.settings.label, lease.token, turn.since, handedOver);
-    turn.resolve(lease);
+    this.context.telemetry.granted(waiter.settings.label, lease.token, waiter.since, handedOver);
+    waiter.resolve(lease);
   }
 
-  #forget(hold: SharedHold): void {
+  #removeHold(hold: SharedHold): void {
     this.#holds.delete(hold);
-    if (this.#open === hold) this.#open = undefined;
+    if (this.#joinableHold === hold) this.#joinableHold = undefined;
   }
 }
