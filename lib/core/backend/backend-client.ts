@@ -160,7 +160,7 @@ export class BackendClient {
   }
 
   /**
-   * Renews a hold. The driver keeps a session alive by itself, so a session-based hold is only checked with a ping.
+   * Renews a hold. The driver keeps a session alive automatically, so a session-based hold is only checked with a ping.
    * This method has no timeout: HoldMonitor applies one that depends on the length of the lease.
    *
    * @returns the new deadline, or `false` if the backend no longer has the hold
