@@ -5,24 +5,29 @@ import { validateTableName } from '../../sql-common/table-name.js';
 
 /** A row of the fence table. */
 export interface FenceRow {
-  /** The key, namespace included. */
+  /** The lock key, including its namespace. */
   resource: string;
-  /** Kind of the lock store whose tokens are compared. */
+  /** The name of the backend that issued the token. Tokens of different backends are not comparable. */
   backend: string;
-  /** The largest that was let through. */
+  /** The highest fencing token that has been accepted. */
   token: bigint;
-  /** How often something was let through. */
+  /**
+   * The number of updates to this row. It makes every successful fencing check change the row, even if the token is the
+   * same.
+   */
   raised: bigint;
 }
 
-// Drivers tell a bigint as a string, SQLite's as a number; MySQL tells binary text as bytes.
-const BIG = { from: (value: string | number) => BigInt(value), to: String };
-const TEXT = { from: (value: string | Buffer) => value.toString(), to: (value: unknown) => value };
+// Drivers return a bigint as a string, or as a number on SQLite. MySQL returns `varbinary` as a Buffer.
+const BIGINT_TRANSFORMER = { from: (value: string | number) => BigInt(value), to: String };
+const TEXT_TRANSFORMER = { from: (value: string | Buffer) => value.toString(), to: (value: unknown) => value };
 
 /**
- * The fence table as an entity: for applications that look into it, or compare their schema with their entities.
+ * Returns a TypeORM entity for the fence table. Use it to query the table, or to include the table in schema
+ * comparisons.
  *
- * @throws LockOptionsError for an unknown engine, or a name that is no plain identifier
+ * @param table the name of the fence table. Default: `nestjs_locked_fences`
+ * @throws LockOptionsError if the engine is not supported, or the table name is not a plain identifier
  */
 export function fenceEntity(engine: SqlEngineName, table?: string): EntitySchema<FenceRow> {
   const kind = parseEngineName(engine);
@@ -37,10 +42,10 @@ export function fenceEntity(engine: SqlEngineName, table?: string): EntitySchema
     tableName: validateTableName(table ?? DEFAULT_FENCE_TABLE),
     withoutRowid: kind === 'sqlite',
     columns: {
-      resource: { ...resource[kind], primary: true, transformer: TEXT },
+      resource: { ...resource[kind], primary: true, transformer: TEXT_TRANSFORMER },
       backend: { type: 'varchar', length: 32 },
-      token: { type: 'bigint', transformer: BIG },
-      raised: { type: 'bigint', transformer: BIG },
+      token: { type: 'bigint', transformer: BIGINT_TRANSFORMER },
+      raised: { type: 'bigint', transformer: BIGINT_TRANSFORMER },
     },
   });
 }

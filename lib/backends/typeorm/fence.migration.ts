@@ -6,12 +6,12 @@ import { validateTableName } from '../../sql-common/table-name.js';
 import { getDataSource } from '../../fencing/typeorm/data-source.js';
 
 /**
- * Creates the fence table as one of the application's own migrations: list it in the DataSource's `migrations`. In the
- * database that is written to under a lock; the lock store may be elsewhere.
+ * A migration that creates the fence table. Add this class to the `migrations` of your DataSource. The table belongs in
+ * the database that your fenced transactions write to, which can differ from the lock backend.
  */
 export class CreateFences1767225600001 implements MigrationInterface {
   readonly name: string = 'CreateFences1767225600001';
-  /** Another table name: extend this class. */
+  /** To use another table name, extend this class and override this property. */
   protected readonly table: string | undefined = undefined;
 
   async up(runner: QueryRunner): Promise<void> {

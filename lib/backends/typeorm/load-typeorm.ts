@@ -5,8 +5,8 @@ import { throwDriverLoadError } from '../../core/backend/driver-package.js';
 export type DataSourceClass = typeof DataSource;
 
 /**
- * Loads TypeORM when an option requires it. A static import would make bundlers fail in applications without TypeORM; they accept a
- * missing package only for an `import()` inside a `try` block.
+ * Loads TypeORM when an option requires it. A static import would make bundlers fail in applications without TypeORM;
+ * they accept a missing package only for an `import()` inside a `try` block.
  *
  * @throws LockOptionsError with the command that installs `packages`, if TypeORM is missing
  */
@@ -18,7 +18,10 @@ export async function loadTypeOrm(option: string, packages: string): Promise<typ
   }
 }
 
-/** Returns the injection token that `@nestjs/typeorm` uses for a data source. The class itself is the token of the default one. */
-export function getDataSourceToken(type: DataSourceClass, name: string): DataSourceClass | string {
-  return name === 'default' ? type : `${name}DataSource`;
+/**
+ * Returns the injection token that `@nestjs/typeorm` uses for a data source. The default data source uses the class
+ * itself.
+ */
+export function getDataSourceToken(dataSourceClass: DataSourceClass, name: string): DataSourceClass | string {
+  return name === 'default' ? dataSourceClass : `${name}DataSource`;
 }

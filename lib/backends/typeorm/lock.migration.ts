@@ -3,10 +3,10 @@ import { validateTableName } from '../../sql-common/table-name.js';
 import { lockTableDdl } from '../sql/sql.ddl.js';
 import { getDataSource } from '../../fencing/typeorm/data-source.js';
 
-/** Creates the lock table as one of the application's own migrations: list it in the DataSource's `migrations`. */
+/** A migration that creates the lock table. Add this class to the `migrations` of your DataSource. */
 export class CreateLocks1767225600000 implements MigrationInterface {
   readonly name = 'CreateLocks1767225600000';
-  /** Another table name: extend this class. */
+  /** To use another table name, extend this class and override this property. */
   protected readonly table: string | undefined = undefined;
 
   async up(runner: QueryRunner): Promise<void> {

@@ -5,12 +5,14 @@ import { markTableName } from '../sql/marks/mark-table.name.js';
 import { getDataSource } from '../../fencing/typeorm/data-source.js';
 
 /**
- * A migration that creates the second table, `nestjs_locked_marks`. `once` and the store for `@nestjs/locks` need it, and
- * shared keys on MySQL and MariaDB. List this class in the `migrations` of your DataSource.
+ * A migration that creates the marks table, `nestjs_locked_marks`. Add this class to the `migrations` of your
+ * DataSource.
+ *
+ * The table is required for `once`, for the `@nestjs/locks` store, and for shared locks on MySQL and MariaDB.
  */
 export class CreateMarks1767225600002 implements MigrationInterface {
   readonly name: string = 'CreateMarks1767225600002';
-  /** If your lock table has another name: extend this class, and put the name of the lock table here, without `_marks`. */
+  /** If your lock table has another name, extend this class and set this property to that name, without `_marks`. */
   protected readonly table: string | undefined = undefined;
 
   async up(runner: QueryRunner): Promise<void> {

@@ -9,45 +9,49 @@ import type { DataSourceClass } from './load-typeorm.js';
 
 export type ServerOptions = Extract<DataSourceOptions, { type: 'postgres' | 'mysql' | 'mariadb' }>;
 
-/** Has TypeORM open the pools, because only TypeORM can read all that its options may say: TLS, `extra`, replication. */
-export function createTypeOrmServer(connection: ServerOptions, type: DataSourceClass): Server {
+/**
+ * Opens the lock pool through TypeORM, because only TypeORM can interpret all of its options, such as TLS, `extra` and
+ * replication.
+ */
+export function createTypeOrmServer(connection: ServerOptions, DataSource: DataSourceClass): Server {
   if (connection.type === 'postgres') {
-    const openPool = async (own: DriverOptions): Promise<PgPool> => {
+    const openPool = async (overrides: DriverOptions): Promise<PgPool> => {
       checkTypeOrmDriver('pg', 'postgres', connection.driver);
-      // An idle connection that was cut: the next statement opens another.
-      const options = { ...forLocks(connection, own), poolErrorHandler: () => undefined };
-      return ((await opened(type, options)) as { master: PgPool }).master;
+      // Ignore errors on idle connections. The next statement opens a new connection.
+      const options = { ...toLockOptions(connection, overrides), poolErrorHandler: () => undefined };
+      return ((await initializeDriver(DataSource, options)) as { master: PgPool }).master;
     };
     return { engine: 'postgres', openPool };
   }
-  const openPool = async (own: DriverOptions): Promise<Mysql2Pool> => {
+  const openPool = async (overrides: DriverOptions): Promise<Mysql2Pool> => {
     checkTypeOrmDriver('mysql2', 'mysql', connection.driver);
     checkVerifyIdentitySupport(connection.ssl, 'mysql');
-    // TypeORM 0.3 would rather take the package `mysql`, which prepares no statements.
-    const options = { ...forLocks(connection, own), connectorPackage: 'mysql2' };
-    return ((await opened(type, options)) as { pool: Mysql2Pool }).pool;
+    // TypeORM 0.3 prefers the `mysql` package, which does not support prepared statements.
+    const options = { ...toLockOptions(connection, overrides), connectorPackage: 'mysql2' };
+    return ((await initializeDriver(DataSource, options)) as { pool: Mysql2Pool }).pool;
   };
   return { engine: 'mysql', openPool };
 }
 
-/** What a URL says, as options of a DataSource. */
-export function toDataSourceOptions({ engine, driverOptions: way }: ParsedServerUrl): ServerOptions {
-  const { host, port, user: username, password, database, ssl, ...extra } = way;
+/** Converts a parsed URL to DataSource options. */
+export function toDataSourceOptions({ engine, driverOptions }: ParsedServerUrl): ServerOptions {
+  const { host, port, user: username, password, database, ssl, ...extra } = driverOptions;
   return { type: engine, host, port, username, password, database, ssl, extra } as ServerOptions;
 }
 
-/** What TypeORM calls its driver: it has the pool in it. */
-async function opened(type: DataSourceClass, options: ServerOptions): Promise<unknown> {
-  return (await new type(options).initialize()).driver;
+/** Initialises a new DataSource and returns its TypeORM driver, which holds the pool. */
+async function initializeDriver(DataSource: DataSourceClass, options: ServerOptions): Promise<unknown> {
+  return (await new DataSource(options).initialize()).driver;
 }
 
 /**
- * Options of a DataSource for locks alone: the way to the server is the user's, everything else ours. Of a replicated
- * set only the master counts: a replica's answer may be old.
+ * Builds the options of a dedicated DataSource for locks. It keeps the user's connection options, and disables
+ * entities, migrations and all other features. With replication, it uses only the primary, because a replica may return
+ * stale rows.
  */
-function forLocks<O extends ServerOptions>(connection: O, own: DriverOptions): O {
+function toLockOptions<O extends ServerOptions>(connection: O, overrides: DriverOptions): O {
   const { replication, ...options } = connection;
-  const ours = {
+  const lockOptions = {
     ...options,
     ...replication?.master,
     entities: [],
@@ -59,7 +63,7 @@ function forLocks<O extends ServerOptions>(connection: O, own: DriverOptions): O
     installExtensions: false,
     cache: false,
     logging: false,
-    extra: { ...options.extra, ...own },
+    extra: { ...options.extra, ...overrides },
   };
-  return ours as unknown as O;
+  return lockOptions as unknown as O;
 }

@@ -4,16 +4,22 @@ import { getDataSourceToken } from './load-typeorm.js';
 import { openTypeOrm, type TypeOrmOptions } from './typeorm.options.js';
 
 /**
- * Locks in a SQL database through TypeORM: PostgreSQL ≥ 13 (needs `pg`), MySQL ≥ 8 and MariaDB ≥ 10.6 (`mysql2`), SQLite
- * (`better-sqlite3` or `libsql`).
+ * Creates a backend that stores locks in a SQL database through TypeORM. It supports:
  *
- * @throws LockOptionsError for an engine that is not supported, and for options that are unknown or out of bounds
+ * - PostgreSQL ≥ 13, with `pg`
+ * - MySQL ≥ 8 and MariaDB ≥ 10.6, with `mysql2`
+ * - SQLite, with `better-sqlite3` or `libsql`
+ *
+ * @throws LockOptionsError if the database type is not supported, or an option is missing, unknown or invalid
  */
 export function typeorm(options: TypeOrmOptions): LockBackend {
   return openTypeOrm(options, DataSource);
 }
 
-/** Returns the injection token under which `@nestjs/typeorm` provides a DataSource. Custom providers can use the same token. */
+/**
+ * Returns the injection token under which `@nestjs/typeorm` provides a DataSource. Custom providers can use the same
+ * token.
+ */
 export function dataSourceToken(name: string): typeof DataSource | string {
   return getDataSourceToken(DataSource, name);
 }

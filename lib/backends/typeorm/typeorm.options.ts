@@ -13,87 +13,109 @@ import type { DataSourceClass } from './load-typeorm.js';
 import { toDataSourceOptions, type ServerOptions, createTypeOrmServer } from './server.pools.js';
 import { createDataSourceEngine, type SqliteDataSourceOptions } from './sqlite.engine.js';
 
+/** Options for `typeorm()`. Set exactly one of `dataSource`, `connection` and `url`. */
 export type TypeOrmOptions = ServerOwnOptions &
   (
     | {
         /**
-         * Locks in the application's database, over connections of our own to it: a lock must not wait for, or roll back
-         * with, the application's transactions, nor for a free connection of its pool. The DataSource is only read, and
-         * need not be initialised. A SQLite file is switched to WAL for good.
+         * The application's DataSource, which does not need to be initialised. The backend only copies its options, and
+         * opens dedicated connections to the same database. Locks therefore do not share the application's pool, and do
+         * not roll back with its transactions. A SQLite file is permanently switched to WAL mode.
          */
         readonly dataSource: DataSource;
       }
     | {
-        /** Options of a DataSource, of which only those count that say how to reach the server. */
+        /**
+         * TypeORM DataSource options. Settings that are unrelated to the connection, such as entities and migrations,
+         * are ignored.
+         */
         readonly connection: ServerOptions;
       }
     | {
         /**
-         * `postgres://user:password@host:5432/database`, `mysql://…`, `mariadb://…`, with our options in its query and
-         * `?sslmode=require` for TLS; `sqlite:./locks.db`, `sqlite:/var/lib/shop/locks.db`, optionally `?synchronous=full`.
+         * A connection URL. Backend options such as `table` can go in the query string.
+         *
+         * - `postgres://user:password@host:5432/database`, `mysql://…` or `mariadb://…`. Add `?sslmode=require` for
+         *   TLS.
+         * - `sqlite:./locks.db` or `sqlite:/var/lib/shop/locks.db`, optionally with `?synchronous=full`.
          */
         readonly url: string;
       }
   );
 
-const SOURCES = ['dataSource', 'connection', 'url'];
-const SERVERS: readonly unknown[] = ['postgres', 'mysql', 'mariadb'];
-const SUPPORTED = 'Supported are PostgreSQL, MySQL, MariaDB and SQLite (better-sqlite3).';
+const SOURCE_OPTIONS = ['dataSource', 'connection', 'url'];
+const SERVER_TYPES: readonly unknown[] = ['postgres', 'mysql', 'mariadb'];
+const SUPPORTED_DATABASES_HINT = 'Use PostgreSQL, MySQL, MariaDB or SQLite (better-sqlite3).';
 
-/** Does what `typeorm()` promises. */
+/** Implements `typeorm()` for an already loaded TypeORM. */
 export function openTypeOrm(options: TypeOrmOptions, DataSource: DataSourceClass): LockBackend {
-  assertKnownOptions(options, [...SOURCES, ...SERVER_SETTINGS, 'onWarning']);
-  const given = options as unknown as ServerOwnOptions & Readonly<Record<string, unknown>>;
-  const [source, ...more] = SOURCES.filter((name) => given[name] !== undefined);
-  if (source === undefined || more.length > 0) {
-    throw new LockOptionsError('dataSource', 'or `connection` or `url` must be given, and only one of them.');
+  assertKnownOptions(options, [...SOURCE_OPTIONS, ...SERVER_SETTINGS, 'onWarning']);
+  const values = options as unknown as ServerOwnOptions & Readonly<Record<string, unknown>>;
+  const [source, ...extraSources] = SOURCE_OPTIONS.filter((name) => values[name] !== undefined);
+  if (source === undefined) {
+    throw new LockOptionsError(
+      'dataSource',
+      'is missing. Set one of `dataSource`, `connection` and `url`. If the value comes from an environment variable, check that the variable is set.',
+    );
   }
-  const { dataSource, connection, url, ...own } = given;
-  if (source === 'url') return fromUrl(url, own, DataSource);
-  const described = source === 'dataSource' ? (Object(dataSource) as { options?: unknown }).options : connection;
-  return fromOptions(described, own, source, DataSource);
+  if (extraSources.length > 0) {
+    throw new LockOptionsError(
+      'dataSource',
+      'and the options `connection` and `url` are alternatives. Set only one of the three.',
+    );
+  }
+  const { dataSource, connection, url, ...backendOptions } = values;
+  if (source === 'url') return openFromUrl(url, backendOptions, DataSource);
+  const dataSourceOptions =
+    source === 'dataSource' ? (Object(dataSource) as { options?: unknown }).options : connection;
+  return openFromOptions(dataSourceOptions, backendOptions, source, DataSource);
 }
 
-function fromOptions(
+function openFromOptions(
   options: unknown,
-  own: ServerOwnOptions,
+  backendOptions: ServerOwnOptions,
   source: string,
   DataSource: DataSourceClass,
 ): LockBackend {
   const { type, database } = Object(options) as Record<string, unknown>;
-  if (typeof type !== 'string') throw new LockOptionsError(source, 'must be of TypeORM.');
-  if (SERVERS.includes(type)) {
+  if (typeof type !== 'string')
+    throw new LockOptionsError(
+      source,
+      'has no TypeORM database `type`. Pass a DataSource as `dataSource`, or DataSource options as `connection`.',
+    );
+  if (SERVER_TYPES.includes(type)) {
     const server = createTypeOrmServer(options as ServerOptions, DataSource);
     const { schema } = options as { readonly schema?: string };
-    const inSchema = server.engine === 'postgres' ? { ...own, schema: own.schema ?? schema } : own;
-    return new SqlBackend(createServerDialect(server, inSchema));
+    const withSchema =
+      server.engine === 'postgres' ? { ...backendOptions, schema: backendOptions.schema ?? schema } : backendOptions;
+    return new SqlBackend(createServerDialect(server, withSchema));
   }
-  if (type !== 'better-sqlite3') throw new LockOptionsError(source, `is for ${type}. ${SUPPORTED}`);
-  assertKnownOptions(own, ['table']);
+  if (type !== 'better-sqlite3')
+    throw new LockOptionsError(source, `has the unsupported database type '${type}'. ${SUPPORTED_DATABASES_HINT}`);
+  assertKnownOptions(backendOptions, ['table']);
   const dialect = new SqliteDialect({
     file: validateFilePath(database, source),
-    table: validateTableName(own.table),
+    table: validateTableName(backendOptions.table),
     synchronous: 'normal',
     engine: () => createDataSourceEngine(options as SqliteDataSourceOptions, DataSource),
   });
   return new SqlBackend(dialect);
 }
 
-function fromUrl(url: unknown, own: ServerOwnOptions, DataSource: DataSourceClass): LockBackend {
+function openFromUrl(url: unknown, backendOptions: ServerOwnOptions, DataSource: DataSourceClass): LockBackend {
   if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string.');
-  const read = parseServerUrl(url);
-  if (read)
-    return new SqlBackend(
-      createServerDialect(createTypeOrmServer(toDataSourceOptions(read), DataSource), {
-        ...read.backendOptions,
-        ...own,
-      }),
-    );
-  if (/^sqlite:/i.test(url)) return openSqliteUrl(url, own);
-  // Not the URL itself: it may carry a password.
+  const parsed = parseServerUrl(url);
+  if (parsed) {
+    const server = createTypeOrmServer(toDataSourceOptions(parsed), DataSource);
+    return new SqlBackend(createServerDialect(server, { ...parsed.backendOptions, ...backendOptions }));
+  }
+  if (/^sqlite:/i.test(url)) return openSqliteUrl(url, backendOptions);
+  // Report only the scheme, because the URL may contain a password.
   const [, scheme] = /^([a-z][a-z0-9+.-]*):/i.exec(url) ?? [];
   throw new LockOptionsError(
     'url',
-    scheme === undefined ? `is no URL. The forms are ${URL_FORMS}.` : `begins with ${scheme}:. ${SUPPORTED}`,
+    scheme === undefined
+      ? `is not a valid URL. Use one of these forms: ${URL_FORMS}.`
+      : `has the unsupported scheme '${scheme}:'. ${SUPPORTED_DATABASES_HINT}`,
   );
 }

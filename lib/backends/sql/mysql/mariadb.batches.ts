@@ -6,13 +6,15 @@ import { parseToken } from '../table/common.statements.js';
 import type { MysqlPool } from './mysql.pool.js';
 import { mariadbBatchStatements } from './mysql.statements.js';
 
-/** Classes of SQLSTATE that prove that the statement did nothing: bad data, a conflict, SQL that the server does not know. */
-const ROLLED_BACK = /^(0A|22|23|40|42|45)\w{3}$/;
+/**
+ * SQLSTATE classes that prove that the statement was rolled back, such as invalid data, a conflict or unsupported SQL.
+ */
+const ROLLED_BACK_SQLSTATE = /^(0A|22|23|40|42|45)\w{3}$/;
 /** These errors also prove a rollback, but their SQLSTATE is HY000. */
 const ROLLED_BACK_CODES = new Set(['ER_LOCK_WAIT_TIMEOUT', 'ER_CHECKREAD', 'ER_UNSUPPORTED_PS']);
 
-/** A row after the statement. MariaDB returns every row, whether it has changed or not. */
-interface RowAfter {
+/** A row as the batch statement left it. MariaDB returns every row of the batch, including the unchanged rows. */
+interface BatchResultRow {
   readonly sent: SentAt;
   readonly owner: unknown;
   readonly first: bigint;
@@ -20,59 +22,65 @@ interface RowAfter {
   readonly remainingMs: number;
 }
 
-/** Takes and releases many keys with one statement. MySQL cannot do this: it has no RETURNING, and its writes always wait for locked rows. */
+/**
+ * Acquires or releases many uncontended keys with one statement. This works only on MariaDB: MySQL has no RETURNING
+ * clause, and its writes always wait for locked rows.
+ */
 export class MariadbBatches {
-  readonly #takes: Batcher<RowAfter>;
-  readonly #frees: Batcher<RowAfter>;
+  readonly #takeBatcher: Batcher<BatchResultRow>;
+  readonly #freeBatcher: Batcher<BatchResultRow>;
 
-  /** @param table quoted */
-  constructor(pool: MysqlPool, lanes: ConnectionScheduler, table: string) {
+  /** @param table the quoted name of the lock table */
+  constructor(pool: MysqlPool, scheduler: ConnectionScheduler, table: string) {
     const { takeMany, freeMany } = mariadbBatchStatements(table);
-    this.#takes = new Batcher(lanes, 'seeker', batchOf(pool, takeMany));
-    this.#frees = new Batcher(lanes, 'holder', batchOf(pool, freeMany));
+    this.#takeBatcher = new Batcher(scheduler, 'seeker', createBatchStatement(pool, takeMany));
+    this.#freeBatcher = new Batcher(scheduler, 'holder', createBatchStatement(pool, freeMany));
   }
 
   get shouldBatchTake(): boolean {
-    return this.#takes.shouldBatch;
+    return this.#takeBatcher.shouldBatch;
   }
 
   get shouldBatchFree(): boolean {
-    return this.#frees.shouldBatch;
+    return this.#freeBatcher.shouldBatch;
   }
 
-  /** @returns `undefined` if the key needs a statement of its own */
+  /**
+   * Acquires the key as part of a batch. Returns `undefined` if the caller must fall back to a single-key statement.
+   */
   async take(key: string, owner: string, turns: number, leaseMs: number): Promise<Grant | undefined> {
     const lease = Math.ceil(leaseMs);
-    const row = await this.#takes.add(key, owner, turns, lease);
-    // An earlier grant to the same owner may have less time left, or fewer tokens.
+    const row = await this.#takeBatcher.add(key, owner, turns, lease);
+    // The row may show an earlier grant to the same owner, with less time left or fewer tokens. Do not report that as a
+    // new grant.
     const isTaken = row?.owner === owner && row.remainingMs === lease && row.turns === turns;
     return isTaken ? createGrant(row.first, row.sent, turns, leaseMs) : undefined;
   }
 
   /**
+   * Releases the key as part of a batch.
+   *
    * @param first the first token of the grant
-   * @returns `false` if the key needs a statement of its own
+   * @returns `false` if the caller must fall back to a single-key statement
    */
   async free(key: string, owner: string, first: bigint, used: number): Promise<boolean> {
-    const row = await this.#frees.add(key, owner, used);
-    // `freeMany` lowers the first token by one. After a later grant, the token would be larger.
+    const row = await this.#freeBatcher.add(key, owner, used);
+    // `freeMany` lowers the first token by one, which identifies this release. After a later grant, the token would be
+    // larger.
     return row?.first === first - 1n && row.owner === null;
   }
 }
 
-function batchOf(
+function createBatchStatement(
   pool: MysqlPool,
   statement: ReturnType<typeof mariadbBatchStatements>['takeMany'],
-): BatchStatement<RowAfter> {
+): BatchStatement<BatchResultRow> {
   return {
     async run(batch) {
-      // Keys are bytes in the table. In hex, no character set can change them.
-      const asked = batch.map(([key, ...others]) => [Buffer.from(key).toString('hex'), ...others]);
-      const { result: answer, sent } = await pool.execute(
-        statement.text,
-        statement.bind({ rows: JSON.stringify(asked) }),
-      );
-      const rows = (answer as unknown[][]).map(statement.read);
+      // The table stores keys as bytes. Hex encoding protects them from character set conversion.
+      const encoded = batch.map(([key, ...others]) => [Buffer.from(key).toString('hex'), ...others]);
+      const { result, sent } = await pool.execute(statement.text, statement.bind({ rows: JSON.stringify(encoded) }));
+      const rows = (result as unknown[][]).map(statement.read);
       return new Map(
         rows.map(({ key, owner, first, turns, remainingMs }) => [
           String(key),
@@ -82,7 +90,7 @@ function batchOf(
     },
     isRolledBack(error) {
       const { code, sqlState } = unwrapDriverError(error);
-      return ROLLED_BACK_CODES.has(String(code)) || ROLLED_BACK.test(String(sqlState));
+      return ROLLED_BACK_CODES.has(String(code)) || ROLLED_BACK_SQLSTATE.test(String(sqlState));
     },
   };
 }

@@ -13,16 +13,19 @@ import { MysqlRunner } from './mysql.runner.js';
 import { lockTableDdl, mysqlMarkDialect, mysqlStatements } from './mysql.statements.js';
 import { MysqlTable } from './mysql.table.js';
 
-const OLDEST_MYSQL = 8;
-const OLDEST_MARIADB = 10.6;
-/** Batches are not tested on an older MariaDB. */
-const OLDEST_WITH_BATCHES = 10.11;
+const MIN_MYSQL_VERSION = 8;
+const MIN_MARIADB_VERSION = 10.6;
+/** Batches are not tested on older versions of MariaDB. */
+const MIN_BATCH_VERSION = 10.11;
 
-const REFUSALS = { forbidden: ['ER_TABLEACCESS_DENIED_ERROR'], existing: [] };
+const CREATE_TABLE_ERRORS = { forbidden: ['ER_TABLEACCESS_DENIED_ERROR'], existing: [] };
 
-/** MySQL and MariaDB through mysql2: a small pool of our own; waiters poll. */
+/**
+ * The dialect for MySQL and MariaDB. It uses a small dedicated mysql2 pool. These servers have no notifications, so
+ * waiters poll.
+ */
 export class MysqlDialect implements Dialect {
-  /** For MariaDB too: the same table, and tokens that can be compared. */
+  /** MariaDB uses this name too, because the table is the same and the fencing tokens are comparable. */
   readonly name = 'mysql';
   readonly hasQueue = true;
   readonly diagnose = diagnoseMysql;
@@ -36,78 +39,92 @@ export class MysqlDialect implements Dialect {
 
   async open(): Promise<LockTable> {
     const { poolSize } = this.settings;
-    const opened = await this.settings.openPool({
+    const driverPool = await this.settings.openPool({
       connectionLimit: poolSize,
       connectTimeout: DRIVER_TIMEOUT_MS,
       enableKeepAlive: true,
-      // Keys are bytes in the table: every process must mean the same bytes by them.
+      // The table stores keys as bytes, so every process must use the same encoding.
       charset: 'utf8mb4',
-      // Tokens may be greater than a number of JavaScript can tell exactly.
+      // Tokens can exceed `Number.MAX_SAFE_INTEGER`.
       supportBigNumbers: true,
       bigNumberStrings: true,
-      // The application may read its own rows in another way.
+      // Override any custom result format in the application's connection options.
       typeCast: true,
       nestTables: false,
     });
-    const pool = new MysqlPool(opened);
-    const checked = this.#check(pool).then((version) => allowsBatches(pool, version));
+    const pool = new MysqlPool(driverPool);
+    const checked = this.#checkServer(pool).then((version) => supportsBatches(pool, version));
     const hasBatches = await closeOnError(checked, () => pool.close());
-    const lanes = new ConnectionScheduler(poolSize, DRIVER_TIMEOUT_MS);
-    const batches = hasBatches ? new MariadbBatches(pool, lanes, this.#table) : undefined;
-    const runner = new MysqlRunner(pool, lanes);
-    return new MysqlTable(mysqlStatements(this.#table, this.#markTable), runner, this.#marksOf(pool, runner), batches);
+    const scheduler = new ConnectionScheduler(poolSize, DRIVER_TIMEOUT_MS);
+    const batches = hasBatches ? new MariadbBatches(pool, scheduler, this.#table) : undefined;
+    const runner = new MysqlRunner(pool, scheduler);
+    return new MysqlTable(
+      mysqlStatements(this.#table, this.#markTable),
+      runner,
+      this.#createMarkTable(pool, runner),
+      batches,
+    );
   }
 
-  #marksOf(pool: MysqlPool, runner: MysqlRunner): MarkTable {
+  #createMarkTable(pool: MysqlPool, runner: MysqlRunner): MarkTable {
     const table = this.#markTable;
     return new MarkTable(markStatements(table, mysqlMarkDialect), {
       prepare: () =>
-        this.#prepare((sql) => pool.execute(sql, []), table, 'mark', buildMarkTableDdl(table, mysqlMarkDialect)),
+        this.#prepareTable((sql) => pool.execute(sql, []), table, 'mark', buildMarkTableDdl(table, mysqlMarkDialect)),
       isMissing: (error) => diagnoseMysql(error).kind === 'unprepared',
       run: async (statement, params) => (await runner.select('holder', statement, params)).row,
     });
   }
 
-  #prepare(run: RunSql, table: string, column: string, ddl: string): Promise<void> {
-    const wanted = this.settings.createTable ? ddl : undefined;
-    return prepareTable(run, { table, column, ddl: wanted, createErrors: REFUSALS });
+  #prepareTable(run: RunSql, table: string, column: string, ddl: string): Promise<void> {
+    const createDdl = this.settings.createTable ? ddl : undefined;
+    return prepareTable(run, { table, column, ddl: createDdl, createErrors: CREATE_TABLE_ERRORS });
   }
 
   /**
-   * Finds a wrong configuration at the start, before a lock depends on it.
+   * Prepares the lock table and checks the server's configuration, so that a problem is reported before the first lock.
    *
-   * @returns the version of the server
+   * @returns the server version
    */
-  async #check(pool: MysqlPool): Promise<string> {
+  async #checkServer(pool: MysqlPool): Promise<string> {
     const run = (sql: string) => pool.execute(sql, []);
-    await this.#prepare(run, this.#table, 'owner', lockTableDdl(this.#table));
-    const { result: answer } = await run('SELECT VERSION(), @@autocommit, @@innodb_flush_log_at_trx_commit');
-    const [[version, autocommit, flush]] = answer as [[string, number | string, number | string]];
-    const refuse = (message: string) => new LockBackendError(message, { outcome: 'not-applied', backend: this.name });
-    const oldest = /mariadb/i.test(version) ? OLDEST_MARIADB : OLDEST_MYSQL;
-    if (isOlder(version, oldest)) throw refuse(`The server is too old: ${String(oldest)} or newer is needed.`);
+    await this.#prepareTable(run, this.#table, 'owner', lockTableDdl(this.#table));
+    const { result } = await run('SELECT VERSION(), @@autocommit, @@innodb_flush_log_at_trx_commit');
+    const [[version, autocommit, flush]] = result as [[string, number | string, number | string]];
+    const configError = (message: string) =>
+      new LockBackendError(message, { outcome: 'not-applied', backend: this.name });
+    const [product, minimum] = /mariadb/i.test(version)
+      ? ['MariaDB', MIN_MARIADB_VERSION]
+      : ['MySQL', MIN_MYSQL_VERSION];
+    if (isOlder(version, minimum)) {
+      throw configError(
+        `Server version ${version} is too old for locks. Upgrade to ${product} ${String(minimum)} or newer.`,
+      );
+    }
     if (Number(autocommit) !== 1) {
-      throw refuse('autocommit is off for this user: nothing would ever be committed. Turn it on for the connection.');
+      throw configError(
+        'autocommit is off on the lock connections, so locks would never be committed. Enable autocommit for this database user, or on the server.',
+      );
     }
     if (Number(flush) !== 1) {
       this.settings.onWarning(
-        'innodb_flush_log_at_trx_commit is not 1: if the server crashes, it forgets its last grants, and a key may be granted again.',
+        'innodb_flush_log_at_trx_commit is not 1. After a server crash, the latest grants can be lost, and a lock that is still held can be granted again. Set it to 1.',
       );
     }
     return version;
   }
 }
 
-async function allowsBatches(pool: MysqlPool, version: string): Promise<boolean> {
-  if (!/mariadb/i.test(version) || isOlder(version, OLDEST_WITH_BATCHES)) return false;
-  const { result: answer } = await pool.execute('SELECT @@binlog_format', []);
-  // MariaDB warns of each INSERT … SELECT … ON DUPLICATE KEY that it has to replicate as a statement.
-  return (answer as [[string]])[0][0] !== 'STATEMENT';
+async function supportsBatches(pool: MysqlPool, version: string): Promise<boolean> {
+  if (!/mariadb/i.test(version) || isOlder(version, MIN_BATCH_VERSION)) return false;
+  const { result } = await pool.execute('SELECT @@binlog_format', []);
+  // With statement-based replication, MariaDB logs a warning for every INSERT … SELECT … ON DUPLICATE KEY.
+  return (result as [[string]])[0][0] !== 'STATEMENT';
 }
 
-/** "10.11.16-MariaDB" is older than 11, and not older than 10.6. */
-function isOlder(version: string, oldest: number): boolean {
+/** Compares the major and minor version. For example, "10.11.16-MariaDB" is older than 11, but not older than 10.6. */
+function isOlder(version: string, minimum: number): boolean {
   const [major = 0, minor = 0] = version.split('.').map(Number.parseFloat);
-  const [oldestMajor = 0, oldestMinor = 0] = String(oldest).split('.').map(Number);
-  return major < oldestMajor || (major === oldestMajor && minor < oldestMinor);
+  const [minMajor = 0, minMinor = 0] = String(minimum).split('.').map(Number);
+  return major < minMajor || (major === minMajor && minor < minMinor);
 }

@@ -4,24 +4,32 @@ import type { ServerOwnOptions } from '../config/server.options.js';
 import { checkSqlDriverVersion } from '../config/sql.drivers.js';
 import { type Mysql2, createMysql2PoolOpener, getMysqlConnectionOptions } from './mysql2.driver.js';
 
-/** The part of a pool of mysql2 by which it is known, with callbacks or with promises. */
+/**
+ * A mysql2 pool, from either the callback API or the promise API. Only the members that identify a pool are declared.
+ */
 export interface GivenMysqlPool {
   getConnection(...args: never[]): unknown;
 }
 
 /**
- * `url`: `mysql://user:password@host:3306/database` or `mariadb://…`, with our options in its query.
+ * Options for `mysql()`. Set either `url` or `pool`:
  *
- * `pool`: the application's pool. It is only read: locks open a small pool of their own to the same server.
+ * - `url`: `mysql://user:password@host:3306/database` or `mariadb://…`. Backend options such as `table` can go in the
+ *   query string.
+ * - `pool`: the application's mysql2 pool. The backend only copies its connection options, and opens a small dedicated
+ *   pool to the same server.
  */
 export type MysqlOptions = Omit<ServerOwnOptions, 'schema' | 'listen'> & ServerSource<GivenMysqlPool>;
 
-/** Does what `mysql()` promises. */
+/** Implements `mysql()` for an already loaded driver. */
 export function openMysql(options: MysqlOptions, mysql2: Mysql2): LockBackend {
   checkSqlDriverVersion('mysql2', 'mysql');
   return createServerBackend(options, {
     engine: 'mysql',
     getPoolOptions: getMysqlConnectionOptions,
-    createServer: (way) => ({ engine: 'mysql', openPool: createMysql2PoolOpener(mysql2, way) }),
+    createServer: (connectionOptions) => ({
+      engine: 'mysql',
+      openPool: createMysql2PoolOpener(mysql2, connectionOptions),
+    }),
   });
 }

@@ -3,13 +3,13 @@ import type { SentAt } from '../table/lock-table.js';
 import { DRIVER_TIMEOUT_MS } from '../pool/server.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 
-/** How long connections may take to say goodbye. */
-const GOODBYE_MS = 500;
+/** How long `close` waits for a graceful disconnect before it destroys the sockets. */
+const CLOSE_TIMEOUT_MS = 500;
 
-/** Our queries and our batches begin like this. */
+/** Matches the statements that return rows: queries and MariaDB batches. */
 const RETURNS_ROWS = /^(SELECT|SET STATEMENT)/;
 
-/** The part of mysql2's pool that locks use. Its connections prepare a statement once. */
+/** The subset of a mysql2 pool that the backend uses. Each connection caches its prepared statements. */
 export interface Mysql2Pool {
   getConnection(callback: (error: Error | null, connection: DriverConnection) => void): void;
   end(callback: (error?: Error | null) => void): void;
@@ -21,54 +21,63 @@ interface DriverConnection {
     values: readonly unknown[],
     callback: (error: Error | null, result: unknown) => void,
   ): unknown;
-  on(event: 'error', hear: () => void): unknown;
+  on(event: 'error', listener: () => void): unknown;
   release(): void;
-  /** Takes it out of the pool; its socket stays until the other side answers. */
+  /** Removes the connection from the pool. The socket stays open until the server closes its side. */
   destroy(): void;
   readonly stream: { readonly destroyed: boolean; destroy(): void };
 }
 
-/** Prepared statements over a pool of mysql2, each of which ends, and connections that can be left for good. */
+/**
+ * Wraps a mysql2 pool. It runs prepared statements with a timeout, and destroys connections that are broken or
+ * unresponsive.
+ */
 export class MysqlPool {
-  readonly #seen = new Set<DriverConnection>();
+  readonly #connections = new Set<DriverConnection>();
 
   constructor(private readonly pool: Mysql2Pool) {}
 
   /**
-   * Values never become part of the text, whose escapes depend on the session's `sql_mode`. mysql2's own bound leaves out the
-   * preparing, and a connection that is silent would be kept: whoever came next would wait behind.
+   * Runs a prepared statement. Values are never interpolated into the SQL, because escaping depends on the session's
+   * `sql_mode`.
+   *
+   * This method has its own timer, because mysql2's timeout does not cover the prepare step. mysql2 would also keep an
+   * unresponsive connection in the pool, where it would block the next statement.
    */
   execute(sql: string, values: readonly unknown[]): Promise<{ readonly result: unknown; readonly sent: SentAt }> {
     return new Promise((resolve, reject) => {
       let connection: DriverConnection | undefined;
-      let isOver = false;
+      let isTimedOut = false;
       const timer = systemClock.setTimer(() => {
-        isOver = true;
-        if (connection) this.#drop(connection);
+        isTimedOut = true;
+        if (connection) this.#destroy(connection);
         reject(
-          Object.assign(new Error('The statement was not answered in time.'), { code: 'PROTOCOL_SEQUENCE_TIMEOUT' }),
+          Object.assign(new Error(`The statement timed out after ${String(DRIVER_TIMEOUT_MS)} ms.`), {
+            code: 'PROTOCOL_SEQUENCE_TIMEOUT',
+          }),
         );
       }, DRIVER_TIMEOUT_MS);
-      this.pool.getConnection((refused, given) => {
-        if (refused) {
+      this.pool.getConnection((connectError, acquired) => {
+        if (connectError) {
           timer.cancel();
-          reject(refused);
+          reject(connectError);
           return;
         }
-        if (isOver) {
-          given.release();
+        if (isTimedOut) {
+          acquired.release();
           return;
         }
-        connection = given;
-        this.#track(given);
+        connection = acquired;
+        this.#track(acquired);
         const sent = systemClock.mono();
         // mysql2 is faster without options, and only a statement that returns rows needs them.
-        given.execute(RETURNS_ROWS.test(sql) ? { sql, rowsAsArray: true } : sql, values, (error, result) => {
-          if (isOver) return;
+        acquired.execute(RETURNS_ROWS.test(sql) ? { sql, rowsAsArray: true } : sql, values, (error, result) => {
+          if (isTimedOut) return;
           timer.cancel();
-          // A connection keeps its server, which a fail-over may have made a reader: only a new one leads to the writer.
-          if (error && diagnoseMysql(error).kind === 'link') this.#drop(given);
-          else given.release();
+          // After a failover, this connection may point to a read-only replica. Only a new connection reaches the new
+          // primary.
+          if (error && diagnoseMysql(error).kind === 'link') this.#destroy(acquired);
+          else acquired.release();
           if (error) {
             reject(error);
             return;
@@ -79,31 +88,32 @@ export class MysqlPool {
     });
   }
 
-  /** Says goodbye to the server, and does not wait for one that is gone. */
+  /** Closes the connections gracefully, and destroys the sockets if the server does not respond in time. */
   async close(): Promise<void> {
-    const hangUp = (): void => {
-      for (const connection of this.#seen) connection.stream.destroy();
+    const destroySockets = (): void => {
+      for (const connection of this.#connections) connection.stream.destroy();
     };
-    const timer = systemClock.setTimer(hangUp, GOODBYE_MS);
-    // The pool fails to end where a connection does that is just being opened; it is given up, as was intended.
-    await new Promise((ended) => {
-      this.pool.end(ended);
+    const timer = systemClock.setTimer(destroySockets, CLOSE_TIMEOUT_MS);
+    // `end` reports an error if a connection fails while it is still opening. Ignore it: the connection is discarded
+    // anyway.
+    await new Promise((resolve) => {
+      this.pool.end(resolve);
     });
     timer.cancel();
-    hangUp();
+    destroySockets();
   }
 
   #track(connection: DriverConnection): void {
-    if (this.#seen.has(connection)) return;
-    for (const other of this.#seen) if (other.stream.destroyed) this.#seen.delete(other);
-    this.#seen.add(connection);
-    // An idle one that is cut leaves the pool by itself; nobody else hears its error, which would end the process.
+    if (this.#connections.has(connection)) return;
+    for (const other of this.#connections) if (other.stream.destroyed) this.#connections.delete(other);
+    this.#connections.add(connection);
+    // An unhandled `error` event would crash the process. mysql2 itself removes a broken idle connection from the pool.
     connection.on('error', () => undefined);
   }
 
-  #drop(connection: DriverConnection): void {
+  #destroy(connection: DriverConnection): void {
     connection.destroy();
     connection.stream.destroy();
-    this.#seen.delete(connection);
+    this.#connections.delete(connection);
   }
 }

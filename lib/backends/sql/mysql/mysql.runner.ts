@@ -3,14 +3,17 @@ import { type Grant, createGrant, type SentAt } from '../table/lock-table.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
 import type { MysqlPool } from './mysql.pool.js';
 
-/** Runs statements in their lanes and reads the results. For `hasWaited`, see {@link ConnectionScheduler.run}. */
+/**
+ * Runs statements through the connection scheduler and parses the results. For `hasWaited`, see
+ * {@link ConnectionScheduler.run}.
+ */
 export class MysqlRunner {
   constructor(
     private readonly pool: MysqlPool,
-    private readonly lanes: ConnectionScheduler,
+    private readonly scheduler: ConnectionScheduler,
   ) {}
 
-  /** Runs a statement that returns the first token of a grant, or a number below 2 if it refuses. */
+  /** Runs an acquire statement. Its insert ID is the first token of the grant, or 0 or 1 if the key was not granted. */
   async grant<P extends string>(
     statement: Statement<P>,
     params: Params<NoInfer<P>> & { readonly turns: number },
@@ -23,31 +26,31 @@ export class MysqlRunner {
 
   /** Returns the first row, if the statement returns any. */
   async select<P extends string, C extends string>(
-    lane: Priority,
+    priority: Priority,
     statement: Statement<P, C>,
     params: Params<NoInfer<P>>,
   ): Promise<{ readonly row: Columns<C> | undefined; readonly sent: SentAt }> {
-    const { result: answer, sent } = await this.#run(lane, statement, params);
-    const [row] = Array.isArray(answer) ? (answer as unknown[][]) : [];
+    const { result, sent } = await this.#run(priority, statement, params);
+    const [row] = Array.isArray(result) ? (result as unknown[][]) : [];
     return { row: row && statement.read(row), sent };
   }
 
-  /** `id` is the value that the statement has passed to LAST_INSERT_ID(), or 0 if no row matched. */
+  /** Runs a write. `id` is the value that the statement passed to LAST_INSERT_ID(), or 0 if no row matched. */
   async update<P extends string>(
-    lane: Priority,
+    priority: Priority,
     statement: Statement<P>,
     params: Params<NoInfer<P>>,
     hasWaited = false,
   ): Promise<{ readonly id: bigint; readonly sent: SentAt }> {
-    const { result: answer, sent } = await this.#run(lane, statement, params, hasWaited);
-    return { id: BigInt((answer as { readonly insertId: number | string }).insertId), sent };
+    const { result, sent } = await this.#run(priority, statement, params, hasWaited);
+    return { id: BigInt((result as { readonly insertId: number | string }).insertId), sent };
   }
 
   close(): Promise<void> {
     return this.pool.close();
   }
 
-  #run<P extends string>(lane: Priority, statement: Statement<P>, params: Params<P>, hasWaited = false) {
-    return this.lanes.run(lane, () => this.pool.execute(statement.text, statement.bind(params)), hasWaited);
+  #run<P extends string>(priority: Priority, statement: Statement<P>, params: Params<P>, hasWaited = false) {
+    return this.scheduler.run(priority, () => this.pool.execute(statement.text, statement.bind(params)), hasWaited);
   }
 }

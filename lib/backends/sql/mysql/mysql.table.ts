@@ -32,14 +32,14 @@ import {
   MAX_LENGTH_TO_JOIN,
 } from './owner-column.js';
 
-/** Attempts at a grant. A new key needs two, or three if its owner changes meanwhile. */
-const ROUNDS = 3;
+/** A key without a row needs two attempts, or three if its owner changes in between. */
+const MAX_ACQUIRE_ATTEMPTS = 3;
 /** MySQL has no notifications, so waiters poll. */
-const DEAF: Listener = { isListening: false, close: () => undefined };
+const NOOP_LISTENER: Listener = { isListening: false, close: () => undefined };
 
-/** The lock table of a MySQL or MariaDB: every statement is a transaction of its own. */
+/** The lock table on MySQL or MariaDB. Every statement is its own transaction. */
 export class MysqlTable implements LockTable {
-  readonly #contended = new ContendedKeys();
+  readonly #contendedKeys = new ContendedKeys();
 
   constructor(
     private readonly sql: ReturnType<typeof mysqlStatements>,
@@ -65,22 +65,23 @@ export class MysqlTable implements LockTable {
       leaseMs: Math.ceil(leaseMs),
       maxLength: joinsQueue ? MAX_LENGTH_TO_JOIN : 0,
     };
-    const isQuiet = !this.#contended.has(key);
-    if (isQuiet) {
+    const isUncontended = !this.#contendedKeys.has(key);
+    if (isUncontended) {
       const hasWaited = this.batches?.shouldBatchTake === true;
       const batched = hasWaited && (await this.batches.take(key, entry, turns, leaseMs));
       const taken = batched || (await this.runner.grant(this.sql.take, params, leaseMs, hasWaited));
       if (taken) return taken;
     }
-    for (let round = 0; round < ROUNDS; round++) {
-      // After a refused `take`, a caller that will not queue only needs to read the row.
-      const isRefused = round === 0 && isQuiet && !joinsQueue;
-      const grant = !isRefused && (await this.runner.grant(this.sql.acquire, params, leaseMs));
+    for (let attempt = 0; attempt < MAX_ACQUIRE_ATTEMPTS; attempt++) {
+      // If `take` has just failed, a caller that will not join the queue only needs to read the row.
+      const skipsAcquire = attempt === 0 && isUncontended && !joinsQueue;
+      const grant = !skipsAcquire && (await this.runner.grant(this.sql.acquire, params, leaseMs));
       if (grant) return grant;
-      const { row } = await this.runner.select('seeker', this.sql.look, { key });
-      if (row === undefined) await this.runner.update('seeker', this.sql.create, { key });
-      // Otherwise try again: the key has become free, or an earlier attempt of this owner was granted and its reply was lost.
-      else if (!ownerIn(row).startsWith(entry) && Number(row.remainingMs) > 0) return parseRow(row);
+      const { row } = await this.runner.select('seeker', this.sql.readStatus, { key });
+      if (row === undefined) await this.runner.update('seeker', this.sql.insertFreeRow, { key });
+      // Report a row that another owner holds. Otherwise retry: the key has become free, or it was already granted to
+      // this owner, for example by an attempt whose reply was lost.
+      else if (!getOwnerColumn(row).startsWith(entry) && Number(row.remainingMs) > 0) return parseRow(row);
     }
     return undefined;
   }
@@ -98,45 +99,49 @@ export class MysqlTable implements LockTable {
   ): Promise<ReleaseResult | undefined> {
     const name = toShortName(owner);
     const entry = name + ENTRY_END;
-    const passOn = async (): Promise<boolean> => {
+    const handOff = async (): Promise<boolean> => {
       const params = { key, name, entry, used, again: again === undefined ? '' : toShortName(again) + ENTRY_END };
-      return (await this.runner.update('holder', this.sql.passOn, params)).id === 1n;
+      return (await this.runner.update('holder', this.sql.handOff, params)).id === 1n;
     };
     if (keepMs <= 0) {
-      if (this.#contended.has(key) && (await passOn())) return { hasWaiters: false, isHandedOff: true };
+      if (this.#contendedKeys.has(key) && (await handOff())) return { hasWaiters: false, isHandedOff: true };
       if (await this.#free(key, entry, used, first)) return { hasWaiters: false };
-      // Also for a contended key: a waiter may have joined since the first attempt, and `release` would erase its entry.
-      if (await passOn()) return { hasWaiters: false, isHandedOff: true };
+      // Try this even if the handoff above failed: a waiter may have joined since then, and `release` would erase its
+      // entry.
+      if (await handOff()) return { hasWaiters: false, isHandedOff: true };
     }
     const { id } = await this.runner.update('holder', this.sql.release, { key, name, used, keepMs: Math.ceil(keepMs) });
     return id === 0n ? undefined : { hasWaiters: id === 2n };
   }
 
   async readStatus(key: string): Promise<RowStatus | undefined> {
-    const { row } = await this.runner.select('seeker', this.sql.look, { key });
+    const { row } = await this.runner.select('seeker', this.sql.readStatus, { key });
     return row && parseRow(row);
   }
 
-  async waitExclusive(key: string, word: WaitMarker, owner?: string): Promise<RowStatus | undefined> {
-    this.#contended.add(key);
-    const { row: found } = await this.runner.select('seeker', this.sql.look, { key });
-    const row = found && parseRow(found);
-    if (found === undefined || row === undefined || row.remainingMs <= 0) return undefined;
-    const names = ownerIn(found);
+  async waitExclusive(key: string, marker: WaitMarker, owner?: string): Promise<RowStatus | undefined> {
+    this.#contendedKeys.add(key);
+    const { row: columns } = await this.runner.select('seeker', this.sql.readStatus, { key });
+    const row = columns && parseRow(columns);
+    if (columns === undefined || row === undefined || row.remainingMs <= 0) return undefined;
+    const names = getOwnerColumn(columns);
     if (owner !== undefined && hasQueue(names)) {
       const name = toShortName(owner);
-      const ahead = countWaitersAhead(name, names);
-      if (names.includes(name)) return ahead < 0 ? undefined : { ...row, waitersAhead: ahead };
+      const waitersAhead = countWaitersAhead(name, names);
+      if (names.includes(name)) return waitersAhead < 0 ? undefined : { ...row, waitersAhead };
+      // The queue has room, so the caller should join it with `acquire`.
       if (names.length <= MAX_LENGTH_TO_JOIN) return undefined;
     }
-    const { ttlMs: ms, refreshBelowMs: enoughMs } = capMarkerForRow(row, word);
-    if (row.wantedMs >= enoughMs && row.isWriterWaiting) return row;
-    return (await this.runner.update('seeker', this.sql.want, { key, ms: Math.ceil(ms) })).id === 1n ? row : undefined;
+    const { ttlMs, refreshBelowMs } = capMarkerForRow(row, marker);
+    if (row.wantedMs >= refreshBelowMs && row.isWriterWaiting) return row;
+    return (await this.runner.update('seeker', this.sql.waitExclusive, { key, ttlMs: Math.ceil(ttlMs) })).id === 1n
+      ? row
+      : undefined;
   }
 
   async dequeue(key: string, owner: string): Promise<boolean> {
     const delimited = ENTRY_END + toShortName(owner) + ENTRY_END;
-    return (await this.runner.update('seeker', this.sql.leave, { key, delimited })).id === 1n;
+    return (await this.runner.update('seeker', this.sql.dequeue, { key, delimited })).id === 1n;
   }
 
   async acquireShared(
@@ -144,56 +149,61 @@ export class MysqlTable implements LockTable {
     owner: string,
     turns: number,
     leaseMs: number,
-    givesWay: boolean,
+    yieldsToWriters: boolean,
   ): Promise<Grant | RowSnapshot | undefined> {
-    // A second holder needs the table of marks, so it is prepared before the first grant.
+    // Two holders do not fit in the `owner` column and need the marks table. Check for that table before the first
+    // grant.
     await this.marks.ready();
-    const params = { key, name: owner, turns, leaseMs: Math.ceil(leaseMs), givesWay: Number(givesWay) };
-    for (let round = 0; round < ROUNDS; round++) {
-      const answer =
-        (await this.runner.grant(this.sql.share, params, leaseMs)) ?? (await this.readSnapshot(key, 'seeker'));
-      if (answer) return answer;
-      await this.runner.update('seeker', this.sql.create, { key });
+    const params = { key, name: owner, turns, leaseMs: Math.ceil(leaseMs), yieldsToWriters: Number(yieldsToWriters) };
+    for (let attempt = 0; attempt < MAX_ACQUIRE_ATTEMPTS; attempt++) {
+      const result =
+        (await this.runner.grant(this.sql.acquireShared, params, leaseMs)) ?? (await this.readSnapshot(key, 'seeker'));
+      if (result) return result;
+      await this.runner.update('seeker', this.sql.insertFreeRow, { key });
     }
     return undefined;
   }
 
-  async readSnapshot(key: string, lane: Priority): Promise<RowSnapshot | undefined> {
+  async readSnapshot(key: string, priority: Priority): Promise<RowSnapshot | undefined> {
     await this.marks.ready();
-    const { row, sent } = await this.runner.select(lane, this.sql.survey, { key, markKey: toHolderListKey(key) });
+    const { row, sent } = await this.runner.select(priority, this.sql.readSnapshot, {
+      key,
+      markKey: toHolderListKey(key),
+    });
     if (row === undefined) return undefined;
     const column = String(row.owner);
     const owner = isHashed(column) ? String(row.holders) : column;
-    // Under READ UNCOMMITTED the server may show only one half of a change.
+    // Under READ UNCOMMITTED, the read may see an update in only one of the two tables.
     if (toOwnerColumn(owner) !== column) throw new RowChangedError();
     return { ...parseSnapshot(row, sent, owner), hasOverflowRow: row.holders !== null };
   }
 
   async swapHolders(
     key: string,
-    seen: RowSnapshot,
+    snapshot: RowSnapshot,
     { owner, expiresAt, turns }: HolderUpdate,
-    lane: Priority,
+    priority: Priority,
   ): Promise<boolean> {
-    const expected = { key, seenOwner: toOwnerColumn(seen.owner), seenExpiresAt: seen.expiresAt };
+    const expected = { key, expectedOwner: toOwnerColumn(snapshot.owner), expectedExpiresAt: snapshot.expiresAt };
     const params = { ...expected, owner: toOwnerColumn(owner), expiresAt, turns };
-    if (!exceedsOwnerColumn(owner)) return (await this.runner.update(lane, this.sql.swap, params)).id === 1n;
+    if (!exceedsOwnerColumn(owner)) return (await this.runner.update(priority, this.sql.swapHolders, params)).id === 1n;
     const mark = { markKey: toHolderListKey(key), holders: owner, markEndsAt: expiresAt + PURGE_IDLE_MS };
-    if (seen.hasOverflowRow !== true) await this.marks.replace(mark.markKey, undefined, '', PURGE_IDLE_MS);
-    return (await this.runner.update(lane, this.sql.swapLong, { ...params, ...mark })).id === 1n;
+    // The statement below joins the overflow row, so that row must exist first.
+    if (snapshot.hasOverflowRow !== true) await this.marks.replace(mark.markKey, undefined, '', PURGE_IDLE_MS);
+    return (await this.runner.update(priority, this.sql.swapOverflowHolders, { ...params, ...mark })).id === 1n;
   }
 
-  async waitShared(key: string, { owner }: HolderColumns, ms: number): Promise<boolean> {
-    const params = { key, seenOwner: toOwnerColumn(owner), ms: Math.ceil(ms) };
-    return (await this.runner.update('seeker', this.sql.ask, params)).id === 1n;
+  async waitShared(key: string, { owner }: HolderColumns, ttlMs: number): Promise<boolean> {
+    const params = { key, expectedOwner: toOwnerColumn(owner), ttlMs: Math.ceil(ttlMs) };
+    return (await this.runner.update('seeker', this.sql.waitShared, params)).id === 1n;
   }
 
   async expireWriterMarker(key: string, graceMs: number): Promise<void> {
-    await this.runner.update('seeker', this.sql.withdraw, { key, graceMs });
+    await this.runner.update('seeker', this.sql.expireWriterMarker, { key, graceMs });
   }
 
   listen(): Listener {
-    return DEAF;
+    return NOOP_LISTENER;
   }
 
   async purge(after: string): Promise<string | undefined> {
@@ -218,6 +228,6 @@ export class MysqlTable implements LockTable {
   }
 }
 
-function ownerIn(row: Columns<'owner'>): string {
+function getOwnerColumn(row: Columns<'owner'>): string {
   return (row.owner as string | null) ?? '';
 }

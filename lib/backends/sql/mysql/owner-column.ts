@@ -6,21 +6,24 @@ import { ENTRY_END, SHARED_PREFIX } from '../table/lock-row.js';
 const COLUMN_LENGTH = 64;
 /** 60 bits, so two waiters for one key do not collide in practice. */
 const NAME_LENGTH = 10;
-const HASHED = `${SHARED_PREFIX}#`;
+const HASHED_PREFIX = `${SHARED_PREFIX}#`;
 /** Keys cannot contain control characters, so this prefix never collides with a job record. */
-const CONTROL = '\u0001';
+const HOLDER_LIST_PREFIX = '\u0001';
 
 /** The queue has room for another name while the column is at most this long. */
 export const MAX_LENGTH_TO_JOIN = COLUMN_LENGTH - NAME_LENGTH - ENTRY_END.length;
 
-/** The short name of an exclusive holder or waiter, so that a queue fits into the column. */
+/** Returns the stored name of an exclusive holder or waiter. It is short, so that a queue fits in the column. */
 export function toShortName(owner: string): string {
-  return hashOf(owner).slice(0, NAME_LENGTH);
+  return sha256(owner).slice(0, NAME_LENGTH);
 }
 
-/** The column value for a list of shared holders. A long list is stored in the marks table, and the column has its hash. */
+/**
+ * Returns the column value for a list of shared holders. A long list is stored in the marks table, and the column has
+ * its hash.
+ */
 export function toOwnerColumn(owner: string): string {
-  return exceedsOwnerColumn(owner) ? HASHED + hashOf(owner) : owner;
+  return exceedsOwnerColumn(owner) ? HASHED_PREFIX + sha256(owner) : owner;
 }
 
 export function exceedsOwnerColumn(owner: string): boolean {
@@ -28,14 +31,14 @@ export function exceedsOwnerColumn(owner: string): boolean {
 }
 
 export function isHashed(column: string): boolean {
-  return column.startsWith(HASHED);
+  return column.startsWith(HASHED_PREFIX);
 }
 
-/** The name of the row in the marks table that stores a key's long list of holders. */
+/** Returns the name of the overflow row in the marks table, which stores a key's long list of shared holders. */
 export function toHolderListKey(key: string): string {
-  return CONTROL + hashOf(key);
+  return HOLDER_LIST_PREFIX + sha256(key);
 }
 
-function hashOf(text: string): string {
+function sha256(text: string): string {
   return hash('sha256', text, 'base64url');
 }

@@ -4,16 +4,22 @@ import type { SentAt } from '../table/lock-table.js';
 import type { Columns } from '../table/statement.js';
 import type { TimedResult } from './postgres.pool.js';
 
-/** Classes of SQLSTATE that prove that the statement did nothing: bad data, a conflict, SQL that the server does not know. */
-const ROLLED_BACK = /^(0A|22|23|40|42|54|55|P0)\w{3}$/;
+/**
+ * SQLSTATE classes that prove that the statement was rolled back, such as invalid data, a conflict or unsupported SQL.
+ */
+const ROLLED_BACK_SQLSTATE = /^(0A|22|23|40|42|54|55|P0)\w{3}$/;
 
-/** The row that a statement has returned for one key. */
+/** The result row for one key, with the time at which the statement was sent. */
 export interface TimedRow<C extends string> {
   readonly row: Columns<C>;
   readonly sent: SentAt;
 }
 
-/** @param run receives one array per parameter. In the rows that it returns, `position` is the index of the key, from 1 */
+/**
+ * Adapts a statement with array parameters to the batcher.
+ *
+ * @param run receives one array per parameter. In each row that it returns, `position` is the 1-based index of the key
+ */
 export function createPostgresBatch<C extends string>(
   run: (arrays: readonly (string | number)[][]) => Promise<TimedResult<Columns<C | 'position'>>>,
 ): BatchStatement<TimedRow<C>> {
@@ -23,6 +29,6 @@ export function createPostgresBatch<C extends string>(
       const { rows, sent } = await run(arrays);
       return new Map(rows.map((row) => [batch[Number(row.position) - 1]?.[0] ?? '', { row, sent }]));
     },
-    isRolledBack: (error) => ROLLED_BACK.test(String(unwrapDriverError(error).code)),
+    isRolledBack: (error) => ROLLED_BACK_SQLSTATE.test(String(unwrapDriverError(error).code)),
   };
 }

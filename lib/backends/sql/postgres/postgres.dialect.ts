@@ -12,17 +12,17 @@ import { lockTableDdl, postgresMarkDialect, postgresStatements } from './postgre
 import { PostgresTable } from './postgres.table.js';
 import { WakeChannel } from './wake-channel.js';
 
-const OLDEST_VERSION = 13;
+const MIN_VERSION = 13;
 
-const REFUSALS = { forbidden: ['42501'], existing: ['23505', '42P07', '42710'] };
+const CREATE_TABLE_ERRORS = { forbidden: ['42501'], existing: ['23505', '42P07', '42710'] };
 
 export interface PostgresSettings extends ServerSettings<PgPool> {
   readonly schema: string | undefined;
-  /** Where to LISTEN, when not where the statements go; `false`: waiters poll. */
+  /** A URL for the LISTEN connection, `true` to use the pool's connection options, or `false` to make waiters poll. */
   readonly listen: string | boolean;
 }
 
-/** PostgreSQL through pg: a small pool of our own, and one connection to listen. */
+/** The dialect for PostgreSQL. It uses a small dedicated pg pool, and one more connection for LISTEN. */
 export class PostgresDialect implements Dialect {
   readonly name = 'postgres';
   readonly hasQueue = true;
@@ -40,51 +40,54 @@ export class PostgresDialect implements Dialect {
       max: this.settings.poolSize,
       query_timeout: DRIVER_TIMEOUT_MS,
       connectionTimeoutMillis: DRIVER_TIMEOUT_MS,
-      // Idle connections are no reason for a process to live on.
+      // Idle connections must not keep the process alive.
       allowExitOnIdle: true,
       keepAlive: true,
     });
-    const checked = this.#check(pool).then(() => this.#notifies(pool));
-    return this.#tableOf(pool, await closeOnError(checked, () => pool.end()));
+    const checked = this.#checkServer(pool).then(() => this.#checkNotify(pool));
+    return this.#createLockTable(pool, await closeOnError(checked, () => pool.end()));
   }
 
-  #tableOf(pool: PgPool, notifies: boolean): LockTable {
+  #createLockTable(pool: PgPool, canNotify: boolean): LockTable {
     const { table, poolSize, listen } = this.settings;
-    const lanes = new ConnectionScheduler(poolSize, DRIVER_TIMEOUT_MS);
-    const sql = postgresStatements(this.#table, notifies);
+    const scheduler = new ConnectionScheduler(poolSize, DRIVER_TIMEOUT_MS);
+    const sql = postgresStatements(this.#table, canNotify);
     const prepared = new PreparedStatements(pool);
     const wakeChannel = new WakeChannel({
       channel: table,
-      createClient: listen === false || !notifies ? undefined : () => this.#listener(pool),
-      onConnectError: this.#refusal(),
-      notify: (payload) => lanes.run('seeker', () => prepared.run(sql.notify, { channel: table, payload })),
+      createClient: listen === false || !canNotify ? undefined : () => this.#createListenClient(pool),
+      onConnectError: this.#createListenErrorHandler(),
+      notify: (payload) => scheduler.run('seeker', () => prepared.run(sql.notify, { channel: table, payload })),
     });
-    return new PostgresTable(pool, sql, prepared, lanes, wakeChannel, this.#marksOf(pool, lanes));
+    return new PostgresTable(pool, sql, prepared, scheduler, wakeChannel, this.#createMarkTable(pool, scheduler));
   }
 
-  #marksOf(pool: PgPool, lanes: ConnectionScheduler): MarkTable {
+  #createMarkTable(pool: PgPool, scheduler: ConnectionScheduler): MarkTable {
     const table = this.#markTable;
     const prepared = new PreparedStatements(pool);
     return new MarkTable(markStatements(table, postgresMarkDialect), {
       prepare: () =>
-        this.#prepare(
+        this.#prepareTable(
           (text) => sendQuery(pool, { text }),
           table,
           'mark',
           buildMarkTableDdl(table, postgresMarkDialect),
         ),
       isMissing: (error) => diagnosePostgres(error).kind === 'unprepared',
-      run: async (statement, params) => (await lanes.run('holder', () => prepared.run(statement, params))).rows[0],
+      run: async (statement, params) => (await scheduler.run('holder', () => prepared.run(statement, params))).rows[0],
     });
   }
 
-  /** An unconnected client for LISTEN. A `listen` URL inherits TLS, the user and that user's password from the pool. */
-  #listener(pool: PgPool): PgClient {
+  /**
+   * Creates an unconnected client for LISTEN. A `listen` URL inherits TLS, the user and that user's password from the
+   * pool.
+   */
+  #createListenClient(pool: PgPool): PgClient {
     const { listen } = this.settings;
     // An unconnected client shows how pg has resolved the options, the URL and the environment.
-    const ofPool = new pool.Client(pool.options);
-    if (typeof listen !== 'string') return ofPool;
-    const { user, password, ssl } = ofPool;
+    const poolClient = new pool.Client(pool.options);
+    if (typeof listen !== 'string') return poolClient;
+    const { user, password, ssl } = poolClient;
     const url = new URL(listen);
     if (url.username === '' && user !== undefined) url.username = encodeURIComponent(user);
     const timeouts = { connectionTimeoutMillis: DRIVER_TIMEOUT_MS, query_timeout: DRIVER_TIMEOUT_MS };
@@ -94,20 +97,23 @@ export class PostgresDialect implements Dialect {
     return client;
   }
 
-  /** Tells once why it cannot listen where the user wants it to, unless that may pass. */
-  #refusal(): (error: unknown) => void {
+  /** Returns a handler that warns once if the connection to the `listen` URL fails. It ignores transient errors. */
+  #createListenErrorHandler(): (error: unknown) => void {
     const { listen, onWarning } = this.settings;
-    let isTold = typeof listen !== 'string';
+    let isSilenced = typeof listen !== 'string';
     return (error) => {
-      const { kind: trouble, message } = diagnosePostgres(error);
-      if (isTold || trouble !== 'fault') return;
-      isTold = true;
-      onWarning(`Waiters poll, because nothing can be heard at the URL of \`listen\`. ${message}`);
+      const { kind, message } = diagnosePostgres(error);
+      if (isSilenced || kind !== 'fault') return;
+      isSilenced = true;
+      onWarning(`Cannot listen for notifications at the \`listen\` URL, so waiters poll instead. ${message}`);
     };
   }
 
-  /** Servers that only speak like PostgreSQL may not have it, and a role may have no right to it: every release would fail. */
-  async #notifies(pool: PgPool): Promise<boolean> {
+  /**
+   * Checks whether `pg_notify` works, because otherwise every release that calls it would fail. PostgreSQL-compatible
+   * servers may lack the function, and a role may lack the privilege to execute it.
+   */
+  async #checkNotify(pool: PgPool): Promise<boolean> {
     const { table, listen, onWarning } = this.settings;
     try {
       await sendQuery(pool, { text: 'SELECT pg_notify($1, $2)', values: [table, ''] });
@@ -116,36 +122,43 @@ export class PostgresDialect implements Dialect {
       if (diagnosePostgres(error).kind !== 'fault') throw error;
       if (listen !== false) {
         onWarning(
-          'This role cannot call pg_notify: nobody is told of a release, and waiters poll. `listen: false` says so.',
+          'The database role cannot call pg_notify, so waiters poll instead of being notified of a release. Grant EXECUTE on pg_notify if the server has it, or set `listen: false` to silence this warning.',
         );
       }
       return false;
     }
   }
 
-  #prepare(run: RunSql, table: string, column: string, ddl: string): Promise<void> {
-    const wanted = this.settings.createTable ? ddl : undefined;
-    return prepareTable(run, { table, column, ddl: wanted, createErrors: REFUSALS });
+  #prepareTable(run: RunSql, table: string, column: string, ddl: string): Promise<void> {
+    const createDdl = this.settings.createTable ? ddl : undefined;
+    return prepareTable(run, { table, column, ddl: createDdl, createErrors: CREATE_TABLE_ERRORS });
   }
 
-  /** What would only show later, in the middle of a night. */
-  async #check(pool: PgPool): Promise<void> {
+  /**
+   * Prepares the lock table and checks the server's configuration, so that a problem is reported before the first lock.
+   */
+  async #checkServer(pool: PgPool): Promise<void> {
     const run = (text: string) => sendQuery(pool, { text });
-    await this.#prepare(run, this.#table, 'owner', lockTableDdl(this.#table));
+    await this.#prepareTable(run, this.#table, 'owner', lockTableDdl(this.#table));
     const { rows } = await run(
       `SELECT current_setting('server_version_num')::int / 10000, getdatabaseencoding(), current_setting('synchronous_commit')`,
     );
-    const [version, encoding, commit] = (rows[0] ?? []).map(String);
-    const refuse = (message: string) => new LockBackendError(message, { outcome: 'not-applied', backend: this.name });
-    if (Number(version) < OLDEST_VERSION) {
-      throw refuse(`PostgreSQL ${String(version)} is too old: ${String(OLDEST_VERSION)} or newer is needed.`);
+    const [version, encoding, synchronousCommit] = (rows[0] ?? []).map(String);
+    const configError = (message: string) =>
+      new LockBackendError(message, { outcome: 'not-applied', backend: this.name });
+    if (Number(version) < MIN_VERSION) {
+      throw configError(
+        `PostgreSQL ${String(version)} is too old for locks. Upgrade to PostgreSQL ${String(MIN_VERSION)} or newer.`,
+      );
     }
     if (!['UTF8', 'SQL_ASCII'].includes(String(encoding))) {
-      throw refuse(`The database is encoded in ${String(encoding)} and cannot keep every key. It must be UTF8.`);
+      throw configError(
+        `The database encoding is ${String(encoding)}, which cannot store every lock key. Use a database with the UTF8 encoding.`,
+      );
     }
-    if (commit === 'off') {
+    if (synchronousCommit === 'off') {
       this.settings.onWarning(
-        'synchronous_commit is off: if PostgreSQL crashes, it forgets its last grants, and a key may be granted again.',
+        'synchronous_commit is off. After a PostgreSQL crash, the latest grants can be lost, and a lock that is still held can be granted again. Turn it on for the role that the locks use.',
       );
     }
   }

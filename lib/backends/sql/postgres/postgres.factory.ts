@@ -3,10 +3,10 @@ import type { LockBackend } from '../../../core/contract/backend.js';
 import { openPostgres, type PostgresOptions } from './postgres.options.js';
 
 /**
- * Locks in PostgreSQL ≥ 13. Needs `pg`.
+ * Creates a backend that stores locks in PostgreSQL ≥ 13. Requires the `pg` package.
  *
- * @throws LockOptionsError naming the option that is missing, unknown or out of bounds
- * @throws LockBackendError when pg is too old
+ * @throws LockOptionsError if an option is missing, unknown or invalid
+ * @throws LockBackendError if the installed `pg` is too old
  */
 export function postgres(options: PostgresOptions): LockBackend {
   return openPostgres(options, pg);

@@ -4,26 +4,29 @@ import type { ServerOwnOptions } from '../config/server.options.js';
 import { checkSqlDriverVersion } from '../config/sql.drivers.js';
 import { type Pg, createPgPoolOpener, getPgConnectionOptions } from './pg.driver.js';
 
-/** The part of a `Pool` of pg by which it is known. */
+/** A pg `Pool`. Only the members that identify a pool are declared. */
 export interface GivenPgPool {
   readonly options: object;
   connect(...args: never[]): unknown;
 }
 
 /**
- * `url`: `postgres://user:password@host:5432/database`, with our options in its query and `?sslmode=require` for TLS.
+ * Options for `postgres()`. Set either `url` or `pool`:
  *
- * `pool`: the application's pool. It is only read, and need not have connected: locks open a small pool of their own to the same
- * server. A lock must not wait for the application's transactions, nor for a free connection.
+ * - `url`: `postgres://user:password@host:5432/database`. Add `?sslmode=require` for TLS. Backend options such as
+ *   `table` can also go in the query string.
+ * - `pool`: the application's pg pool, which does not need to be connected. The backend only copies its options, and
+ *   opens a small dedicated pool to the same server. Locks therefore never wait for the application's transactions or
+ *   connections.
  */
 export type PostgresOptions = ServerOwnOptions & ServerSource<GivenPgPool>;
 
-/** Does what `postgres()` promises. */
+/** Implements `postgres()` for an already loaded driver. */
 export function openPostgres(options: PostgresOptions, pg: Pg): LockBackend {
   checkSqlDriverVersion('pg', 'postgres');
   return createServerBackend(options, {
     engine: 'postgres',
     getPoolOptions: getPgConnectionOptions,
-    createServer: (way) => ({ engine: 'postgres', openPool: createPgPoolOpener(pg, way) }),
+    createServer: (connectionOptions) => ({ engine: 'postgres', openPool: createPgPoolOpener(pg, connectionOptions) }),
   });
 }

@@ -3,34 +3,34 @@ import { systemClock } from '../../../core/util/clock.js';
 import type { SentAt } from '../table/lock-table.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
 
-/** The part of pg's pool that locks use. */
+/** The subset of a pg pool that the backend uses. */
 export interface PgPool {
   readonly options: object;
-  /** Makes connections with the pool's options, which are not yet connected. */
+  /** The pool's client class. A new instance is not connected yet. */
   readonly Client: new (options: object) => PgClient;
   connect(callback: (error: Error | undefined, client: PooledClient | undefined) => void): void;
-  on(event: 'error', hear: () => void): unknown;
+  on(event: 'error', listener: () => void): unknown;
   end(): Promise<void>;
 }
 
 interface PooledClient {
   query(query: PgQuery): Promise<PgResult>;
-  on(event: 'error', hear: () => void): unknown;
-  off(event: 'error', hear: () => void): unknown;
-  /** With an error: it is not used again. */
+  on(event: 'error', listener: () => void): unknown;
+  off(event: 'error', listener: () => void): unknown;
+  /** Returns the client to the pool. If `error` is set, the pool discards the client. */
   release(error?: unknown): void;
 }
 
 export interface PgClient {
   readonly user?: string | undefined;
-  /** A text, or a function that is asked at each connection. */
+  /** A string, or a function that pg calls on each connect. */
   password?: unknown;
   readonly ssl: unknown;
   connect(): Promise<unknown>;
   query(query: PgQuery | string): Promise<PgResult>;
-  on(event: 'error' | 'end', hear: () => void): unknown;
-  on(event: 'notification', hear: (message: { readonly payload?: string | undefined }) => void): unknown;
-  /** Lets the process end although the connection is open. */
+  on(event: 'error' | 'end', listener: () => void): unknown;
+  on(event: 'notification', listener: (message: { readonly payload?: string | undefined }) => void): unknown;
+  /** Allows the process to exit while the connection is open. */
   unref(): void;
   end(): Promise<void>;
 }
@@ -53,13 +53,20 @@ export interface TimedResult<Row> {
   readonly sent: SentAt;
 }
 
-/** Behind a pooler the connection that knows a statement may be another's by now, or know it already; the table may have changed. */
-const FORGOTTEN = new Set(['26000', '42P05', '0A000']);
+/**
+ * SQLSTATEs that mean that named prepared statements are unreliable. Behind a pooler, the server connection may not
+ * have the statement (26000), or may have it already (42P05). A change to the table can also invalidate the cached plan
+ * (0A000).
+ */
+const PREPARED_STATEMENT_ERRORS = new Set(['26000', '42P05', '0A000']);
 
-/** Prepares each statement once per connection. Its name is a hash of its text, because poolers share connections between processes. */
+/**
+ * Prepares each statement once per connection. The statement name is a hash of the SQL, because poolers share
+ * connections between processes. If a named statement proves unreliable, all later statements are sent unnamed.
+ */
 export class PreparedStatements {
   readonly #names = new Map<Statement, string>();
-  #prepares = true;
+  #usesNamedStatements = true;
 
   constructor(private readonly pool: PgPool) {}
 
@@ -67,7 +74,7 @@ export class PreparedStatements {
     statement: Statement<P, C>,
     params: Params<NoInfer<P>>,
   ): Promise<TimedResult<Columns<C>>> {
-    const name = this.#prepares ? this.#nameOf(statement) : undefined;
+    const name = this.#usesNamedStatements ? this.#getName(statement) : undefined;
     try {
       const { rows, rowCount, sent } = await sendQuery(this.pool, {
         name,
@@ -76,13 +83,14 @@ export class PreparedStatements {
       });
       return { rows: rows.map(statement.read), rowCount, sent };
     } catch (error) {
-      if (name === undefined || !FORGOTTEN.has(String((Object(error) as { code?: unknown }).code))) throw error;
-      this.#prepares = false;
+      if (name === undefined || !PREPARED_STATEMENT_ERRORS.has(String((Object(error) as { code?: unknown }).code)))
+        throw error;
+      this.#usesNamedStatements = false;
       return await this.run(statement, params);
     }
   }
 
-  #nameOf(statement: Statement): string {
+  #getName(statement: Statement): string {
     let name = this.#names.get(statement);
     if (name === undefined)
       this.#names.set(statement, (name = `nestjs_locked_${hash('sha256', statement.text).slice(0, 24)}`));
@@ -90,16 +98,18 @@ export class PreparedStatements {
   }
 }
 
-/** As the pool's own `query` does it, which does not tell when it had a connection. Rows come back as arrays. */
+/**
+ * Runs a query like `pool.query`, but also returns the time at which it got a connection. Rows are returned as arrays.
+ */
 export async function sendQuery(
   pool: PgPool,
   query: Omit<PgQuery, 'rowMode'>,
 ): Promise<TimedResult<readonly unknown[]>> {
-  const client = await clientOf(pool);
+  const client = await checkOutClient(pool);
   const sent = systemClock.mono();
-  let trouble: unknown;
+  let failure: unknown;
   try {
-    // No spread: it is slow in Node 20.
+    // Object spread is avoided here, because it is slow in Node 20.
     const { rows, rowCount } = await client.query({
       name: query.name,
       text: query.text,
@@ -108,24 +118,27 @@ export async function sendQuery(
     });
     return { rows, rowCount, sent };
   } catch (error) {
-    trouble = error;
+    failure = error;
     throw error;
   } finally {
-    client.off('error', ignore);
-    client.release(trouble);
+    client.off('error', ignoreError);
+    client.release(failure);
   }
 }
 
-/** Heard from the first moment: a server may say farewell in the same breath in which it says that it is ready. */
-function clientOf(pool: PgPool): Promise<PooledClient> {
+/**
+ * Checks out a client and attaches an error listener synchronously. The server's termination message can arrive
+ * together with its ready message, and an unhandled `error` event would crash the process.
+ */
+function checkOutClient(pool: PgPool): Promise<PooledClient> {
   return new Promise((resolve, reject) => {
     pool.connect((error, client) => {
-      client?.on('error', ignore);
+      client?.on('error', ignoreError);
       if (client) resolve(client);
-      else reject(error ?? new Error('The pool gave no connection.'));
+      else reject(error ?? new Error('The pg pool returned neither a client nor an error.'));
     });
   });
 }
 
-/** What a broken connection says is what its statement is rejected with. */
-function ignore(): void {}
+/** The `error` event of a broken connection can be ignored, because pg also rejects the statement with that error. */
+function ignoreError(): void {}

@@ -17,17 +17,26 @@ import { sqlTag } from '../table/statement.js';
 
 const sql = sqlTag('$');
 
-/** Milliseconds and µs since the epoch as they are at this moment; `now()` would stand still in a transaction. */
+/**
+ * The server's current time in µs and ms since the epoch. `now()` is not used, because it is fixed for the whole
+ * transaction.
+ */
 const NOW_US = '(extract(epoch FROM clock_timestamp()) * 1000000)::bigint';
 const NOW = '(extract(epoch FROM clock_timestamp()) * 1000)::bigint';
-/** A release that is lost in a crash costs one lease and nothing else: it need not wait for the disk. */
-const LAZY = `set_config('synchronous_commit', 'off', true)`;
-const LAZILY = `(SELECT ${LAZY}) AS lazily`;
-/** The key is free, and nobody waits for it. */
-const IS_QUIET = 'l.owner IS NULL AND l.expires_at = 0 AND l.wanted_until = 0';
+/**
+ * Lets the statement commit without waiting for the disk. This is safe for releases and for waiters' writes: if a crash
+ * loses a release, the key only stays blocked until its lease expires.
+ */
+const ASYNC_COMMIT = `set_config('synchronous_commit', 'off', true)`;
+const ASYNC_COMMIT_SUBQUERY = `(SELECT ${ASYNC_COMMIT}) AS lazily`;
+/** The key was released, and has no wait marker. */
+const IS_UNCONTENDED = 'l.owner IS NULL AND l.expires_at = 0 AND l.wanted_until = 0';
 
-/** An owner joins the queue only while the `owner` column is shorter than this, which admits 54 waiters. A long row slows every release. */
-const LONGEST_QUEUE = 2_000;
+/**
+ * A waiter joins the queue only while the `owner` column is shorter than this, which admits 54 waiters. A long row
+ * slows every release.
+ */
+const MAX_QUEUE_CHARS = 2_000;
 
 export const postgresMarkDialect: MarkDialect = {
   now: NOW,
@@ -40,7 +49,7 @@ WHERE ${table}.ends_at <= ${NOW}`,
 };
 
 export function lockTableDdl(table: string): string {
-  // Rows are rewritten all the time: room in the page lets PostgreSQL do it without touching the index.
+  // Rows are updated constantly. Free space in each page allows HOT updates, which do not touch the index.
   return `CREATE TABLE IF NOT EXISTS ${table} (
   "name" text COLLATE "C" NOT NULL PRIMARY KEY,
   "owner" text,
@@ -52,129 +61,159 @@ export function lockTableDdl(table: string): string {
 }
 
 /**
- * The statements of the lock table for PostgreSQL ≥ 13. `table` is already quoted. docs/storage-formats.md specifies the rows.
+ * Builds the lock table's statements for PostgreSQL ≥ 13. docs/storage-formats.md specifies the rows.
  *
- * @param notifies whether this role can call pg_notify
+ * Each statement is its own transaction, and each write carries its own condition. If a concurrent transaction changes
+ * the row first, PostgreSQL checks the condition again on the new row version. Above READ COMMITTED it reports a
+ * serialization failure instead, and the backend retries.
+ *
+ * @param table the quoted name of the lock table
+ * @param canNotify whether the database role can call pg_notify
  */
-export function postgresStatements(table: string, notifies: boolean) {
-  // The clock is taken from the proposed row, so the whole statement uses one reading.
+export function postgresStatements(table: string, canNotify: boolean) {
+  // In an upsert, the time is derived from the proposed row, so all conditions use the same clock reading.
   const now = 'excluded.first_token / 1000';
-  const replayed = `${holder('l.owner')} = :owner AND l.expires_at > ${now}`;
-  const next = 'greatest(l.last_token + 1, excluded.first_token)';
-  // The fallback uses the same parameters, so callers bind the same values either way.
+  const isRetry = `${holderSql('l.owner')} = :owner AND l.expires_at > ${now}`;
+  const nextToken = 'greatest(l.last_token + 1, excluded.first_token)';
+  // Without pg_notify, a no-op expression uses the same parameters, so callers bind the same values in both cases.
   const notify = (payload = ':hash'): string =>
-    notifies ? `pg_notify(:channel, ${payload})` : `concat(:channel::text, ${payload}::text)`;
-  const echo = `least(l.wanted_until, ${now} + ${MARKER_GRACE_MS})`;
-  const standing = snapshotColumns(NOW);
-  // The same columns for a row that the statement has written. `wantedMs` is NULL for a grant.
-  const written = {
-    ...standing,
+    canNotify ? `pg_notify(:channel, ${payload})` : `concat(:channel::text, ${payload}::text)`;
+  const graceMarker = `least(l.wanted_until, ${now} + ${MARKER_GRACE_MS})`;
+  const snapshot = snapshotColumns(NOW);
+  // The snapshot columns for a row that the statement has written. `wantedMs` is NULL for a grant.
+  const writtenColumns = {
+    ...snapshot,
     ...{ remainingMs: 'remaining', wantedMs: 'wanted', isShared: 'NULL::boolean', isWantedAlone: 'NULL::boolean' },
     ...{ expiresAt: 'NULL::bigint', owner: 'NULL::text' },
   };
-  // `joins` tells whether a refused owner is appended to the queue, given the row's `owner` column.
-  const grant = <P extends string>(
+  // Builds the upsert for `acquire` and `acquireShared`. Given the row's `owner` column, `joinsQueue` returns the
+  // condition under which a refused owner is appended to the queue.
+  //
+  // NOT EXISTS is only a lock-free pre-check. It avoids locking a held row, because a row lock is a write that waits
+  // for the disk. The WHERE of ON CONFLICT makes the decision under the row lock, so only one concurrent caller gets a
+  // free key. If nothing was written, the last SELECT returns the row from the statement's snapshot, which may be
+  // outdated or missing.
+  const buildAcquire = <P extends string>(
     params: readonly P[],
     owner: string,
     isFree: string,
     wantedUntil: string,
-    joins: (column: string) => string,
+    joinsQueue: (column: string) => string,
   ) => {
     const ifGranted = (column: string, value: string): string =>
-      `${column} = CASE WHEN l.expires_at <= ${now} OR ${holder('l.owner')} = :owner THEN ${value} ELSE l.${column} END`;
-    const isRefused = `${holder('owner')} <> :owner`;
-    // Only a statement that joins the queue may commit without waiting for the disk.
+      `${column} = CASE WHEN l.expires_at <= ${now} OR ${holderSql('l.owner')} = :owner THEN ${value} ELSE l.${column} END`;
+    const isRefused = `${holderSql('owner')} <> :owner`;
+    // A grant must be durable. The commit is asynchronous only if the owner was refused and joined the queue.
     return sql(...params)`WITH attempt AS (
   INSERT INTO ${table} AS l (name, owner, first_token, last_token, expires_at, wanted_until)
   SELECT :key, ${owner}, us, us + :turns::bigint - 1, us / 1000 + :leaseMs::bigint, 0 FROM (SELECT ${NOW_US} AS us) AS clock
   WHERE NOT EXISTS (
     SELECT 1 FROM ${table}
-    WHERE name = :key AND expires_at > us / 1000 AND ${holder('owner')} IS DISTINCT FROM :owner AND ${joins('owner')} IS NOT TRUE
+    WHERE name = :key AND expires_at > us / 1000 AND ${holderSql('owner')} IS DISTINCT FROM :owner AND ${joinsQueue('owner')} IS NOT TRUE
   )
   ON CONFLICT (name) DO UPDATE SET
-    owner = CASE WHEN ${holder('l.owner')} = :owner THEN l.owner
+    owner = CASE WHEN ${holderSql('l.owner')} = :owner THEN l.owner
       WHEN l.expires_at > ${now} THEN l.owner || excluded.owner
-      WHEN right(excluded.owner, 1) = '${ENTRY_END}' THEN excluded.owner || ${after('excluded.owner', queue('l.owner'))}
+      WHEN right(excluded.owner, 1) = '${ENTRY_END}' THEN excluded.owner || ${entriesAfterSql('excluded.owner', queueSql('l.owner'))}
       ELSE excluded.owner END,
-    ${ifGranted('first_token', `CASE WHEN ${replayed} THEN l.first_token ELSE ${next} END`)},
-    ${ifGranted('last_token', `CASE WHEN ${replayed} THEN l.last_token ELSE ${next} + excluded.last_token - excluded.first_token END`)},
+    ${ifGranted('first_token', `CASE WHEN ${isRetry} THEN l.first_token ELSE ${nextToken} END`)},
+    ${ifGranted('last_token', `CASE WHEN ${isRetry} THEN l.last_token ELSE ${nextToken} + excluded.last_token - excluded.first_token END`)},
     ${ifGranted('expires_at', 'greatest(l.expires_at, excluded.expires_at)')},
     wanted_until = ${wantedUntil}
-  WHERE ${isFree} OR ${holder('l.owner')} = :owner OR ${joins('l.owner')}
+  WHERE ${isFree} OR ${holderSql('l.owner')} = :owner OR ${joinsQueue('l.owner')}
   RETURNING expires_at - ${NOW} AS remaining, CASE WHEN ${isRefused} THEN wanted_until - ${NOW} END AS wanted,
-    first_token, last_token, CASE WHEN ${isRefused} THEN ${LAZY} END
+    first_token, last_token, CASE WHEN ${isRefused} THEN ${ASYNC_COMMIT} END
 )
-SELECT ${written} FROM attempt
+SELECT ${writtenColumns} FROM attempt
 UNION ALL
-SELECT ${standing} FROM ${table} WHERE name = :key AND NOT EXISTS (SELECT 1 FROM attempt)`;
+SELECT ${snapshot} FROM ${table} WHERE name = :key AND NOT EXISTS (SELECT 1 FROM attempt)`;
   };
-  // A writer's wait marker blocks new readers, so it is short in a shared row. The waiting writers keep it fresh.
-  const inShared = (value: string, most: number): string =>
-    `CASE WHEN ${isSharedSql('owner')} THEN least(${value}::bigint, ${most}) ELSE ${value}::bigint END`;
-  const [wordMs, enoughMs] = [
-    inShared(':ms', WRITER_MARKER.ttlMs),
-    inShared(':enoughMs', WRITER_MARKER.refreshBelowMs),
+  // A writer's wait marker blocks new readers, so its TTL is capped in a shared row. The waiting writers keep
+  // refreshing it.
+  const capIfShared = (value: string, limit: number): string =>
+    `CASE WHEN ${isSharedSql('owner')} THEN least(${value}::bigint, ${limit}) ELSE ${value}::bigint END`;
+  const [ttlMs, refreshBelowMs] = [
+    capIfShared(':ttlMs', WRITER_MARKER.ttlMs),
+    capIfShared(':refreshBelowMs', WRITER_MARKER.refreshBelowMs),
   ];
-  const isFresh = `(wanted_until >= ${NOW} + ${enoughMs} AND wanted_until % 2 = 1)`;
+  const isFresh = `(wanted_until >= ${NOW} + ${refreshBelowMs} AND wanted_until % 2 = 1)`;
   const isQueued = `(:owner::text <> '' AND strpos(coalesce(owner, ''), :owner || '${ENTRY_END}') > 0)`;
-  const mustMark = `NOT ${isQueued} AND (:owner::text = '' OR ${hasRoom('owner')} IS NOT TRUE)`;
-  const isRegistered = `${isQueued} OR (${mustMark} AND ${isFresh}) OR EXISTS (SELECT 1 FROM word)`;
+  const needsMarker = `NOT ${isQueued} AND (:owner::text = '' OR ${hasRoomSql('owner')} IS NOT TRUE)`;
+  const isRegistered = `${isQueued} OR (${needsMarker} AND ${isFresh}) OR EXISTS (SELECT 1 FROM word)`;
   // A wait marker prevents the handoff, so that waiters outside the queue are not starved.
-  const isPassedOn = `(${queue('owner')} <> '' AND :keepMs::bigint <= 0 AND wanted_until <= us / 1000 + ${MARKER_GRACE_MS})`;
-  const following = 'greatest(first_token + :used::bigint, us)';
-  const swapParams = ['key', 'seenOwner', 'seenExpiresAt', 'owner', 'expiresAt', 'turns'] as const;
-  const orTakeQuiet = `ON CONFLICT (name) DO UPDATE SET
+  const isHandedOff = `(${queueSql('owner')} <> '' AND :keepMs::bigint <= 0 AND wanted_until <= us / 1000 + ${MARKER_GRACE_MS})`;
+  const handoffToken = 'greatest(first_token + :used::bigint, us)';
+  const swapParams = ['key', 'expectedOwner', 'expectedExpiresAt', 'owner', 'expiresAt', 'turns'] as const;
+  const orTakeUncontended = `ON CONFLICT (name) DO UPDATE SET
   owner = excluded.owner,
-  first_token = ${next},
-  last_token = ${next} + excluded.last_token - excluded.first_token,
+  first_token = ${nextToken},
+  last_token = ${nextToken} + excluded.last_token - excluded.first_token,
   expires_at = excluded.expires_at
-WHERE ${IS_QUIET}`;
+WHERE ${IS_UNCONTENDED}`;
   return {
-    /** Returns the grant, or the blocking row. It locks a held row only to join the queue, because a row lock has to wait for the disk. */
-    acquire: grant(
+    /**
+     * Acquires a free key, or appends the owner to the queue if `joinsQueue` is set and there is room. Returns the
+     * grant or the blocking row. Both decisions are made under one row lock, so a release cannot happen between the
+     * refusal and the enqueue.
+     *
+     * The current holder gets the same tokens again, with a full lease. This makes a retry safe, and confirms a
+     * provisional grant.
+     */
+    acquire: buildAcquire(
       ['key', 'owner', 'turns', 'leaseMs', 'joinsQueue'],
       `:owner::text || '${ENTRY_END}'`,
       `l.expires_at <= ${now}`,
-      `CASE WHEN l.expires_at = 0 THEN ${echo} ELSE l.wanted_until END`,
-      (column) => `(:joinsQueue::boolean AND ${hasRoom(column)} AND strpos(${column}, :owner || '${ENTRY_END}') = 0)`,
+      `CASE WHEN l.expires_at = 0 THEN ${graceMarker} ELSE l.wanted_until END`,
+      (column) =>
+        `(:joinsQueue::boolean AND ${hasRoomSql(column)} AND strpos(${column}, :owner || '${ENTRY_END}') = 0)`,
     ),
 
     /**
-     * Takes a key that is new, or was released while nobody waited. It does not lock the row of a held key. It is faster than
-     * `acquire`, because PostgreSQL has fewer expressions to set up for each run.
+     * Fast path of `acquire`, with fewer expressions for PostgreSQL to set up on each run. It acquires a key that has
+     * no row, or that was released and has no wait marker. The pre-check avoids locking the row of a held key. ON
+     * CONFLICT checks again under the row lock, so only one concurrent caller succeeds.
      */
     take: sql('key', 'owner', 'turns', 'leaseMs')`
 INSERT INTO ${table} AS l (name, owner, first_token, last_token, expires_at, wanted_until)
 SELECT :key, :owner::text || '${ENTRY_END}', us, us + :turns::bigint - 1, us / 1000 + :leaseMs::bigint, 0 FROM (SELECT ${NOW_US} AS us) AS clock
 WHERE NOT EXISTS (SELECT 1 FROM ${table} WHERE name = :key AND (expires_at <> 0 OR wanted_until <> 0))
-${orTakeQuiet}
+${orTakeUncontended}
 RETURNING ${{ first: 'first_token' }}`,
 
-    /** Releases a key that nobody waits for. */
+    /**
+     * Fast path of `release`. It matches only the holder's unexpired row with no queue and no wait marker, so it cannot
+     * drop a waiter that arrives concurrently.
+     */
     free: sql('key', 'owner', 'used')`
 UPDATE ${table} SET owner = NULL, last_token = least(last_token, first_token + :used::bigint - 1), expires_at = 0
-FROM ${LAZILY}
+FROM ${ASYNC_COMMIT_SUBQUERY}
 WHERE name = :key AND owner = :owner::text || '${ENTRY_END}' AND wanted_until = 0 AND expires_at > ${NOW}`,
 
-    /** `take` for arrays of values. It skips a locked row, so that one key cannot delay the others. */
+    /**
+     * Runs `take` for many keys, with the same check under the row lock. It skips locked rows, so that one key cannot
+     * delay the others.
+     */
     takeMany: sql('keys', 'owners', 'turns', 'leasesMs')`
 INSERT INTO ${table} AS l (name, owner, first_token, last_token, expires_at, wanted_until)
 SELECT asked.name, asked.owner || '${ENTRY_END}', us, us + turns - 1, us / 1000 + lease, 0
 FROM unnest(:keys::text[], :owners::text[], :turns::bigint[], :leasesMs::bigint[]) AS asked (name, owner, turns, lease), (SELECT ${NOW_US} AS us) AS clock
 WHERE coalesce(
-  (SELECT true FROM ${table} AS l WHERE l.name = asked.name AND ${IS_QUIET} FOR NO KEY UPDATE SKIP LOCKED),
+  (SELECT true FROM ${table} AS l WHERE l.name = asked.name AND ${IS_UNCONTENDED} FOR NO KEY UPDATE SKIP LOCKED),
   (SELECT false FROM ${table} AS l WHERE l.name = asked.name),
   true
 )
-${orTakeQuiet}
+${orTakeUncontended}
 RETURNING ${{ position: 'array_position(:keys, name)', first: 'first_token' }}`,
 
-    /** `free` for arrays of values. It skips locked rows. */
+    /**
+     * Runs `free` for many keys. The subquery checks and locks each row, and skips rows that another transaction has
+     * locked.
+     */
     freeMany: sql('keys', 'owners', 'used')`UPDATE ${table} SET
   owner = NULL,
   last_token = least(last_token, first_token + (:used::bigint[])[array_position(:keys::text[], name)] - 1),
   expires_at = 0
-FROM ${LAZILY}
+FROM ${ASYNC_COMMIT_SUBQUERY}
 WHERE name = ANY (ARRAY(
   SELECT (
     SELECT l.name FROM ${table} AS l
@@ -184,74 +223,110 @@ WHERE name = ANY (ARRAY(
 ))
 RETURNING ${{ position: 'array_position(:keys::text[], name)' }}`,
 
-    /** `acquire` for the first shared holder. It cuts the wait marker short, and the remaining waiters write it again. */
-    share: grant(
-      ['key', 'owner', 'turns', 'leaseMs', 'givesWay'],
+    /**
+     * Acquires a free key for the first shared holder, unless a waiting writer has priority. Only one concurrent caller
+     * succeeds, and the others join with `swapHolders`. It shortens the wait marker to the grace period, in which the
+     * remaining waiters write the marker again.
+     */
+    acquireShared: buildAcquire(
+      ['key', 'owner', 'turns', 'leaseMs', 'yieldsToWriters'],
       ':owner::text',
-      `l.expires_at <= ${now} AND NOT ${isReservedForWriterSql(now, 'l.', ':givesWay::boolean')}`,
-      // The queue is overwritten, so the writers in it get a wait marker.
-      `CASE WHEN ${queue('l.owner')} <> '' THEN ${writerMarkerSql(`${now} + ${WRITER_MARKER.ttlMs}`)} ELSE ${echo} END`,
+      `l.expires_at <= ${now} AND NOT ${isReservedForWriterSql(now, 'l.', ':yieldsToWriters::boolean')}`,
+      // If a queue is overwritten, write a writer's marker on behalf of the queued writers.
+      `CASE WHEN ${queueSql('l.owner')} <> '' THEN ${writerMarkerSql(`${now} + ${WRITER_MARKER.ttlMs}`)} ELSE ${graceMarker} END`,
       () => 'false',
     ),
 
-    survey: sql('key')`SELECT ${standing} FROM ${table} WHERE name = :key`,
+    readSnapshot: sql('key')`SELECT ${snapshot} FROM ${table} WHERE name = :key`,
 
-    /** Compare-and-swap of the shared holders. With `isLazy`, the commit does not wait for the disk. */
-    swap: sql(...swapParams, 'isLazy', 'isTold', 'channel', 'hash')`UPDATE ${table} SET
+    /**
+     * Replaces the shared holders by compare-and-swap. It matches no row if `owner` or `expires_at` changed since they
+     * were read. With `shouldNotify`, it notifies the waiters if the row has a live wait marker.
+     */
+    swapHolders: sql(...swapParams, 'isAsyncCommit', 'shouldNotify', 'channel', 'hash')`UPDATE ${table} SET
   owner = ${ownerAfterSwapSql(':owner::text', NOW)},
   expires_at = :expiresAt::bigint,
   last_token = greatest(last_token + least(:turns::bigint, 1), first_token + :turns::bigint - 1)
-FROM (SELECT CASE WHEN :isLazy::boolean THEN set_config('synchronous_commit', 'off', true) END) AS lazily
-WHERE name = :key AND owner = :seenOwner AND expires_at = :seenExpiresAt::bigint
-RETURNING CASE WHEN :isTold::boolean AND wanted_until > ${NOW} THEN ${notify()} END`,
+FROM (SELECT CASE WHEN :isAsyncCommit::boolean THEN set_config('synchronous_commit', 'off', true) END) AS lazily
+WHERE name = :key AND owner = :expectedOwner AND expires_at = :expectedExpiresAt::bigint
+RETURNING CASE WHEN :shouldNotify::boolean AND wanted_until > ${NOW} THEN ${notify()} END`,
 
-    ask: sql('key', 'seenOwner', 'ms')`
-UPDATE ${table} SET wanted_until = ${sharedMarkerSql(`${NOW} + :ms::bigint`, NOW)} FROM ${LAZILY}
-WHERE name = :key AND (owner = :seenOwner OR NOT ${isSharedSql('owner')}) AND expires_at > ${NOW}`,
+    /**
+     * Writes the wait marker of a reader or permit waiter, but keeps the marker of a live writer. It matches no row if
+     * the key is free or the shared holders changed since they were read, so the caller checks again and does not miss
+     * a release.
+     */
+    waitShared: sql('key', 'expectedOwner', 'ttlMs')`
+UPDATE ${table} SET wanted_until = ${sharedMarkerSql(`${NOW} + :ttlMs::bigint`, NOW)} FROM ${ASYNC_COMMIT_SUBQUERY}
+WHERE name = :key AND (owner = :expectedOwner OR NOT ${isSharedSql('owner')}) AND expires_at > ${NOW}`,
 
-    withdraw: sql('key', 'graceMs', 'channel', 'hash')`
-UPDATE ${table} SET wanted_until = ${writerMarkerSql(`${NOW} + :graceMs::bigint`)} FROM ${LAZILY}
+    /**
+     * Shortens a writer's marker on a shared row to `graceMs`, when a writer stops waiting. It never extends a marker.
+     * It notifies all waiters, so that other waiting writers can write the marker again in time.
+     */
+    expireWriterMarker: sql('key', 'graceMs', 'channel', 'hash')`
+UPDATE ${table} SET wanted_until = ${writerMarkerSql(`${NOW} + :graceMs::bigint`)} FROM ${ASYNC_COMMIT_SUBQUERY}
 WHERE name = :key AND ${isSharedSql('owner')} AND ${isWriterWaitingSql(NOW)} AND wanted_until > ${NOW} + :graceMs::bigint
 RETURNING ${notify()}`,
 
+    /**
+     * Extends the lease. It matches only the current holder's unexpired row, so a late renewal cannot revive a lost
+     * lease.
+     */
     renew: sql('key', 'owner', 'leaseMs')`UPDATE ${table} SET expires_at = ${NOW} + :leaseMs::bigint
-WHERE name = :key AND ${holder('owner')} = :owner AND expires_at > ${NOW}`,
+WHERE name = :key AND ${holderSql('owner')} = :owner AND expires_at > ${NOW}`,
 
     /**
-     * Hands the key to the first waiter in the queue, or frees it, and notifies the waiters. `again` is a queue entry to append, or ''.
-     * A free row expires at 0, not now, so a clock that steps back cannot revive the lease.
+     * Releases the key and notifies the waiters. It matches only the holder's unexpired row, so a late release cannot
+     * free another owner's lock. PostgreSQL delivers the notification after the commit, so a woken waiter sees the new
+     * row.
+     *
+     * - With a handoff, the first waiter in the queue gets a provisional grant. The key is never free in between, so no
+     *   other process can jump the queue. `again` is a queue entry to append, or ''.
+     * - Without a handoff, any queue is replaced by a writer's marker, and the key stays blocked for `keepMs`. If
+     *   `keepMs` is 0, `expires_at` becomes 0 and not the current time, so a clock that steps back cannot revive the
+     *   lease.
      */
     release: sql('key', 'owner', 'used', 'keepMs', 'channel', 'hash', 'again')`UPDATE ${table} SET
-  owner = CASE WHEN ${isPassedOn} THEN concat(replace(${queue('owner')}, :again::text, ''), :again::text) END,
-  first_token = CASE WHEN ${isPassedOn} THEN ${following} ELSE first_token END,
-  last_token = CASE WHEN ${isPassedOn} THEN ${following} + ${MAX_TURNS - 1}
+  owner = CASE WHEN ${isHandedOff} THEN concat(replace(${queueSql('owner')}, :again::text, ''), :again::text) END,
+  first_token = CASE WHEN ${isHandedOff} THEN ${handoffToken} ELSE first_token END,
+  last_token = CASE WHEN ${isHandedOff} THEN ${handoffToken} + ${MAX_TURNS - 1}
     ELSE least(last_token, first_token + :used::bigint - 1) END,
-  expires_at = CASE WHEN ${isPassedOn} THEN us / 1000 + ${PROVISIONAL_GRANT_MS}
+  expires_at = CASE WHEN ${isHandedOff} THEN us / 1000 + ${PROVISIONAL_GRANT_MS}
     WHEN :keepMs::bigint > 0 THEN us / 1000 + :keepMs::bigint ELSE 0 END,
-  wanted_until = CASE WHEN ${isPassedOn} THEN 0
-    WHEN ${queue('owner')} <> '' THEN ${writerMarkerSql(`greatest(wanted_until, us / 1000 + ${3 * MARKER_GRACE_MS})`)}
+  wanted_until = CASE WHEN ${isHandedOff} THEN 0
+    WHEN ${queueSql('owner')} <> '' THEN ${writerMarkerSql(`greatest(wanted_until, us / 1000 + ${3 * MARKER_GRACE_MS})`)}
     WHEN wanted_until > us / 1000 THEN wanted_until ELSE 0 END
-FROM (SELECT ${NOW_US} AS us, ${LAZY}) AS clock
-WHERE name = :key AND ${holder('owner')} = :owner AND expires_at > us / 1000
-RETURNING ${{ wanted: 'wanted_until > 0', isPassedOn: 'owner IS NOT NULL' }},
-  CASE WHEN owner IS NOT NULL THEN ${notify(`concat_ws(' ', :hash::text, ${holder('owner')}, first_token, expires_at)`)}
+FROM (SELECT ${NOW_US} AS us, ${ASYNC_COMMIT}) AS clock
+WHERE name = :key AND ${holderSql('owner')} = :owner AND expires_at > us / 1000
+RETURNING ${{ hasWaiters: 'wanted_until > 0', isHandedOff: 'owner IS NOT NULL' }},
+  CASE WHEN owner IS NOT NULL THEN ${notify(`concat_ws(' ', :hash::text, ${holderSql('owner')}, first_token, expires_at)`)}
     WHEN wanted_until > 0 THEN ${notify()} END`,
 
-    leave: sql('key', 'owner')`
-UPDATE ${table} SET owner = replace(owner, concat('${ENTRY_END}', :owner::text, '${ENTRY_END}'), '${ENTRY_END}') FROM ${LAZILY}
+    /**
+     * Removes a waiter from the queue. The holder's name has no leading delimiter, so the statement matches no row if
+     * the key was handed to this waiter in the meantime.
+     */
+    dequeue: sql('key', 'owner')`
+UPDATE ${table} SET owner = replace(owner, concat('${ENTRY_END}', :owner::text, '${ENTRY_END}'), '${ENTRY_END}') FROM ${ASYNC_COMMIT_SUBQUERY}
 WHERE name = :key AND strpos(owner, concat('${ENTRY_END}', :owner::text, '${ENTRY_END}')) > 0`,
 
-    look: sql('key')`SELECT ${rowColumns(NOW)} FROM ${table} WHERE name = :key`,
+    readStatus: sql('key')`SELECT ${rowColumns(NOW)} FROM ${table} WHERE name = :key`,
 
     /**
-     * `isRegistered` tells whether the waiter has a queue entry or a wait marker. It is false if the queue has room for the owner, if
-     * the key was released meanwhile, or if two waiters write concurrently.
+     * Reads the row for an exclusive waiter. If the waiter is not in the queue and cannot join it, the statement also
+     * writes a writer's wait marker, unless the current marker is still fresh. The write matches only a held key, so a
+     * concurrent release either sees the marker or prevents the write.
+     *
+     * `isRegistered` is true if the waiter has a queue entry or a wait marker. It is false if the queue has room for
+     * the owner, if the key was released in the meantime, or if another waiter wrote the marker concurrently. The
+     * caller then retries `acquire`.
      */
-    want: sql('key', 'ms', 'enoughMs', 'owner')`WITH word AS (
-  UPDATE ${table} SET wanted_until = ${writerMarkerSql(`${NOW} + ${wordMs}`)} FROM ${LAZILY}
-  WHERE name = :key AND expires_at > ${NOW} AND ${mustMark} AND NOT ${isFresh} RETURNING 1
+    waitExclusive: sql('key', 'ttlMs', 'refreshBelowMs', 'owner')`WITH word AS (
+  UPDATE ${table} SET wanted_until = ${writerMarkerSql(`${NOW} + ${ttlMs}`)} FROM ${ASYNC_COMMIT_SUBQUERY}
+  WHERE name = :key AND expires_at > ${NOW} AND ${needsMarker} AND NOT ${isFresh} RETURNING 1
 )
-SELECT ${{ ...rowColumns(NOW), owner: standing.owner, isRegistered }} FROM ${table} WHERE name = :key`,
+SELECT ${{ ...rowColumns(NOW), owner: snapshot.owner, isRegistered }} FROM ${table} WHERE name = :key`,
 
     ...maintenanceStatements(sql, table, NOW, '::text'),
 
@@ -260,22 +335,25 @@ SELECT ${{ ...rowColumns(NOW), owner: standing.owner, isRegistered }} FROM ${tab
 }
 
 /** SQL: whether the row has a queue with room for another waiter. */
-function hasRoom(owner: string): string {
-  return `(right(${owner}, 1) = '${ENTRY_END}' AND length(${owner}) < ${LONGEST_QUEUE})`;
+function hasRoomSql(owner: string): string {
+  return `(right(${owner}, 1) = '${ENTRY_END}' AND length(${owner}) < ${MAX_QUEUE_CHARS})`;
 }
 
 /** SQL: the name of the holder. */
-function holder(owner: string): string {
+function holderSql(owner: string): string {
   return `split_part(${owner}, '${ENTRY_END}', 1)`;
 }
 
-/** SQL: the entries behind `name`, or all if it is not queued. The waiters ahead of it have not taken a free key, so they may be dead. */
-function after(name: string, names: string): string {
-  const place = `strpos(${names}, ${name})`;
-  return `substr(${names}, ${place} + CASE WHEN ${place} > 0 THEN length(${name}) ELSE 1 END)`;
+/**
+ * SQL: the queue entries behind `name`, or all entries if `name` is not queued. The waiters ahead of `name` are
+ * dropped, because they did not acquire the free key and may be dead.
+ */
+function entriesAfterSql(name: string, names: string): string {
+  const position = `strpos(${names}, ${name})`;
+  return `substr(${names}, ${position} + CASE WHEN ${position} > 0 THEN length(${name}) ELSE 1 END)`;
 }
 
 /** SQL: the queue entries behind the holder. */
-function queue(owner: string): string {
+function queueSql(owner: string): string {
   return `CASE WHEN strpos(${owner}, '${ENTRY_END}') > 0 THEN substr(${owner}, strpos(${owner}, '${ENTRY_END}') + 1) ELSE '' END`;
 }

@@ -28,22 +28,25 @@ import type { PgPool, PreparedStatements, TimedResult } from './postgres.pool.js
 import type { postgresStatements } from './postgres.statements.js';
 import type { WakeChannel } from './wake-channel.js';
 
-/** The notification of a handoff, after the key's hash. Only the owner is read: the token and the expiry are there for older releases. */
-const HANDOFF = /^(\S+) \d+ \d+$/;
+/**
+ * The payload of a handoff notification after the key hash: owner, first token and expiry. Only the owner is read here.
+ * Older library versions need the other two fields.
+ */
+const HANDOFF_PAYLOAD = /^(\S+) \d+ \d+$/;
 
-type Taken = TimedRow<'first'>;
+type TakeResult = TimedRow<'first'>;
 
-/** The lock table of a PostgreSQL: every statement is a transaction of its own. */
+/** The lock table on PostgreSQL. Every statement is its own transaction. */
 export class PostgresTable implements LockTable {
-  readonly #contended = new ContendedKeys();
-  readonly #takes: Batcher<Taken>;
-  readonly #frees: Batcher<unknown>;
+  readonly #contendedKeys = new ContendedKeys();
+  readonly #takeBatcher: Batcher<TakeResult>;
+  readonly #freeBatcher: Batcher<unknown>;
 
   constructor(
     private readonly pool: PgPool,
     private readonly sql: ReturnType<typeof postgresStatements>,
     private readonly prepared: PreparedStatements,
-    private readonly lanes: ConnectionScheduler,
+    private readonly scheduler: ConnectionScheduler,
     private readonly wakeChannel: WakeChannel,
     readonly marks: MarkTable,
   ) {
@@ -53,8 +56,8 @@ export class PostgresTable implements LockTable {
     const freeMany = createPostgresBatch(([keys = [], owners = [], used = []]) =>
       prepared.run(sql.freeMany, { keys, owners, used }),
     );
-    this.#takes = new Batcher(lanes, 'seeker', takeMany);
-    this.#frees = new Batcher(lanes, 'holder', freeMany);
+    this.#takeBatcher = new Batcher(scheduler, 'seeker', takeMany);
+    this.#freeBatcher = new Batcher(scheduler, 'holder', freeMany);
   }
 
   async acquire(
@@ -68,9 +71,9 @@ export class PostgresTable implements LockTable {
     const taking = this.#take(key, owner, turns, params.leaseMs);
     const taken = taking && (await taking);
     if (taken) return createGrant(parseToken(taken.row.first), taken.sent, turns, leaseMs);
-    const answer = answerOf(await this.#run('seeker', this.sql.acquire, params, taking !== undefined));
-    if (!isGrant(answer)) this.#contended.add(key);
-    return answer;
+    const result = parseAcquireResult(await this.#run('seeker', this.sql.acquire, params, taking !== undefined));
+    if (!isGrant(result)) this.#contendedKeys.add(key);
+    return result;
   }
 
   async renew(key: string, owner: string, leaseMs: number): Promise<SentAt | undefined> {
@@ -89,32 +92,28 @@ export class PostgresTable implements LockTable {
     const entry = again === undefined ? '' : again + ENTRY_END;
     const params = { key, owner, used, keepMs: Math.ceil(keepMs), channel, hash: keyHash(key), again: entry };
     const [row] = (await this.#run('holder', this.sql.release, params, freeing !== undefined)).rows;
-    return row && { hasWaiters: row.wanted === true, isHandedOff: row.isPassedOn === true };
+    return row && { hasWaiters: row.hasWaiters === true, isHandedOff: row.isHandedOff === true };
   }
 
   async readStatus(key: string): Promise<RowStatus | undefined> {
-    const [row] = (await this.#run('seeker', this.sql.look, { key })).rows;
+    const [row] = (await this.#run('seeker', this.sql.readStatus, { key })).rows;
     return row && parseRow(row);
   }
 
-  async waitExclusive(
-    key: string,
-    { ttlMs: ms, refreshBelowMs: enoughMs }: WaitMarker,
-    owner = '',
-  ): Promise<RowStatus | undefined> {
-    this.#contended.add(key);
-    const params = { key, ms: Math.ceil(ms), enoughMs: Math.ceil(enoughMs), owner };
-    const [found] = (await this.#run('seeker', this.sql.want, params)).rows;
-    if (found?.isRegistered !== true) return undefined;
-    const [row, names] = [parseRow(found), String(found.owner)];
+  async waitExclusive(key: string, { ttlMs, refreshBelowMs }: WaitMarker, owner = ''): Promise<RowStatus | undefined> {
+    this.#contendedKeys.add(key);
+    const params = { key, ttlMs: Math.ceil(ttlMs), refreshBelowMs: Math.ceil(refreshBelowMs), owner };
+    const [columns] = (await this.#run('seeker', this.sql.waitExclusive, params)).rows;
+    if (columns?.isRegistered !== true) return undefined;
+    const [row, names] = [parseRow(columns), String(columns.owner)];
     if (row.remainingMs <= 0) return undefined;
     if (owner === '' || !hasQueue(names)) return row;
-    const ahead = countWaitersAhead(owner, names);
-    return ahead < 0 ? undefined : { ...row, waitersAhead: ahead };
+    const waitersAhead = countWaitersAhead(owner, names);
+    return waitersAhead < 0 ? undefined : { ...row, waitersAhead };
   }
 
   async dequeue(key: string, owner: string): Promise<boolean> {
-    return (await this.#run('seeker', this.sql.leave, { key, owner })).rowCount === 1;
+    return (await this.#run('seeker', this.sql.dequeue, { key, owner })).rowCount === 1;
   }
 
   acquireShared(
@@ -122,38 +121,42 @@ export class PostgresTable implements LockTable {
     owner: string,
     turns: number,
     leaseMs: number,
-    givesWay: boolean,
+    yieldsToWriters: boolean,
   ): Promise<Grant | RowSnapshot | undefined> {
-    const params = { key, owner, turns, leaseMs: Math.ceil(leaseMs), givesWay };
-    return this.#run('seeker', this.sql.share, params).then(answerOf);
+    const params = { key, owner, turns, leaseMs: Math.ceil(leaseMs), yieldsToWriters };
+    return this.#run('seeker', this.sql.acquireShared, params).then(parseAcquireResult);
   }
 
-  async readSnapshot(key: string, lane: Priority): Promise<RowSnapshot | undefined> {
-    const { rows, sent } = await this.#run(lane, this.sql.survey, { key });
+  async readSnapshot(key: string, priority: Priority): Promise<RowSnapshot | undefined> {
+    const { rows, sent } = await this.#run(priority, this.sql.readSnapshot, { key });
     return rows[0] && parseSnapshot(rows[0], sent);
   }
 
-  async swapHolders(key: string, seen: HolderColumns, next: HolderUpdate, lane: Priority): Promise<boolean> {
+  async swapHolders(key: string, expected: HolderColumns, next: HolderUpdate, priority: Priority): Promise<boolean> {
     const params = {
-      ...{ key, seenOwner: seen.owner, seenExpiresAt: seen.expiresAt, ...next, isLazy: !next.isDurable },
+      ...{ key, expectedOwner: expected.owner, expectedExpiresAt: expected.expiresAt, ...next },
+      ...{ isAsyncCommit: !next.isDurable, shouldNotify: next.isTold },
       ...{ channel: this.wakeChannel.channel, hash: keyHash(key) },
     };
-    return (await this.#run(lane, this.sql.swap, params)).rowCount === 1;
+    return (await this.#run(priority, this.sql.swapHolders, params)).rowCount === 1;
   }
 
-  async waitShared(key: string, { owner }: HolderColumns, ms: number): Promise<boolean> {
-    return (await this.#run('seeker', this.sql.ask, { key, seenOwner: owner, ms: Math.ceil(ms) })).rowCount === 1;
+  async waitShared(key: string, { owner }: HolderColumns, ttlMs: number): Promise<boolean> {
+    return (
+      (await this.#run('seeker', this.sql.waitShared, { key, expectedOwner: owner, ttlMs: Math.ceil(ttlMs) }))
+        .rowCount === 1
+    );
   }
 
   async expireWriterMarker(key: string, graceMs: number): Promise<void> {
     const { channel } = this.wakeChannel;
-    await this.#run('seeker', this.sql.withdraw, { key, graceMs, channel, hash: keyHash(key) });
+    await this.#run('seeker', this.sql.expireWriterMarker, { key, graceMs, channel, hash: keyHash(key) });
   }
 
   listen(key: string, wake: WakeCallback): Listener {
-    return this.wakeChannel.listen(keyHash(key), (more = '') => {
-      this.#contended.add(key);
-      wake(HANDOFF.exec(more)?.[1]);
+    return this.wakeChannel.listen(keyHash(key), (detail = '') => {
+      this.#contendedKeys.add(key);
+      wake(HANDOFF_PAYLOAD.exec(detail)?.[1]);
     });
   }
 
@@ -172,33 +175,39 @@ export class PostgresTable implements LockTable {
     await this.pool.end();
   }
 
-  /** Tries a batch or `take`. Returns `undefined` synchronously if it sends nothing. */
-  #take(key: string, owner: string, turns: number, leaseMs: number): Promise<Taken | undefined> | undefined {
-    if (this.#takes.shouldBatch) return this.#takes.add(key, owner, turns, leaseMs);
-    if (this.#contended.has(key)) return undefined;
+  /** Tries the fast path, in a batch or with `take`. Returns `undefined` synchronously if it sends no statement. */
+  #take(key: string, owner: string, turns: number, leaseMs: number): Promise<TakeResult | undefined> | undefined {
+    if (this.#takeBatcher.shouldBatch) return this.#takeBatcher.add(key, owner, turns, leaseMs);
+    if (this.#contendedKeys.has(key)) return undefined;
     const taking = this.#run('seeker', this.sql.take, { key, owner, turns, leaseMs });
     return taking.then(({ rows: [row], sent }) => row && { row, sent });
   }
 
-  /** Tries a batch or `free`, and tells whether the key was released. Returns `undefined` synchronously if it sends nothing. */
+  /**
+   * Tries the fast path, in a batch or with `free`, and resolves to whether the key was released. Returns `undefined`
+   * synchronously if it sends no statement.
+   */
   #free(key: string, owner: string, used: number): Promise<boolean> | undefined {
-    if (this.#frees.shouldBatch) return this.#frees.add(key, owner, used).then((row) => row !== undefined);
-    if (this.#contended.has(key)) return undefined;
+    if (this.#freeBatcher.shouldBatch) return this.#freeBatcher.add(key, owner, used).then((row) => row !== undefined);
+    if (this.#contendedKeys.has(key)) return undefined;
     return this.#run('holder', this.sql.free, { key, owner, used }).then(({ rowCount }) => rowCount === 1);
   }
 
   #run<P extends string, C extends string>(
-    lane: Priority,
+    priority: Priority,
     statement: Statement<P, C>,
     params: Params<NoInfer<P>>,
     hasWaited = false,
   ) {
-    return this.lanes.run(lane, () => this.prepared.run(statement, params), hasWaited);
+    return this.scheduler.run(priority, () => this.prepared.run(statement, params), hasWaited);
   }
 }
 
-/** Reads the result of `acquire` or `share`. */
-function answerOf({ rows: [row], sent }: TimedResult<Columns<SnapshotColumn>>): Grant | RowSnapshot | undefined {
+/** Parses the result of `acquire` or `acquireShared`. `wantedMs` is NULL only for a grant. */
+function parseAcquireResult({
+  rows: [row],
+  sent,
+}: TimedResult<Columns<SnapshotColumn>>): Grant | RowSnapshot | undefined {
   if (row === undefined) return undefined;
   if (row.wantedMs !== null) return parseSnapshot(row, sent);
   return { sent, first: parseToken(row.first), last: parseToken(row.last), remainingMs: Number(row.remainingMs) };

@@ -5,120 +5,124 @@ import type { Listener } from '../table/lock-table.js';
 import { WakeRegistry } from '../waiting/wake-registry.js';
 import type { PgClient } from './postgres.pool.js';
 
-/** How long the connection stays when nobody waits any more: hot keys are waited for again at once. */
+/** How long the connection stays open after the last waiter leaves. A contended key usually has a new waiter soon. */
 const LINGER_MS = 10_000;
-/** So often it is made sure of, by a telling of our own: a cut that nobody reported, a pooler that swallows tellings. */
-const VERIFY_EVERY_MS = 10_000;
-const VERIFY_MS = 1_000;
-const RETRY_MS = 250;
-const LONGEST_RETRY_MS = 10_000;
+/** How often a probe is sent. It detects a silently dropped connection, and a pooler that discards notifications. */
+const PROBE_INTERVAL_MS = 10_000;
+const PROBE_TIMEOUT_MS = 1_000;
+const INITIAL_RETRY_MS = 250;
+const MAX_RETRY_MS = 10_000;
 
 export interface WakeChannelSettings {
   readonly channel: string;
-  /** A connection of its own, not yet connected. `undefined`: never listen. */
+  /** Creates a dedicated, unconnected client. If this is `undefined`, the channel never listens. */
   readonly createClient: (() => PgClient) | undefined;
-  /** Told why a connection could not be had. */
+  /** Called if connecting or LISTEN fails. */
   readonly onConnectError?: ((error: unknown) => void) | undefined;
-  /** Tells `payload` on the channel, over another connection. */
+  /** Sends a notification on the channel, over another connection. */
   readonly notify: (payload: string) => Promise<unknown>;
 }
 
 /**
- * How a release in one process wakes waiters in others: LISTEN and NOTIFY, over one connection per process, which is there
- * only while somebody waits. It counts as hearing only after it has heard a telling of our own.
+ * Wakes this process's waiters when another process releases a key, using LISTEN and NOTIFY.
+ *
+ * All waiters share one connection, which is opened for the first waiter and closed some time after the last waiter
+ * leaves. The channel reports `isListening` only after it has received a probe, which is a notification that it sends
+ * to itself. Until then, and after any failure, waiters poll while the channel reconnects with backoff.
  */
 export class WakeChannel {
   readonly channel: string;
   readonly #wakes = new WakeRegistry<string>();
   #client: PgClient | undefined;
-  #hears = false;
-  /** When it last heard a telling of our own, and when another attempt to connect makes sense; monotonic ms. */
-  #provedAt = -Infinity;
+  #isListening = false;
+  /** When the last probe was received, in monotonic ms. */
+  #verifiedAt = -Infinity;
+  /** The earliest time for the next connection attempt, in monotonic ms. */
   #retryAt = -Infinity;
-  #failed = 0;
-  #retry: ClockTimer | undefined;
-  #check: ClockTimer | undefined;
-  #linger: ClockTimer | undefined;
-  /** The telling of our own that is under way, and who waits for it. */
-  #proof: { readonly payload: string; readonly heard: () => void } | undefined;
+  #failures = 0;
+  #retryTimer: ClockTimer | undefined;
+  #probeTimer: ClockTimer | undefined;
+  #lingerTimer: ClockTimer | undefined;
+  /** The probe that is in flight. */
+  #probe: { readonly payload: string; readonly onReceived: () => void } | undefined;
 
   constructor(private readonly settings: WakeChannelSettings) {
     this.channel = settings.channel;
   }
 
-  /** @param wake is given what a telling says beside the name */
-  listen(name: string, wake: (more?: string) => void): Listener {
+  /** Calls `wake` for each notification whose payload starts with `name`, and passes it the rest of the payload. */
+  listen(name: string, wake: (detail?: string) => void): Listener {
     const remove = this.#wakes.add(name, wake);
-    this.#attend();
-    const hears = (): boolean => this.#hears;
+    this.#ensureListening();
+    const isListening = (): boolean => this.#isListening;
     return {
       get isListening() {
-        return hears();
+        return isListening();
       },
       close: () => {
         remove();
         if (!this.#wakes.isEmpty) return;
-        this.#linger?.cancel();
-        this.#linger = systemClock.setTimer(() => {
-          this.#drop();
+        this.#lingerTimer?.cancel();
+        this.#lingerTimer = systemClock.setTimer(() => {
+          this.#disconnect();
         }, LINGER_MS);
       },
     };
   }
 
-  /** Wakes everybody and stops listening. */
+  /** Stops listening and wakes all waiters. */
   close(): void {
-    this.#drop();
+    this.#disconnect();
     this.#wakes.wakeAll();
   }
 
-  /** Somebody waits: see to it that the connection is there, and that it hears. */
-  #attend(): void {
-    this.#linger?.cancel();
+  /** Called while there are waiters. Connects, schedules a reconnect, or sends a probe if one is due. */
+  #ensureListening(): void {
+    this.#lingerTimer?.cancel();
     if (!this.settings.createClient) return;
     const now = systemClock.mono();
-    const isDue = this.#hears && now - this.#provedAt >= VERIFY_EVERY_MS;
+    const isProbeDue = this.#isListening && now - this.#verifiedAt >= PROBE_INTERVAL_MS;
     if (this.#client) {
-      if (isDue) void this.#verify(this.#client);
+      if (isProbeDue) void this.#verify(this.#client);
     } else if (now >= this.#retryAt) {
-      void this.#open();
+      void this.#connect();
     } else {
-      this.#retry ??= systemClock.setTimer(() => {
-        this.#retry = undefined;
-        if (!this.#wakes.isEmpty) this.#attend();
+      this.#retryTimer ??= systemClock.setTimer(() => {
+        this.#retryTimer = undefined;
+        if (!this.#wakes.isEmpty) this.#ensureListening();
       }, this.#retryAt - now);
     }
   }
 
-  async #open(): Promise<void> {
+  async #connect(): Promise<void> {
     let client: PgClient | undefined;
     try {
       client = this.settings.createClient?.();
       if (!client) return;
       this.#client = client;
-      this.#hearken(client);
+      this.#attachListeners(client);
       await client.connect();
       client.unref();
       await client.query(`LISTEN "${this.channel}"`);
     } catch (error) {
-      // Waiters poll meanwhile, and trouble with the server is told to those who ask for locks.
+      // Waiters poll in the meantime. If the server is unavailable, their own statements report the error.
       this.settings.onConnectError?.(error);
-      this.#lost(client);
+      this.#handleFailure(client);
       return;
     }
     await this.#verify(client);
   }
 
-  #hearken(client: PgClient): void {
-    const lost = (): void => {
-      this.#lost(client);
+  #attachListeners(client: PgClient): void {
+    const onLost = (): void => {
+      this.#handleFailure(client);
     };
-    client.on('error', lost);
-    client.on('end', lost);
+    client.on('error', onLost);
+    client.on('end', onLost);
     client.on('notification', ({ payload = '' }) => {
       if (this.#client !== client) return;
-      if (payload === this.#proof?.payload) {
-        this.#proof.heard();
+      if (payload === this.#probe?.payload) {
+        this.#probe.onReceived();
         return;
       }
       const [name = ''] = payload.split(' ', 1);
@@ -127,65 +131,68 @@ export class WakeChannel {
   }
 
   async #verify(client: PgClient): Promise<void> {
-    if (this.#proof || this.#client !== client) return;
-    const isHeard = await this.#isHeard();
+    if (this.#probe || this.#client !== client) return;
+    const isReceived = await this.#sendProbe();
     if (this.#client !== client) return;
-    this.#proof = undefined;
-    if (!isHeard) {
-      this.#lost(client);
+    this.#probe = undefined;
+    if (!isReceived) {
+      this.#handleFailure(client);
       return;
     }
-    this.#failed = 0;
-    this.#provedAt = systemClock.mono();
-    if (!this.#hears) {
-      this.#hears = true;
-      // What was told before this moment may have gone unheard.
+    this.#failures = 0;
+    this.#verifiedAt = systemClock.mono();
+    if (!this.#isListening) {
+      this.#isListening = true;
+      // Notifications sent before now may have been missed, so all waiters must check their keys.
       this.#wakes.wakeAll();
     }
-    this.#check?.cancel();
-    this.#check = systemClock.setTimer(() => {
-      if (!this.#wakes.isEmpty) this.#attend();
-    }, VERIFY_EVERY_MS);
+    this.#probeTimer?.cancel();
+    this.#probeTimer = systemClock.setTimer(() => {
+      if (!this.#wakes.isEmpty) this.#ensureListening();
+    }, PROBE_INTERVAL_MS);
   }
 
-  #isHeard(): Promise<boolean> {
+  /** Sends a probe, and resolves to whether it arrived before the timeout. */
+  #sendProbe(): Promise<boolean> {
     const payload = randomUUID();
     return new Promise((resolve) => {
-      const end = (isHeard: boolean): void => {
+      const settle = (isReceived: boolean): void => {
         timer.cancel();
-        resolve(isHeard);
+        resolve(isReceived);
       };
       const timer = systemClock.setTimer(() => {
-        end(false);
-      }, VERIFY_MS);
-      const heard = (): void => {
-        end(true);
+        settle(false);
+      }, PROBE_TIMEOUT_MS);
+      const onReceived = (): void => {
+        settle(true);
       };
-      this.#proof = { payload, heard };
+      this.#probe = { payload, onReceived };
       this.settings.notify(payload).catch(() => {
-        end(false);
+        settle(false);
       });
     });
   }
 
-  /** Cut, deaf, or never had: waiters poll until there is another. */
-  #lost(client: PgClient | undefined): void {
+  /**
+   * Handles a failed connect, a dropped connection or a failed probe. Waiters poll until a new connection is verified.
+   */
+  #handleFailure(client: PgClient | undefined): void {
     if (this.#client !== client) return;
-    const hasHeard = this.#hears;
-    this.#drop();
-    this.#retryAt = systemClock.mono() + jittered(exponentialDelay(this.#failed++, RETRY_MS, LONGEST_RETRY_MS));
-    // Those who slept because tellings came; the others poll as it is.
-    if (hasHeard) this.#wakes.wakeAll();
-    if (!this.#wakes.isEmpty) this.#attend();
+    const wasListening = this.#isListening;
+    this.#disconnect();
+    this.#retryAt = systemClock.mono() + jittered(exponentialDelay(this.#failures++, INITIAL_RETRY_MS, MAX_RETRY_MS));
+    // Wake the waiters that rely on notifications. If the channel was not listening, they are already polling.
+    if (wasListening) this.#wakes.wakeAll();
+    if (!this.#wakes.isEmpty) this.#ensureListening();
   }
 
-  #drop(): void {
-    for (const timer of [this.#retry, this.#check, this.#linger]) timer?.cancel();
-    this.#retry = this.#proof = undefined;
-    this.#hears = false;
+  #disconnect(): void {
+    for (const timer of [this.#retryTimer, this.#probeTimer, this.#lingerTimer]) timer?.cancel();
+    this.#retryTimer = this.#probe = undefined;
+    this.#isListening = false;
     const client = this.#client;
     this.#client = undefined;
-    // Not waited for: it keeps no process alive, and one that is gone would never answer.
+    // Not awaited: the connection does not keep the process alive, and a dead connection would never respond.
     client?.end().catch(() => undefined);
   }
 }

@@ -15,18 +15,21 @@ import { lockTableDdl, sqliteMarkDialect, sqliteStatements } from './sqlite.stat
 import { SqliteTable } from './sqlite.table.js';
 import { WakeFiles } from './wake-files.js';
 
-/** Rows of one lock per page: a commit writes one page, and a checkpoint that writes less stalls less. */
+/**
+ * Lock rows are small, but a commit writes a whole page. Small pages give a checkpoint less to write, so it blocks for
+ * less time.
+ */
 const PAGE_BYTES = 1024;
 
 export interface SqliteSettings {
   readonly file: string;
   readonly table: string;
   readonly synchronous: 'normal' | 'full';
-  /** Finds the engine, when the file is opened. Default: the one that is installed. */
+  /** Returns the engine, and is called when the file is opened. By default, an installed engine is detected. */
   readonly engine?: () => Awaitable<SqliteEngine>;
 }
 
-/** SQLite over a connection of our own, which stays open. */
+/** The dialect for SQLite. It uses one dedicated connection, which stays open. */
 export class SqliteDialect implements Dialect {
   readonly name = 'sqlite';
   readonly diagnose = diagnoseSqlite;
@@ -34,23 +37,28 @@ export class SqliteDialect implements Dialect {
   constructor(private readonly settings: SqliteSettings) {}
 
   async open(): Promise<LockTable> {
-    const { file, table, engine = installedEngine } = this.settings;
+    const { file, table, engine = detectEngine } = this.settings;
     const open = await engine();
-    // Drivers have no code for a folder that is missing.
+    // Check the folder first, because the drivers have no specific error code for a missing folder.
     await access(dirname(file));
     const handle = open(file);
     try {
-      this.#prepare(handle);
+      this.#initialize(handle);
       const runner = new SqliteRunner(handle);
-      return new SqliteTable(sqliteStatements(table), runner, new WakeFiles(`${file}-wake`), this.#marksOf(runner));
+      return new SqliteTable(
+        sqliteStatements(table),
+        runner,
+        new WakeFiles(`${file}-wake`),
+        this.#createMarkTable(runner),
+      );
     } catch (error) {
       handle.close();
       throw error;
     }
   }
 
-  #prepare(handle: SqliteHandle): void {
-    // SQLite would wait by stopping the event loop: it must not, we try again instead.
+  #initialize(handle: SqliteHandle): void {
+    // SQLite's busy handler would block the event loop. Fail immediately instead, and let the backend retry.
     handle.exec('PRAGMA busy_timeout = 0');
     handle.exec(`PRAGMA page_size = ${PAGE_BYTES}`);
     handle.exec('PRAGMA journal_mode = WAL');
@@ -58,14 +66,14 @@ export class SqliteDialect implements Dialect {
     handle.exec(lockTableDdl(this.settings.table));
   }
 
-  #marksOf(runner: SqliteRunner): MarkTable {
+  #createMarkTable(runner: SqliteRunner): MarkTable {
     const table = quoteIdentifier('sqlite', markTableName(this.settings.table));
     return new MarkTable(markStatements(table, sqliteMarkDialect), {
       prepare: () => runner.handle.exec(buildMarkTableDdl(table, sqliteMarkDialect)),
       isMissing: () => false,
       run: (statement, params) => {
         if (statement.columns.length > 0) return runner.get(statement, params);
-        // A power cut ends every lock anyway, but job records must survive it.
+        // Always flush marks to disk. A power failure stops every lock holder anyway, but job records must survive it.
         runner.handle.exec('PRAGMA synchronous = full');
         try {
           runner.update(statement, params);
@@ -79,8 +87,11 @@ export class SqliteDialect implements Dialect {
 }
 
 /** Picks the same engine for every file, because two engines in one process do not see each other's file locks. */
-async function installedEngine(): Promise<SqliteEngine> {
+async function detectEngine(): Promise<SqliteEngine> {
   const engine = (await betterSqlite3()) ?? (await libsql()) ?? nodeSqlite();
   if (engine) return engine;
-  throw Object.assign(new Error('There is no engine for SQLite files.'), { code: 'NO_ENGINE' });
+  throw Object.assign(
+    new Error('No SQLite driver was found. Install better-sqlite3 or libsql, or use Node 22.13 or newer.'),
+    { code: 'NO_ENGINE' },
+  );
 }

@@ -2,9 +2,10 @@ import type { LockBackend } from '../../../core/contract/backend.js';
 import { openSqlite, type SqliteOptions } from './sqlite.options.js';
 
 /**
- * Locks between the processes of one machine, in a file. Needs `better-sqlite3` or `libsql`: the first where both are installed.
+ * Creates a backend that stores locks in a SQLite file, for the processes of one machine. It uses the first available
+ * driver: `better-sqlite3`, `libsql`, or the built-in `node:sqlite` of Node 22.13 and later.
  *
- * @throws LockOptionsError naming the option that is unknown or out of bounds
+ * @throws LockOptionsError if an option is missing, unknown or invalid
  */
 export function sqlite(options: SqliteOptions): LockBackend {
   return openSqlite(options);

@@ -5,19 +5,25 @@ import { SqlBackend } from '../sql.backend.js';
 import { SqliteDialect } from './sqlite.dialect.js';
 import { validateTableName } from '../../../sql-common/table-name.js';
 
+/** Options for `sqlite()`. */
 export interface SqliteOptions {
-  /** Path of the lock file, best one that holds nothing else; made when missing, its folder is not. On a local disk. */
+  /**
+   * The path of the lock file, which must be on a local disk. Prefer a file that stores nothing else. A missing file is
+   * created, but its folder must exist.
+   */
   readonly file: string;
-  /** Default `nestjs_locked`. */
+  /** The name of the lock table. Default: `nestjs_locked`. */
   readonly table?: string | undefined;
   /**
-   * `'normal'` (default): survives the crash of any process; a power cut may forget the last grants.
-   * `'full'`: survives a power cut too, at the price of a disk flush for every operation.
+   * The durability of locks, as in SQLite's `PRAGMA synchronous`.
+   *
+   * - `'normal'` (default): locks survive a crash of any process, but a power failure can lose the latest grants.
+   * - `'full'`: locks also survive a power failure, at the cost of a disk flush for every operation.
    */
   readonly synchronous?: 'normal' | 'full' | undefined;
 }
 
-/** Does what `sqlite()` promises. */
+/** Implements `sqlite()`. */
 export function openSqlite(options: SqliteOptions): LockBackend {
   assertKnownOptions(options, ['file', 'table', 'synchronous']);
   const { file, table, synchronous = 'normal' } = options;
@@ -29,13 +35,20 @@ export function openSqlite(options: SqliteOptions): LockBackend {
   );
 }
 
-/** A path that several processes can share. */
+/**
+ * Returns the trimmed path. Throws a `LockOptionsError` for `option` unless the path names a file that processes can
+ * share.
+ */
 export function validateFilePath(file: unknown, option = 'file'): string {
-  if (typeof file !== 'string' || file.includes('\0')) throw new LockOptionsError(option, 'must be a path.');
-  // As SQLite reads it: nothing is a temporary database.
+  if (typeof file !== 'string' || file.includes('\0'))
+    throw new LockOptionsError(option, "must specify the path of a SQLite file, such as './locks.db'.");
+  // SQLite treats an empty path as a private temporary database.
   const path = file.trim();
   if (path === '' || path === ':memory:') {
-    throw new LockOptionsError(option, 'must be a file that processes can share. For one process use memory().');
+    throw new LockOptionsError(
+      option,
+      'must specify a file that processes can share, not an in-memory or temporary database. To lock within one process, use memory().',
+    );
   }
   return path;
 }

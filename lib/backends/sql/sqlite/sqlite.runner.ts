@@ -22,7 +22,7 @@ export class SqliteRunner {
     return row && statement.read(row);
   }
 
-  /** Runs a statement that returns no rows, and tells whether it changed exactly one. */
+  /** Runs a statement that returns no rows. Returns whether it changed exactly one row. */
   update<P extends string>(statement: Statement<P>, params: Params<NoInfer<P>>): boolean {
     return this.prepare(statement).run(...(statement.bind(params) as SqliteValue[])).changes === 1;
   }

@@ -28,12 +28,14 @@ export class SqliteTable implements LockTable {
     private readonly wakeFiles: WakeFiles,
     readonly marks: MarkTable,
   ) {
-    // A table with other columns fails here, when the file is opened.
+    // Prepare every statement now, so that a table with the wrong columns fails when the file is opened.
     for (const statement of Object.values(sql)) runner.prepare(statement);
   }
 
   acquire(key: string, owner: string, turns: number, leaseMs: number): Grant | RowStatus | undefined {
-    return this.#grant(this.sql.acquire, { key, owner, turns, leaseMs: Math.ceil(leaseMs) }) ?? this.readStatus(key);
+    return (
+      this.#runAcquire(this.sql.acquire, { key, owner, turns, leaseMs: Math.ceil(leaseMs) }) ?? this.readStatus(key)
+    );
   }
 
   acquireShared(
@@ -41,10 +43,10 @@ export class SqliteTable implements LockTable {
     owner: string,
     turns: number,
     leaseMs: number,
-    givesWay: boolean,
+    yieldsToWriters: boolean,
   ): Grant | RowSnapshot | undefined {
-    const params = { key, owner, turns, leaseMs: Math.ceil(leaseMs), givesWay: Number(givesWay) };
-    return this.#grant(this.sql.share, params) ?? this.readSnapshot(key);
+    const params = { key, owner, turns, leaseMs: Math.ceil(leaseMs), yieldsToWriters: Number(yieldsToWriters) };
+    return this.#runAcquire(this.sql.acquireShared, params) ?? this.readSnapshot(key);
   }
 
   renew(key: string, owner: string, leaseMs: number): SentAt | undefined {
@@ -55,42 +57,47 @@ export class SqliteTable implements LockTable {
   release(key: string, owner: string, { used, keepMs }: ReleaseParams): ReleaseResult | undefined {
     const row = this.runner.get(this.sql.release, { key, owner, used, keepMs: Math.ceil(keepMs) });
     if (row === undefined) return undefined;
-    const wanted = Number(row.wantedUntil) > 0;
-    if (wanted) this.wakeFiles.notify(key);
-    return { hasWaiters: wanted };
+    const hasWaiters = Number(row.wantedUntil) > 0;
+    if (hasWaiters) this.wakeFiles.notify(key);
+    return { hasWaiters };
   }
 
   readStatus(key: string): RowStatus | undefined {
-    const row = this.runner.get(this.sql.look, { key });
+    const row = this.runner.get(this.sql.readStatus, { key });
     return row && parseRow(row);
   }
 
   readSnapshot(key: string): RowSnapshot | undefined {
     const sent = systemClock.mono();
-    const row = this.runner.get(this.sql.survey, { key });
+    const row = this.runner.get(this.sql.readSnapshot, { key });
     return row && parseSnapshot(row, sent);
   }
 
-  swapHolders(key: string, seen: HolderColumns, next: HolderUpdate): boolean {
-    const row = this.runner.get(this.sql.swap, { key, seenOwner: seen.owner, seenExpiresAt: seen.expiresAt, ...next });
-    if (next.isTold && row?.wanted === 1) this.wakeFiles.notify(key);
+  swapHolders(key: string, expected: HolderColumns, next: HolderUpdate): boolean {
+    const row = this.runner.get(this.sql.swapHolders, {
+      key,
+      expectedOwner: expected.owner,
+      expectedExpiresAt: expected.expiresAt,
+      ...next,
+    });
+    if (next.isTold && row?.hasWaiters === 1) this.wakeFiles.notify(key);
     return row !== undefined;
   }
 
-  waitShared(key: string, { owner }: HolderColumns, ms: number): boolean {
-    return this.runner.update(this.sql.ask, { key, seenOwner: owner, ms: Math.ceil(ms) });
+  waitShared(key: string, { owner }: HolderColumns, ttlMs: number): boolean {
+    return this.runner.update(this.sql.waitShared, { key, expectedOwner: owner, ttlMs: Math.ceil(ttlMs) });
   }
 
   expireWriterMarker(key: string, graceMs: number): void {
-    if (this.runner.update(this.sql.withdraw, { key, graceMs })) this.wakeFiles.notify(key);
+    if (this.runner.update(this.sql.expireWriterMarker, { key, graceMs })) this.wakeFiles.notify(key);
   }
 
-  waitExclusive(key: string, word: WaitMarker): RowStatus | undefined {
+  waitExclusive(key: string, marker: WaitMarker): RowStatus | undefined {
     const row = this.readStatus(key);
     if (row === undefined || row.remainingMs <= 0) return undefined;
-    const { ttlMs: ms, refreshBelowMs: enoughMs } = capMarkerForRow(row, word);
-    if (row.wantedMs >= enoughMs && row.isWriterWaiting) return row;
-    return this.runner.update(this.sql.want, { key, ms: Math.ceil(ms) }) ? row : undefined;
+    const { ttlMs, refreshBelowMs } = capMarkerForRow(row, marker);
+    if (row.wantedMs >= refreshBelowMs && row.isWriterWaiting) return row;
+    return this.runner.update(this.sql.waitExclusive, { key, ttlMs: Math.ceil(ttlMs) }) ? row : undefined;
   }
 
   listen(key: string, wake: () => void): Listener {
@@ -112,7 +119,7 @@ export class SqliteTable implements LockTable {
     this.runner.handle.close();
   }
 
-  #grant<P extends string>(
+  #runAcquire<P extends string>(
     statement: Statement<P, 'first' | 'last' | 'remainingMs'>,
     params: Params<NoInfer<P>>,
   ): Grant | undefined {

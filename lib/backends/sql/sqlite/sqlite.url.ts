@@ -3,18 +3,23 @@ import { LockOptionsError } from '../../../core/contract/errors.js';
 import { decodeUrlPart } from '../../../core/backend/url-parts.js';
 import { openSqlite } from './sqlite.options.js';
 
-const FORMS = 'sqlite:./locks.db or sqlite:/absolute/locks.db';
+const SQLITE_URL_FORMS = 'sqlite:./locks.db or sqlite:/absolute/locks.db';
 
 /**
- * Opens `sqlite:./locks.db`, with options of `sqlite()` in its query.
+ * Creates a backend from a URL such as `sqlite:./locks.db`. The query string can contain options of `sqlite()`.
  *
- * @param own further options, which the query goes before
- * @throws LockOptionsError, which never contains the URL: a mistaken one may carry a password
+ * @param options more options. The query string takes precedence over them
+ * @throws LockOptionsError if the URL is invalid. The message omits the URL, which may contain a password by mistake
  */
-export function openSqliteUrl(url: string, own: object = {}): LockBackend {
+export function openSqliteUrl(url: string, options: object = {}): LockBackend {
   const [, path, query] = /^sqlite:([^?#]*)(?:\?([^#]*))?$/i.exec(url) ?? [];
-  if (path === undefined) throw new LockOptionsError('url', `cannot be read. Write ${FORMS}; # is %23.`);
-  if (/^\/\/[^/]/.test(path)) throw new LockOptionsError('url', `names a host. Write ${FORMS}.`);
-  const given = Object.fromEntries(new URLSearchParams(query));
-  return openSqlite({ ...own, ...given, file: decodeUrlPart(path.replace(/^\/\/\//, '/')) });
+  if (path === undefined)
+    throw new LockOptionsError('url', `is not a valid SQLite URL. Use ${SQLITE_URL_FORMS}, and encode # as %23.`);
+  if (/^\/\/[^/]/.test(path))
+    throw new LockOptionsError(
+      'url',
+      `contains a host, but a SQLite URL takes only a file path. Use ${SQLITE_URL_FORMS}.`,
+    );
+  const queryOptions = Object.fromEntries(new URLSearchParams(query));
+  return openSqlite({ ...options, ...queryOptions, file: decodeUrlPart(path.replace(/^\/\/\//, '/')) });
 }

@@ -4,23 +4,24 @@ import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
 import type { Listener } from '../table/lock-table.js';
 import { keyHash, WakeRegistry } from '../waiting/wake-registry.js';
 
-/** How long the watch stays open when nobody waits any more: hot keys are waited for again at once. */
+/** How long the watcher stays open after the last waiter leaves. A contended key usually has a new waiter soon. */
 const LINGER_MS = 500;
-const MARK = Buffer.from('.');
+const TOUCH_BYTE = Buffer.from('.');
 
 /**
- * How a release in one process wakes waiters in others: it touches a file in a folder beside the lock file, and they
- * watch the folder. The file's name is a hash of the key, so that who waits for another key sleeps on.
+ * Sends wake-up notifications between processes through the file system. A release writes to a file in a folder next to
+ * the lock file, and waiting processes watch that folder. The file name is a hash of the key, so waiters for most other
+ * keys are not woken.
  */
 export class WakeFiles {
   readonly #wakes = new WakeRegistry();
   #watcher: FSWatcher | undefined;
-  #linger: ClockTimer | undefined;
+  #lingerTimer: ClockTimer | undefined;
 
   constructor(private readonly folder: string) {}
 
   notify(key: string): void {
-    const file = join(this.folder, bucketOf(key));
+    const file = join(this.folder, getBucketName(key));
     try {
       touch(file);
     } catch {
@@ -28,41 +29,41 @@ export class WakeFiles {
         mkdirSync(this.folder, { recursive: true });
         touch(file);
       } catch {
-        // Waiters look by themselves now and then.
+        // Notifications are best effort, because waiters also poll.
       }
     }
   }
 
   listen(key: string, wake: () => void): Listener {
-    const remove = this.#wakes.add(bucketOf(key), wake);
-    const hears = this.#watching();
+    const remove = this.#wakes.add(getBucketName(key), wake);
+    const isListening = this.#ensureWatching();
     return {
-      isListening: hears,
+      isListening,
       close: () => {
         remove();
-        if (this.#wakes.isEmpty) this.#rest();
+        if (this.#wakes.isEmpty) this.#scheduleStop();
       },
     };
   }
 
-  /** Wakes everybody and stops watching. */
+  /** Stops watching and wakes all waiters. */
   close(): void {
     this.#stop();
     this.#wakes.wakeAll();
   }
 
-  #watching(): boolean {
-    this.#linger?.cancel();
-    this.#watcher ??= this.#start();
+  #ensureWatching(): boolean {
+    this.#lingerTimer?.cancel();
+    this.#watcher ??= this.#createWatcher();
     return this.#watcher !== undefined;
   }
 
-  #start(): FSWatcher | undefined {
+  #createWatcher(): FSWatcher | undefined {
     try {
       mkdirSync(this.folder, { recursive: true });
       const watcher = watch(this.folder, { persistent: false }, (_event, name) => {
-        if (name !== null && isBucket(name)) this.#wakes.wake(name);
-        // Not one of ours: the folder itself was renamed or removed, and the watch went with it.
+        if (name !== null && isBucketName(name)) this.#wakes.wake(name);
+        // Any other event means that the folder itself was renamed or removed, so the watcher no longer works.
         else this.close();
       });
       watcher.on('error', () => {
@@ -70,40 +71,41 @@ export class WakeFiles {
       });
       return watcher;
     } catch {
-      // No watch to be had (the machine's limit, a file system without them): waiters look more often.
+      // The system's watcher limit is reached, or the file system does not support watching. Waiters poll more often
+      // instead.
       return undefined;
     }
   }
 
-  #rest(): void {
-    this.#linger?.cancel();
-    this.#linger = systemClock.setTimer(() => {
+  #scheduleStop(): void {
+    this.#lingerTimer?.cancel();
+    this.#lingerTimer = systemClock.setTimer(() => {
       this.#stop();
     }, LINGER_MS);
   }
 
   #stop(): void {
-    this.#linger?.cancel();
+    this.#lingerTimer?.cancel();
     this.#watcher?.close();
     this.#watcher = undefined;
   }
 }
 
 function touch(file: string): void {
-  // A byte in place, not a new file: one event for the watchers, and it works on a full disk.
+  // Overwrite one byte instead of creating a new file. This causes a single watch event, and works on a full disk.
   const fd = openSync(file, constants.O_WRONLY | constants.O_CREAT, 0o666);
   try {
-    writeSync(fd, MARK, 0, 1, 0);
+    writeSync(fd, TOUCH_BYTE, 0, 1, 0);
   } finally {
     closeSync(fd);
   }
 }
 
-/** One of 256 files. */
-function bucketOf(key: string): string {
+/** Maps a key to one of 256 file names. */
+function getBucketName(key: string): string {
   return keyHash(key).slice(-2);
 }
 
-function isBucket(name: string): boolean {
+function isBucketName(name: string): boolean {
   return /^[0-9a-f]{2}$/.test(name);
 }

@@ -4,20 +4,20 @@ import { createDriverEngine } from './driver.engine.js';
 import type { SqliteDriver } from './sqlite.driver.js';
 import type { SqliteEngine } from './sqlite.handle.js';
 
-/** `undefined`: it is not installed. */
+/** Loads the better-sqlite3 engine. Returns `undefined` if the package is not installed. */
 export async function betterSqlite3(): Promise<SqliteEngine | undefined> {
   checkBetterSqlite3();
-  const driver = await load();
+  const driver = await loadDriver();
   return driver === undefined ? undefined : createDriverEngine(driver);
 }
 
-/** @throws LockBackendError when an older one is installed than locks need */
+/** @throws LockBackendError if the installed better-sqlite3 is too old */
 export function checkBetterSqlite3(): void {
-  // Has SQLite 3.42, whose clock tells milliseconds.
+  // This version bundles SQLite 3.42, whose `unixepoch()` supports milliseconds.
   checkDriverVersion('better-sqlite3', { minimum: '8.4.0' }, 'sqlite');
 }
 
-async function load(): Promise<SqliteDriver | undefined> {
+async function loadDriver(): Promise<SqliteDriver | undefined> {
   try {
     return (await import('better-sqlite3')).default;
   } catch (error) {

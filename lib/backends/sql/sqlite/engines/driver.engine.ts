@@ -2,22 +2,22 @@ import { isLibsql, wrapLibsqlStatement } from './libsql.statement.js';
 import type { SqliteDriver } from './sqlite.driver.js';
 import type { SqliteEngine, SqliteStatement } from './sqlite.handle.js';
 
-/** What a driver needs besides the file. */
+/** Driver-specific options for opening a file. */
 export interface SqliteDriverOptions {
-  /** Where the native part of better-sqlite3 is. */
+  /** The path of the native addon of better-sqlite3. */
   readonly nativeBinding?: string | undefined;
-  /** Of an encrypted file. */
+  /** The encryption key, if the file is encrypted. */
   readonly key?: string | undefined;
 }
 
-/** The engine that a driver has in it. */
+/** Adapts better-sqlite3, or a driver with the same API, to {@link SqliteEngine}. */
 export function createDriverEngine(
   driver: SqliteDriver,
   { nativeBinding, key }: SqliteDriverOptions = {},
 ): SqliteEngine {
   return (file) => {
     const connection = new driver(file, { nativeBinding });
-    // Before anything else is said to it.
+    // The encryption key must be set before any other statement.
     if (key !== undefined) connection.exec(`PRAGMA key = ${JSON.stringify(key)}`);
     return {
       prepare: (sql) => {

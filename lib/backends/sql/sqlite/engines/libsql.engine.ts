@@ -4,16 +4,16 @@ import type { SqliteDriver } from './sqlite.driver.js';
 import type { SqliteEngine } from './sqlite.handle.js';
 
 /**
- * Its binaries come from npm's registry, so that it is to be had where nothing can be compiled.
+ * Loads the libsql engine. Its prebuilt binaries come from the npm registry, so it installs without a compiler.
  *
- * @returns `undefined` when it is not installed
+ * @returns `undefined` if the package is not installed
  */
 export async function libsql(): Promise<SqliteEngine | undefined> {
-  const driver = await load();
+  const driver = await loadDriver();
   return driver === undefined ? undefined : createDriverEngine(driver);
 }
 
-async function load(): Promise<SqliteDriver | undefined> {
+async function loadDriver(): Promise<SqliteDriver | undefined> {
   try {
     return (await import('libsql')).default;
   } catch (error) {

@@ -1,14 +1,17 @@
 import type { DriverConnection } from './sqlite.driver.js';
 import type { SqliteStatement } from './sqlite.handle.js';
 
-/** Only its connections can be replicas, which are synchronised. */
+/** Detects libsql by its `sync` method for replicas, which other drivers do not have. */
 export function isLibsql(connection: DriverConnection): boolean {
   return 'sync' in connection;
 }
 
 /**
- * A statement that finds the file busy stays half done in libsql, and until it is run again nothing that this connection
- * writes is committed. So the write lock is taken before it, by `exec`, which leaves nothing behind.
+ * Runs a write statement inside an explicit transaction.
+ *
+ * In libsql, a prepared statement that fails with SQLITE_BUSY stays active. Until that statement runs again, no write
+ * on the connection is committed. To avoid this, the wrapper first takes the write lock with `exec`, which leaves no
+ * active statement if it fails.
  */
 export function wrapLibsqlStatement(
   connection: DriverConnection,
@@ -16,10 +19,10 @@ export function wrapLibsqlStatement(
   sql: string,
 ): SqliteStatement {
   if (/^SELECT\b/.test(sql)) return statement;
-  const locked = <T>(work: () => T): T => {
+  const withWriteLock = <T>(action: () => T): T => {
     connection.exec('BEGIN IMMEDIATE');
     try {
-      const result = work();
+      const result = action();
       connection.exec('COMMIT');
       return result;
     } catch (error) {
@@ -28,7 +31,7 @@ export function wrapLibsqlStatement(
     }
   };
   return {
-    all: (...values) => locked(() => statement.all(...values)),
-    run: (...values) => locked(() => statement.run(...values)),
+    all: (...values) => withWriteLock(() => statement.all(...values)),
+    run: (...values) => withWriteLock(() => statement.run(...values)),
   };
 }

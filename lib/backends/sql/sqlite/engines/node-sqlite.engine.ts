@@ -1,6 +1,6 @@
 import type { SqliteEngine, SqliteStatement, SqliteValue } from './sqlite.handle.js';
 
-/** The part of `node:sqlite` that locks use. */
+/** The subset of `node:sqlite` that the backend uses. */
 interface NodeSqlite {
   readonly DatabaseSync: new (file: string) => {
     prepare(sql: string): {
@@ -12,8 +12,10 @@ interface NodeSqlite {
   };
 }
 
-/** SQLite's own names of its primary errors. Other drivers say them; Node says the number only. */
-const NAMES: Readonly<Record<number, string>> = {
+/**
+ * The names of SQLite's primary result codes. Other drivers report the name, but `node:sqlite` reports only the number.
+ */
+const RESULT_CODE_NAMES: Readonly<Record<number, string>> = {
   3: 'SQLITE_PERM',
   5: 'SQLITE_BUSY',
   6: 'SQLITE_LOCKED',
@@ -25,24 +27,29 @@ const NAMES: Readonly<Record<number, string>> = {
   26: 'SQLITE_NOTADB',
 };
 
-/** The engine in Node itself, from 22.13 on. `undefined`: this Node has none. */
+/**
+ * Loads the engine that is built into Node 22.13 and later. Returns `undefined` if this version of Node does not have
+ * it.
+ */
 export function nodeSqlite(): SqliteEngine | undefined {
-  // Unlike an `import`, it does not fail where there is none, and bundlers leave it as it is. Node 20.19 has it.
+  // Unlike `import`, `getBuiltinModule` does not throw for a missing module, and bundlers ignore it. Node 20.19
+  // supports it.
   const { DatabaseSync } = (process.getBuiltinModule('node:sqlite') ?? {}) as Partial<NodeSqlite>;
   if (DatabaseSync === undefined) return undefined;
   return (file) => {
-    const database = named(() => new DatabaseSync(file));
+    const database = withErrorCode(() => new DatabaseSync(file));
     return {
       prepare: (sql): SqliteStatement => {
-        const statement = named(() => database.prepare(sql));
+        const statement = withErrorCode(() => database.prepare(sql));
         return {
-          // Rows are objects with the columns in their order; Node 22 cannot give arrays yet.
-          all: (...values) => named(() => statement.all(...values).map((row) => Object.values(row) as SqliteValue[])),
-          run: (...values) => named(() => statement.run(...values)),
+          // Node 22 can only return rows as objects. Their properties are in column order.
+          all: (...values) =>
+            withErrorCode(() => statement.all(...values).map((row) => Object.values(row) as SqliteValue[])),
+          run: (...values) => withErrorCode(() => statement.run(...values)),
         };
       },
       exec: (sql) => {
-        named(() => {
+        withErrorCode(() => {
           database.exec(sql);
         });
       },
@@ -53,14 +60,15 @@ export function nodeSqlite(): SqliteEngine | undefined {
   };
 }
 
-/** Gives an error the name that SQLite has for it. */
-function named<T>(work: () => T): T {
+/** Runs `action`. If it throws a SQLite error, sets the error's `code` to the name of the result code. */
+function withErrorCode<T>(action: () => T): T {
   try {
-    return work();
+    return action();
   } catch (error) {
     const { errcode } = Object(error) as { errcode?: number };
-    // The low byte is the primary error.
-    if (errcode !== undefined) Object.assign(error as Error, { code: NAMES[errcode & 0xff] ?? 'SQLITE_ERROR' });
+    // The low byte of an extended result code is the primary result code.
+    if (errcode !== undefined)
+      Object.assign(error as Error, { code: RESULT_CODE_NAMES[errcode & 0xff] ?? 'SQLITE_ERROR' });
     throw error;
   }
 }

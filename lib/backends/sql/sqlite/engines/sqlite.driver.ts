@@ -1,4 +1,7 @@
-/** The class of better-sqlite3, of one of its several builds, or of libsql: what TypeORM calls a `driver`. */
+/**
+ * The `Database` class of better-sqlite3, of a compatible build, or of libsql. TypeORM accepts it as the `driver`
+ * option.
+ */
 export type SqliteDriver = new (
   file: string,
   options: { readonly nativeBinding?: string | undefined },
@@ -12,9 +15,9 @@ export interface DriverConnection {
 }
 
 export interface DriverStatement {
-  /** Whether it answers rows. */
+  /** Whether the statement returns rows. */
   readonly reader: boolean;
-  /** Has it answer rows as arrays. */
+  /** Makes the statement return rows as arrays. */
   raw(): unknown;
   all(...values: unknown[]): unknown[];
   run(...values: unknown[]): { readonly changes: number };
