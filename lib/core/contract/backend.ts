@@ -1,181 +1,227 @@
 import type { MarkStore } from './marks.js';
 
-/** `exclusive`: one holder at a time. `shared`: several hold the key together, and nobody holds it alone meanwhile. */
+/**
+ * `exclusive`: one holder at a time. `shared`: several holders at a time, and no exclusive holder while any of them
+ * remains.
+ */
 export type LockMode = 'exclusive' | 'shared';
 
 /**
- * The seam between policy and store. Waiting, in-process lines, renewing, hand-over, deadlines and telemetry are
- * written once in core; a store only knows how to grant, renew and take back one hold of one key.
+ * The interface between the core and a lock backend. A backend only grants, renews and releases holds on single keys.
+ * The core implements waiting, local queues, renewal scheduling, local handover, deadlines and telemetry.
  *
- * Rules every store keeps (`describeLockBackend` in `nestjs-locked/testing` checks them):
- * - at most one live hold per key, judged by the store's own clock or session;
- * - tokens grow strictly per key, over release, expiry, crash and restart;
- * - `acquire` is idempotent by owner: a repeated request whose first answer was lost gets the same block of tokens;
- * - nobody is starved: whoever releases and asks again at once must not win its own key back for ever; a store that has
- *   no queue lets its process stand back for a moment when others wait;
- * - "busy" is an answer, trouble is an exception (LockBackendError), and the two are never mixed up.
+ * Every backend must follow these rules, which `describeLockBackend` from `nestjs-locked/testing` checks:
+ * - A key has at most one live exclusive hold, according to the backend's own clock or session.
+ * - The fencing tokens of a key strictly increase, even across releases, expiry, crashes and restarts.
+ * - `acquire` is idempotent per owner. A retry after a lost reply gets the same block of tokens.
+ * - No waiter starves. A process that releases a key and immediately requests it again must not win every time. A
+ *   backend without a queue delays that process briefly while others are waiting.
+ * - A busy key is a normal result ({@link Busy}), and a failure is a `LockBackendError`. One is never reported as the
+ *   other.
  *
- * A store that `shares` keeps these, too:
- * - shared holds keep exclusive ones away, and the other way round; each shared hold ends by itself, whoever renews the others;
- * - of holds with `permits` there are never more than the smallest number that one of them, or who asks, names;
- * - who waits for the key alone is not passed over: shared holds that are asked for later wait behind it.
+ * A backend that sets `shares` must also follow these rules:
+ * - Shared and exclusive holds exclude each other. Each shared hold expires on its own, even if the others are renewed.
+ * - The number of holds with `permits` never exceeds the smallest `permits` value among the holders and the new
+ *   request.
+ * - An exclusive waiter does not starve: shared requests that arrive later wait behind it.
  */
 export interface LockBackend {
-  /** Short name for errors and telemetry, without any credential. */
+  /** A short name for errors and telemetry. It must not contain credentials. */
   readonly name: string;
-  /** `true`: `acquire` queues in the store, if it `mayWait`, and settles when the key is granted or the signal aborts. */
+  /**
+   * Whether `acquire` blocks in the backend's own queue when the request has `mayWait`, until the key is granted or the
+   * signal aborts.
+   */
   readonly waits: boolean;
-  /** How many tokens one grant can carry, ≥ 1. */
+  /** The maximum number of fencing tokens in one grant, at least 1. Each token serves one local caller (one turn). */
   readonly maxTurns: number;
   /**
-   * `true`: what this backend and its holds do for a key ends by itself when the store is silent. Without it core ends a
-   * call 2 s after it was made, also one that still waits for others to be sent.
+   * Whether the backend and its holds apply their own timeouts to all operations on a key. If not, the core times out
+   * each call 2 s after making it, even if the request is still queued behind others and has not been sent.
    */
   readonly hasTimeouts?: boolean;
   /**
-   * `true`: it works until its own `close`, whatever else the application closes. Without it LockModule gives all keys back in
-   * its own turn of the application's shutdown, because the client may be closed after that.
+   * Whether the backend keeps working until its own `close()`, regardless of what else the application closes. If not,
+   * `LockModule` releases all locks during its own step of the application shutdown, because the client may be closed
+   * after that.
    */
   readonly ownsConnections?: boolean;
-  /** `true`: it grants the mode `shared`, too. */
+  /** Whether the backend supports the `shared` mode, which read-write locks and semaphores need. */
   readonly shares?: boolean;
-  /** For work that is done once. A store without it serves locks alone. */
+  /**
+   * Storage for small compare-and-set records, which `once()` and scheduled jobs need. Without it, the backend supports
+   * only locks.
+   */
   readonly marks?: MarkStore;
   /**
-   * Asks for the key; always makes one attempt, even if the signal is aborted already.
+   * Requests the key. Always makes one attempt, even if the signal is already aborted.
    *
-   * @throws LockBackendError when the store is unreachable or refuses
+   * @throws LockBackendError if the backend is unreachable or rejects the request
    */
   acquire(request: AcquireRequest): Promise<Hold | Busy>;
   /**
-   * Settles when the key *may* be free: a hint, waking for nothing is allowed, missing a release is not. A release
-   * that happens after this call counts, also while the store's own subscription is still being set up.
+   * Resolves when the key *may* be free. This is a wake-up notification: spurious wake-ups are allowed, but missing a
+   * release is not. Any release after this call must be detected, even while the backend is still setting up its
+   * subscription.
    *
-   * @param since monotonic ms: when the waiting began, of which this may be one part among several
-   * @param wish what is waited for; without it the key alone. Where the store `keepsPlaces`, the request that will be made again
+   * @param since when the wait began, in monotonic ms. One wait can span several calls
+   * @param wish the kind of lock that is awaited; default exclusive. If the backend `keepsPlaces`, this is the request
+   * that will be retried
    */
   freed?(key: string, signal: AbortSignal, since?: number, wish?: Wish | AcquireRequest): Promise<void>;
   /**
-   * Whether the backend queues requests with this lease although core does the waiting. It may add the owner to the queue in `freed`,
-   * or in `acquire` if the request has `joinsQueue`. The entry stays when the signal aborts. A release may reserve the key for
-   * the first entry, and that owner's next `acquire` returns the grant. Core calls `abandon` when the entry is no longer needed.
+   * Whether the backend queues requests with this lease although core does the waiting. It may add the owner to the
+   * queue in `freed`, or in `acquire` if the request has `joinsQueue`. The entry stays when the signal aborts. A
+   * release may reserve the key for the first entry, and that owner's next `acquire` returns the grant. Core calls
+   * `abandon` when the entry is no longer needed.
    */
   keepsPlaces?(leaseMs: number): boolean;
   /**
-   * Takes back whatever `owner` may hold or wait for, after an acquire with an unknown outcome. Succeeds also when
-   * there is nothing to take back.
+   * Cancels any hold or queue entry of `owner`, for example after an `acquire` with an unknown outcome. Also succeeds
+   * if there is nothing to cancel.
    *
-   * @param wish what was asked for; without it the key alone
+   * @param wish the kind of lock that was requested; default exclusive
    */
   abandon(key: string, owner: string, wish?: Wish): Promise<void>;
-  /** Settles when the store answers; with sessions: in the session of its holds, or after it has told them of its end. */
+  /**
+   * Resolves when the backend replies. A backend with sessions must get the reply in the session of its holds, or first
+   * notify those holds that their session has ended.
+   */
   ping(): Promise<void>;
-  /** Closes what this backend opened, and nothing that the user gave it. A later call may open it again. */
+  /**
+   * Closes the resources that this backend opened, but none that the user passed in. A later operation may reopen them.
+   */
   close?(): Promise<void>;
 }
 
-/** In which way a key is wanted. */
+/** The kind of lock requested: exclusive, shared, or one of N permits. */
 export interface Wish {
   readonly mode: LockMode;
-  /** Only with `shared`: how many may hold the key at once. Without it any number may. */
+  /** The maximum number of concurrent holders, in `shared` mode only. Default: unlimited. */
   readonly permits?: number | undefined;
 }
 
+/** A request to {@link LockBackend.acquire}. */
 export interface AcquireRequest extends Wish {
-  /** Full key, namespace included; already checked: well-formed, no control characters, ≤ 512 bytes. */
+  /**
+   * The full key, including the namespace. Already validated: well-formed Unicode, no control characters, at most 512
+   * bytes.
+   */
   readonly key: string;
-  /** 128-bit random id of this hold: the capability to renew and release it. Never logged. */
+  /** The random 128-bit ID of this acquisition. It authorises renewal and release, so it must never be logged. */
   readonly owner: string;
-  /** Length of the lease, in ms. */
+  /** The length of the lease, in ms. */
   readonly leaseMs: number;
-  /** How many tokens the hold should carry, for hand-over between callers of this process; ≤ `maxTurns`. */
+  /** The number of fencing tokens to reserve, one for each local caller that the hold may serve. At most `maxTurns`. */
   readonly turns: number;
-  /** `false`: one attempt, answered at once, also by a store that queues. */
+  /** If `false`, make one attempt and reply immediately, even if the backend has a queue. */
   readonly mayWait: boolean;
-  /** Only for a backend that `keepsPlaces`: if the key is busy, the backend may add the owner to the queue in the same step. */
+  /**
+   * Only for a backend that `keepsPlaces`: if the key is busy, the backend may add the owner to the queue in the same
+   * step.
+   */
   readonly joinsQueue?: boolean;
-  /** Monotonic ms: when the waiting began, of which this may be one request among several. */
+  /** When the wait began, in monotonic ms. One wait can span several requests. */
   readonly since?: number;
-  /** A store that queues tells when it has answered: somebody else holds the key, and the request has its place. */
+  /**
+   * A backend that queues calls this once the server has replied that the key is busy and the request is in the queue.
+   */
   onQueued?(): void;
-  /** The line's, not a single caller's: aborted when nobody of this process waits any more. */
+  /** Aborts when no caller in this process is waiting for the key any more. It is not the signal of a single caller. */
   readonly signal: AbortSignal;
 }
 
-/** Somebody else holds the key. */
+/** The result of `acquire` when another owner holds the key. */
 export interface Busy {
   readonly busy: true;
-  /** How long the present lease still runs, in ms; the waiter looks again then, or when `freed` tells. */
+  /** The time left on the current lease, in ms. The waiter retries after this time, or when `freed` resolves. */
   readonly remainingMs?: number | undefined;
   readonly holder?: BusyHolder | undefined;
 }
 
-/** What a store can tell about the holder of a key. For logs; never shown to clients. */
+/** Information from the backend about the holder of a key. It is meant for logs and is never shown to clients. */
 export interface BusyHolder {
+  /** Identifies the holder to a human reader. */
   readonly description: string;
+  /** When the holder acquired the key. */
   readonly since?: Date | undefined;
 }
 
-/** Whoever relies on a hold that lives as long as a session. */
+/** Receives the state changes of a hold that lasts as long as a backend session. */
 export interface HoldWatcher {
-  /** The session has ended, or (`'taken'`) somebody has deleted what stood for the hold. */
+  /** The hold is lost: its session ended (`'session'`), or its entry in the backend was deleted (`'taken'`). */
   ended(reason: 'session' | 'taken'): void;
-  /** The session is cut off: the hold is in doubt until a `ping` has been answered. */
+  /** The session's connection was interrupted. The hold is suspect until a `ping` succeeds. */
   suspected(why: unknown): void;
 }
 
-/** What one process holds in the store for a key, on behalf of its line of callers. */
+/** The backend's grant of a key to one process. One hold can serve several local callers in turn. */
 export interface Hold {
-  /** First fencing token of the block, minted in the same atomic step as the grant. */
+  /** The first fencing token of the block. It is issued in the same atomic step as the grant. */
   readonly first: bigint;
-  /** How many tokens the block has: `first` … `first + count − 1`. */
+  /** The number of tokens in the block, which runs from `first` to `first + count − 1`. */
   readonly count: number;
-  /** When the lease ends, in monotonic ms, reckoned from *before* the request was sent (core/deadline). */
+  /** When the lease ends, in monotonic ms, counted from *before* the request was sent. Compute it with `deadlineOf`. */
   readonly deadline: number;
   /**
-   * The length of the grant in ms, if it differs from the requested `leaseMs`: the length of a session, or of a provisional grant.
-   * A shorter grant that has `renew` is provisional. Core renews it to the full lease, and starts the work only after the reply.
-   * The renewal must grant the requested lease: core rejects a grant that has less than half of it left.
+   * The length of the grant in ms, if it differs from the requested `leaseMs`: the length of a session, or of a
+   * provisional grant. A shorter grant that has `renew` is provisional. Core renews it to the full lease, and starts
+   * the work only after the reply. The renewal must grant the requested lease: core rejects a grant that has less than
+   * half of it left.
    */
   readonly grantedMs?: number;
-  /** The first renewal of a provisional grant, if the backend has already sent it. Core awaits it instead of calling `renew`. */
+  /**
+   * The first renewal of a provisional grant, if the backend has already sent it. Core awaits it instead of calling
+   * `renew`.
+   */
   readonly renewal?: Promise<number | false>;
-  /** Where permits are limited to fewer than were asked for: the number that counts. */
+  /** The effective permit limit, if it is lower than the requested `permits`. */
   readonly permits?: number | undefined;
-  /** Stores with sessions: whether the hold has ended with its session. */
+  /** For backends with sessions: whether the hold has ended with its session. */
   readonly isLost?: boolean;
-  /** Stores with sessions: tells what happens to the hold from now on, at once, and until it is released. */
+  /**
+   * For backends with sessions: reports each state change to `watcher` as soon as it happens, until the hold is
+   * released.
+   */
   watch?(watcher: HoldWatcher): void;
   /**
-   * Renews the lease; only for stores whose holds expire by themselves.
+   * Renews the lease. Only needed if the backend's holds expire.
    *
-   * @returns the new deadline, or `false` when the store no longer holds it for us
-   * @throws when the outcome is unknown: the hold is kept until its deadline
+   * @returns the new deadline, or `false` if this owner no longer holds the key
+   * @throws if the outcome is unknown. The hold then remains valid until its current deadline
    */
   renew?(leaseMs: number): Promise<number | false>;
   /**
-   * Only of shared holds without `permits`: whether other work of this process may still begin in it.
+   * For shared holds without `permits`: whether more callers in this process may join the hold.
    *
-   * @returns `false` when somebody waits for the key alone
+   * @returns `false` if an exclusive waiter exists
    */
   admits?(): Promise<boolean>;
   /**
-   * Gives the key back, by owner; idempotent.
+   * Releases the key if this owner still holds it. Must be idempotent.
    *
-   * @returns `false` when it was no longer ours
+   * @returns `false` if this owner no longer held the key
    */
   release(how: ReleaseRequest): Promise<boolean>;
 }
 
+/** A request to {@link Hold.release}. */
 export interface ReleaseRequest {
-  /** How many tokens of the block were handed out; the others are given back too, so that tokens do not outrun time. */
+  /**
+   * The number of tokens from the block that were used. The rest are returned, so that tokens do not run ahead of the
+   * clock.
+   */
   readonly used: number;
-  /** Keep the key away from everybody for so many ms more (`minHold`). */
+  /** Keeps the key locked for this many more ms (`minHold`). */
   readonly keepMs?: number | undefined;
-  /** Only for a store that `keepsPlaces`: the owner who will ask for the key again. Its place is behind those who wait. */
+  /**
+   * Only for a backend that `keepsPlaces`: the owner that will request the key next. It is queued behind the current
+   * waiters.
+   */
   readonly again?: string | undefined;
 }
 
+/** Whether a result of `acquire` is {@link Busy} rather than a {@link Hold}. */
 export function isBusy(answer: object): answer is Busy {
   return 'busy' in answer;
 }

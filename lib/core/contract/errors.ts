@@ -1,40 +1,46 @@
 import type { BusyHolder } from './backend.js';
 
-/** Where and on what an error happened. Goes into the stack's head line, for logs, never into `message`. */
+/**
+ * Details of an error. The keys and the backend name are added to the first line of `stack`, for logs, but not to
+ * `message`.
+ */
 export interface LockErrorContext {
-  /** Full key, namespace included. */
+  /** The full key, including the namespace. */
   readonly key?: string | undefined;
-  /** Name of the store: `redis`, `sqlite`, `memory` … */
+  /** The name of the backend, such as `redis`, `sqlite` or `memory`. */
   readonly backend?: string | undefined;
-  /** Full keys of other locks that the caller held when it asked for this one. */
+  /** The full keys of the other locks that the caller held when it requested this one. */
   readonly held?: readonly string[] | undefined;
   readonly cause?: unknown;
 }
 
-/** More keys than that would only hide the message. */
-const MOST_NAMED = 5;
+/** The maximum number of held keys listed in the stack. A longer list would bury the message. */
+const MAX_LISTED_KEYS = 5;
 
-/** The brand survives two copies of this package in one process, where `instanceof` does not. */
+/** Identifies a LockError even if the process has loaded two copies of this package, where `instanceof` fails. */
 const BRAND = Symbol.for('nestjs-locked.LockError');
 
 /**
- * Base of everything this package throws. `message` says what happened and what to do, and is safe to show to a
- * client; key and store stand in fields of their own and in the first line of `stack`, where logs find them.
+ * The base class of all errors from this package. `message` tells the developer what failed and how to fix it. The key
+ * is kept out of `message`, because a message can reach a client. The key and the backend name are available as
+ * properties, and in the first line of `stack` for logs.
  */
 export abstract class LockError extends Error {
-  /** Stable and machine-readable, for example `LOCK_BUSY`. */
+  /** A stable, machine-readable code, such as `LOCK_BUSY`. */
   abstract readonly code: string;
-  /** HTTP status, read by Nest and by http-errors. */
+  /** The HTTP status, read by NestJS and `http-errors`. */
   abstract readonly status: number;
-  /** http-errors' way of saying: do not show my message to clients. */
+  /** The `http-errors` flag that tells error handlers not to show the message to clients. */
   readonly expose = false;
+  /** The full key, including the namespace, if the error concerns one key. */
   readonly key: string | undefined;
+  /** The name of the backend, if known. */
   readonly backend: string | undefined;
 
   constructor(message: string, context: LockErrorContext = {}) {
-    super(message + where(context), context.cause === undefined ? undefined : { cause: context.cause });
-    // V8 writes the head line when the stack is first read: with key and store, which the message that may reach a
-    // client does not have.
+    super(message + formatContext(context), context.cause === undefined ? undefined : { cause: context.cause });
+    // V8 builds the first line of the stack when `stack` is first read. Read it now, while the message still includes
+    // the key and the backend, and then remove them from the message.
     Reflect.get(this, 'stack');
     Object.defineProperty(this, 'message', { value: message, configurable: true, writable: true });
     Object.defineProperty(this, BRAND, { value: true });
@@ -42,65 +48,71 @@ export abstract class LockError extends Error {
     this.backend = context.backend;
   }
 
-  /** The same for Nest, which takes an error for one of http-errors only with both. */
+  /** An alias of `status`. NestJS treats an error as an `http-errors` error only if it has both properties. */
   get statusCode(): number {
     return this.status;
   }
 
-  /** Read by GraphQL, where no filter sees the error: Nest runs none for field resolvers unless told to. */
+  /**
+   * The GraphQL error extensions. They are needed because NestJS does not run exception filters for field resolvers by
+   * default.
+   */
   get extensions(): { code: string; status: number } {
     return { code: this.code, status: this.status };
   }
 
-  /** Name, code, message and status: no key, no holder, no cause. */
+  /** Serialises the error without its key, holder or cause. */
   toJSON(): { name: string; code: string; message: string; status: number } {
     return { name: this.name, code: this.code, message: this.message, status: this.status };
   }
 }
 
-function where({ key, backend, held = [] }: LockErrorContext): string {
-  const named = held.slice(0, MOST_NAMED).map((one) => JSON.stringify(one));
-  if (held.length > MOST_NAMED) named.push(`${String(held.length - MOST_NAMED)} more`);
+function formatContext({ key, backend, held = [] }: LockErrorContext): string {
+  const heldKeys = held.slice(0, MAX_LISTED_KEYS).map((heldKey) => JSON.stringify(heldKey));
+  if (held.length > MAX_LISTED_KEYS) heldKeys.push(`${String(held.length - MAX_LISTED_KEYS)} more`);
   const parts = [
     key === undefined ? '' : `key ${JSON.stringify(key)}`,
-    backend === undefined ? '' : `store ${backend}`,
-    held.length === 0 ? '' : `while holding ${named.join(' and ')}`,
+    backend === undefined ? '' : `backend ${backend}`,
+    held.length === 0 ? '' : `while holding ${heldKeys.join(' and ')}`,
   ];
-  const known = parts.filter((part) => part !== '').join(', ');
-  return known === '' ? '' : ` [${known}]`;
+  const details = parts.filter((part) => part !== '').join(', ');
+  return details === '' ? '' : ` [${details}]`;
 }
 
-/** Whether `error` was thrown by this package, by whichever copy of it. */
+/**
+ * Whether `error` is a {@link LockError}. Unlike `instanceof`, it also recognises errors from another copy of this
+ * package.
+ */
 export function isLockError(error: unknown): error is LockError {
   return typeof error === 'object' && error !== null && BRAND in error;
 }
 
-/** The key is held by somebody else and the caller did not want to wait. */
+/** The lock is held by another caller, and this caller chose not to wait (`wait: 0`). */
 export class LockBusyError extends LockError {
   readonly code = 'LOCK_BUSY';
   readonly status = 409;
-  /** How long the present lease still runs, in ms, where the store knows; the holder may renew it. */
+  /** The time left on the current lease in ms, if the backend reports it. The holder may still renew the lease. */
   readonly remainingMs: number | undefined;
-  /** Description of the holder, where the store has one. */
+  /** A description of the holder, if the backend reports one. */
   readonly holder: BusyHolder | undefined;
 
   constructor(context: LockErrorContext & { remainingMs?: number | undefined; holder?: BusyHolder | undefined }) {
-    super('The lock is held by somebody else. Try again later, or give `wait` to queue for it.', context);
+    super('The lock is held by another caller. Try again later, or set `wait` to wait for it.', context);
     this.remainingMs = context.remainingMs;
-    // Not enumerable: a holder must not travel to a client with a careless JSON.stringify.
+    // Not enumerable, so that copying or serialising the error does not leak the holder to a client.
     Object.defineProperty(this, 'holder', { value: context.holder });
   }
 }
 
-/** Who kept a key taken: a caller of the same process. */
+/** Describes a holder in the same process as the caller that timed out. */
 export interface HolderHere {
-  /** How long it has held the key, in ms. */
+  /** How long the holder has held the lock, in ms. */
   readonly heldMs: number;
-  /** Whether it took the key by `acquire()` or `tryAcquire()`, and has to release it itself. */
+  /** Whether the holder used `acquire()` or `tryAcquire()`, and must therefore release the lock manually. */
   readonly byHand: boolean;
 }
 
-/** The wait bound passed before the key became free. */
+/** The `wait` timeout expired before the lock became free. */
 export class LockTimeoutError extends LockError {
   readonly code = 'LOCK_TIMEOUT';
   readonly status = 423;
@@ -109,74 +121,90 @@ export class LockTimeoutError extends LockError {
 
   constructor(waitedMs: number, context: LockErrorContext & { holderHere?: HolderHere | undefined }) {
     const waited = `The lock did not become free within ${String(Math.round(waitedMs))} ms.`;
-    super([waited, whyNotFree(context.holderHere), ...besides(context.held)].join(' '), context);
+    super([waited, describeHolder(context.holderHere), ...describeHeldLocks(context.held)].join(' '), context);
     this.waitedMs = waitedMs;
   }
 }
 
-function whyNotFree(holder: HolderHere | undefined): string {
-  if (!holder) return 'Try again later, or give a longer `wait`.';
+function describeHolder(holder: HolderHere | undefined): string {
+  if (!holder) return 'Try again later, or increase `wait`.';
   const ago = `${String(Math.round(holder.heldMs))} ms ago`;
   return holder.byHand
-    ? `This process holds it itself: \`acquire()\` took it ${ago}, and nobody has released it. Use \`using()\`, or release it first.`
-    : `This process holds it itself, for work that began ${ago}.`;
+    ? `This process acquired it with \`acquire()\` ${ago} and has not released it. Release it first, or use \`using()\`.`
+    : `Another call in this process acquired it ${ago} and is still running.`;
 }
 
-function besides(held: readonly string[] = []): string[] {
+function describeHeldLocks(held: readonly string[] = []): string[] {
   if (held.length === 0) return [];
   const others = held.length === 1 ? 'another lock' : `${String(held.length)} other locks`;
-  return [`Meanwhile the caller held ${others}, which the holder may be waiting for.`];
+  return [`The caller held ${others} while waiting, so this may be a deadlock.`];
 }
 
-/** The caller's own signal was aborted while it waited; `cause` is the signal's reason. */
+/** The caller's `signal` aborted while it was waiting for the lock. `cause` is the signal's reason. */
 export class LockAbortedError extends LockError {
   readonly code = 'LOCK_ABORTED';
   readonly status = 503;
 
   constructor(context: LockErrorContext) {
-    super('Waiting for the lock was aborted by the caller.', context);
+    super("The wait for the lock was aborted by the caller's `signal`.", context);
   }
 }
 
-/** Why a lease ended before its holder gave it back. */
+/**
+ * Why a lease ended before its holder released it.
+ *
+ * - `expired`: the lease could not be renewed in time
+ * - `taken`: the backend no longer has this holder's lock, for example because it was deleted or has another holder
+ * - `session`: the backend session ended
+ * - `forced`: reserved for a forced release; no backend reports it
+ * - `maxHold`: the lock was held for longer than `maxHold`
+ * - `shutdown`: the application shut down before the holder finished
+ */
 export type LostReason = 'expired' | 'taken' | 'session' | 'forced' | 'maxHold' | 'shutdown';
 
-const LOST: Record<LostReason, string> = {
-  expired: 'it could not be renewed in time',
-  taken: 'the store no longer holds it for us',
-  session: 'the session with the store ended',
-  forced: 'somebody released it by force',
+const LOSS_DESCRIPTIONS: Record<LostReason, string> = {
+  expired: 'its lease could not be renewed in time',
+  taken: 'the backend no longer holds it for this process',
+  session: 'the backend session ended',
+  forced: 'it was released by force',
   maxHold: 'it was held longer than `maxHold` allows',
-  shutdown: 'the application shut down before the work was done',
+  shutdown: 'the application shut down before the holder finished',
 };
 
-/** The lease ended before the work did: another holder may be at work. Check the token before you write. */
+/**
+ * The lease ended before the holder finished, so another holder may be running. Protect writes with the fencing token.
+ */
 export class LockLostError extends LockError {
   readonly code = 'LOCK_LOST';
   readonly status = 500;
   readonly reason: LostReason;
-  /** Whether the protected function had ended, without an error, when the loss was reported. */
+  /** Whether the callback had already returned without an error when the loss was reported. */
   readonly completed: boolean;
-  /** What the function returned, if it is `completed`. */
+  /** The return value of the callback, if `completed` is true. */
   readonly result: unknown;
 
   constructor(reason: LostReason, context: LockErrorContext & { completed?: boolean; result?: unknown }) {
-    super(`The lock was lost: ${LOST[reason]}. Writes after this moment may collide with the next holder's.`, context);
+    super(
+      `The lock was lost: ${LOSS_DESCRIPTIONS[reason]}. Further writes may conflict with those of the next holder.`,
+      context,
+    );
     this.reason = reason;
     this.completed = context.completed ?? false;
     Object.defineProperty(this, 'result', { value: context.result });
   }
 }
 
-/** The store could not be reached or refused the operation; says nothing about who holds the key. */
+/** The backend was unreachable or rejected the operation. This does not show whether the lock is held. */
 export class LockBackendError extends LockError {
   readonly code = 'LOCK_BACKEND';
   readonly status = 503;
-  /** `not-applied`: the store certainly did nothing; `unknown`: it may have done it and the answer was lost. */
+  /**
+   * `not-applied`: the operation definitely had no effect. `unknown`: it may have been applied, and the reply was lost.
+   */
   readonly outcome: 'not-applied' | 'unknown';
-  /** Whether the same request may well succeed a moment later (a cut link, a dead-lock victim). */
+  /** Whether a retry is likely to succeed, for example after a dropped connection or a database deadlock. */
   readonly transient: boolean;
-  /** Whether something is missing in the store that is made once, by a migration for example, which may be running now. */
+  /** Whether the backend lacks a one-time setup, such as a table. A migration that creates it may be running now. */
   readonly unprepared: boolean;
 
   constructor(
@@ -194,29 +222,33 @@ export class LockBackendError extends LockError {
   }
 }
 
-/** A limit of this process on held or waiting locks was reached. */
+/** This process reached a `quota` limit on held locks or waiting callers. */
 export class LockQuotaError extends LockError {
   readonly code = 'LOCK_QUOTA';
   readonly status = 429;
 
   constructor(what: string, limit: number, context: LockErrorContext) {
     super(
-      `Too many ${what} in this process (limit ${String(limit)}). Shed load, or raise the limit in \`quota\`.`,
+      `Too many ${what} in this process (limit ${String(limit)}). Reduce the load, or raise the limit in \`quota\`.`,
       context,
     );
   }
 }
 
-/** A key, or a part of one, is unfit: empty, not a plain value, too long, or with characters no store keeps apart. */
+/**
+ * A key or a part of a key is invalid: it is empty, too long or not a plain value, or it contains unsupported
+ * characters.
+ */
 export class LockKeyError extends LockError {
   readonly code = 'LOCK_KEY';
   readonly status = 400;
 }
 
-/** An option is out of its bounds; `option` names it. */
+/** An option is missing, unknown or invalid. */
 export class LockOptionsError extends LockError {
   readonly code = 'LOCK_OPTIONS';
   readonly status = 500;
+  /** The name of the option. */
   readonly option: string;
 
   constructor(option: string, message: string, context: LockErrorContext = {}) {
@@ -225,19 +257,22 @@ export class LockOptionsError extends LockError {
   }
 }
 
-/** The call itself is wrong: it would wait for itself, or asks for something that this lease cannot do. */
+/**
+ * The API was used incorrectly. For example, a call would deadlock with itself, or the lease does not support the
+ * operation.
+ */
 export class LockUsageError extends LockError {
   readonly code = 'LOCK_USAGE';
   readonly status = 500;
 }
 
-/** A `@Locked` method ran on an instance that no LockModule has bound. It did not run unlocked. */
+/** A `@Locked` method was called on an instance that is not bound to a `LockModule`. The method body did not run. */
 export class LockNotBoundError extends LockError {
   readonly code = 'LOCK_NOT_BOUND';
   readonly status = 500;
 }
 
-/** The locks of this process are shutting down: nothing new is granted. */
+/** The application is shutting down, so this process grants no new locks. */
 export class LockShutdownError extends LockError {
   readonly code = 'LOCK_SHUTDOWN';
   readonly status = 503;
@@ -247,17 +282,23 @@ export class LockShutdownError extends LockError {
   }
 }
 
-/** A guarded write came with an older fencing token than one already seen: its lease is no longer the current one. */
+/**
+ * A write failed the fencing check: the resource has already seen a newer fencing token, so the writer's lease is out
+ * of date.
+ */
 export class StaleTokenError extends LockError {
   readonly code = 'LOCK_STALE_TOKEN';
   readonly status = 409;
 
   constructor(context: LockErrorContext) {
-    super('A newer holder of this lock has already written. The stale write was refused.', context);
+    super(
+      'The write was rejected because its fencing token is stale. A newer holder of this lock has already written.',
+      context,
+    );
   }
 }
 
-const NAMED = {
+const ERROR_CLASSES = {
   LockBusyError,
   LockTimeoutError,
   LockAbortedError,
@@ -271,7 +312,8 @@ const NAMED = {
   LockShutdownError,
   StaleTokenError,
 };
-for (const [name, type] of Object.entries(NAMED)) {
-  // On the prototype, so that V8 finds it for the stack's head line; from a literal, so that a minifier keeps it.
+for (const [name, type] of Object.entries(ERROR_CLASSES)) {
+  // Set on the prototype so that V8 uses it in the first line of the stack. Taken from an object key so that it
+  // survives minification.
   Object.defineProperty(type.prototype, 'name', { value: name, configurable: true, writable: true });
 }

@@ -1,28 +1,33 @@
-/** The mark of a key as it was read. */
+/** The result of reading a mark. */
 export interface ReadMark {
+  /** The stored text, or `undefined` if the key has no mark. */
   readonly text: string | undefined;
-  /** The store's clock, in ms since 1970. */
+  /** The backend's current time, in ms since the Unix epoch. */
   readonly now: number;
 }
 
 /**
- * What has been done under a key: a short text, which only core reads. It is no part of the key's lock, and outlives it.
+ * Stores marks. A mark is a short compare-and-set record for a key, such as the record of a job's runs. Its text is
+ * opaque to the backend. A mark is separate from the lock on the same key, and outlives it.
  *
- * Rules, which `describeLockBackend` checks on a store that has marks:
- * - `replace` is one atomic step, and what it has put is on disk when it answers, where the store has one;
- * - it is idempotent: who repeats it because an answer was lost hears `true` again, as long as nobody has put another text;
- * - a lock of the same key, its release and its end change nothing.
+ * `describeLockBackend` checks these rules if the backend supports marks:
+ * - `replace` is atomic. If the backend uses a disk, the write is durable before `replace` resolves.
+ * - `replace` is idempotent. A retry after a lost reply returns `true` again, unless another text was written in
+ *   between.
+ * - Acquiring, releasing or losing the lock on the same key does not affect the mark.
  */
 export interface MarkStore {
+  /** Reads the mark of a key, together with the backend's current time. */
   read(key: string): Promise<ReadMark>;
   /**
-   * Puts `text` where `expected` stands; `undefined`: where nothing does.
+   * Writes `text` if the stored text equals `expected`. Pass `undefined` as `expected` to write only if the key has no
+   * mark.
    *
-   * @param keepMs the text is forgotten after so long; without it never
-   * @returns whether `text` stands there now
+   * @param keepMs the time to live of the mark; default unlimited
+   * @returns whether the stored text is now `text`
    */
   replace(key: string, expected: string | undefined, text: string, keepMs?: number): Promise<boolean>;
 }
 
-/** The longest text that core puts there: ASCII, without control characters. */
+/** The maximum length of a mark that the core writes. The text is ASCII without control characters. */
 export const MAX_MARK_LENGTH = 1_000;

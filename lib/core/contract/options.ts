@@ -2,82 +2,115 @@ import type { LockMode } from './backend.js';
 import type { ConfiguredDuration, Duration } from './duration.js';
 import type { LockBusyError, LockTimeoutError } from './errors.js';
 
-/** How often a hold may pass from caller to caller of one process before other processes get their chance. */
+/**
+ * Limits local handover: passing a lock directly between callers in one process. At either limit, the lock is released
+ * so that other processes can acquire it.
+ */
 export interface HandOver<D = Duration> {
-  /** Callers served by one grant; default 64, limited by what the store can carry. */
+  /** The maximum number of callers that one grant serves. Default: 64. The backend may have a lower limit. */
   readonly turns?: number | undefined;
-  /** How long one grant may be passed on; default 25 ms. */
+  /** How long one grant may be handed over between callers. Default: 25 ms. */
   readonly time?: D | undefined;
 }
 
-/** How one lock is taken and kept. `D` is {@link Duration} in code, plain text too in configuration. */
+/**
+ * How a lock is acquired and held. `D` is the type of durations: {@link Duration} in code, or any string or number in
+ * configuration.
+ */
 export interface LockOptions<D = Duration> {
-  /** How long to wait for the key; default 15 s, at most 24 h, 0 = try once. */
+  /** How long to wait for the lock, at most 24 h. `0` makes a single attempt. Default: 15 s. */
   readonly wait?: D | undefined;
-  /** Length of the lease, 150 ms to 24 h, default 10 s; renewed by itself as long as the process lives. */
+  /**
+   * The length of the lease, from 150 ms to 24 h. It is renewed automatically while the process is alive. Default: 10
+   * s.
+   */
   readonly lease?: D | undefined;
-  /** Keep the key at least so long, even if the work is done sooner; at most 24 h. For schedules on skewed clocks. */
+  /**
+   * Keeps the lock for at least this long, even if the callback finishes sooner; at most 24 h. Useful for schedules on
+   * machines with clock skew.
+   */
   readonly minHold?: D | undefined;
-  /** Hold the key at most so long: then the lease is lost, with reason `maxHold`, and the next caller proceeds. */
+  /**
+   * The maximum time to hold the lock. After it, the lease is lost with the reason `maxHold` and the next caller
+   * proceeds. Default: unlimited.
+   */
   readonly maxHold?: D | undefined;
   /**
-   * `'exclusive'` (default): one caller at a time. `'shared'`: any number of callers at once, over all processes, and nobody with the
-   * exclusive lock meanwhile. For reading what others rebuild.
+   * `'exclusive'` (default) allows one caller at a time. `'shared'` allows any number of concurrent callers across all
+   * processes, but no exclusive holder. Together they form a read-write lock.
    */
   readonly mode?: LockMode | undefined;
-  /** So many callers at once, over all processes. If they name different numbers, the smallest one counts. */
+  /**
+   * Makes the lock a semaphore with this many concurrent holders across all processes, from 1 to 1000. If callers use
+   * different values for a key, the smallest applies.
+   */
   readonly permits?: number | undefined;
-  /** `false`: every caller goes through the store. */
+  /**
+   * Limits how the lock is passed directly between callers in this process. With `false`, every caller acquires it from
+   * the backend.
+   */
   readonly handOver?: HandOver<D> | false | undefined;
-  /** What keeps keys of different applications apart in one store; no `:` in it. */
+  /** A key prefix that separates applications on the same backend: 1 to 64 letters, digits, `.`, `_`, `~` or `-`. */
   readonly namespace?: string | undefined;
 }
 
-/** For calls: the same, and the caller's own way to stop waiting. */
+/** The options of a single call. */
 export interface CallOptions extends LockOptions {
-  /** Stops waiting when aborted. It does not end a lease that was granted. */
+  /** Cancels the wait for the lock. It has no effect on a lease that was already granted. */
   readonly signal?: AbortSignal | undefined;
-  /** Name of this lock in telemetry, instead of its key, whose values would be without bound. */
+  /** The name of this lock in telemetry. Events use it instead of the key, because keys have unbounded cardinality. */
   readonly label?: string | undefined;
 }
 
-/** For leaders, who wait for as long as it takes and hold the key for as long as they can. */
+/** Options of `lead()`. A candidate waits indefinitely, and a leader holds the lock for as long as it can. */
 export type LeadOptions = Pick<CallOptions, 'lease' | 'namespace' | 'label'>;
 
-/** For jobs that are done once for each tick. They wait as leaders do. */
+/** Options of a scheduled job, which runs once per tick. A job waits for its lock indefinitely. */
 export type JobOptions = Pick<CallOptions, 'lease' | 'minHold' | 'maxHold' | 'namespace' | 'label'>;
 
-/** Options of `once()`, for work that is done once. */
+/** Options of `once()`. */
 export interface OnceOptions extends Pick<CallOptions, 'lease' | 'namespace' | 'label' | 'signal'> {
-  /** After this time the work can be done again. Default: never. */
+  /** How long the completed run is remembered. After this time, the callback can run again. Default: forever. */
   readonly keep?: Duration | undefined;
 }
 
-/** What the key being taken means to the caller: tried once, or waited in vain. */
+/**
+ * The error for a lock that another caller holds: `LockBusyError` after a single attempt, or `LockTimeoutError` after
+ * waiting.
+ */
 export type Taken = LockBusyError | LockTimeoutError;
 
+/** Options of `using()`. */
 export interface UsingOptions<OnBusy = unknown> extends CallOptions {
-  /** When the key stays taken: throw (default), skip the work and return `undefined`, or a function's value. */
+  /**
+   * What to do if the lock stays busy: `'throw'` (default), `'skip'` the callback and return `undefined`, or call a
+   * function and return its result.
+   */
   readonly onBusy?: 'throw' | 'skip' | ((busy: Taken) => OnBusy | Promise<OnBusy>) | undefined;
-  /** When the lease was lost while the work was done: throw LockLostError (default), or return the result anyway. */
+  /**
+   * What to do if the lease was lost while the callback ran: `'throw'` a `LockLostError` (default), or `'return'` the
+   * result anyway.
+   */
   readonly onLost?: 'throw' | 'return' | undefined;
   /**
-   * `false`: the caller gets the result before the store has the key back, a round trip sooner. Another process may find the key taken
-   * for that long. Default: true.
+   * With `false`, the call returns without waiting for the backend to confirm the release, which saves one round trip.
+   * Another process may find the lock busy during that time. Default: `true`.
    */
   readonly awaitRelease?: boolean | undefined;
 }
 
-/** Options as the core works with them: checked, in ms, complete. */
+/** Validated options with all defaults applied and all durations in ms, as returned by `Locker.prepare()`. */
 export interface Settings {
   readonly waitMs: number;
   readonly leaseMs: number;
   readonly minHoldMs: number;
   readonly maxHoldMs: number;
   readonly mode: LockMode;
-  /** Of the mode `shared`. */
+  /** The permit limit in `shared` mode; `Infinity` if there is none. */
   readonly permits: number;
+  /** The value of `handOver.turns`. */
   readonly turns: number;
+  /** The value of `handOver.time`. */
   readonly handOverMs: number;
   readonly namespace: string;
   readonly label: string;
@@ -85,13 +118,19 @@ export interface Settings {
   readonly onLost: 'throw' | 'return';
   readonly awaitRelease: boolean;
   readonly signal: AbortSignal | undefined;
-  /** The caller asks again if it is refused, so nobody is told of that. It waits for the store until then (monotonic). */
+  /**
+   * Marks a trial attempt, which the caller retries if it fails, so no `refused` event is published. The value is how
+   * long to wait for the backend's reply, as a monotonic deadline in ms.
+   */
   readonly trialUntil?: number;
-  /** What the caller holds while it waits. */
+  /** The locks that the caller holds while it waits. */
   readonly held?: HeldLocks | undefined;
 }
 
-/** The locks that the running work holds, innermost first. `Order` is the lock-order checker of the Locker that granted each one. */
+/**
+ * The locks held in the current async context, innermost first. `Order` is the lock-order checker of the Locker that
+ * granted each lock.
+ */
 export interface HeldLocks<Order = unknown> {
   readonly lease: {
     readonly storeKey: string;
@@ -102,5 +141,8 @@ export interface HeldLocks<Order = unknown> {
   readonly outer: HeldLocks<Order> | undefined;
 }
 
-/** Module options carry durations from configuration; the same readers check them. */
+/**
+ * Lock options from configuration, where a duration may be any string. They are validated in the same way as other
+ * options.
+ */
 export type ConfiguredLockOptions = LockOptions<ConfiguredDuration>;

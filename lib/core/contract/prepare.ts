@@ -20,28 +20,28 @@ export const DEFAULT_SETTINGS: Settings = {
   signal: undefined,
 };
 
-/** A store reads all of them whenever one is taken. */
-const MOST_PERMITS = 1_000;
+/** Limited because a backend reads all holders of a key whenever it grants a permit. */
+const MAX_PERMITS = 1_000;
 
-type Reader = (value: unknown) => Partial<Settings>;
+type OptionParser = (value: unknown) => Partial<Settings>;
 
-const day = { max: MAX_LEASE_MS };
-const READERS: Readonly<Record<keyof UsingOptions, Reader>> = {
-  wait: (value) => ({ waitMs: parseDuration('wait', value, day) }),
+const UP_TO_ONE_DAY = { max: MAX_LEASE_MS };
+const OPTION_PARSERS: Readonly<Record<keyof UsingOptions, OptionParser>> = {
+  wait: (value) => ({ waitMs: parseDuration('wait', value, UP_TO_ONE_DAY) }),
   lease: (value) => ({ leaseMs: parseDuration('lease', value, { min: MIN_LEASE_MS, max: MAX_LEASE_MS }) }),
-  minHold: (value) => ({ minHoldMs: parseDuration('minHold', value, day) }),
+  minHold: (value) => ({ minHoldMs: parseDuration('minHold', value, UP_TO_ONE_DAY) }),
   maxHold: (value) => ({ maxHoldMs: parseDuration('maxHold', value, { min: 1, max: MAX_LEASE_MS }) }),
   mode: (value) => {
     if (value === 'exclusive' || value === 'shared') return { mode: value };
     throw new LockOptionsError('mode', "must be 'exclusive' or 'shared'.");
   },
   permits: (value) => {
-    if (Number.isSafeInteger(value) && (value as number) >= 1 && (value as number) <= MOST_PERMITS)
+    if (Number.isSafeInteger(value) && (value as number) >= 1 && (value as number) <= MAX_PERMITS)
       return { permits: value as number };
-    throw new LockOptionsError('permits', `must be a whole number from 1 to ${String(MOST_PERMITS)}.`);
+    throw new LockOptionsError('permits', `must be a whole number from 1 to ${String(MAX_PERMITS)}.`);
   },
-  handOver: readHandOver,
-  namespace: (value) => ({ namespace: readNamespace(value) }),
+  handOver: parseHandOver,
+  namespace: (value) => ({ namespace: parseNamespace(value) }),
   label: (value) => {
     if (typeof value === 'string') return { label: value };
     throw new LockOptionsError('label', 'must be a string.');
@@ -65,30 +65,36 @@ const READERS: Readonly<Record<keyof UsingOptions, Reader>> = {
   },
 };
 
-/** Options that were read once and need no second look; made by {@link prepareForReuse}. */
+/** Settings from {@link prepareForReuse}, which need no further validation. */
 const prepared = new WeakSet<object>();
 
 /**
- * Checks `options` and lays them over `defaults`. What was prepared already is returned as it is.
+ * Validates `options` and merges them over `defaults`. Settings from {@link prepareForReuse} are returned unchanged.
  *
- * @throws LockOptionsError naming the option that is unknown or out of bounds
+ * @throws LockOptionsError if an option is unknown or invalid
  */
 export function prepare(options: unknown, defaults: Settings = DEFAULT_SETTINGS): Settings {
   if (options === undefined) return defaults;
   if (typeof options !== 'object' || options === null) throw new LockOptionsError('options', 'must be an object.');
   if (prepared.has(options)) return options as Settings;
-  const read = readAll(options, READERS, '');
-  if (read === undefined) return defaults;
-  if (read.permits !== undefined && read.mode === 'exclusive')
-    throw new LockOptionsError('permits', "lets several callers in at once, so `mode` must not be 'exclusive'.");
-  const settings: Settings = { ...defaults, ...read, ...(read.permits === undefined ? {} : { mode: 'shared' }) };
+  const parsed = parseOptions(options, OPTION_PARSERS, '');
+  if (parsed === undefined) return defaults;
+  if (parsed.permits !== undefined && parsed.mode === 'exclusive')
+    throw new LockOptionsError(
+      'permits',
+      "allows several concurrent holders, so it cannot be combined with `mode: 'exclusive'`. Remove one of the two.",
+    );
+  const settings: Settings = { ...defaults, ...parsed, ...(parsed.permits === undefined ? {} : { mode: 'shared' }) };
   if (settings.minHoldMs > settings.maxHoldMs) {
     throw new LockOptionsError('minHold', 'must not be longer than `maxHold`.');
   }
   return settings;
 }
 
-/** As {@link prepare}, for settings that come back as options. Remembering them costs too much to do it for every call. */
+/**
+ * Like {@link prepare}, but the result can be passed as options again. Tracking the result is too slow to do on every
+ * call.
+ */
 export function prepareForReuse(options: unknown, defaults: Settings): Settings {
   // The caller gets a copy, so it cannot change the defaults.
   const settings = prepare(options, { ...defaults });
@@ -96,42 +102,45 @@ export function prepareForReuse(options: unknown, defaults: Settings): Settings 
   return settings;
 }
 
-/** Reads own properties only: what hides in a prototype is no option. Returns `undefined` if no option is set. */
-function readAll(
+/** Parses own properties only, and ignores inherited ones. Returns `undefined` if no option is set. */
+function parseOptions(
   options: object,
-  readers: Readonly<Record<string, Reader>>,
-  path: string,
+  parsers: Readonly<Record<string, OptionParser>>,
+  prefix: string,
 ): Partial<Settings> | undefined {
-  let read: Partial<Settings> | undefined;
+  let parsed: Partial<Settings> | undefined;
   for (const name of Object.keys(options)) {
-    if (!Object.hasOwn(readers, name)) {
-      const known = Object.keys(readers).join(', ');
-      throw new LockOptionsError(path + name.slice(0, 50), `is unknown here; known are ${known}.`);
+    if (!Object.hasOwn(parsers, name)) {
+      const known = Object.keys(parsers).join(', ');
+      throw new LockOptionsError(prefix + name.slice(0, 50), `is unknown here. Valid options: ${known}.`);
     }
     const value: unknown = (options as Record<string, unknown>)[name];
-    if (value !== undefined) read = Object.assign(read ?? {}, readers[name]?.(value));
+    if (value !== undefined) parsed = Object.assign(parsed ?? {}, parsers[name]?.(value));
   }
-  return read;
+  return parsed;
 }
 
-const HAND_OVER: Readonly<Record<keyof HandOver, Reader>> = {
+const HAND_OVER_PARSERS: Readonly<Record<keyof HandOver, OptionParser>> = {
   turns: (value) => {
     if (Number.isSafeInteger(value) && (value as number) >= 1) return { turns: value as number };
     throw new LockOptionsError('handOver.turns', 'must be a whole number of at least 1.');
   },
-  time: (value) => ({ handOverMs: parseDuration('handOver.time', value, day) }),
+  time: (value) => ({ handOverMs: parseDuration('handOver.time', value, UP_TO_ONE_DAY) }),
 };
 
-function readHandOver(value: unknown): Partial<Settings> {
+function parseHandOver(value: unknown): Partial<Settings> {
   if (value === false) return { turns: 1, handOverMs: 0 };
   if (typeof value === 'object' && value !== null) {
-    return readAll(value, HAND_OVER, 'handOver.') ?? {};
+    return parseOptions(value, HAND_OVER_PARSERS, 'handOver.') ?? {};
   }
   throw new LockOptionsError('handOver', 'must be `false` or an object with `turns` and `time`.');
 }
 
-function readNamespace(value: unknown): string {
-  // No ':' inside, so that namespace and key can be told apart: 'a' + 'b:c' is not 'a:b' + 'c'.
+function parseNamespace(value: unknown): string {
+  // A ':' would be ambiguous: namespace 'a' with key 'b:c' must differ from namespace 'a:b' with key 'c'.
   if (typeof value === 'string' && /^[\w.~-]{1,64}$/.test(value)) return value;
-  throw new LockOptionsError('namespace', 'must be 1 to 64 letters, digits or any of . _ ~ -');
+  throw new LockOptionsError(
+    'namespace',
+    "must have 1 to 64 characters, and contain only letters, digits, '.', '_', '~' or '-'.",
+  );
 }

@@ -1,33 +1,34 @@
+// Errors for invalid calls that are detected before any request to the backend.
+
 import { LockOptionsError, LockUsageError } from './errors.js';
 
-/** What is wrong with a call can be told before the store is asked. */
-type Where = Readonly<{ key: string; backend: string }>;
+type KeyContext = Readonly<{ key: string; backend: string }>;
 
-export function createSelfDeadlockError(where: Where): LockUsageError {
-  const cure = 'Use using() to join it, release it first, or call inside detached().';
-  return new LockUsageError(`The running work holds this key already and would wait for itself. ${cure}`, where);
+export function createSelfDeadlockError(context: KeyContext): LockUsageError {
+  const fix = 'Use using(), which is reentrant, or release the lock first, or make the call inside detached().';
+  return new LockUsageError(`The caller already holds this lock and would wait for itself. ${fix}`, context);
 }
 
-export function createLockUpgradeError(where: Where): LockUsageError {
+export function createLockUpgradeError(context: KeyContext): LockUsageError {
   const message =
-    'The running work shares this key with others, and asks for it alone. Two that do this would wait for each other for ever. ' +
-    'Take the exclusive lock first. Work inside of it can ask for the shared one.';
-  return new LockUsageError(message, where);
+    'A shared lock cannot be upgraded to an exclusive lock, because two callers that both tried it would deadlock. ' +
+    'Acquire the exclusive lock first. Code inside it can still request the shared lock.';
+  return new LockUsageError(message, context);
 }
 
-export function createSharedUnsupportedError(where: Where): LockOptionsError {
-  const message = `of the store '${where.backend}' can only be 'exclusive', and it has no \`permits\`. Use another store for this key.`;
-  return new LockOptionsError('mode', message, where);
+export function createSharedUnsupportedError(context: KeyContext): LockOptionsError {
+  const message = `must be 'exclusive': the '${context.backend}' backend does not support shared locks or \`permits\`. Use an exclusive lock or another backend.`;
+  return new LockOptionsError('mode', message, context);
 }
 
-/** @param here and `earlier`: where the two calls stand in the code */
+/** `here` and `earlier` describe the call sites of the two conflicting calls. */
 export function createLockOrderError(
   here: string,
   earlier: string,
-  where: Where & { readonly held: readonly string[] },
+  context: KeyContext & { readonly held: readonly string[] },
 ): LockUsageError {
   const message =
-    'Two calls take the same two locks in opposite orders, so each can wait for the other one for ever. Take both locks in one call, ' +
-    `or always in the same order. This call: ${here}. The earlier one: ${earlier}.`;
-  return new LockUsageError(message, where);
+    'Two calls acquire the same two locks in opposite orders, which can deadlock. Acquire both locks in one call, ' +
+    `or always in the same order. This call: ${here}. The earlier call: ${earlier}.`;
+  return new LockUsageError(message, context);
 }

@@ -1,32 +1,35 @@
 /** One line of a stack trace: `at Orders.pay (/app/src/orders.ts:12:5)`. */
 const FRAME = /^ *at (?:async )?(?:(.*) \()?(.*):(\d+):\d+\)?$/;
 
-/** Between `@Locked` and this file are more frames than the ten that Node keeps. */
-const DEPTH = 20;
+/** There are more frames between `@Locked` and this file than the ten that Node captures by default. */
+const STACK_DEPTH = 20;
 
-/** Which line of the application is running. The trace is read when somebody asks for it: of most nobody does. */
+/** Captures the application code that made a call. The stack trace is formatted lazily, because it is rarely needed. */
 export class CallSite {
   readonly #trace: { readonly stack?: string } = {};
 
   constructor() {
     const { stackTraceLimit } = Error;
-    Error.stackTraceLimit = DEPTH;
+    Error.stackTraceLimit = STACK_DEPTH;
     Error.captureStackTrace(this.#trace);
     Error.stackTraceLimit = stackTraceLimit;
   }
 
-  /** `Orders.pay (/app/src/orders.ts:12)`; empty where the trace does not reach so far. */
+  /**
+   * Returns, for example, `Orders.pay (/app/src/orders.ts:12)`, or an empty string if the trace has no application
+   * frame.
+   */
   toString(): string {
     const frames = (this.#trace.stack ?? '').split('\n').flatMap((line) => {
-      const [, work = '', file, row] = FRAME.exec(line) ?? [];
-      return file === undefined ? [] : [{ work, file, row }];
+      const [, functionName = '', file, lineNumber] = FRAME.exec(line) ?? [];
+      return file === undefined ? [] : [{ functionName, file, lineNumber }];
     });
-    // The first one is this file.
-    const [, ourFolder = ''] = /^(.*[/\\])core[/\\]diagnostics[/\\][^/\\]+$/.exec(frames[0]?.file ?? '') ?? [];
-    const isOurs = (file: string): boolean => ourFolder !== '' && file.startsWith(ourFolder);
-    const site = frames.find(({ file }) => !isOurs(file) && !/^node:|[/\\]node_modules[/\\]/.test(file));
+    // The first frame is in this file, so it gives the library's root folder.
+    const [, libraryRoot = ''] = /^(.*[/\\])core[/\\]diagnostics[/\\][^/\\]+$/.exec(frames[0]?.file ?? '') ?? [];
+    const isLibraryFile = (file: string): boolean => libraryRoot !== '' && file.startsWith(libraryRoot);
+    const site = frames.find(({ file }) => !isLibraryFile(file) && !/^node:|[/\\]node_modules[/\\]/.test(file));
     if (!site) return '';
-    const line = `${site.file}:${String(site.row)}`;
-    return site.work === '' ? line : `${site.work} (${line})`;
+    const location = `${site.file}:${String(site.lineNumber)}`;
+    return site.functionName === '' ? location : `${site.functionName} (${location})`;
   }
 }

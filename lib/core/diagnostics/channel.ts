@@ -1,74 +1,96 @@
 import { channel, type Channel } from 'node:diagnostics_channel';
 import type { LostReason } from '../contract/errors.js';
 
-/** The fields of every event. The default label is the key template, or the key itself for a job or a leader. */
+/** The fields that every event has. */
 export interface LockEvent {
-  /** Id of the Locker: the channels are shared by the whole process. */
+  /** The ID of the Locker. All Lockers in a process publish on the same channels. */
   readonly locker: string;
-  /** Name under which the module registered it; `default` unless told. */
+  /** The name under which the module registered the Locker. Default: `default`. */
   readonly name: string;
-  /** Name of the store. */
+  /** The name of the backend. */
   readonly backend: string;
-  /** Template of the key, or the label the caller gave; empty for calls without one. */
+  /**
+   * The `label` option. Decorators default to the key template, or to the key itself for a job or a leader. Empty for
+   * other calls without a label.
+   */
   readonly label: string;
 }
 
+/** A caller acquired a lock. */
 export interface GrantedEvent extends LockEvent {
+  /** The fencing token of the lease. */
   readonly token: bigint;
   readonly waitedMs: number;
-  /** Whether it was passed on inside this process, without asking the store. */
+  /** Whether the lock was handed over within this process, without a request to the backend. */
   readonly handedOver: boolean;
 }
+
+/** A holder released its lock. */
 export interface ReleasedEvent extends LockEvent {
   readonly token: bigint;
   readonly heldMs: number;
 }
+
+/** A caller failed to acquire a lock. */
 export interface RefusedEvent extends LockEvent {
-  /** Code of the error the caller got: `LOCK_BUSY`, `LOCK_TIMEOUT`, `LOCK_ABORTED`, `LOCK_BACKEND` … */
+  /** The code of the caller's error, such as `LOCK_BUSY`, `LOCK_TIMEOUT`, `LOCK_ABORTED` or `LOCK_BACKEND`. */
   readonly code: string;
   readonly waitedMs: number;
 }
+
+/** A lease ended before its holder released it. */
 export interface LostEvent extends LockEvent {
   readonly token: bigint;
   readonly reason: LostReason;
 }
-/** A renewal failed, the clocks disagree: the lease is in doubt until the store has answered. */
+
+/**
+ * A lease became suspect, for example because a renewal failed or the clocks disagree. It stays suspect until the
+ * backend confirms it or it is lost.
+ */
 export interface SuspectEvent extends LockEvent {
   readonly error: unknown;
 }
+
 /**
- * Something failed where no caller was told: a release in the background, for example, or the load of a value that is returned while
- * it is stale.
+ * A background error that no caller receives, such as a failed background release or a failed reload of a stale cache
+ * value.
  */
 export interface TroubleEvent extends LockEvent {
   readonly error: unknown;
 }
 
-/** A permit was granted, and another caller names fewer permits for the same key: its number counts. */
+/**
+ * A permit was granted, but another caller uses a smaller `permits` value for the same key. The smaller value applies.
+ */
 export interface PermitsEvent extends LockEvent {
-  /** What the caller named. */
+  /** The `permits` value of this caller. */
   readonly permits: number;
+  /** The smaller limit that applies. */
   readonly counted: number;
 }
 
-/** A tick of a job was not simply done. A tick is a time at which the schedule is due. */
+/** A tick of a scheduled job did not run normally in this process. A tick is a time at which the schedule is due. */
 export interface TickEvent extends LockEvent {
   /**
-   * - `skipped`: another process has done it
-   * - `takenOver`: the process that had begun it died, lost the lock, or was shut down
-   * - `merged`: it came due during a run, and a newer tick runs in its place
-   * - `missed`: it came due when no process was there
-   * - `failed`: the job threw an error, or was given up after three processes had died, or lost the lock, while they ran it
-   * - `early`: the clock of this machine is more than 5 s ahead of the store's
+   * - `skipped`: another process has already run the tick
+   * - `takenOver`: the process that started the previous attempt died, lost the lock or was shut down, so this process
+   *   runs the job
+   * - `merged`: the tick became due during a run, and a newer tick runs in its place
+   * - `missed`: the tick became due while no process was running
+   * - `failed`: the job threw an error, or was given up after three attempts in which the process died or lost the lock
+   * - `early`: this machine's clock is more than 5 s ahead of the backend's clock
    */
   readonly what: 'skipped' | 'takenOver' | 'merged' | 'missed' | 'failed' | 'early';
-  /** When it was due. If the event is about several ticks: the newest one. */
+  /** When the tick was due. If the event covers several ticks, this is the newest. */
   readonly tick: Date;
-  /** How many ticks the event is about; at most 100 are counted. */
+  /** The number of ticks that the event covers, capped at 100. */
   readonly count: number;
+  /** The error, if `what` is `failed`. */
   readonly error?: unknown;
 }
 
+/** The event type of each channel in {@link lockChannels}. */
 export interface LockEvents {
   readonly granted: GrantedEvent;
   readonly released: ReleasedEvent;
@@ -83,20 +105,20 @@ export interface LockEvents {
 type Channels = { readonly [Name in keyof LockEvents]: Channel<unknown, LockEvents[Name]> };
 
 /**
- * diagnostics_channel channels, named `nestjs-locked:<event>`. Each is free while nobody subscribes:
- * look at `hasSubscribers` before an event is built.
+ * The `node:diagnostics_channel` channels of this package, named `nestjs-locked:<event>`. A channel costs nothing while
+ * it has no subscribers, because publishers check `hasSubscribers` before they build an event.
  */
 export const lockChannels: Channels = {
-  granted: channelOf('granted'),
-  released: channelOf('released'),
-  refused: channelOf('refused'),
-  lost: channelOf('lost'),
-  suspect: channelOf('suspect'),
-  trouble: channelOf('trouble'),
-  permits: channelOf('permits'),
-  tick: channelOf('tick'),
+  granted: createChannel('granted'),
+  released: createChannel('released'),
+  refused: createChannel('refused'),
+  lost: createChannel('lost'),
+  suspect: createChannel('suspect'),
+  trouble: createChannel('trouble'),
+  permits: createChannel('permits'),
+  tick: createChannel('tick'),
 };
 
-function channelOf<Name extends keyof LockEvents>(name: Name): Channel<unknown, LockEvents[Name]> {
+function createChannel<Name extends keyof LockEvents>(name: Name): Channel<unknown, LockEvents[Name]> {
   return channel(`nestjs-locked:${name}`) as Channel<unknown, LockEvents[Name]>;
 }

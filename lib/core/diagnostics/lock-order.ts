@@ -3,28 +3,28 @@ import type { HeldLocks } from '../contract/options.js';
 import { CallSite } from './call-site.js';
 import { createLockOrderError } from '../contract/usage-errors.js';
 
-/** So many keys of earlier calls are kept in mind. The oldest calls are forgotten first. */
-const MOST_KEYS = 4_000;
+/** The maximum total number of keys in the recorded calls. The oldest calls are evicted first. */
+const MAX_RECORDED_KEYS = 4_000;
 
-/** Full keys of those that are still held. */
+/** Returns the full keys of the leases in `held` that are still live. */
 export function getHeldKeys(held: HeldLocks | undefined): string[] {
   const keys = new Set<string>();
   for (let scope = held; scope; scope = scope.outer) if (scope.lease.isLive) keys.add(scope.lease.storeKey);
   return [...keys];
 }
 
-/** One lock of a call. */
+/** One lock that a call holds or requests. */
 interface Step {
   readonly id: string;
   readonly key: string;
-  /** 0: the call held it already. From 1 on: it waited for it, in this order. */
-  readonly at: number;
+  /** 0 if the call already held the lock. Otherwise, the lock's position in the acquisition order, from 1. */
+  readonly position: number;
   readonly mode: LockMode;
-  /** Knows who has waited for it. */
-  readonly order: LockOrderChecker;
+  /** The checker of the Locker that grants this lock. It records the calls that waited for the lock. */
+  readonly checker: LockOrderChecker;
 }
 
-/** A call that waited for a lock while it had another one. */
+/** A call that waited for one lock while holding another. */
 interface Call {
   readonly steps: ReadonlyMap<string, Step>;
   readonly held: readonly Step[];
@@ -34,116 +34,122 @@ interface Call {
 }
 
 /**
- * Finds dead-locks before they happen. Who holds `a` and waits for `b` can wait for ever for somebody who holds `b` and waits for `a`.
- * The two need not meet for that: the second one is refused. This costs time and memory, so it is for development.
+ * Detects potential deadlocks. A call that holds `a` and waits for `b` can deadlock with a call that holds `b` and
+ * waits for `a`. The checker records the order of each call and rejects the second call, even if the two never run
+ * concurrently. This costs time and memory, so it is meant for development.
  */
 export class LockOrderChecker {
-  /** The oldest first. */
+  /** The recorded calls, oldest first. */
   readonly #calls = new Map<string, Call>();
-  /** Calls by the keys that they waited for. */
-  readonly #waiters = new Map<string, Set<Call>>();
-  #size = 0;
+  /** The recorded calls, indexed by each key that they waited for. */
+  readonly #callsByAwaitedKey = new Map<string, Set<Call>>();
+  #keyCount = 0;
 
   constructor(
-    /** Tells the keys of several stores apart. */
+    /** Distinguishes equal keys of different Lockers. */
     readonly id: string,
     private readonly backend: string,
   ) {}
 
   /**
-   * The running work is about to wait for `keys`, one after another.
+   * Checks and records a call that is about to acquire `keys` in the given order.
    *
-   * @throws LockUsageError when an earlier call took two of these locks the other way round
+   * @throws LockUsageError if an earlier call acquired two of these locks in the opposite order
    */
   check(
     keys: readonly string[],
-    around: HeldLocks<LockOrderChecker> | undefined,
+    heldLocks: HeldLocks<LockOrderChecker> | undefined,
     { mode, label }: { readonly mode: LockMode; readonly label: string },
   ): void {
-    const steps = this.#stepsOf(keys, around, mode);
+    const steps = this.#createSteps(keys, heldLocks, mode);
     const [held, awaited] = [[...steps.values()].filter(isHeld), [...steps.values()].filter((step) => !isHeld(step))];
     if (steps.size === 1 || awaited.length === 0) return;
-    // No key has a control character.
-    const name = [...held.map(({ id }) => id), '', ...awaited.map(({ id }) => id)].join('\n');
-    if (this.#calls.has(name)) return;
+    // A newline is a safe separator, because keys cannot contain control characters.
+    const signature = [...held.map(({ id }) => id), '', ...awaited.map(({ id }) => id)].join('\n');
+    if (this.#calls.has(signature)) return;
     const call = { steps, held, awaited, label, site: new CallSite() };
     for (const first of steps.values()) {
-      for (const earlier of first.order.#waiters.get(first.key) ?? []) {
-        // Lists are taken in one order by everybody. So one of the two calls held a lock before it asked for the other one.
-        const seconds = isHeld(first) ? awaited : earlier.held;
-        const second = seconds.find(({ id }) => areOpposite(call, earlier, first.id, id));
+      for (const earlier of first.checker.#callsByAwaitedKey.get(first.key) ?? []) {
+        // Key lists are always acquired in the same order, so a conflict requires that one of the two calls already
+        // held a lock.
+        const candidates = isHeld(first) ? awaited : earlier.held;
+        const second = candidates.find(({ id }) => canDeadlock(call, earlier, first.id, id));
         if (!second) continue;
-        const where = { key: second.key, backend: this.backend, held: [first.key] };
-        throw createLockOrderError(placeOf(call), placeOf(earlier), where);
+        const errorContext = { key: second.key, backend: this.backend, held: [first.key] };
+        throw createLockOrderError(describeCall(call), describeCall(earlier), errorContext);
       }
     }
-    this.#remember(name, call);
+    this.#record(signature, call);
   }
 
-  #stepsOf(
+  #createSteps(
     keys: readonly string[],
-    around: HeldLocks<LockOrderChecker> | undefined,
+    heldLocks: HeldLocks<LockOrderChecker> | undefined,
     mode: LockMode,
   ): Map<string, Step> {
     const steps = new Map<string, Step>();
     const add = (step: Omit<Step, 'id'>): void => {
-      const id = `${step.order.id} ${step.key}`;
-      // Who has it joins it, and does not wait for others.
+      const id = `${step.checker.id} ${step.key}`;
+      // A lock that is already held is re-entered without waiting, so only its first occurrence counts.
       if (!steps.has(id)) steps.set(id, { ...step, id });
     };
-    for (let scope = around; scope; scope = scope.outer) {
-      const { storeKey: key, isLive, context, mode: as } = scope.lease;
-      if (isLive && context.order) add({ key, at: 0, mode: as, order: context.order });
+    for (let scope = heldLocks; scope; scope = scope.outer) {
+      const { storeKey: key, isLive, context, mode: heldMode } = scope.lease;
+      if (isLive && context.order) add({ key, position: 0, mode: heldMode, checker: context.order });
     }
-    for (const [i, key] of keys.entries()) add({ key, at: i + 1, mode, order: this });
+    for (const [i, key] of keys.entries()) add({ key, position: i + 1, mode, checker: this });
     return steps;
   }
 
-  #remember(name: string, call: Call): void {
-    this.#calls.set(name, call);
-    this.#size += call.steps.size;
+  #record(signature: string, call: Call): void {
+    this.#calls.set(signature, call);
+    this.#keyCount += call.steps.size;
     for (const { key } of call.awaited) {
-      const waiters = this.#waiters.get(key) ?? new Set();
-      this.#waiters.set(key, waiters.add(call));
+      const calls = this.#callsByAwaitedKey.get(key) ?? new Set();
+      this.#callsByAwaitedKey.set(key, calls.add(call));
     }
-    for (const [oldest, known] of this.#calls) {
-      if (this.#size <= MOST_KEYS) return;
-      this.#forget(oldest, known);
+    for (const [oldestSignature, oldestCall] of this.#calls) {
+      if (this.#keyCount <= MAX_RECORDED_KEYS) return;
+      this.#evict(oldestSignature, oldestCall);
     }
   }
 
-  #forget(name: string, call: Call): void {
-    this.#calls.delete(name);
-    this.#size -= call.steps.size;
+  #evict(signature: string, call: Call): void {
+    this.#calls.delete(signature);
+    this.#keyCount -= call.steps.size;
     for (const { key } of call.awaited) {
-      const waiters = this.#waiters.get(key);
-      waiters?.delete(call);
-      if (waiters?.size === 0) this.#waiters.delete(key);
+      const calls = this.#callsByAwaitedKey.get(key);
+      calls?.delete(call);
+      if (calls?.size === 0) this.#callsByAwaitedKey.delete(key);
     }
   }
 }
 
-function isHeld({ at }: Step): boolean {
-  return at === 0;
+function isHeld({ position }: Step): boolean {
+  return position === 0;
 }
 
-/** Whether `call` takes `first` before `second`, `earlier` the other way round, and nothing keeps the two calls apart. */
-function areOpposite(call: Call, earlier: Call, first: string, second: string): boolean {
-  const [mine, theirs] = [call.steps.get(second), earlier.steps.get(first)];
-  if (!mine || !theirs || !isHeldBefore(mine, call, first) || !isHeldBefore(theirs, earlier, second)) return false;
-  // Of two calls that hold a third lock meanwhile, one waits outside: unless they share it.
+/**
+ * Whether `call` acquires `first` before `second`, `earlier` acquires them in the opposite order, and the two calls can
+ * overlap.
+ */
+function canDeadlock(call: Call, earlier: Call, first: string, second: string): boolean {
+  const [callStep, earlierStep] = [call.steps.get(second), earlier.steps.get(first)];
+  if (!callStep || !earlierStep || !isHeldBefore(callStep, call, first) || !isHeldBefore(earlierStep, earlier, second))
+    return false;
+  // The calls cannot overlap if both already hold the same third lock, unless both hold it in shared mode.
   return ![...call.steps.values()].some(({ id, mode }) => {
     const isShared = mode === 'shared' && earlier.steps.get(id)?.mode === 'shared';
-    return !isShared && isHeldBefore(mine, call, id) && isHeldBefore(theirs, earlier, id);
+    return !isShared && isHeldBefore(callStep, call, id) && isHeldBefore(earlierStep, earlier, id);
   });
 }
 
-/** Whether the call had the lock `id` when it waited for that of `step`. */
+/** Whether the call held the lock `id` while it waited for the lock of `step`. */
 function isHeldBefore(step: Step, { steps }: Call, id: string): boolean {
   const other = steps.get(id);
-  return other !== undefined && other.at < step.at;
+  return other !== undefined && other.position < step.position;
 }
 
-function placeOf({ label, site }: Call): string {
+function describeCall({ label, site }: Call): string {
   return [label, String(site)].filter((part) => part !== '').join(' at ') || 'unknown';
 }

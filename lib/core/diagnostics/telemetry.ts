@@ -4,8 +4,8 @@ import { isLockError, type LostReason } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
 
 /**
- * Publishes what happens in one Locker. An event is built only when its channel has a subscriber, and as one literal:
- * a spread would cost more than the hand-over it tells of.
+ * Publishes the events of one Locker. An event is built only if its channel has a subscriber. Each event is a single
+ * object literal, because an object spread would cost more than a local handover does.
  */
 export class Telemetry {
   constructor(
@@ -51,7 +51,7 @@ export class Telemetry {
     lockChannels.trouble.publish({ locker, name, backend, label, error });
   }
 
-  /** @param counted how many permits there are at present, where somebody names fewer */
+  /** @param counted the effective permit limit, if another caller uses a smaller `permits` value */
   permits({ label, permits }: Settings, counted: number | undefined): void {
     if (counted === undefined || counted >= permits || !lockChannels.permits.hasSubscribers) return;
     const { locker, name, backend } = this.source;

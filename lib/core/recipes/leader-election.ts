@@ -1,3 +1,16 @@
+/*
+ * Leader election. Every candidate process waits for the same lock, and the holder is the leader. A term starts when
+ * the lock is granted and the callback is called. It ends when the callback settles, and the process then becomes a
+ * candidate again.
+ *
+ * - A candidate's own terms never overlap: it does not request the lock again until its callback has settled.
+ * - Losing the lease or calling `stop()` aborts `lease.signal`. After `stop()`, the lock stays held until the callback
+ *   settles.
+ * - If the callback returns or throws on its own, the process logs a warning and backs off before it requests the lock
+ *   again.
+ * - Backend errors do not end the election. They are retried until `stop()`.
+ */
+
 import type { LockerContext } from '../lease/context.js';
 import { detached, runWithLeases } from '../lease/current-lease.js';
 import { LockLostError, LockShutdownError } from '../contract/errors.js';
@@ -7,86 +20,95 @@ import { type Candidacy, RetryLoop } from './retry-loop.js';
 import { exponentialDelay } from '../util/retry.js';
 import { warn } from '../util/warn.js';
 
-/** What a leader does: its term lasts until this has settled. */
+/**
+ * The leader's callback. The term lasts until the callback settles, so it should keep running until `lease.signal`
+ * aborts.
+ */
 export type LeaderWork = (lease: Lease) => unknown;
 
-/** After a term that ended without need: the role must not go round all processes in a circle. Doubled each time. */
-const SHORTEST_PAUSE_MS = 1_000;
-const LONGEST_PAUSE_MS = 30_000;
+/**
+ * The backoff after a callback ends its term early, doubled each time. It stops leadership from cycling rapidly through
+ * all processes.
+ */
+const MIN_BACKOFF_MS = 1_000;
+const MAX_BACKOFF_MS = 30_000;
 
-/** One role that this process has or wants to have. Terms follow each other, never two at a time. */
+/** This process's part in the election for one key. */
 export class LeaderElection {
   readonly #stop = new AbortController();
-  readonly #wait: RetryLoop;
-  #term: HeldLease | undefined;
-  /** Consecutive terms that the leader's function ended by itself. */
-  #earlyEnds = 0;
+  readonly #retryLoop: RetryLoop;
+  #lease: HeldLease | undefined;
+  /** The number of consecutive terms that the callback ended on its own. */
+  #earlyEndCount = 0;
 
   constructor(
     private readonly context: LockerContext,
     private readonly locker: object,
-    /** In the store. */
+    /** The full key, including the namespace. */
     readonly key: string,
-    /** In telemetry. */
     private readonly label: string,
     private readonly candidacy: Candidacy,
     private readonly work: LeaderWork,
   ) {
-    this.#wait = new RetryLoop(context, label, this.#stop.signal);
+    this.#retryLoop = new RetryLoop(context, label, this.#stop.signal);
   }
 
-  /** Whether the role can be relied on at this very moment. */
+  /** Whether this process is the leader and its lease is valid right now. */
   get isLeading(): boolean {
     try {
-      this.#term?.assertHeld();
-      return this.#term !== undefined;
+      this.#lease?.assertHeld();
+      return this.#lease !== undefined;
     } catch {
       return false;
     }
   }
 
-  /** Settles when it was told to stop and its last term is over. */
+  /** Resolves after `stop()`, once the last term has ended. */
   async run(): Promise<void> {
-    // A term is not part of the work that happened to ask for it.
+    // The leader's callback must not inherit the locks of the code that started the election.
     await detached(async () => {
-      while (!this.#stop.signal.aborted) await this.#runOnce();
+      while (!this.#stop.signal.aborted) await this.#runTerm();
     });
   }
 
-  /** Tells the present leader to end, and stands for no further term. The key stays held until the leader has ended. */
+  /**
+   * Aborts the current term's `lease.signal` and prevents further terms. The lock stays held until the callback
+   * settles.
+   */
   stop(): void {
     const error = new LockShutdownError({ key: this.key, backend: this.context.backend.name });
     this.#stop.abort(error);
-    this.#term?.requestStop(error);
+    this.#lease?.requestStop(error);
   }
 
-  async #runOnce(): Promise<void> {
-    const lease = await this.#wait.acquire(this.candidacy);
+  async #runTerm(): Promise<void> {
+    const lease = await this.#retryLoop.acquire(this.candidacy);
     if (!lease) return;
     // Other work can block the event loop or call `stop` between the grant and this line.
     if (lease.isStale || this.#stop.signal.aborted) {
       await lease.releaseUnused();
       return;
     }
-    const since = this.context.clock.mono();
-    this.#term = lease;
-    const failure = await this.#serve(lease);
-    // Whoever lost the role, or was told to end, has no choice.
-    const hadToEnd = lease.detectLoss() !== undefined || this.#stop.signal.aborted;
+    const startedAt = this.context.clock.mono();
+    this.#lease = lease;
+    const failure = await this.#runCallback(lease);
+    // A term that ended because of a lost lease or a shutdown needs no warning and no backoff.
+    const wasInterrupted = lease.detectLoss() !== undefined || this.#stop.signal.aborted;
     await lease[Symbol.asyncDispose]();
-    this.#term = undefined;
-    if (hadToEnd) {
-      if (failure && !isEnd(failure.error, lease)) this.context.telemetry.backgroundError(this.label, failure.error);
+    this.#lease = undefined;
+    if (wasInterrupted) {
+      if (failure && !isCausedByLeaseEnd(failure.error, lease))
+        this.context.telemetry.backgroundError(this.label, failure.error);
       return;
     }
-    const ledMs = this.context.clock.mono() - since;
-    if (ledMs > LONGEST_PAUSE_MS) this.#earlyEnds = 0;
-    const pauseMs = exponentialDelay(this.#earlyEnds++, SHORTEST_PAUSE_MS, LONGEST_PAUSE_MS);
-    this.#warn(ledMs, pauseMs, failure);
-    await this.#wait.pause(pauseMs);
+    const termMs = this.context.clock.mono() - startedAt;
+    if (termMs > MAX_BACKOFF_MS) this.#earlyEndCount = 0;
+    const backoffMs = exponentialDelay(this.#earlyEndCount++, MIN_BACKOFF_MS, MAX_BACKOFF_MS);
+    this.#warnEarlyEnd(termMs, backoffMs, failure);
+    await this.#retryLoop.pause(backoffMs);
   }
 
-  async #serve(lease: HeldLease): Promise<{ readonly error: unknown } | undefined> {
+  async #runCallback(lease: HeldLease): Promise<{ readonly error: unknown } | undefined> {
     try {
       await runWithLeases(this.locker, [lease], () => this.work(lease));
       return undefined;
@@ -95,22 +117,26 @@ export class LeaderElection {
     }
   }
 
-  #warn(ledMs: number, pauseMs: number, failure: { readonly error: unknown } | undefined): void {
-    const led = `The leader of ${JSON.stringify(this.key)}`;
-    const after = `after ${String(Math.round(ledMs))} ms`;
-    const again = `It gives the role back, and stands for it again in ${String(pauseMs / 1000)} s.`;
+  #warnEarlyEnd(termMs: number, backoffMs: number, failure: { readonly error: unknown } | undefined): void {
+    const subject = `The leader callback for ${JSON.stringify(this.key)}`;
+    const after = `after ${String(Math.round(termMs))} ms`;
+    const consequence = `This process released the lock and rejoins the election in ${String(backoffMs / 1000)} s.`;
     if (failure) {
       const { error } = failure;
-      warn('LEADER', `${led} failed ${after}. ${again}`, String(error instanceof Error ? error.stack : error));
+      warn(
+        'LEADER',
+        `${subject} failed ${after}. ${consequence}`,
+        String(error instanceof Error ? error.stack : error),
+      );
     } else {
-      const advice = 'Its function must last as long as it leads: until `lease.signal` aborts.';
-      warn('LEADER', `${led} returned ${after}. ${again} ${advice}`);
+      const advice = 'To stay leader, the callback must keep running until `lease.signal` aborts.';
+      warn('LEADER', `${subject} returned ${after}. ${consequence} ${advice}`);
     }
   }
 }
 
-/** Whether work has ended with that because its lease did. */
-function isEnd(error: unknown, { signal }: HeldLease): boolean {
+/** Whether the callback threw `error` because its lease was lost or it was asked to stop. */
+function isCausedByLeaseEnd(error: unknown, { signal }: HeldLease): boolean {
   const causes = [error, (error as { readonly cause?: unknown } | undefined)?.cause];
   return causes.some(
     (cause) => cause === signal.reason || cause instanceof LockLostError || cause instanceof LockShutdownError,

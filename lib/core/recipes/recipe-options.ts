@@ -8,16 +8,16 @@ import { prepare } from '../contract/prepare.js';
 export const NO_HOLD_LIMITS = { minHoldMs: 0, maxHoldMs: Infinity };
 /** Every run acquires the lock from the backend. */
 const NO_HAND_OVER = { turns: 1, handOverMs: 0 };
-const LONGEST_WAIT = { waitMs: MAX_LEASE_MS };
+const MAX_WAIT = { waitMs: MAX_LEASE_MS };
 
 export function prepareLead(options: unknown, defaults?: Settings): Settings {
   if (options !== undefined) assertKnownOptions(options, ['lease', 'namespace', 'label']);
-  return { ...prepare(options, defaults), ...LONGEST_WAIT, ...NO_HOLD_LIMITS };
+  return { ...prepare(options, defaults), ...MAX_WAIT, ...NO_HOLD_LIMITS };
 }
 
 export function prepareJob(options: unknown, defaults?: Settings): Settings {
   if (options !== undefined) assertKnownOptions(options, ['lease', 'minHold', 'maxHold', 'namespace', 'label']);
-  return { ...prepare(options, defaults), ...LONGEST_WAIT, ...NO_HAND_OVER };
+  return { ...prepare(options, defaults), ...MAX_WAIT, ...NO_HAND_OVER };
 }
 
 export function prepareOnce(
@@ -25,7 +25,7 @@ export function prepareOnce(
   defaults?: Settings,
 ): { readonly settings: Settings; readonly keepMs: number | undefined } {
   assertKnownOptions(options, ['lease', 'namespace', 'label', 'signal', 'keep']);
-  const { keep, ...ofLock } = options;
+  const { keep, ...lockOptions } = options;
   const keepMs = keep === undefined ? undefined : parseDuration('keep', keep, { min: 1 });
-  return { settings: { ...prepare(ofLock, defaults), ...LONGEST_WAIT, ...NO_HOLD_LIMITS, ...NO_HAND_OVER }, keepMs };
+  return { settings: { ...prepare(lockOptions, defaults), ...MAX_WAIT, ...NO_HOLD_LIMITS, ...NO_HAND_OVER }, keepMs };
 }

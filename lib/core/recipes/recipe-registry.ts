@@ -6,37 +6,37 @@ import type { Candidacy } from './retry-loop.js';
 import { Job } from './once/job.js';
 import type { Schedule } from './once/schedule.js';
 
-/** The leader elections and scheduled jobs of one Locker, which run until it steps down. */
+/** Tracks the leader elections and scheduled jobs of one Locker, so that `stepDown()` can stop them all. */
 export class RecipeRegistry {
-  readonly #roles = new Set<LeaderElection>();
+  readonly #elections = new Set<LeaderElection>();
   readonly #jobs = new Map<string, Job>();
   #hasSteppedDown = false;
 
   constructor(
     private readonly context: LockerContext,
     private readonly locker: object,
-    private readonly lines: KeyQueueRegistry,
+    private readonly queues: KeyQueueRegistry,
   ) {}
 
   async lead(key: string, storeKey: string, settings: Settings, work: LeaderWork): Promise<void> {
-    const candidacy = this.#candidacy(key, storeKey, settings);
-    const role = new LeaderElection(this.context, this.locker, storeKey, settings.label, candidacy, work);
-    this.#roles.add(role);
+    const candidacy = this.#createCandidacy(key, storeKey, settings);
+    const election = new LeaderElection(this.context, this.locker, storeKey, settings.label, candidacy, work);
+    this.#elections.add(election);
     try {
-      await role.run();
+      await election.run();
     } finally {
-      this.#roles.delete(role);
+      this.#elections.delete(election);
     }
   }
 
   isLeader(storeKey: string): boolean {
-    return [...this.#roles].some((role) => role.key === storeKey && role.isLeading);
+    return [...this.#elections].some((election) => election.key === storeKey && election.isLeading);
   }
 
   getOrCreateJob(key: string, storeKey: string, settings: Settings, schedule: Schedule): Job {
     let job = this.#jobs.get(storeKey);
     if (!job) {
-      const candidacy = this.#candidacy(key, storeKey, settings);
+      const candidacy = this.#createCandidacy(key, storeKey, settings);
       job = new Job(this.context, this.locker, storeKey, settings.label, schedule, candidacy);
       this.#jobs.set(storeKey, job);
       if (this.#hasSteppedDown) job.stop();
@@ -46,11 +46,11 @@ export class RecipeRegistry {
 
   stepDown(): void {
     this.#hasSteppedDown = true;
-    for (const role of this.#roles) role.stop();
+    for (const election of this.#elections) election.stop();
     for (const job of this.#jobs.values()) job.stop();
   }
 
-  #candidacy(key: string, storeKey: string, settings: Settings): Candidacy {
-    return (signal) => this.lines.getOrCreate(storeKey).enqueue(key, { ...settings, signal }, false);
+  #createCandidacy(key: string, storeKey: string, settings: Settings): Candidacy {
+    return (signal) => this.queues.getOrCreate(storeKey).enqueue(key, { ...settings, signal }, false);
   }
 }

@@ -4,67 +4,72 @@ import type { HeldLease } from '../lease/held-lease.js';
 import { sleep } from '../util/retry.js';
 import { warn } from '../util/warn.js';
 
-/** Asks for a key, and waits for it until the signal aborts. */
+/** Requests a lock, and waits until it is granted or the signal aborts. */
 export type Candidacy = (signal: AbortSignal) => Promise<HeldLease>;
 
-/** Errors that no repetition mends. */
-const MISTAKES = new Set(['LOCK_OPTIONS', 'LOCK_KEY', 'LOCK_USAGE']);
+/** The codes of errors that a retry cannot fix. */
+const PERMANENT_ERROR_CODES = new Set(['LOCK_OPTIONS', 'LOCK_KEY', 'LOCK_USAGE']);
 
-/** Before a store that failed is asked again. */
-const RETRY_MS = 1_000;
+/** The delay before a retry after a backend error. */
+const RETRY_DELAY_MS = 1_000;
 
-/** Waits for something for as long as it takes, in a process that may be told to stop. */
+/**
+ * Retries the backend operations of a leader election or a scheduled job until they succeed or the stop signal aborts.
+ */
 export class RetryLoop {
-  #isWarned = false;
+  #hasWarned = false;
 
   constructor(
     private readonly context: LockerContext,
-    /** In telemetry. */
     private readonly label: string,
-    private readonly stop: AbortSignal,
+    private readonly stopSignal: AbortSignal,
   ) {}
 
-  /** `undefined`: it was told to stop. Also in the moment of the grant, when nobody waited any more who could have heard it. */
+  /**
+   * Waits for the lock indefinitely. Returns `undefined` if stopped, and releases a lease that was granted just as the
+   * stop signal aborted.
+   */
   async acquire(candidacy: Candidacy): Promise<HeldLease | undefined> {
-    const lease = await this.retry(() => candidacy(this.stop));
-    if (!lease || !this.stop.aborted) return lease;
+    const lease = await this.retry(() => candidacy(this.stopSignal));
+    if (!lease || !this.stopSignal.aborted) return lease;
     await lease.releaseUnused();
     return undefined;
   }
 
-  /** Repeats what fails because of the store. `undefined`: it was told to stop. */
+  /** Repeats `attempt` after backend errors and wait timeouts. Returns `undefined` if stopped. */
   async retry<T>(attempt: () => Promise<T>): Promise<T | undefined> {
     while (!this.#isStopped()) {
       try {
         const result = await attempt();
-        this.#isWarned = false;
+        this.#hasWarned = false;
         return result;
       } catch (error) {
         if (this.#isStopped()) break;
-        if (!isLockError(error) || MISTAKES.has(error.code)) throw error;
-        // The longest wait that there is has ended.
+        if (!isLockError(error) || PERMANENT_ERROR_CODES.has(error.code)) throw error;
+        // A single wait is limited to 24 h, so start the next one.
         if (error.code === 'LOCK_TIMEOUT') continue;
         this.context.telemetry.backgroundError(this.label, error);
         this.#warn(error);
-        await this.pause(RETRY_MS);
+        await this.pause(RETRY_DELAY_MS);
       }
     }
     return undefined;
   }
 
-  /** Once for each time that it goes on: nobody is there who gets the error. */
+  /** Warns once per outage, because no caller receives the error. */
   #warn(error: Error): void {
-    if (this.#isWarned) return;
-    this.#isWarned = true;
-    warn('STORE', `${JSON.stringify(this.label)} waits for its lock store, which fails. ${error.message}`);
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const subject = this.label === '' ? 'A leader election or scheduled job' : JSON.stringify(this.label);
+    warn('STORE', `${subject} cannot use its lock backend and will keep retrying. ${error.message}`);
   }
 
   #isStopped(): boolean {
-    return this.stop.aborted;
+    return this.stopSignal.aborted;
   }
 
-  /** Ends early when it is told to stop. */
+  /** Sleeps for `ms`, or until the stop signal aborts. */
   pause(ms: number): Promise<void> {
-    return sleep(ms, { signal: this.stop, keepAlive: true, clock: this.context.clock });
+    return sleep(ms, { signal: this.stopSignal, keepAlive: true, clock: this.context.clock });
   }
 }

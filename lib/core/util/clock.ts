@@ -1,31 +1,38 @@
-/** Time as the core sees it. A port, so that tests decide what time it is. */
+/** The source of time and timers. Tests can replace it to control time. */
 export interface Clock {
-  /** Monotonic time in ms: decides every deadline. */
+  /** Monotonic time in ms. All deadlines use it. */
   mono(): number;
-  /** Wall time in ms since the epoch: only compared with itself, to notice a machine that slept. */
+  /**
+   * Wall-clock time in ms since the Unix epoch. It is used to detect a suspended machine, and for schedules and the age
+   * of cached values.
+   */
   wall(): number;
   /**
-   * Calls back once after `delayMs`. Keeps the process alive only if told: while a caller waits for the outcome, and
-   * never for the sake of a renewal.
+   * Calls `callback` once after `delayMs`. The timer keeps the process alive only if `keepAlive` is set. The core sets
+   * it while a caller awaits the outcome, and never for a renewal.
    */
   setTimer(callback: () => void, delayMs: number, keepAlive?: boolean): ClockTimer;
 }
 
+/** A timer created by {@link Clock.setTimer}. */
 export interface ClockTimer {
   cancel(): void;
-  /** Somebody begins, or ceases, to wait for it. A clock that keeps no process alive has no use for it. */
+  /** Sets whether the timer keeps the process alive, like `ref()` and `unref()`. A fake clock can omit it. */
   keepAlive?(on: boolean): void;
 }
 
-/** Above this setTimeout fires after 1 ms. */
-const LONGEST_TIMEOUT_MS = 2 ** 31 - 1;
+/** `setTimeout` treats a longer delay as 1 ms. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
-/** The machine's own time. A timer longer than setTimeout can carry fires early: every user looks at the clock again. */
+/**
+ * The real clock. A delay above the limit of `setTimeout` (about 24.8 days) fires early, so the callback must check the
+ * time again.
+ */
 export const systemClock: Clock = {
   mono: () => performance.now(),
   wall: () => Date.now(),
   setTimer(callback, delayMs, keepAlive = false) {
-    const timer = setTimeout(callback, Math.min(Math.max(delayMs, 0), LONGEST_TIMEOUT_MS));
+    const timer = setTimeout(callback, Math.min(Math.max(delayMs, 0), MAX_TIMEOUT_MS));
     if (!keepAlive) timer.unref();
     return {
       cancel: () => clearTimeout(timer),

@@ -1,34 +1,34 @@
 import { systemClock } from './clock.js';
 
-/** Remembers things until a time, or until they are taken. Times are monotonic ms. */
+/** A map whose entries expire. Times are in monotonic ms. */
 export class ExpiringMap<T> {
-  readonly #all = new Map<string, { readonly thing: T; readonly until: number }>();
+  readonly #entries = new Map<string, { readonly value: T; readonly expiresAt: number }>();
 
-  set(name: string, thing: T, until: number): void {
+  set(key: string, value: T, expiresAt: number): void {
     const now = systemClock.mono();
-    // Oldest first: nobody has taken what has run out.
-    for (const [old, kept] of this.#all) {
-      if (kept.until > now) break;
-      this.#all.delete(old);
+    // Evicts expired entries in insertion order, up to the first live one.
+    for (const [oldKey, entry] of this.#entries) {
+      if (entry.expiresAt > now) break;
+      this.#entries.delete(oldKey);
     }
-    this.#all.delete(name);
-    this.#all.set(name, { thing, until });
+    this.#entries.delete(key);
+    this.#entries.set(key, { value, expiresAt });
   }
 
   /** @returns `undefined` if the entry is missing or has expired */
-  get(name: string): T | undefined {
-    const kept = this.#all.get(name);
-    return kept && kept.until > systemClock.mono() ? kept.thing : undefined;
+  get(key: string): T | undefined {
+    const entry = this.#entries.get(key);
+    return entry && entry.expiresAt > systemClock.mono() ? entry.value : undefined;
   }
 
-  has(name: string): boolean {
-    return this.get(name) !== undefined;
+  has(key: string): boolean {
+    return this.get(key) !== undefined;
   }
 
   /** Like {@link get}, and removes the entry. */
-  take(name: string): T | undefined {
-    const thing = this.get(name);
-    this.#all.delete(name);
-    return thing;
+  take(key: string): T | undefined {
+    const value = this.get(key);
+    this.#entries.delete(key);
+    return value;
   }
 }

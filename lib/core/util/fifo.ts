@@ -1,10 +1,10 @@
-/** What can stand in a {@link Fifo}: it carries its own links, so that leaving from the middle costs nothing. */
+/** An entry of a {@link Fifo}. The entry stores its own links, so it can be removed from the middle in O(1). */
 export interface FifoEntry<T> {
   previous: T | undefined;
   next: T | undefined;
 }
 
-/** First in, first out; anybody may leave early. */
+/** A first-in, first-out queue, implemented as an intrusive doubly linked list. Any entry can be removed. */
 export class Fifo<T extends FifoEntry<T>> {
   #head: T | undefined;
   #tail: T | undefined;
@@ -26,7 +26,7 @@ export class Fifo<T extends FifoEntry<T>> {
     this.#size++;
   }
 
-  /** Puts the entry before all others. */
+  /** Inserts the entry at the head. */
   unshift(entry: T): void {
     entry.next = this.#head;
     if (this.#head) this.#head.previous = entry;
@@ -35,18 +35,18 @@ export class Fifo<T extends FifoEntry<T>> {
     this.#size++;
   }
 
-  /** The entry must stand in this queue. */
+  /** The entry must be in this queue. */
   remove(entry: T): void {
-    const { previous: ahead, next: behind } = entry;
-    if (ahead) ahead.next = behind;
-    else this.#head = behind;
-    if (behind) behind.previous = ahead;
-    else this.#tail = ahead;
+    const { previous, next } = entry;
+    if (previous) previous.next = next;
+    else this.#head = next;
+    if (next) next.previous = previous;
+    else this.#tail = previous;
     entry.previous = entry.next = undefined;
     this.#size--;
   }
 
-  /** From the head; entries may leave while they are visited, as long as it is the visited one. */
+  /** Iterates from the head. Only the current entry may be removed during the iteration. */
   *[Symbol.iterator](): IterableIterator<T> {
     for (let next = this.#head; next;) {
       const entry = next;

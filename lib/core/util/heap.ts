@@ -1,16 +1,19 @@
-/** Something with a moment, which knows its place in the heap: so it can leave from the middle. */
+/**
+ * An entry of a {@link Heap}, ordered by its time `at`. The entry stores its own index, so it can be removed from the
+ * middle.
+ */
 export interface HeapEntry {
   readonly at: number;
-  /** Set by the heap; -1 outside of it. */
+  /** Set by the heap; -1 while the entry is not in the heap. */
   index: number;
-  /** Set by the heap: of two entries with the same moment, the one that was added first comes first. */
+  /** The insertion order, set by the heap. It breaks ties between entries with the same time. */
   sequence: number;
 }
 
-/** A binary heap: the earliest entry is at hand, and adding or removing one costs O(log n). */
+/** A binary min-heap. Reading the earliest entry costs O(1), and adding or removing an entry costs O(log n). */
 export class Heap<T extends HeapEntry> {
   readonly #entries: T[] = [];
-  #added = 0;
+  #nextSequence = 0;
 
   get size(): number {
     return this.#entries.length;
@@ -21,60 +24,60 @@ export class Heap<T extends HeapEntry> {
   }
 
   add(entry: T): void {
-    entry.sequence = this.#added++;
+    entry.sequence = this.#nextSequence++;
     this.reinsert(entry);
   }
 
-  /** Adds one that was here before, with the order that it had. */
+  /** Adds a previously removed entry, and keeps its original `sequence`. */
   reinsert(entry: T): void {
-    this.#rise(entry, this.#entries.length);
+    this.#siftUp(entry, this.#entries.length);
   }
 
-  /** Does nothing when the entry is not here. */
+  /** Does nothing if the entry is not in the heap. */
   remove(entry: T): void {
-    const { index: place } = entry;
-    if (place < 0) return;
+    const { index } = entry;
+    if (index < 0) return;
     entry.index = -1;
     const last = this.#entries.pop();
     if (last === undefined || last === entry) return;
-    // The last one fills the gap, and moves from there to where it belongs.
-    const parent = this.#entries[(place - 1) >> 1];
-    if (place > 0 && parent && isBefore(last, parent)) this.#rise(last, place);
-    else this.#sink(last, place);
+    // Moves the last entry into the gap, and then restores the heap order.
+    const parent = this.#entries[(index - 1) >> 1];
+    if (index > 0 && parent && isBefore(last, parent)) this.#siftUp(last, index);
+    else this.#siftDown(last, index);
   }
 
-  #rise(entry: T, from: number): void {
-    let place = from;
-    while (place > 0) {
-      const above = (place - 1) >> 1;
-      const parent = this.#entries[above];
+  #siftUp(entry: T, from: number): void {
+    let index = from;
+    while (index > 0) {
+      const parentIndex = (index - 1) >> 1;
+      const parent = this.#entries[parentIndex];
       if (parent === undefined || !isBefore(entry, parent)) break;
-      this.#put(parent, place);
-      place = above;
+      this.#setAt(parent, index);
+      index = parentIndex;
     }
-    this.#put(entry, place);
+    this.#setAt(entry, index);
   }
 
-  #sink(entry: T, from: number): void {
-    let place = from;
+  #siftDown(entry: T, from: number): void {
+    let index = from;
     for (;;) {
-      const left = this.#entries[2 * place + 1];
-      const right = this.#entries[2 * place + 2];
+      const left = this.#entries[2 * index + 1];
+      const right = this.#entries[2 * index + 2];
       const child = left && right && isBefore(right, left) ? right : left;
       if (child === undefined || !isBefore(child, entry)) break;
-      const below = child.index;
-      this.#put(child, place);
-      place = below;
+      const childIndex = child.index;
+      this.#setAt(child, index);
+      index = childIndex;
     }
-    this.#put(entry, place);
+    this.#setAt(entry, index);
   }
 
-  #put(entry: T, place: number): void {
-    this.#entries[place] = entry;
-    entry.index = place;
+  #setAt(entry: T, index: number): void {
+    this.#entries[index] = entry;
+    entry.index = index;
   }
 }
 
-function isBefore(one: HeapEntry, other: HeapEntry): boolean {
-  return one.at < other.at || (one.at === other.at && one.sequence < other.sequence);
+function isBefore(a: HeapEntry, b: HeapEntry): boolean {
+  return a.at < b.at || (a.at === b.at && a.sequence < b.sequence);
 }

@@ -1,4 +1,7 @@
-/** An AbortController whose signal is made when first asked for: most stores never look at it, and each costs a µs. */
+/**
+ * An AbortController that creates its signal on first use. Most backends never read the signal, and creating one costs
+ * about 1 µs.
+ */
 export class LazyAbort {
   #callbacks: (() => void)[] | undefined;
   #controller: AbortController | undefined;
@@ -14,7 +17,7 @@ export class LazyAbort {
     return this.#controller.signal;
   }
 
-  /** Calls back once when it is aborted, or at once if it is already; for those who need no signal. */
+  /** Calls `callback` once on abort, or immediately if already aborted. It does not create the signal. */
   onAbort(callback: () => void): void {
     if (this.#aborted) callback();
     else (this.#callbacks ??= []).push(callback);

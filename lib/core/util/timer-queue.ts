@@ -2,129 +2,138 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock, ClockTimer } from './clock.js';
 import { Heap, type HeapEntry } from './heap.js';
 
-interface AlarmOptions {
-  /** Keeps the process alive. */
+interface TimerOptions {
+  /** Whether the timer keeps the process alive. */
   readonly keepAlive?: boolean;
   /**
-   * It judges that nothing has arrived, so it rings a turn of the event loop after it is due: timers of a process that
-   * was blocked or stopped come before what it has not yet read. One turn reads one answer: an exchange of several is
-   * still judged by where it has come to, and drivers have bounds of their own.
+   * Defers the callback by one event loop iteration after it is due. Use it for "no reply" timeouts: a process that was
+   * blocked or paused runs its timers before it reads the replies that have already arrived. One iteration reads only
+   * one reply, so an exchange with several round trips can still time out. Drivers also have their own timeouts.
    */
   readonly afterIo?: boolean;
 }
 
-class Alarm implements HeapEntry, ClockTimer {
+class QueuedTimer implements HeapEntry, ClockTimer {
   index = -1;
   sequence = 0;
-  isSet = true;
-  /** When one that rings after reading was found to be due: what had arrived by then has been read once it rings. */
+  isPending = true;
+  /**
+   * When an `afterIo` timer was found to be due. All I/O that had arrived by then has been read when its callback runs.
+   */
   dueAt: number | undefined;
 
   constructor(
-    private readonly clock: { remove(alarm: Alarm): void },
+    private readonly queue: { remove(timer: QueuedTimer): void },
     readonly at: number,
-    readonly ring: (now: number) => void,
-    readonly isAwaited: boolean,
-    readonly afterReading: boolean,
+    readonly callback: (now: number) => void,
+    readonly keepsProcessAlive: boolean,
+    readonly afterIo: boolean,
   ) {}
 
   cancel(): void {
-    this.clock.remove(this);
+    this.queue.remove(this);
   }
 }
 
 /**
- * Many timers on one of the machine's. Nearly all bounds of a lock are cancelled long before they are due, so the
- * machine's timer is left as it is when that happens: it fires early, for nothing, and is set again for what is left.
+ * Runs many timers on a single system timer. Almost all lock timeouts are cancelled long before they are due, so
+ * cancelling does not reset the system timer. The system timer then fires with nothing due, and is set again for the
+ * earliest remaining timer.
  */
 export class TimerQueue implements Clock {
-  readonly #alarms = new Heap<Alarm>();
-  /** How many of them somebody awaits. */
-  #awaited = 0;
-  /** An alarm rings for whoever set it, not in the async context of whoever happened to set the machine's timer. */
-  readonly #outside = AsyncLocalStorage.snapshot();
-  #timer: ClockTimer | undefined;
-  #timerAt = Infinity;
+  readonly #timers = new Heap<QueuedTimer>();
+  /** The number of pending timers that keep the process alive. */
+  #keepAliveCount = 0;
+  /** Runs callbacks outside the async context of the caller that happened to set the system timer. */
+  readonly #runInRootContext = AsyncLocalStorage.snapshot();
+  #systemTimer: ClockTimer | undefined;
+  #systemTimerAt = Infinity;
 
-  constructor(private readonly machine: Clock) {}
+  constructor(private readonly baseClock: Clock) {}
 
   mono(): number {
-    return this.machine.mono();
+    return this.baseClock.mono();
   }
 
   wall(): number {
-    return this.machine.wall();
+    return this.baseClock.wall();
   }
 
   setTimer(callback: () => void, delayMs: number, keepAlive = false): ClockTimer {
     return this.at(this.mono() + delayMs, callback, { keepAlive });
   }
 
-  /** Rings once, at that monotonic time, and tells the time that it judges by. */
+  /**
+   * Calls `callback` once at the monotonic `time`. The callback receives the time at which the timer was found to be
+   * due.
+   */
   at(
     time: number,
-    ring: (now: number) => void,
-    { keepAlive: isAwaited = false, afterIo: afterReading = false }: AlarmOptions = {},
+    callback: (now: number) => void,
+    { keepAlive = false, afterIo = false }: TimerOptions = {},
   ): ClockTimer {
-    const alarm = new Alarm(this, time, ring, isAwaited, afterReading);
-    this.#alarms.add(alarm);
-    if (alarm.at < this.#timerAt) this.#set(alarm.at);
-    if (isAwaited && this.#awaited++ === 0) this.#timer?.keepAlive?.(true);
-    return alarm;
+    const timer = new QueuedTimer(this, time, callback, keepAlive, afterIo);
+    this.#timers.add(timer);
+    if (timer.at < this.#systemTimerAt) this.#setSystemTimer(timer.at);
+    if (keepAlive && this.#keepAliveCount++ === 0) this.#systemTimer?.keepAlive?.(true);
+    return timer;
   }
 
   /** @internal */
-  remove(alarm: Alarm): void {
-    if (!alarm.isSet) return;
-    alarm.isSet = false;
-    this.#alarms.remove(alarm);
-    if (alarm.isAwaited && --this.#awaited === 0) this.#timer?.keepAlive?.(false);
+  remove(timer: QueuedTimer): void {
+    if (!timer.isPending) return;
+    timer.isPending = false;
+    this.#timers.remove(timer);
+    if (timer.keepsProcessAlive && --this.#keepAliveCount === 0) this.#systemTimer?.keepAlive?.(false);
   }
 
-  /** Lets go of the machine's timer; what is still set, the bound on a call under way, rings all the same. */
+  /**
+   * Cancels the system timer if no timer is pending. Pending timers, such as the timeout of a call in flight, still
+   * fire.
+   */
   close(): void {
-    if (this.#alarms.size > 0) return;
-    this.#timer?.cancel();
-    this.#timer = undefined;
-    this.#timerAt = Infinity;
+    if (this.#timers.size > 0) return;
+    this.#systemTimer?.cancel();
+    this.#systemTimer = undefined;
+    this.#systemTimerAt = Infinity;
   }
 
-  #set(at: number): void {
-    this.#timer?.cancel();
-    this.#timerAt = at;
-    const fire = (): void => this.#outside(() => this.#fire());
-    this.#timer = this.machine.setTimer(fire, at - this.mono(), this.#awaited > 0);
+  #setSystemTimer(at: number): void {
+    this.#systemTimer?.cancel();
+    this.#systemTimerAt = at;
+    const fire = (): void => this.#runInRootContext(() => this.#fire());
+    this.#systemTimer = this.baseClock.setTimer(fire, at - this.mono(), this.#keepAliveCount > 0);
   }
 
   #fire(): void {
-    this.#timer = undefined;
-    this.#timerAt = Infinity;
+    this.#systemTimer = undefined;
+    this.#systemTimerAt = Infinity;
     const now = this.mono();
     const due = this.#takeDue(now);
     try {
-      for (const alarm of due) {
-        // One that rang before may have cancelled it.
-        if (!alarm.isSet) continue;
-        if (alarm.afterReading && alarm.dueAt === undefined) {
-          alarm.dueAt = now;
+      for (const timer of due) {
+        // An earlier callback may have cancelled this timer.
+        if (!timer.isPending) continue;
+        if (timer.afterIo && timer.dueAt === undefined) {
+          timer.dueAt = now;
           continue;
         }
-        this.remove(alarm);
-        alarm.ring(alarm.dueAt ?? now);
+        this.remove(timer);
+        timer.callback(timer.dueAt ?? now);
       }
     } finally {
-      // Whatever one of them throws: the others are set, and their leases have to be renewed.
-      for (const alarm of due) if (alarm.isSet) this.#alarms.reinsert(alarm);
-      const next = this.#alarms.first?.at ?? Infinity;
-      if (next < this.#timerAt) this.#set(next);
+      // Even if a callback throws, the remaining timers must still fire: lease renewals depend on them.
+      for (const timer of due) if (timer.isPending) this.#timers.reinsert(timer);
+      const next = this.#timers.first?.at ?? Infinity;
+      if (next < this.#systemTimerAt) this.#setSystemTimer(next);
     }
   }
 
-  /** Removes all alarms that are due, and returns them, the earliest first. */
-  #takeDue(now: number): Alarm[] {
-    const due: Alarm[] = [];
-    for (let { first } = this.#alarms; first !== undefined && first.at <= now; { first } = this.#alarms) {
-      this.#alarms.remove(first);
+  /** Removes and returns all timers that are due, earliest first. */
+  #takeDue(now: number): QueuedTimer[] {
+    const due: QueuedTimer[] = [];
+    for (let { first } = this.#timers; first !== undefined && first.at <= now; { first } = this.#timers) {
+      this.#timers.remove(first);
       due.push(first);
     }
     return due;

@@ -1,18 +1,19 @@
 /**
- * Calls `onSilence` after `ms`, unless it is cancelled first. Pending I/O is read before the call, because a process that was
- * blocked finds the reply and the timeout due together. Code that owns an `AlarmClock` uses its `afterReading` option instead.
+ * Calls `onTimeout` after `ms`, unless it is cancelled first. Pending I/O is read before the call, because after a
+ * blocked event loop the reply and the timeout can be ready at the same time. Code that has a `TimerQueue` uses its
+ * `afterIo` option instead.
  *
  * @returns a function that cancels the timeout
  */
-export function startWatchdog(ms: number, onSilence: () => void): () => void {
-  let isCalledOff = false;
+export function startWatchdog(ms: number, onTimeout: () => void): () => void {
+  let isCancelled = false;
   const timer = setTimeout(() => {
     setImmediate(() => {
-      if (!isCalledOff) onSilence();
+      if (!isCancelled) onTimeout();
     });
   }, ms).unref();
   return () => {
-    isCalledOff = true;
+    isCancelled = true;
     clearTimeout(timer);
   };
 }

@@ -1,13 +1,14 @@
 /** At least this many entries are deleted between two copies. */
-const FEWEST_DELETES = 256;
+const MIN_DELETES = 256;
 /** A large map is copied less often, so a delete stays O(1) on average. */
 const DELETES_PER_ENTRY = 4;
 
 /**
  * A map for short-lived entries.
  *
- * V8 rebuilds the table of a `Map` as entries come and go. Once the `Map` is in the old generation, the discarded tables keep deleted
- * values alive until the next full garbage collection. This class avoids that by periodically copying its entries to a new `Map`.
+ * V8 rebuilds the table of a `Map` as entries come and go. Once the `Map` is in the old generation, the discarded
+ * tables keep deleted values alive until the next full garbage collection. This class avoids that by periodically
+ * copying its entries to a new `Map`.
  *
  * CPU time (GC time) in µs per uncontended acquire and release on the memory backend, `Map` → `YoungMap`:
  *
@@ -17,8 +18,9 @@ const DELETES_PER_ENTRY = 4;
  * | 22   | 8.1 (2.0) → 7.2 (1.3) | 12.0 (3.9) → 8.6 (1.0)  |
  * | 24   | 8.8 (2.3) → 8.1 (1.6) | 14.5 (4.1) → 7.7 (0.8)  |
  *
- * Medians of 6 interleaved processes on two busy AMD EPYC cores, read from `process.cpuUsage()` and `gc` performance entries. Each
- * process warms up, forces a full collection, then takes 100,000 locks. The single-key CPU times are noisy.
+ * Medians of 6 interleaved processes on two busy AMD EPYC cores, read from `process.cpuUsage()` and `gc` performance
+ * entries. Each process warms up, forces a full collection, then takes 100,000 locks. The single-key CPU times are
+ * noisy.
  */
 export class YoungMap<K, V> {
   #map = new Map<K, V>();
@@ -38,7 +40,7 @@ export class YoungMap<K, V> {
 
   delete(key: K): void {
     this.#map.delete(key);
-    if (++this.#deletes < FEWEST_DELETES + DELETES_PER_ENTRY * this.#map.size) return;
+    if (++this.#deletes < MIN_DELETES + DELETES_PER_ENTRY * this.#map.size) return;
     this.#deletes = 0;
     this.#map = new Map(this.#map);
   }

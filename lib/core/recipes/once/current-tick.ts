@@ -4,24 +4,26 @@ import type { Lease } from '../../lease/lease.js';
 
 const ticks = new WeakMap<object, number>();
 
-/** The work under this lease is done for that instant. */
+/** Records the tick that a job runs for under this lease. */
 export function setTick(lease: Lease, tick: number): void {
   ticks.set(lease, tick);
 }
 
-/** In ms since 1970; `undefined` for a lease that is no job's. */
+/** Returns the tick in ms since the Unix epoch, or `undefined` if the lease does not belong to a scheduled job. */
 export function getTick(lease: object): number | undefined {
   return ticks.get(lease);
 }
 
 /**
- * The time at which the running job was due by its schedule. It is the same in every process. Use it instead of the clock: when
- * another process takes the job over, it may run much later.
+ * Returns the time at which the current job run was scheduled. It is the same in every process. Use it instead of the
+ * current time, because a run that another process takes over may start much later.
  *
- * @throws LockUsageError outside of a job with `once: 'tick'`
+ * @throws LockUsageError if called outside a job with `once: 'tick'`
  */
 export function currentTick(): Date {
   const tick = findInLeaseScope(getTick);
   if (tick !== undefined) return new Date(tick);
-  throw new LockUsageError("There is no tick here. Call currentTick() inside a method with `once: 'tick'`.");
+  throw new LockUsageError(
+    "currentTick() was called outside a scheduled job. Call it inside a method with `once: 'tick'`.",
+  );
 }

@@ -1,15 +1,16 @@
 import type { LockerContext } from '../../lease/context.js';
 import { type JobRecord, parseJobRecord, serializeJobRecord } from './job-record.js';
 
-/** A mark as it stood in the store. */
+/** A job record as it was read from the backend. */
 export interface JobRecordSnapshot {
   readonly record: JobRecord;
+  /** The stored text, used as the expected value of the next write. `undefined` if there is no record. */
   readonly text: string | undefined;
-  /** The store's clock, in ms since 1970. */
+  /** The backend's time at the read, in ms since the Unix epoch. */
   readonly now: number;
 }
 
-/** Where the mark of one key stands. Whoever changes it says what he has found there. */
+/** Reads and writes the job record of one key, which is stored as a mark. Every write is a compare-and-set. */
 export class JobRecordRepository {
   constructor(
     private readonly context: LockerContext,
@@ -21,21 +22,22 @@ export class JobRecordRepository {
     return { record: parseJobRecord(this.key, text), text, now };
   }
 
-  /** @returns the new text; `undefined`: somebody else has changed the mark */
-  async replace(found: string | undefined, mark: JobRecord, keepMs?: number): Promise<string | undefined> {
-    const text = serializeJobRecord(mark);
-    return (await this.context.client.replaceMark(this.key, found, text, keepMs)) ? text : undefined;
+  /** @returns the new text, or `undefined` if the stored text no longer equals `expected` */
+  async replace(expected: string | undefined, record: JobRecord, keepMs?: number): Promise<string | undefined> {
+    const text = serializeJobRecord(record);
+    return (await this.context.client.replaceMark(this.key, expected, text, keepMs)) ? text : undefined;
   }
 
   /**
-   * Puts it there whatever the store says meanwhile: a lease may end, but what was done must be known.
+   * Like {@link replace}, but retries until the backend replies. The outcome of a run must be recorded even if its
+   * lease has ended.
    *
-   * @returns `false`: somebody else has begun since
-   * @throws LockBackendError, LockShutdownError when the store is closed before it has answered
+   * @returns `false` if the record has changed, because another attempt has started
+   * @throws LockBackendError or LockShutdownError if the Locker closes before the backend replies
    */
-  async replaceWithRetry(found: string, mark: JobRecord, label: string, keepMs?: number): Promise<boolean> {
+  async replaceWithRetry(expected: string, record: JobRecord, label: string, keepMs?: number): Promise<boolean> {
     const { background } = this.context.client;
-    const attempt = async (): Promise<boolean> => (await this.replace(found, mark, keepMs)) !== undefined;
+    const attempt = async (): Promise<boolean> => (await this.replace(expected, record, keepMs)) !== undefined;
     const report = (error: unknown): void => this.context.telemetry.backgroundError(label, error);
     return await background.track(background.retryUntilClosed(attempt, report));
   }

@@ -1,16 +1,20 @@
 import { LockBackendError } from '../../contract/errors.js';
 
-/** How a run has ended: as it should, with an error, or never, because each process that tried has died. */
+/**
+ * How a run ended: the callback returned (`done`) or threw (`failed`), or every attempt died or lost the lock
+ * (`givenUp`).
+ */
 export type RunOutcome = 'done' | 'failed' | 'givenUp';
 
-/** A run that has begun. All times are ms since 1970 by the store's clock. */
+/** A run that has started. All times are in ms since the Unix epoch, on the backend's clock. */
 export interface StartedRun {
-  /** Of this attempt. */
+  /** The random ID of this attempt. */
   readonly id: string;
-  /** When it was due; a run without a schedule has none. */
+  /** When the run was due. Absent for `once()`, which has no schedule. */
   readonly tick?: number;
+  /** When this attempt started. */
   readonly since: number;
-  /** How many attempts have begun and not ended, this one included. */
+  /** The number of consecutive attempts that started and did not finish, including this one. */
   readonly attempt: number;
 }
 
@@ -21,61 +25,67 @@ export interface EndedRun {
   readonly outcome: RunOutcome;
 }
 
-/** What the store keeps about the runs of one key. */
+/** The state of a job or of a `once()` key. It is stored as JSON in the backend, so the field names must not change. */
 export interface JobRecord {
-  /** Everything that was due until then is settled. Without a schedule: when the work was done. */
+  /**
+   * All ticks up to and including this time are settled, and will not run again. For `once()`: when the run completed.
+   */
   readonly settled?: number;
-  /** Under way; or its process has died, or was shut down. */
+  /** The unfinished run. It is still running, or its process died, lost the lock or was shut down. */
   readonly run?: StartedRun;
+  /** The last run that ended. */
   readonly last?: EndedRun;
-  /** The next instant of the schedule. */
+  /** The next tick of the schedule. */
   readonly next?: number;
 }
 
-const TIMES = new Set(['settled', 'tick', 'since', 'ended', 'next']);
+const TIME_FIELDS = new Set(['settled', 'tick', 'since', 'ended', 'next']);
 
-/** As text, which people can read too. */
-export function serializeJobRecord(mark: JobRecord): string {
-  return JSON.stringify(mark, (name, value: unknown) =>
-    TIMES.has(name) && typeof value === 'number' ? new Date(value).toISOString() : value,
+/** Writes times as ISO strings, so that people can read the stored record. */
+export function serializeJobRecord(record: JobRecord): string {
+  return JSON.stringify(record, (name, value: unknown) =>
+    TIME_FIELDS.has(name) && typeof value === 'number' ? new Date(value).toISOString() : value,
   );
 }
 
 /**
- * What later versions may have added is left out.
+ * Parses a stored record. Unknown fields are tolerated, because a later version may add some.
  *
- * @throws LockBackendError for a text that no version has written
+ * @throws LockBackendError if the text is not a valid job record
  */
 export function parseJobRecord(key: string, text: string | undefined): JobRecord {
   if (text === undefined) return {};
   try {
-    const mark: unknown = JSON.parse(text, (name, value: unknown) => (TIMES.has(name) ? timeOf(value) : value));
-    if (isMark(mark)) return mark;
+    const record: unknown = JSON.parse(text, (name, value: unknown) =>
+      TIME_FIELDS.has(name) ? parseTime(value) : value,
+    );
+    if (isJobRecord(record)) return record;
   } catch {
-    // Told below, without the text.
+    // Reported below. The parser's error is dropped because it can quote the stored text.
   }
-  const message = 'The mark of this key cannot be read. Delete it in the store; then its last run counts as not done.';
+  const message =
+    'The job record (mark) of this key is invalid. Delete it from the backend. Its last run will then count as not done.';
   throw new LockBackendError(message, { key, outcome: 'not-applied' });
 }
 
-function timeOf(value: unknown): number {
+function parseTime(value: unknown): number {
   const ms = typeof value === 'string' ? Date.parse(value) : NaN;
-  if (Number.isNaN(ms)) throw new TypeError('no time');
+  if (Number.isNaN(ms)) throw new TypeError('Invalid timestamp.');
   return ms;
 }
 
-function isMark(value: unknown): value is JobRecord {
-  if (!isRecord(value)) return false;
+function isJobRecord(value: unknown): value is JobRecord {
+  if (!isObject(value)) return false;
   const { run, last } = value;
-  const isRun = run === undefined || (isRecord(run) && typeof run['id'] === 'string' && isCount(run['attempt']));
-  const isLast = last === undefined || (isRecord(last) && typeof last['outcome'] === 'string');
-  return isRun && isLast && [run, last].every((part) => !isRecord(part) || typeof part['since'] === 'number');
+  const isRunValid = run === undefined || (isObject(run) && typeof run['id'] === 'string' && isCount(run['attempt']));
+  const isLastValid = last === undefined || (isObject(last) && typeof last['outcome'] === 'string');
+  return isRunValid && isLastValid && [run, last].every((part) => !isObject(part) || typeof part['since'] === 'number');
 }
 
 function isCount(value: unknown): boolean {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

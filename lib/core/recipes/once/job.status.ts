@@ -1,35 +1,45 @@
 import type { EndedRun } from './job-record.js';
 import type { JobRecordSnapshot } from './job-record.repository.js';
 
-/** When a job ran, and when it is due. Every process that uses the store can ask. */
+/** When a job last ran and when it is next due. Any process that uses the same backend can read this status. */
 export interface JobStatus {
-  /** The last run that has ended; `undefined`: none has. */
+  /** The last run that ended, or `undefined` if there is none. */
   readonly lastRun: JobRun | undefined;
-  /** A run that has begun and not ended. Its process may have died, or was shut down, and no other has taken the run over yet. */
+  /**
+   * The run that has started but not ended. Its process may have died or shut down without another process taking over
+   * yet.
+   */
   readonly running: Omit<JobRun, 'endedAt' | 'outcome'> | undefined;
-  /** When the next run is due; `undefined`: never, or no process has started the job yet. */
+  /** When the next run is due. `undefined` if the schedule has no more ticks, or no process has started the job yet. */
   readonly nextDue: Date | undefined;
-  /** How late the next run is, in ms; 0: it is not due yet. If it keeps growing, the job has stopped running. */
+  /**
+   * How late the next run is in ms, or 0 if it is not due yet. A value that keeps growing means that the job has
+   * stopped running.
+   */
   readonly overdueMs: number;
 }
 
+/** A finished run of a scheduled job or of `once()`. */
 export interface JobRun {
-  /** When it was due; `undefined` for work without a schedule. */
+  /** When the run was due. `undefined` for `once()`, which has no schedule. */
   readonly tick: Date | undefined;
   readonly startedAt: Date;
   readonly endedAt: Date;
-  /** `failed`: it threw an error; `givenUp`: three processes in a row have died, or lost the lock, while they ran it. */
+  /**
+   * `done`: the callback returned. `failed`: it threw an error. `givenUp`: in three consecutive attempts, the process
+   * died or lost the lock.
+   */
   readonly outcome: EndedRun['outcome'];
 }
 
 export function toJobStatus({ record: { last, run, next }, now }: JobRecordSnapshot): JobStatus {
-  const begun = ({ tick, since }: { readonly tick?: number; readonly since: number }) => ({
+  const toRunStart = ({ tick, since }: { readonly tick?: number; readonly since: number }) => ({
     tick: tick === undefined ? undefined : new Date(tick),
     startedAt: new Date(since),
   });
   return {
-    lastRun: last && { ...begun(last), endedAt: new Date(last.ended), outcome: last.outcome },
-    running: run && begun(run),
+    lastRun: last && { ...toRunStart(last), endedAt: new Date(last.ended), outcome: last.outcome },
+    running: run && toRunStart(run),
     nextDue: next === undefined ? undefined : new Date(next),
     overdueMs: Math.max(0, now - (next ?? Infinity)),
   };

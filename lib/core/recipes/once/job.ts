@@ -1,3 +1,22 @@
+/*
+ * Scheduled jobs. Every process has its own timer and calls `ring()` for each tick (a time at which the schedule is
+ * due). The processes coordinate through a lock and a job record in the backend. For each pending tick, a process:
+ *
+ * 1. reads the record, and skips the tick if it is settled (a run for it or for a newer tick has ended);
+ * 2. waits until the tick is due on the backend's clock, acquires the lock, and reads the record again;
+ * 3. records the start of a run for its newest due tick, which also covers all older ones;
+ * 4. runs the callback, records the tick as settled, and releases the lock.
+ *
+ * Invariants:
+ * - Every record write is a compare-and-set, so a holder that lost its lease cannot overwrite a newer attempt.
+ * - A process keeps waiting until the tick is settled. If the running process dies or loses the lock, a waiter takes
+ *   over. The callback can therefore run more than once for a tick, but a transaction that is fenced by the tick
+ *   commits only once (see `tick-fence.ts`).
+ * - A callback that throws while it holds the lock settles the tick as failed, and is not retried.
+ * - After MAX_ATTEMPTS unfinished attempts, the tick is given up. A run that is interrupted by `stop()` does not count
+ *   as an attempt.
+ */
+
 import { randomUUID } from 'node:crypto';
 import type { LockerContext } from '../../lease/context.js';
 import { detached, findJoinableLease, runWithLeases } from '../../lease/current-lease.js';
@@ -12,86 +31,94 @@ import { reportUnrunTicks } from './unrun-ticks.js';
 import { type JobWork, PendingTicks } from './pending-ticks.js';
 import { warn } from '../../util/warn.js';
 
-/** Timers may ring a little early. */
-const EARLY_TIMER_MS = 50;
-/** Whose clock is further ahead than that is no judge of what is due. */
-const MOST_AHEAD_MS = 5_000;
-/** So many processes may die of a job before it is given up: it must not take all of them along. */
-const MOST_ATTEMPTS = 3;
+/** Timers can fire slightly early. */
+const TIMER_TOLERANCE_MS = 50;
+/** If the local clock is further ahead of the backend's clock than this, its ticks are dropped with a warning. */
+const MAX_CLOCK_AHEAD_MS = 5_000;
+/** Limits takeovers, so that a job that crashes its process cannot crash every process in turn. */
+const MAX_ATTEMPTS = 3;
 
 type TickRun = StartedRun & { readonly tick: number };
 
 /**
- * A job that is done once for each tick of its schedule, by whichever process. Every process has one, which stays until the tick is
- * settled: if the process that runs the job dies, another one runs it.
+ * A scheduled job that runs in one process for each tick of its schedule. Every process has its own instance, which
+ * waits until the tick is settled (its run has ended). If the process that runs the job dies, another process takes
+ * over.
  */
 export class Job {
   readonly #stop = new AbortController();
-  readonly #wait: RetryLoop;
-  readonly #register: JobRecordRepository;
-  readonly #wishes = new PendingTicks();
-  #isAttending = false;
-  /** The tick of the last ring. */
-  #rungFor = Infinity;
-  #running: HeldLease | undefined;
+  readonly #retryLoop: RetryLoop;
+  readonly #records: JobRecordRepository;
+  readonly #pendingTicks = new PendingTicks();
+  #isProcessing = false;
+  /** The tick of the last `ring()` call. */
+  #lastTriggeredTick = Infinity;
+  #runningLease: HeldLease | undefined;
 
   constructor(
     private readonly context: LockerContext,
     private readonly locker: object,
-    /** In the store. */
+    /** The full key, including the namespace. */
     readonly key: string,
-    /** In telemetry. */
     private readonly label: string,
     private readonly schedule: Schedule,
     private readonly candidacy: Candidacy,
   ) {
-    this.#wait = new RetryLoop(context, label, this.#stop.signal);
-    this.#register = new JobRecordRepository(context, key);
+    this.#retryLoop = new RetryLoop(context, label, this.#stop.signal);
+    this.#records = new JobRecordRepository(context, key);
   }
 
   /**
-   * A timer has rung: does the work for the tick that it was set for, unless that is settled.
+   * Call this when your timer fires. Runs `work` for the tick that is now due, unless another process runs it or has
+   * already run it.
    *
-   * @returns when the tick is settled, by whichever process, or this one shuts down
-   * @throws what the work throws, if it was done here; LockLostError when another process has done it, too, because the lease was
-   *   lost; LockUsageError inside of the work itself
+   * @returns a promise that resolves when any process has settled the tick, or when this process shuts down
+   * @throws the error from `work`, if it ran in this process; LockLostError if the lease was lost and another process
+   * also ran the tick; LockUsageError if the caller already holds the job's lock
    */
   async ring(work: JobWork): Promise<void> {
     if (findJoinableLease(this.locker, this.key)) {
-      const message = 'This work holds its own key already, and would wait for itself. Call the job outside of it.';
+      const message =
+        'A job was triggered by code that already holds its lock, so it would wait for itself. Call the job outside that lock.';
       throw new LockUsageError(message, { key: this.key, backend: this.context.backend.name });
     }
-    const tick = this.schedule.lastDue(this.context.clock.wall() + EARLY_TIMER_MS);
+    const tick = this.schedule.lastDue(this.context.clock.wall() + TIMER_TOLERANCE_MS);
     if (tick === undefined) return;
-    const before = this.schedule.lastDue(tick - 1);
-    const isLeftOut = before !== undefined && before > this.#rungFor;
-    this.#rungFor = tick;
-    // Each ring of an interval is a little late. So the timer passes over a tick now and then, which nobody else may be there for.
-    const leftOut = isLeftOut ? this.#wish(before, work) : undefined;
-    await Promise.all([leftOut, this.#wish(tick, work)]);
+    const previousTick = this.schedule.lastDue(tick - 1);
+    const wasPassedOver = previousTick !== undefined && previousTick > this.#lastTriggeredTick;
+    this.#lastTriggeredTick = tick;
+    // An interval timer drifts later with each call, so it occasionally passes over a tick. Add that tick too, because
+    // there may be no other process to run it.
+    const passedOver = wasPassedOver ? this.#enqueueTick(previousTick, work) : undefined;
+    await Promise.all([passedOver, this.#enqueueTick(tick, work)]);
   }
 
   /**
-   * At the start of a process: does the work for the newest tick if nobody has done it, and it is not older than `withinMs`. A run
-   * that was begun for it is always taken over. The first process of all notes from when on ticks count.
+   * Call this at startup. Runs `work` for the most recent tick if that tick is not settled and is at most `withinMs`
+   * old. An unfinished run of that tick is taken over regardless of its age. The very first call creates the job
+   * record, and ticks before that time never run.
    *
-   * @throws as {@link ring} does; LockOptionsError when the store cannot keep marks
+   * @throws the same errors as {@link ring}; LockOptionsError if the backend does not support marks
    */
   async catchUp(withinMs: number, work: JobWork): Promise<void> {
-    const found = await this.#wait.retry(() => this.#lookAtStart());
-    if (!found) return;
-    const { record: mark, now } = found;
-    const wishes = this.#passedOver(now).map((tick) => this.#wish(tick, work));
+    const snapshot = await this.#retryLoop.retry(() => this.#readOrCreateRecord());
+    if (!snapshot) return;
+    const { record, now } = snapshot;
+    const pending = this.#getTicksLostToSkew(now).map((tick) => this.#enqueueTick(tick, work));
     const tick = this.schedule.lastDue(now);
-    const isOpen = tick !== undefined && tick > (mark.settled ?? -Infinity);
-    if (isOpen && (now - tick <= withinMs || mark.run?.tick === tick)) wishes.push(this.#wish(tick, work));
-    await Promise.all(wishes);
+    const isUnsettled = tick !== undefined && tick > (record.settled ?? -Infinity);
+    if (isUnsettled && (now - tick <= withinMs || record.run?.tick === tick))
+      pending.push(this.#enqueueTick(tick, work));
+    await Promise.all(pending);
   }
 
-  /** Ticks that are not due yet, and for which no timer of this process will ring any more: its clock is ahead. */
-  #passedOver(now: number): number[] {
+  /**
+   * Returns the ticks that are still in the future for the backend, but that the local timer has missed because the
+   * local clock is ahead.
+   */
+  #getTicksLostToSkew(now: number): number[] {
     const ticks: number[] = [];
-    const wall = Math.min(this.context.clock.wall(), now + MOST_AHEAD_MS);
+    const wall = Math.min(this.context.clock.wall(), now + MAX_CLOCK_AHEAD_MS);
     for (
       let tick = this.schedule.nextDue(now);
       tick !== undefined && tick <= wall;
@@ -102,85 +129,93 @@ export class Job {
     return ticks;
   }
 
-  /** Tells a run to end, and waits for no tick any more. A run that was told counts as not done. */
+  /**
+   * Aborts the `lease.signal` of the current run and stops waiting for ticks. If that run has used its signal or
+   * throws, it counts as not done.
+   */
   stop(): void {
     const error = new LockShutdownError({ key: this.key, backend: this.context.backend.name });
     this.#stop.abort(error);
-    this.#running?.requestStop(error);
+    this.#runningLease?.requestStop(error);
   }
 
-  async #lookAtStart(): Promise<JobRecordSnapshot> {
-    const found = await this.#register.read();
-    if (found.text !== undefined) return found;
-    await this.#register.replace(undefined, { settled: found.now, ...this.#nextAfter(found.now) });
-    // Another process may have been quicker, and have begun a run.
-    return await this.#register.read();
+  async #readOrCreateRecord(): Promise<JobRecordSnapshot> {
+    const snapshot = await this.#records.read();
+    if (snapshot.text !== undefined) return snapshot;
+    await this.#records.replace(undefined, { settled: snapshot.now, ...this.#getNextField(snapshot.now) });
+    // Another process may have created the record first, and may already have started a run.
+    return await this.#records.read();
   }
 
-  #wish(tick: number, work: JobWork): Promise<void> {
+  #enqueueTick(tick: number, work: JobWork): Promise<void> {
     if (this.#stop.signal.aborted) return Promise.resolve();
-    const settled = this.#wishes.add(tick, work);
-    // It is no part of the work that happened to ask for it.
-    if (!this.#isAttending) void detached(() => this.#attend());
+    const settled = this.#pendingTicks.add(tick, work);
+    // The job must not inherit the locks of the code that triggered it.
+    if (!this.#isProcessing) void detached(() => this.#processPendingTicks());
     return settled;
   }
 
-  async #attend(): Promise<void> {
-    this.#isAttending = true;
+  async #processPendingTicks(): Promise<void> {
+    this.#isProcessing = true;
     try {
       for (
-        let tick = this.#wishes.oldest;
+        let tick = this.#pendingTicks.oldest;
         tick !== undefined && !this.#stop.signal.aborted;
-        tick = this.#wishes.oldest
+        tick = this.#pendingTicks.oldest
       ) {
-        await this.#settle(tick);
+        await this.#advance(tick);
       }
     } catch (error) {
-      if (!this.#stop.signal.aborted) this.#wishes.rejectAll(error);
+      if (!this.#stop.signal.aborted) this.#pendingTicks.rejectAll(error);
     } finally {
-      // The end of the application is no error.
-      this.#wishes.settle(Infinity);
-      this.#isAttending = false;
+      // A shutdown is not an error, so any remaining ticks resolve.
+      this.#pendingTicks.settle(Infinity);
+      this.#isProcessing = false;
     }
   }
 
-  /** One step towards it. */
-  async #settle(tick: number): Promise<void> {
-    const found = await this.#wait.retry(() => this.#register.read());
-    if (!found) return;
-    const aheadMs = tick - found.now;
-    const { settled = -Infinity } = found.record;
+  /** Takes one step towards settling the tick. The caller repeats it while the tick is pending. */
+  async #advance(tick: number): Promise<void> {
+    const snapshot = await this.#retryLoop.retry(() => this.#records.read());
+    if (!snapshot) return;
+    const aheadMs = tick - snapshot.now;
+    const { settled = -Infinity } = snapshot.record;
     if (tick <= settled) {
-      // After a long run there are many.
-      for (const known of this.#wishes.upTo(settled)) this.#tell('skipped', known);
-      this.#wishes.settle(settled);
-    } else if (aheadMs > MOST_AHEAD_MS) {
-      this.#tell('early', tick);
-      this.#warn(`was asked for ${String(Math.round(aheadMs / 1_000))} s early: the clock of this machine is wrong.`);
-      this.#wishes.settle(tick);
+      // Several ticks can be pending after a long run.
+      for (const skippedTick of this.#pendingTicks.upTo(settled)) this.#publishTick('skipped', skippedTick);
+      this.#pendingTicks.settle(settled);
+    } else if (aheadMs > MAX_CLOCK_AHEAD_MS) {
+      this.#publishTick('early', tick);
+      this.#warn(
+        `was triggered ${String(Math.round(aheadMs / 1_000))} s early according to the backend's clock, so this process did not run it. Check this machine's clock.`,
+      );
+      this.#pendingTicks.settle(tick);
     } else if (aheadMs > 0) {
-      await this.#wait.pause(aheadMs);
+      await this.#retryLoop.pause(aheadMs);
     } else {
-      const lease = await this.#wait.acquire(this.candidacy);
-      if (lease) await this.#hold(lease);
+      const lease = await this.#retryLoop.acquire(this.candidacy);
+      if (lease) await this.#runDueTick(lease);
     }
   }
 
-  /** It has the key: what it came for may be settled meanwhile, or a newer tick of its timers may be due. */
-  async #hold(lease: HeldLease): Promise<void> {
+  /**
+   * Reads the record again under the lock, because the tick may have been settled, or a newer one may have become due,
+   * during the wait.
+   */
+  async #runDueTick(lease: HeldLease): Promise<void> {
     try {
-      const found = await this.#wait.retry(() => this.#register.read());
-      const due = found && this.#wishes.newestDue(found.now);
-      if (due && due.tick > (found.record.settled ?? -Infinity)) {
-        const { run: before } = found.record;
-        const attempt = (before?.attempt ?? 0) + 1;
-        if (!before || attempt <= MOST_ATTEMPTS) {
-          const run = { id: randomUUID(), tick: due.tick, since: found.now, attempt };
-          await this.#run(lease, found, run, due.work);
+      const snapshot = await this.#retryLoop.retry(() => this.#records.read());
+      const due = snapshot && this.#pendingTicks.newestDue(snapshot.now);
+      if (due && due.tick > (snapshot.record.settled ?? -Infinity)) {
+        const { run: unfinished } = snapshot.record;
+        const attempt = (unfinished?.attempt ?? 0) + 1;
+        if (!unfinished || attempt <= MAX_ATTEMPTS) {
+          const run = { id: randomUUID(), tick: due.tick, since: snapshot.now, attempt };
+          await this.#run(lease, snapshot, run, due.work);
           return;
         }
-        // Not the tick that is due now, if that is a newer one: it begins anew.
-        await this.#giveUp(found, { ...before, tick: before.tick ?? due.tick });
+        // Gives up only the tick of the unfinished run. A newer tick starts again with its first attempt.
+        await this.#giveUp(snapshot, { ...unfinished, tick: unfinished.tick ?? due.tick });
       }
       await lease.releaseUnused();
     } catch (error) {
@@ -189,53 +224,60 @@ export class Job {
     }
   }
 
-  async #run(lease: HeldLease, found: JobRecordSnapshot, run: TickRun, work: JobWork): Promise<void> {
+  async #run(lease: HeldLease, snapshot: JobRecordSnapshot, run: TickRun, work: JobWork): Promise<void> {
     const { tick, since } = run;
-    const { record: mark } = found;
-    const next = this.#nextAfter(tick);
-    const begun = await this.#wait.retry(() => this.#register.replace(found.text, { ...mark, run, ...next }));
-    if (begun === undefined) {
+    const { record } = snapshot;
+    const next = this.#getNextField(tick);
+    const startedText = await this.#retryLoop.retry(() =>
+      this.#records.replace(snapshot.text, { ...record, run, ...next }),
+    );
+    if (startedText === undefined) {
       await lease.releaseUnused();
       return;
     }
-    // Cut short, perhaps. That is no attempt which its process has died of.
-    const undone: JobRecord = { ...mark, run: { ...run, attempt: run.attempt - 1 }, ...next };
-    // Told to stop while nobody ran who could have heard it; or the store was silent until the lease was over.
+    // The record to write if the run is interrupted. The process did not die, so the attempt is not counted.
+    const interruptedRecord: JobRecord = { ...record, run: { ...run, attempt: run.attempt - 1 }, ...next };
+    // During the write, `stop()` may have been called with no run to abort, or the lease may have expired.
     if (this.#isStopped() || !lease.isSafe) {
-      await this.#register.replaceWithRetry(begun, undone, this.label);
+      await this.#records.replaceWithRetry(startedText, interruptedRecord, this.label);
       await lease.releaseUnused();
       return;
     }
-    if (mark.run) this.#tell('takenOver', tick);
-    reportUnrunTicks(mark, tick, this.schedule, (what, newest, count) => this.#tell(what, newest, count));
-    const began = this.context.clock.mono();
-    const failure = await this.#work(lease, tick, work);
-    // Whoever has lost the lock could not end: the next one does it, perhaps this process again.
+    if (record.run) this.#publishTick('takenOver', tick);
+    reportUnrunTicks(record, tick, this.schedule, (what, newest, count) => this.#publishTick(what, newest, count));
+    const startedAt = this.context.clock.mono();
+    const failure = await this.#runCallback(lease, tick, work);
+    // The callback probably failed because the lock was lost. The tick stays pending for the next holder, which may be
+    // this process.
     if (failure && lease.detectLoss()) {
       this.context.telemetry.backgroundError(this.label, failure.error);
       return;
     }
-    const ended = since + Math.round(this.context.clock.mono() - began);
+    const ended = since + Math.round(this.context.clock.mono() - startedAt);
     const outcome = failure ? 'failed' : 'done';
-    const done: JobRecord = { settled: tick, last: { tick, since, ended, outcome }, ...next };
-    // A job that never asked for its signal was not told of the shutdown: if it has returned, it has done all.
-    const isCutShort = this.#isStopped() && (failure !== undefined || lease.isSignalUsed);
-    const counts = await this.#register.replaceWithRetry(begun, isCutShort ? undone : done, this.label);
+    const settledRecord: JobRecord = { settled: tick, last: { tick, since, ended, outcome }, ...next };
+    // A callback that never read its signal cannot have seen the shutdown, so a normal return means that it completed.
+    const isInterrupted = this.#isStopped() && (failure !== undefined || lease.isSignalUsed);
+    const isRecorded = await this.#records.replaceWithRetry(
+      startedText,
+      isInterrupted ? interruptedRecord : settledRecord,
+      this.label,
+    );
     const reason = lease.detectLoss() ?? 'taken';
-    if (isCutShort) {
-      // The next process is to do it at once, whatever `minHold` says.
+    if (isInterrupted) {
+      // Ignores `minHold`, so that another process can take over immediately.
       await lease.releaseUnused();
       return;
     }
     await lease[Symbol.asyncDispose]();
-    if (failure) this.#tell('failed', tick, 1, failure.error);
+    if (failure) this.#publishTick('failed', tick, 1, failure.error);
     const { key } = this;
-    const lost = counts ? undefined : new LockLostError(reason, { key, backend: lease.backend, completed: true });
-    this.#wishes.settle(tick, failure ?? (lost && { error: lost }));
+    const lost = isRecorded ? undefined : new LockLostError(reason, { key, backend: lease.backend, completed: true });
+    this.#pendingTicks.settle(tick, failure ?? (lost && { error: lost }));
   }
 
-  async #work(lease: HeldLease, tick: number, work: JobWork): Promise<{ readonly error: unknown } | undefined> {
-    this.#running = lease;
+  async #runCallback(lease: HeldLease, tick: number, work: JobWork): Promise<{ readonly error: unknown } | undefined> {
+    this.#runningLease = lease;
     setTick(lease, tick);
     try {
       await runWithLeases(this.locker, [lease], () => work(lease));
@@ -243,30 +285,35 @@ export class Job {
     } catch (error) {
       return { error };
     } finally {
-      this.#running = undefined;
+      this.#runningLease = undefined;
     }
   }
 
   async #giveUp({ text, now }: JobRecordSnapshot, { tick, since }: TickRun): Promise<void> {
     const last = { tick, since, ended: now, outcome: 'givenUp' as const };
-    const given: JobRecord = { settled: tick, last, ...this.#nextAfter(tick) };
-    if ((await this.#wait.retry(() => this.#register.replace(text, given))) === undefined) return;
-    const what = `was given up: ${String(MOST_ATTEMPTS)} processes have died, or lost the lock, while they ran it.`;
-    this.#tell('failed', tick, 1, new Error(`The job ${what}`));
+    const givenUpRecord: JobRecord = { settled: tick, last, ...this.#getNextField(tick) };
+    if ((await this.#retryLoop.retry(() => this.#records.replace(text, givenUpRecord))) === undefined) return;
+    const what = `was given up for this tick: in ${String(MAX_ATTEMPTS)} attempts, its process died or lost the lock. Check whether the job crashes the process or blocks the event loop.`;
+    this.#publishTick('failed', tick, 1, new Error(`The job ${what}`));
     this.#warn(what);
-    this.#wishes.settle(tick);
+    this.#pendingTicks.settle(tick);
   }
 
   #isStopped(): boolean {
     return this.#stop.signal.aborted;
   }
 
-  #nextAfter(tick: number): Pick<JobRecord, 'next'> {
+  #getNextField(tick: number): Pick<JobRecord, 'next'> {
     const next = this.schedule.nextDue(tick);
     return next === undefined ? {} : { next };
   }
 
-  #tell(what: Parameters<LockerContext['telemetry']['tick']>[1], tick: number, count = 1, error?: unknown): void {
+  #publishTick(
+    what: Parameters<LockerContext['telemetry']['tick']>[1],
+    tick: number,
+    count = 1,
+    error?: unknown,
+  ): void {
     this.context.telemetry.tick(this.label, what, tick, count, error);
   }
 

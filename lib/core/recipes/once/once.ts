@@ -1,3 +1,14 @@
+/*
+ * `once()` runs a callback to completion once per key, across all processes. It reads the job record, and returns
+ * without locking if the run is recorded as done. Otherwise it acquires the lock, reads the record again, records the
+ * start, runs the callback, and records the completion before it releases the lock.
+ *
+ * - Only a callback that returns counts as done. If it throws or its process dies, the next caller runs it, with no
+ *   limit on attempts.
+ * - Both writes are compare-and-set. If the lease was lost and another attempt has started, the completion is not
+ *   recorded, and the caller gets a LockLostError.
+ */
+
 import { randomUUID } from 'node:crypto';
 import type { LockerContext } from '../../lease/context.js';
 import { runWithLeases } from '../../lease/current-lease.js';
@@ -7,53 +18,59 @@ import type { Lease } from '../../lease/lease.js';
 import type { JobRecord } from './job-record.js';
 import { type JobRecordSnapshot, JobRecordRepository } from './job-record.repository.js';
 
-/** A mark of work that was not done is of no use for longer. */
-const UNDONE_MS = 30 * 24 * 60 * 60 * 1000;
+/** The time to live of the record of an unfinished run, so that abandoned keys do not accumulate. */
+const UNFINISHED_RECORD_TTL_MS = 30 * 24 * 60 * 60 * 1000;
 
-/** Work without a schedule, which is done once, by whichever process. */
+/** One call of `once()`. */
 export class Once {
-  readonly #register: JobRecordRepository;
+  readonly #records: JobRecordRepository;
 
   constructor(
     private readonly context: LockerContext,
     private readonly locker: object,
     key: string,
     private readonly label: string,
-    /** How long it is known that the work was done; without it for ever. */
+    /** How long the completed run is remembered. `undefined` means forever. */
     private readonly keepMs: number | undefined,
-    private readonly take: () => Promise<HeldLease>,
+    private readonly acquire: () => Promise<HeldLease>,
   ) {
-    this.#register = new JobRecordRepository(context, key);
+    this.#records = new JobRecordRepository(context, key);
   }
 
-  /** @returns what `work` returns; `undefined` when it had been done already */
+  /** @returns the result of `work`, or `undefined` if it had already been done */
   async run<T>(work: (lease: Lease) => T | Promise<T>): Promise<T | undefined> {
-    while (!isDone(await this.#look())) {
-      const lease = await this.take();
-      const begun = await this.#begin(lease);
-      if (begun) return await this.#finish(lease, begun, work);
+    while (!isDone(await this.#readRecord())) {
+      const lease = await this.acquire();
+      const started = await this.#recordStart(lease);
+      if (started) return await this.#runAndRecord(lease, started, work);
     }
     return undefined;
   }
 
-  /** @throws LockUsageError when the mark is that of a job: it would say that this work is done, too */
-  async #look(): Promise<JobRecordSnapshot> {
-    const found = await this.#register.read();
-    const { next, run, last } = found.record;
-    if ((next ?? run?.tick ?? last?.tick) === undefined) return found;
-    const message = "A job with `once: 'tick'` has this key. Give `locks.once()` a key of its own.";
-    throw new LockUsageError(message, { key: this.#register.key, backend: this.context.backend.name });
+  /**
+   * @throws LockUsageError if the record belongs to a scheduled job, whose settled ticks would be mistaken for a
+   * completed run
+   */
+  async #readRecord(): Promise<JobRecordSnapshot> {
+    const snapshot = await this.#records.read();
+    const { next, run, last } = snapshot.record;
+    if ((next ?? run?.tick ?? last?.tick) === undefined) return snapshot;
+    const message = "This key belongs to a scheduled job with `once: 'tick'`. Use a different key for `locks.once()`.";
+    throw new LockUsageError(message, { key: this.#records.key, backend: this.context.backend.name });
   }
 
-  /** `undefined`: it was done meanwhile, or somebody has been quicker. */
-  async #begin(lease: HeldLease): Promise<{ readonly text: string; readonly since: number } | undefined> {
+  /**
+   * Records the start of a run. Releases the lease and returns `undefined` if the run is already done, the record has
+   * changed, or the lease is no longer safe.
+   */
+  async #recordStart(lease: HeldLease): Promise<{ readonly text: string; readonly since: number } | undefined> {
     try {
-      const found = await this.#look();
-      const { record: mark, now: since } = found;
-      if (!isDone(found)) {
-        const run = { id: randomUUID(), since, attempt: (mark.run?.attempt ?? 0) + 1 };
-        const text = await this.#register.replace(found.text, { ...mark, run }, UNDONE_MS);
-        // The store may have been silent until the lease was over.
+      const snapshot = await this.#readRecord();
+      const { record, now: since } = snapshot;
+      if (!isDone(snapshot)) {
+        const run = { id: randomUUID(), since, attempt: (record.run?.attempt ?? 0) + 1 };
+        const text = await this.#records.replace(snapshot.text, { ...record, run }, UNFINISHED_RECORD_TTL_MS);
+        // The lease may have expired while the backend was slow to reply.
         if (text !== undefined && lease.isSafe) return { text, since };
       }
       await lease.releaseUnused();
@@ -64,18 +81,18 @@ export class Once {
     }
   }
 
-  async #finish<T>(
+  async #runAndRecord<T>(
     lease: HeldLease,
     { text, since }: { readonly text: string; readonly since: number },
     work: (lease: Lease) => T | Promise<T>,
   ): Promise<T> {
-    const began = this.context.clock.mono();
+    const startedAt = this.context.clock.mono();
     try {
       const result = await runWithLeases(this.locker, [lease], () => work(lease));
-      const ended = since + Math.round(this.context.clock.mono() - began);
-      const done: JobRecord = { settled: ended, last: { since, ended, outcome: 'done' } };
-      if (await this.#register.replaceWithRetry(text, done, this.label, this.keepMs)) return result;
-      const { key } = this.#register;
+      const ended = since + Math.round(this.context.clock.mono() - startedAt);
+      const doneRecord: JobRecord = { settled: ended, last: { since, ended, outcome: 'done' } };
+      if (await this.#records.replaceWithRetry(text, doneRecord, this.label, this.keepMs)) return result;
+      const { key } = this.#records;
       throw new LockLostError(lease.detectLoss() ?? 'taken', { key, backend: lease.backend, completed: true, result });
     } finally {
       await lease[Symbol.asyncDispose]();
@@ -83,6 +100,6 @@ export class Once {
   }
 }
 
-function isDone({ record: mark }: JobRecordSnapshot): boolean {
-  return mark.settled !== undefined;
+function isDone({ record }: JobRecordSnapshot): boolean {
+  return record.settled !== undefined;
 }

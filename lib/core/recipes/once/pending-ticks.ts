@@ -1,9 +1,10 @@
 import type { Lease } from '../../lease/lease.js';
 
+/** The callback of a scheduled job. It runs while the job's lock is held. */
 export type JobWork = (lease: Lease) => unknown;
 
-/** A tick that a timer of this process was set for, and whoever waits for it to be settled. */
-interface Wish {
+/** A tick that was triggered in this process, and the promise that its callers await. */
+interface PendingTick {
   readonly tick: number;
   readonly work: JobWork;
   readonly settled: Promise<void>;
@@ -11,50 +12,49 @@ interface Wish {
   readonly reject: (error: unknown) => void;
 }
 
-/** The ticks of one job that this process waits for, in their order. */
+/** The unsettled ticks of one job that this process is waiting for, oldest first. */
 export class PendingTicks {
-  #all: Wish[] = [];
+  #ticks: PendingTick[] = [];
 
-  /** The tick that is due first. */
   get oldest(): number | undefined {
-    return this.#all[0]?.tick;
+    return this.#ticks[0]?.tick;
   }
 
-  /** Several callers may wait for one tick. */
+  /** Returns a promise that settles with the tick. Callers that add the same tick share one promise. */
   add(tick: number, work: JobWork): Promise<void> {
-    const same = this.#all.find((wish) => wish.tick === tick);
-    if (same) return same.settled;
-    // As `Promise.withResolvers`, which Node has from version 22 on.
-    let resolve!: Wish['resolve'];
-    let rejectAll!: Wish['reject'];
-    const settled = new Promise<void>((done, failed) => {
-      resolve = done;
-      rejectAll = failed;
+    const existing = this.#ticks.find((pending) => pending.tick === tick);
+    if (existing) return existing.settled;
+    // `Promise.withResolvers` requires Node 22.
+    let resolve!: PendingTick['resolve'];
+    let reject!: PendingTick['reject'];
+    const settled = new Promise<void>((onResolve, onReject) => {
+      resolve = onResolve;
+      reject = onReject;
     });
-    this.#all.push({ tick, work, settled, resolve, reject: rejectAll });
-    this.#all.sort((a, b) => a.tick - b.tick);
+    this.#ticks.push({ tick, work, settled, resolve, reject });
+    this.#ticks.sort((a, b) => a.tick - b.tick);
     return settled;
   }
 
-  /** The ticks that are not later than `at`. */
+  /** Returns the pending ticks up to and including `at`. */
   upTo(at: number): number[] {
-    return this.#all.filter(({ tick }) => tick <= at).map(({ tick }) => tick);
+    return this.#ticks.filter(({ tick }) => tick <= at).map(({ tick }) => tick);
   }
 
-  /** The last tick that is not later than `now`: those before it are merged into it. */
-  newestDue(now: number): Pick<Wish, 'tick' | 'work'> | undefined {
-    return this.#all.findLast((wish) => wish.tick <= now);
+  /** Returns the newest tick that is due at `now`. Older pending ticks are merged into its run. */
+  newestDue(now: number): Pick<PendingTick, 'tick' | 'work'> | undefined {
+    return this.#ticks.findLast((pending) => pending.tick <= now);
   }
 
-  /** Nobody waits any more for this tick, or for an earlier one. Their run was one, and its error is told once. */
+  /** Settles `tick` and all older ticks. They shared one run, so only the newest is rejected with its error. */
   settle(tick: number, failure?: { readonly error: unknown }): void {
-    const over = this.#all.filter((wish) => wish.tick <= tick);
-    this.#all = this.#all.slice(over.length);
-    if (failure) over.pop()?.reject(failure.error);
-    for (const { resolve } of over) resolve();
+    const finished = this.#ticks.filter((pending) => pending.tick <= tick);
+    this.#ticks = this.#ticks.slice(finished.length);
+    if (failure) finished.pop()?.reject(failure.error);
+    for (const { resolve } of finished) resolve();
   }
 
   rejectAll(error: unknown): void {
-    for (const wish of this.#all.splice(0)) wish.reject(error);
+    for (const pending of this.#ticks.splice(0)) pending.reject(error);
   }
 }

@@ -1,12 +1,15 @@
-/** When something is due. Instants are ms since 1970, and the same in every process. */
+/**
+ * Defines the ticks of a job: the times at which it is due, in ms since the Unix epoch. Every process must compute the
+ * same ticks.
+ */
 export interface Schedule {
-  /** The newest instant that is not later than `at`. */
+  /** Returns the latest tick at or before `at`, or `undefined` if there is none. */
   lastDue(at: number): number | undefined;
-  /** The first one that is later than `after`. */
+  /** Returns the first tick after `after`, or `undefined` if there is none. */
   nextDue(after: number): number | undefined;
 }
 
-/** Every `ms` milliseconds, counted from 1970. */
+/** Creates a schedule with a tick every `ms` milliseconds, aligned to the Unix epoch. */
 export function every(ms: number): Schedule {
   const lastDue = (at: number): number => Math.floor(at / ms) * ms;
   return { lastDue, nextDue: (after) => lastDue(after) + ms };

@@ -2,19 +2,24 @@ import { createHash } from 'node:crypto';
 import { StaleTokenError } from '../../contract/errors.js';
 import { MAX_KEY_BYTES } from '../../contract/key.js';
 
-/** Behind the name of a job: where its ticks are fenced, beside its tokens. */
-const TICKS = '#ticks';
+/** Appended to a job's key to name the fence for its ticks, which is separate from the fence for its lock tokens. */
+const TICK_SUFFIX = '#ticks';
 
-/** A fence that lets each tick in once, as two tokens: the second one is larger, and stays. */
+/** A fencing token derived from a tick. */
 export interface TickFence {
   readonly storeKey: string;
   readonly backend: string;
   readonly token: bigint;
 }
 
-/** @param tick in ms since 1970 */
+/**
+ * Creates two consecutive tokens that let each tick commit only once. A transaction checks both, which leaves the fence
+ * at the larger token. A second transaction for the same tick then fails on the smaller token.
+ *
+ * @param tick in ms since the Unix epoch
+ */
 export function createTickFences(storeKey: string, tick: number): readonly [TickFence, TickFence] {
-  const fence = { storeKey: nameOf(storeKey) + TICKS, backend: 'tick' };
+  const fence = { storeKey: shortenKey(storeKey) + TICK_SUFFIX, backend: 'tick' };
   const token = 2n * BigInt(tick);
   return [
     { ...fence, token },
@@ -22,13 +27,13 @@ export function createTickFences(storeKey: string, tick: number): readonly [Tick
   ];
 }
 
-/** The name of a fence has the length of a key at most. */
-function nameOf(storeKey: string): string {
-  if (Buffer.byteLength(storeKey + TICKS) <= MAX_KEY_BYTES) return storeKey;
+/** Hashes a long key, because a fence name has the same length limit as a key. */
+function shortenKey(storeKey: string): string {
+  if (Buffer.byteLength(storeKey + TICK_SUFFIX) <= MAX_KEY_BYTES) return storeKey;
   return createHash('sha256').update(storeKey).digest('hex');
 }
 
-/** Whether the error says that a transaction for this tick, or a newer one, was committed before. */
+/** Whether the error means that a transaction for this tick, or for a newer one, has already committed. */
 export function isTickCommitted(error: unknown): boolean {
-  return error instanceof StaleTokenError && error.key?.endsWith(TICKS) === true;
+  return error instanceof StaleTokenError && error.key?.endsWith(TICK_SUFFIX) === true;
 }

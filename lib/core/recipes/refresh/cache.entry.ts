@@ -4,93 +4,107 @@ import type { RefreshCache } from './refresh.cache.js';
 import type { RefreshRequest } from './refresh.options.js';
 import { parseMetadata, type CacheMetadata, serializeMetadata } from './cache.metadata.js';
 
-/** Behind the key of a value: where its date is. */
-const DATE = '#date';
+/** Appended to a value's cache key to form the key of its metadata. */
+const METADATA_SUFFIX = '#date';
 
-/** A load may take longer than its value is kept. So long others see that it has begun. */
-const LONGEST_LOAD_MS = 60 * 60 * 1000;
+/**
+ * Extra time to live for the metadata while a load runs, because a load can take longer than the value's own time to
+ * live.
+ */
+const MAX_LOAD_MS = 60 * 60 * 1000;
 
-/** A date outlives its value: who comes late to a value that is kept only for a moment sees why it is gone. */
-const AFTERLIFE_MS = 60 * 1000;
+/**
+ * The metadata outlives its value by this time, so that a late waiter can tell that a short-lived value has expired.
+ */
+const METADATA_EXTRA_TTL_MS = 60 * 1000;
 
 export interface CacheSnapshot {
-  /** `outdated`: older than its caller allows; `unknown`: the cache has failed. */
+  /** `outdated`: older than `fresh` plus `stale`. `unknown`: the cache read failed. */
   readonly state: 'fresh' | 'stale' | 'outdated' | 'missing' | 'unknown';
   readonly value: unknown;
   readonly metadata: CacheMetadata;
 }
 
-/** Whether it can be returned to everybody. */
+/** Whether the value can be returned without waiting for a load. */
 export function isUsable({ state }: CacheSnapshot): boolean {
   return state === 'fresh' || state === 'stale';
 }
 
-/** One value in a cache, and its date. A cache that fails is no reason to fail: whoever asks gets a value all the same. */
+/**
+ * Reads and writes one cached value and its metadata. Cache errors are reported but never thrown, so the caller still
+ * gets a value.
+ */
 export class CacheEntry {
   constructor(
     private readonly context: LockerContext,
-    /** Who writes. */
-    private readonly by: string,
+    /** The ID of this Locker, written to the metadata. */
+    private readonly lockerId: string,
     private readonly cache: RefreshCache,
-    private readonly link: CacheWatchdog,
+    private readonly watchdog: CacheWatchdog,
     private readonly key: string,
     private readonly request: RefreshRequest,
   ) {}
 
   async read(): Promise<CacheSnapshot> {
-    const both = await this.#try(
-      async () => await Promise.all([this.cache.get(this.key), this.cache.get(this.key + DATE)]),
+    const replies = await this.#callCache(
+      async () => await Promise.all([this.cache.get(this.key), this.cache.get(this.key + METADATA_SUFFIX)]),
     );
-    if (!both) return { state: 'unknown', value: undefined, metadata: {} };
-    const [value, text] = both;
-    const date = parseMetadata(text);
-    const hasValue = value !== undefined && (value !== null || date.isNull === true);
-    return { state: hasValue ? this.#ageOf(date) : 'missing', value, metadata: date };
+    if (!replies) return { state: 'unknown', value: undefined, metadata: {} };
+    const [value, text] = replies;
+    const metadata = parseMetadata(text);
+    const hasValue = value !== undefined && (value !== null || metadata.isNull === true);
+    return { state: hasValue ? this.#classifyAge(metadata) : 'missing', value, metadata };
   }
 
-  /** Whether the date says why there is no value: it is being loaded, or its time was over. */
-  isMissExpected({ metadata: date }: CacheSnapshot): boolean {
-    return date.isLoading === true || (date.at !== undefined && this.#ageOf(date) === 'outdated');
+  /**
+   * Whether the metadata explains why the value is missing: a load has started and not finished, or the value has
+   * expired.
+   */
+  isMissExpected({ metadata }: CacheSnapshot): boolean {
+    return metadata.isLoading === true || (metadata.at !== undefined && this.#classifyAge(metadata) === 'outdated');
   }
 
-  /** Tells the others that a load has begun, and leaves the date of the present value as it is. */
-  async markLoading({ metadata: date }: CacheSnapshot): Promise<void> {
-    await this.#date({ ...date, isLoading: true }, this.request.ttlMs + LONGEST_LOAD_MS);
+  /** Records that a load has started, and keeps the timestamp of the current value. */
+  async markLoading({ metadata }: CacheSnapshot): Promise<void> {
+    await this.#writeMetadata({ ...metadata, isLoading: true }, this.request.ttlMs + MAX_LOAD_MS);
   }
 
-  /** @returns `false`: the cache has refused it */
-  async write(value: unknown, before: CacheSnapshot): Promise<boolean> {
-    const { ttlMs: keepMs } = this.request;
-    const isKept = await this.#try(async () => {
-      await this.cache.set(this.key, value, keepMs);
+  /** @returns `false` if the cache write failed */
+  async write(value: unknown, previous: CacheSnapshot): Promise<boolean> {
+    const { ttlMs } = this.request;
+    const isWritten = await this.#callCache(async () => {
+      await this.cache.set(this.key, value, ttlMs);
       return true;
     });
-    // The date last: a value must not look newer than it is.
-    const isNew = { at: this.context.clock.wall(), isNull: value === null };
-    const asBefore = before.state === 'missing' ? {} : before.metadata;
-    await this.#date({ ...(isKept ? isNew : asBefore), isLoading: false }, keepMs + AFTERLIFE_MS);
-    return isKept ?? false;
+    // The metadata is written last, so that an old value never appears newer than it is.
+    const newMetadata = { at: this.context.clock.wall(), isNull: value === null };
+    const oldMetadata = previous.state === 'missing' ? {} : previous.metadata;
+    await this.#writeMetadata(
+      { ...(isWritten ? newMetadata : oldMetadata), isLoading: false },
+      ttlMs + METADATA_EXTRA_TTL_MS,
+    );
+    return isWritten ?? false;
   }
 
-  #ageOf({ at }: CacheMetadata): 'fresh' | 'stale' | 'outdated' {
-    const { freshMs, ttlMs: keepMs } = this.request;
-    // Other code has put it there, and nobody knows when.
-    if (at === undefined) return keepMs > freshMs ? 'stale' : 'outdated';
+  #classifyAge({ at }: CacheMetadata): 'fresh' | 'stale' | 'outdated' {
+    const { freshMs, ttlMs } = this.request;
+    // Other code wrote the value, so its age is unknown.
+    if (at === undefined) return ttlMs > freshMs ? 'stale' : 'outdated';
     const ageMs = this.context.clock.wall() - at;
     if (ageMs < freshMs) return 'fresh';
-    return ageMs < keepMs ? 'stale' : 'outdated';
+    return ageMs < ttlMs ? 'stale' : 'outdated';
   }
 
-  async #date(date: CacheMetadata, ttlMs: number): Promise<void> {
-    await this.#try(async () => {
-      await this.cache.set(this.key + DATE, serializeMetadata({ ...date, by: this.by }), ttlMs);
+  async #writeMetadata(metadata: CacheMetadata, ttlMs: number): Promise<void> {
+    await this.#callCache(async () => {
+      await this.cache.set(this.key + METADATA_SUFFIX, serializeMetadata({ ...metadata, by: this.lockerId }), ttlMs);
     });
   }
 
-  /** `undefined`: the cache has failed. */
-  async #try<T>(call: () => Promise<T>): Promise<T | undefined> {
+  /** Returns `undefined` if the cache call fails or times out. */
+  async #callCache<T>(call: () => Promise<T>): Promise<T | undefined> {
     try {
-      return await this.link.call(call);
+      return await this.watchdog.call(call);
     } catch (error) {
       this.context.telemetry.backgroundError(this.request.settings.label, error);
       return undefined;

@@ -5,107 +5,112 @@ import type { InternalLease } from '../../lease/internal-lease.js';
 import type { Settings } from '../../contract/options.js';
 import type { CacheEntry, CacheSnapshot } from './cache.entry.js';
 
-/** The lock cannot be had just now. Then the value is loaded without it: twice is waste, not harm. */
-const DONE_WITHOUT = new Set(['LOCK_BACKEND', 'LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_QUOTA']);
+/** After these lock errors, the value is loaded without the lock. A duplicate load is wasteful but harmless. */
+const LOCK_UNAVAILABLE_CODES = new Set(['LOCK_BACKEND', 'LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_QUOTA']);
 
-interface Lock {
+interface AcquiredLock {
   readonly lease: InternalLease;
-  /** Another one had it when this process came. */
+  /** Whether the lock was busy on the first attempt. */
   readonly hasWaited: boolean;
 }
 
 export interface LoadResult {
   readonly value: unknown;
-  /** Whether the next caller finds it in the cache. */
+  /** Whether the value is now in the cache. */
   readonly isCached: boolean;
 }
 
-/** One attempt of this process to get a newer value. All its callers share what comes of it. */
+/** One attempt to get a newer value. All concurrent callers in this process share its result. */
 export class CacheLoad {
   constructor(
     private readonly context: LockerContext,
     private readonly locker: object,
     private readonly entry: CacheEntry,
-    /** What the caller has found. */
-    private readonly seen: CacheSnapshot,
+    /** The state of the cache when the caller first read it. */
+    private readonly initial: CacheSnapshot,
     private readonly settings: Settings,
-    private readonly take: (settings: Settings) => Promise<InternalLease>,
+    private readonly acquire: (settings: Settings) => Promise<InternalLease>,
     private readonly work: () => Promise<unknown>,
   ) {}
 
   /**
-   * @param onUseless told when another process has loaded the value, and this one cannot see it
-   * @throws what `work` throws; LockShutdownError
+   * Loads the value under the lock, or without it if the lock is unavailable.
+   *
+   * @param onUnshared called if another process held the lock but left nothing in this cache, which suggests that the
+   * cache is not shared
+   * @throws the error from `work`; LockShutdownError
    */
-  async run(onUseless: () => void): Promise<LoadResult> {
-    const lock = await this.#lock();
+  async run(onUnshared: () => void): Promise<LoadResult> {
+    const lock = await this.#acquireIfAvailable();
     if (!lock) return await this.runWithoutLock();
     const { lease, hasWaited } = lock;
     try {
-      const found = await this.entry.read();
-      if (this.#isNews(found)) return { value: found.value, isCached: true };
-      // Whoever had the lock has written something there, if it has this cache, too.
-      const isUseless = hasWaited && found.state === 'missing' && !this.entry.isMissExpected(found);
-      if (!isUseless) return await this.#loadHolding(lease, found);
+      const snapshot = await this.entry.read();
+      if (this.#hasNewValue(snapshot)) return { value: snapshot.value, isCached: true };
+      // If the previous holder used the same cache, it would at least have written the metadata.
+      const isUnshared = hasWaited && snapshot.state === 'missing' && !this.entry.isMissExpected(snapshot);
+      if (!isUnshared) return await this.#loadWithLock(lease, snapshot);
     } finally {
       await lease[Symbol.asyncDispose]();
     }
-    onUseless();
+    onUnshared();
     return await this.runWithoutLock();
   }
 
-  /** Without the lock. */
   runWithoutLock(): Promise<LoadResult> {
-    // No line knows of it: the store tells `close()`.
-    return this.context.client.background.track(this.#loadAlone());
+    // No key queue tracks this load, so register it as background work that `close()` waits for.
+    return this.context.client.background.track(this.#loadWithoutLock());
   }
 
-  async #loadAlone(): Promise<LoadResult> {
-    const found = this.seen.state === 'unknown' ? this.seen : await this.entry.read();
-    if (this.#isNews(found)) return { value: found.value, isCached: true };
-    return await this.#keep(await this.work(), found);
+  async #loadWithoutLock(): Promise<LoadResult> {
+    const snapshot = this.initial.state === 'unknown' ? this.initial : await this.entry.read();
+    if (this.#hasNewValue(snapshot)) return { value: snapshot.value, isCached: true };
+    return await this.#writeToCache(await this.work(), snapshot);
   }
 
-  async #loadHolding(lease: InternalLease, found: CacheSnapshot): Promise<LoadResult> {
-    // A cache that does not answer would only keep the callers waiting.
-    if (found.state !== 'unknown') await this.entry.markLoading(found);
+  async #loadWithLock(lease: InternalLease, snapshot: CacheSnapshot): Promise<LoadResult> {
+    // Skips the write if the cache is failing, because it would only delay the callers.
+    if (snapshot.state !== 'unknown') await this.entry.markLoading(snapshot);
     const value = await runWithLeases(this.locker, [lease], this.work);
     try {
       lease.assertHeld();
     } catch {
-      // This process was stopped, and another one has loaded a newer value. The loss is told as that of every lease.
+      // The lease was lost, so another process may have cached a newer value. The lease reports the loss itself.
       return { value, isCached: false };
     }
-    return await this.#keep(value, found);
+    return await this.#writeToCache(value, snapshot);
   }
 
-  async #keep(value: unknown, found: CacheSnapshot): Promise<LoadResult> {
-    const isToKeep = value !== undefined && found.state !== 'unknown';
-    return { value, isCached: isToKeep && (await this.entry.write(value, found)) };
+  async #writeToCache(value: unknown, snapshot: CacheSnapshot): Promise<LoadResult> {
+    const shouldWrite = value !== undefined && snapshot.state !== 'unknown';
+    return { value, isCached: shouldWrite && (await this.entry.write(value, snapshot)) };
   }
 
-  /** Somebody has loaded the value since the caller looked: that counts, whatever the clock of that process says. */
-  #isNews({ state, metadata: date }: CacheSnapshot): boolean {
+  /**
+   * Whether a value was loaded since the caller's first read. Such a value is accepted even if clock skew makes it look
+   * old.
+   */
+  #hasNewValue({ state, metadata }: CacheSnapshot): boolean {
     if (state === 'missing' || state === 'unknown') return false;
-    return state === 'fresh' || this.seen.state === 'missing' || date.at !== this.seen.metadata.at;
+    return state === 'fresh' || this.initial.state === 'missing' || metadata.at !== this.initial.metadata.at;
   }
 
-  async #lock(): Promise<Lock | undefined> {
+  async #acquireIfAvailable(): Promise<AcquiredLock | undefined> {
     try {
-      return await this.#tryLock();
+      return await this.#acquireLock();
     } catch (error) {
-      if (!isLockError(error) || !DONE_WITHOUT.has(error.code)) throw error;
+      if (!isLockError(error) || !LOCK_UNAVAILABLE_CODES.has(error.code)) throw error;
       if (error.code === 'LOCK_BACKEND') this.context.telemetry.backgroundError(this.settings.label, error);
       return undefined;
     }
   }
 
-  async #tryLock(): Promise<Lock> {
+  async #acquireLock(): Promise<AcquiredLock> {
     try {
-      return { lease: await this.take({ ...this.settings, waitMs: 0, trialUntil: Infinity }), hasWaited: false };
+      return { lease: await this.acquire({ ...this.settings, waitMs: 0, trialUntil: Infinity }), hasWaited: false };
     } catch (error) {
       if (!(error instanceof LockBusyError)) throw error;
     }
-    return { lease: await this.take(this.settings), hasWaited: true };
+    return { lease: await this.acquire(this.settings), hasWaited: true };
   }
 }

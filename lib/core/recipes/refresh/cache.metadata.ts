@@ -1,28 +1,31 @@
-/** What is known of a value, under a key beside its own: other code reads the value as it is. */
+/**
+ * The metadata of a cached value. It has its own cache key, so that other code can read the plain value. It is stored
+ * as JSON, so the field names must not change.
+ */
 export interface CacheMetadata {
-  /** When the value was loaded, in ms since 1970. */
+  /** When the value was loaded, in ms since the Unix epoch. */
   readonly at?: number | undefined;
-  /** The Locker that has written this. */
+  /** The ID of the Locker that wrote the metadata. */
   readonly by?: string | undefined;
-  /** Somebody has begun to load a newer value, and has not ended. */
+  /** Whether a load of a newer value has started and not finished. */
   readonly isLoading?: boolean | undefined;
-  /** The value is `null`, which many caches also answer when they have none. */
+  /** Whether the value is `null`, which many caches also return for a miss. */
   readonly isNull?: boolean | undefined;
 }
 
-/** As text, which every cache keeps, and people can read too. */
+/** Returns a string, because every cache can store one and people can read it. */
 export function serializeMetadata({ at, by, isLoading, isNull }: CacheMetadata): string {
   const time = at === undefined ? undefined : new Date(at).toISOString();
   return JSON.stringify({ at: time, by, isLoading: isLoading || undefined, isNull: isNull || undefined });
 }
 
-/** What nobody of us has written says nothing. */
+/** Returns empty metadata for anything that this library did not write. */
 export function parseMetadata(text: unknown): CacheMetadata {
   if (typeof text !== 'string') return {};
   try {
-    const date: unknown = JSON.parse(text);
-    if (typeof date !== 'object' || date === null) return {};
-    const { at, by, isLoading, isNull } = date as Readonly<Record<string, unknown>>;
+    const parsed: unknown = JSON.parse(text);
+    if (typeof parsed !== 'object' || parsed === null) return {};
+    const { at, by, isLoading, isNull } = parsed as Readonly<Record<string, unknown>>;
     const ms = typeof at === 'string' ? Date.parse(at) : NaN;
     return {
       at: Number.isNaN(ms) ? undefined : ms,

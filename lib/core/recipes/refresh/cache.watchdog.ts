@@ -2,50 +2,55 @@ import type { TimerQueue } from '../../util/timer-queue.js';
 import type { ClockTimer } from '../../util/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../contract/deadline.js';
 
-/** For one call whose answer was lost while others are answered. */
-const LONGEST_CALL_MS = 30_000;
+/** The timeout of a single call whose reply was lost while other calls still get replies. */
+const MAX_CALL_MS = 30_000;
 
 /**
- * The way to one cache. It fails when nothing has been answered for 2 s. A bound on each call would do harm: when thousands ask at once
- * they wait for longer, and nobody may take that for a cache that is away.
+ * Applies timeouts to the calls to one cache. All calls in flight fail when the cache has not replied to any call for 2
+ * s. A 2 s timeout per call would be wrong: thousands of concurrent calls can queue for longer than that on a healthy
+ * cache.
  */
 export class CacheWatchdog {
-  /** How calls that are under way can be ended, and when they began; the oldest one first. */
+  /** The reject function and the start time of each call in flight, oldest first. */
   readonly #calls = new Map<(error: Error) => void, number>();
-  #heardAt = 0;
-  #alarm: ClockTimer | undefined;
+  #lastReplyAt = 0;
+  #timer: ClockTimer | undefined;
 
   constructor(private readonly clock: TimerQueue) {}
 
-  call<T>(work: () => Promise<T>): Promise<T> {
+  call<T>(operation: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const since = this.clock.mono();
-      if (this.#calls.size === 0) this.#heardAt = since;
-      this.#calls.set(reject, since);
-      this.#alarm ??= this.#watch(since + OPERATION_TIMEOUT_MS);
-      const end = (): void => {
-        this.#heardAt = this.clock.mono();
+      const startedAt = this.clock.mono();
+      if (this.#calls.size === 0) this.#lastReplyAt = startedAt;
+      this.#calls.set(reject, startedAt);
+      this.#timer ??= this.#scheduleCheck(startedAt + OPERATION_TIMEOUT_MS);
+      const onSettled = (): void => {
+        this.#lastReplyAt = this.clock.mono();
         this.#calls.delete(reject);
         if (this.#calls.size > 0) return;
-        this.#alarm?.cancel();
-        this.#alarm = undefined;
+        this.#timer?.cancel();
+        this.#timer = undefined;
       };
-      work().finally(end).then(resolve, reject);
+      operation().finally(onSettled).then(resolve, reject);
     });
   }
 
-  #watch(at: number): ClockTimer {
-    return this.clock.at(at, () => this.#look(), { afterIo: true });
+  #scheduleCheck(at: number): ClockTimer {
+    return this.clock.at(at, () => this.#checkTimeouts(), { afterIo: true });
   }
 
-  #look(): void {
+  #checkTimeouts(): void {
     const now = this.clock.mono();
-    const isSilent = now - this.#heardAt >= OPERATION_TIMEOUT_MS;
-    for (const [reject, since] of this.#calls) {
-      if (!isSilent && now - since < LONGEST_CALL_MS) break;
+    const isUnresponsive = now - this.#lastReplyAt >= OPERATION_TIMEOUT_MS;
+    for (const [reject, startedAt] of this.#calls) {
+      if (!isUnresponsive && now - startedAt < MAX_CALL_MS) break;
       this.#calls.delete(reject);
-      reject(new Error(`The cache has given no answer for ${String(Math.round(now - since))} ms.`));
+      reject(
+        new Error(
+          `The cache passed to refresh() did not reply within ${String(Math.round(now - startedAt))} ms. Check that it is reachable.`,
+        ),
+      );
     }
-    this.#alarm = this.#calls.size > 0 ? this.#watch(now + OPERATION_TIMEOUT_MS / 4) : undefined;
+    this.#timer = this.#calls.size > 0 ? this.#scheduleCheck(now + OPERATION_TIMEOUT_MS / 4) : undefined;
   }
 }

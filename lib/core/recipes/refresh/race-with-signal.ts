@@ -2,26 +2,27 @@ import { setMaxListeners } from 'node:events';
 import { LockAbortedError } from '../../contract/errors.js';
 
 /**
- * What `begin` comes to, as long as this caller wants to wait for it. What was begun goes on, because others may wait for it.
+ * Starts an operation and waits for it until `signal` aborts. An abort does not cancel the operation, because other
+ * callers may be waiting for it.
  *
- * @throws LockAbortedError
+ * @throws LockAbortedError if the signal aborts first
  */
 export function raceWithSignal<T>(
-  begin: () => Promise<T>,
+  start: () => Promise<T>,
   signal: AbortSignal | undefined,
-  where: { readonly key: string; readonly backend: string },
+  errorContext: { readonly key: string; readonly backend: string },
 ): Promise<T> {
-  if (!signal) return begin();
+  if (!signal) return start();
   return new Promise((resolve, reject) => {
-    const abort = (): void => reject(new LockAbortedError({ ...where, cause: signal.reason }));
+    const abort = (): void => reject(new LockAbortedError({ ...errorContext, cause: signal.reason }));
     if (signal.aborted) {
       abort();
       return;
     }
-    // Many may wait with one signal: that of a shutdown, for example.
+    // Many callers can share one signal, such as a shutdown signal.
     setMaxListeners(0, signal);
     signal.addEventListener('abort', abort, { once: true });
-    begin()
+    start()
       .finally(() => signal.removeEventListener('abort', abort))
       .then(resolve, reject);
   });

@@ -1,10 +1,10 @@
 /**
- * What `refresh()` needs of a cache: `CACHE_MANAGER` of NestJS has it, and cache-manager from version 5 on. All processes must share
- * it.
+ * The cache interface that `refresh()` needs. NestJS's `CACHE_MANAGER` and `cache-manager` 5 or later implement it. All
+ * processes must use the same shared cache.
  */
 export interface RefreshCache {
-  /** The value, or a promise of it; `undefined` or `null` when there is none. */
+  /** Returns the value or a promise of it. A miss is `undefined` or `null`. */
   get(key: string): unknown;
-  /** The cache may forget the value after `ttlMs`. */
+  /** Stores the value. The cache may evict it after `ttlMs`. */
   set(key: string, value: unknown, ttlMs: number): unknown;
 }

@@ -8,45 +8,53 @@ import type { RefreshCache } from './refresh.cache.js';
 
 /** Options of `refresh()`. */
 export interface RefreshOptions extends Pick<CallOptions, 'lease' | 'namespace' | 'label' | 'signal'> {
-  /** So long after it was loaded, a value is returned as it is. */
+  /** How long after loading a value is returned without reloading it. */
   readonly fresh: Duration;
-  /** So long after that it is still returned, while a newer one is being loaded. Default: 0, callers wait for the newer one. */
+  /**
+   * How long after `fresh` ends the old value is still returned while a new one loads in the background. Default: 0, so
+   * callers wait for the new value.
+   */
   readonly stale?: Duration | undefined;
-  /** How long to wait for another process that loads the value, before this process loads it, too. Default: that of all locks, 15 s. */
+  /**
+   * How long to wait for another process's load before this process also loads the value. Default: the module's `wait`,
+   * which is 15 s unless set.
+   */
   readonly wait?: Duration | undefined;
 }
 
-/** Options as `refresh()` works with them: checked, in ms. */
+/** The validated options of `refresh()`, with durations in ms. */
 export interface RefreshRequest {
   readonly freshMs: number;
-  /** For how long a value is of use: fresh, and then stale. */
+  /** How long a value is usable: `fresh` plus `stale`. */
   readonly ttlMs: number;
-  /** Of the caller alone: others wait for the same load. */
+  /** Cancels only this caller's wait. It is kept out of `settings` because other callers share the load. */
   readonly signal: AbortSignal | undefined;
-  /** Of the lock. */
+  /** The settings of the lock. */
   readonly settings: Settings;
 }
 
-/** @throws LockOptionsError naming the option that is missing, unknown or out of bounds */
+/** @throws LockOptionsError if an option is missing, unknown or invalid */
 export function prepareRefresh(options: RefreshOptions, defaults: Settings): RefreshRequest {
   assertKnownOptions(options, ['fresh', 'stale', 'wait', 'lease', 'namespace', 'label', 'signal']);
-  const { fresh, stale = 0, ...ofLock } = options;
+  const { fresh, stale = 0, ...lockOptions } = options;
   const freshMs = parseDuration('fresh', fresh, { min: 1 });
-  const { signal, ...settings } = prepare(ofLock, defaults);
+  const { signal, ...settings } = prepare(lockOptions, defaults);
   return {
     freshMs,
     ttlMs: Math.ceil(freshMs + parseDuration('stale', stale)),
     signal,
-    // Whoever waits for the value is to have it as soon as it is there.
+    // A default `minHold` would delay the waiters after the value is ready.
     settings: { ...settings, ...NO_HOLD_LIMITS, signal: undefined },
   };
 }
 
-/** Given without types too. */
+/** Validates the arguments at run time, for callers without type checking. */
 export function assertRefreshArguments(cache: unknown, load: unknown): void {
-  const given = Object(cache) as Partial<RefreshCache>;
-  if (typeof given.get !== 'function' || typeof given.set !== 'function')
+  const candidate = Object(cache) as Partial<RefreshCache>;
+  if (typeof candidate.get !== 'function' || typeof candidate.set !== 'function')
     throw new LockOptionsError('cache', 'must have the methods get(key) and set(key, value, ttlMs).');
   if (typeof load !== 'function')
-    throw new LockUsageError('refresh() takes a cache, a key, options, and last a function that loads the value.');
+    throw new LockUsageError(
+      'refresh(cache, key, options, load) needs a function that loads the value as its last argument.',
+    );
 }

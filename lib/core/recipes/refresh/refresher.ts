@@ -1,3 +1,17 @@
+/*
+ * `refresh()` prevents a cache stampede: when a value in a shared cache expires, only one process reloads it.
+ *
+ * A call reads the value and its metadata. A fresh value is returned without locking. A stale value is returned
+ * immediately and reloaded in the background. Otherwise the caller waits for a load. Concurrent callers in one process
+ * share one load, and the processes serialise their loads with a lock. Each holder reads the cache again first, so only
+ * the first one runs the callback.
+ *
+ * - The lock is only an optimisation. If the cache or the backend fails, or the wait times out, the process loads the
+ *   value itself.
+ * - A holder that has lost its lease returns its value but does not cache it, so it does not overwrite a newer value.
+ * - A caller's signal cancels only that caller's wait, never the shared load.
+ */
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { LockerContext } from '../../lease/context.js';
 import { detached } from '../../lease/current-lease.js';
@@ -13,113 +27,137 @@ import type { RefreshCache } from './refresh.cache.js';
 import type { RefreshRequest } from './refresh.options.js';
 import { UnsharedKeys } from './unshared-keys.js';
 
-/** Behind the key of a value: the key of its lock. So the method that asks for a value can have a lock of the same name. */
-const LOCK = '#refresh';
+/**
+ * Appended to the cache key to form the lock key, so that the calling method can hold its own lock with the plain key.
+ */
+const LOCK_SUFFIX = '#refresh';
 
-/** After a load that has failed behind a stale value: what is out of order is not asked again and again. */
-const REST_MS = 1_000;
+/**
+ * The pause after a background load that failed or was not cached, so that a failing source is not called on every
+ * read.
+ */
+const COOLDOWN_MS = 1_000;
 
-/** A load that is under way, and the one whose function has asked for it. */
-interface Running {
-  readonly outer: Running | undefined;
+/** A load in flight. `outer` is the load whose callback requested this value, if any. */
+interface RunningLoad {
+  readonly outer: RunningLoad | undefined;
   result: Promise<LoadResult>;
 }
 
-/** What this process has to do with one cache. */
-interface CacheHere {
-  readonly link: CacheWatchdog;
-  readonly running: Map<string, Running>;
+/** This process's state for one cache. */
+interface CacheState {
+  readonly watchdog: CacheWatchdog;
+  readonly running: Map<string, RunningLoad>;
 }
 
-/** One value, as a caller asks for it. */
-interface Wanted extends Pick<CacheHere, 'running'> {
+/** A caller's request to load one value. */
+interface LoadRequest extends Pick<CacheState, 'running'> {
   readonly key: string;
   readonly lockKey: string;
   readonly label: string;
   readonly load: () => Promise<LoadResult>;
 }
 
-/** Values that all processes share in a cache, and that one of them loads. */
+/** Implements `refresh()` for one Locker. */
 export class Refresher {
-  readonly #caches = new WeakMap<RefreshCache, CacheHere>();
-  readonly #resting = new Set<string>();
-  readonly #unseen = new UnsharedKeys();
-  readonly #inside = new AsyncLocalStorage<Running | undefined>();
+  readonly #caches = new WeakMap<RefreshCache, CacheState>();
+  readonly #coolingDown = new Set<string>();
+  readonly #unsharedKeys = new UnsharedKeys();
+  readonly #currentLoad = new AsyncLocalStorage<RunningLoad | undefined>();
 
   constructor(
     private readonly context: LockerContext,
     private readonly locker: { readonly id: string },
-    private readonly take: (key: string, settings: Settings) => Promise<InternalLease>,
+    private readonly acquire: (key: string, settings: Settings) => Promise<InternalLease>,
   ) {}
 
   async get(cache: RefreshCache, key: string, request: RefreshRequest, work: () => unknown): Promise<unknown> {
     const { settings, signal } = request;
-    const lockKey = toStoreKey(settings.namespace, toStoreKey('', key) + LOCK);
-    const { link, running } = this.#here(cache);
-    const entry = new CacheEntry(this.context, this.locker.id, cache, link, key, request);
-    const found = await entry.read();
-    if (isUsable(found) && found.metadata.by !== this.locker.id) this.#unseen.delete(lockKey);
-    if (found.state === 'fresh') return found.value;
+    const lockKey = toStoreKey(settings.namespace, toStoreKey('', key) + LOCK_SUFFIX);
+    const { watchdog, running } = this.#getCacheState(cache);
+    const entry = new CacheEntry(this.context, this.locker.id, cache, watchdog, key, request);
+    const snapshot = await entry.read();
+    if (isUsable(snapshot) && snapshot.metadata.by !== this.locker.id) this.#unsharedKeys.delete(lockKey);
+    if (snapshot.state === 'fresh') return snapshot.value;
 
-    const take = (how: Settings): Promise<InternalLease> => this.take(key + LOCK, how);
-    const one = new CacheLoad(this.context, this.locker, entry, found, settings, take, async () => await work());
+    const acquire = (lockSettings: Settings): Promise<InternalLease> => this.acquire(key + LOCK_SUFFIX, lockSettings);
+    const cacheLoad = new CacheLoad(
+      this.context,
+      this.locker,
+      entry,
+      snapshot,
+      settings,
+      acquire,
+      async () => await work(),
+    );
     const load = (): Promise<LoadResult> => {
-      if (found.state === 'unknown' || this.#unseen.has(lockKey)) return one.runWithoutLock();
-      return one.run(() => this.#unseen.add(lockKey));
+      if (snapshot.state === 'unknown' || this.#unsharedKeys.has(lockKey)) return cacheLoad.runWithoutLock();
+      return cacheLoad.run(() => this.#unsharedKeys.add(lockKey));
     };
-    const wanted = { running, key, lockKey, label: settings.label, load };
-    if (isUsable(found)) {
-      this.#loadBehind(wanted);
-      return found.value;
+    const loadRequest = { running, key, lockKey, label: settings.label, load };
+    if (isUsable(snapshot)) {
+      this.#loadInBackground(loadRequest);
+      return snapshot.value;
     }
-    const where = { key: lockKey, backend: this.context.backend.name };
-    const { value } = await raceWithSignal(() => this.#share(wanted, where), signal, where);
+    const errorContext = { key: lockKey, backend: this.context.backend.name };
+    const { value } = await raceWithSignal(
+      () => this.#joinOrStartLoad(loadRequest, errorContext),
+      signal,
+      errorContext,
+    );
     return value;
   }
 
-  #here(cache: RefreshCache): CacheHere {
-    let here = this.#caches.get(cache);
-    if (!here) this.#caches.set(cache, (here = { link: new CacheWatchdog(this.context.clock), running: new Map() }));
-    return here;
+  #getCacheState(cache: RefreshCache): CacheState {
+    let state = this.#caches.get(cache);
+    if (!state)
+      this.#caches.set(cache, (state = { watchdog: new CacheWatchdog(this.context.clock), running: new Map() }));
+    return state;
   }
 
-  /** All callers of this process wait for one load. */
-  async #share(wanted: Wanted, where: { readonly key: string; readonly backend: string }): Promise<LoadResult> {
-    const present = wanted.running.get(wanted.key);
-    if (!present) return await this.#begin(wanted);
-    for (let around = this.#inside.getStore(); around; around = around.outer) {
-      if (around !== present) continue;
-      throw new LockUsageError('The function that loads this value asks for it, and would wait for itself.', where);
+  /** Joins this process's load of the value, or starts one. */
+  async #joinOrStartLoad(
+    loadRequest: LoadRequest,
+    errorContext: { readonly key: string; readonly backend: string },
+  ): Promise<LoadResult> {
+    const existing = loadRequest.running.get(loadRequest.key);
+    if (!existing) return await this.#startLoad(loadRequest);
+    for (let enclosing = this.#currentLoad.getStore(); enclosing; enclosing = enclosing.outer) {
+      if (enclosing !== existing) continue;
+      throw new LockUsageError(
+        'The load function of refresh() called refresh() for the same key, so it would wait for itself. Remove the recursive call.',
+        errorContext,
+      );
     }
-    return await present.result;
+    return await existing.result;
   }
 
-  #begin({ running, key, load }: Wanted): Promise<LoadResult> {
-    const one = { outer: this.#inside.getStore() } as Running;
-    one.result = this.#inside.run(one, load).finally(() => running.delete(key));
-    running.set(key, one);
-    return one.result;
+  #startLoad({ running, key, load }: LoadRequest): Promise<LoadResult> {
+    const runningLoad = { outer: this.#currentLoad.getStore() } as RunningLoad;
+    runningLoad.result = this.#currentLoad.run(runningLoad, load).finally(() => running.delete(key));
+    running.set(key, runningLoad);
+    return runningLoad.result;
   }
 
-  /** Nobody waits for it, and it is no part of the work that has asked for the value. */
-  #loadBehind(wanted: Wanted): void {
-    const { running, key, lockKey, label } = wanted;
-    if (running.has(key) || this.#resting.has(lockKey)) return;
-    detached(() => this.#inside.run(undefined, () => this.#begin(wanted))).then(
-      ({ isCached: isKept }) => {
-        if (!isKept) this.#rest(lockKey);
+  /** Reloads a stale value. No caller waits for the load, and it does not inherit the caller's locks. */
+  #loadInBackground(loadRequest: LoadRequest): void {
+    const { running, key, lockKey, label } = loadRequest;
+    if (running.has(key) || this.#coolingDown.has(lockKey)) return;
+    detached(() => this.#currentLoad.run(undefined, () => this.#startLoad(loadRequest))).then(
+      ({ isCached }) => {
+        if (!isCached) this.#startCooldown(lockKey);
       },
       (error: unknown) => {
         if (error instanceof LockShutdownError) return;
-        this.#rest(lockKey);
+        this.#startCooldown(lockKey);
         this.context.telemetry.backgroundError(label, error);
       },
     );
   }
 
-  #rest(lockKey: string): void {
+  #startCooldown(lockKey: string): void {
     const { clock } = this.context;
-    this.#resting.add(lockKey);
-    clock.at(clock.mono() + REST_MS, () => this.#resting.delete(lockKey));
+    this.#coolingDown.add(lockKey);
+    clock.at(clock.mono() + COOLDOWN_MS, () => this.#coolingDown.delete(lockKey));
   }
 }

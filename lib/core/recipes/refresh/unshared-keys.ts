@@ -1,31 +1,34 @@
 import { warn } from '../../util/warn.js';
 
-/** Each costs one useless wait to learn, so not all need to be remembered. */
-const MOST_KEYS = 1_000;
+/** The set is cleared at this size. Detecting a key again costs only one unnecessary wait. */
+const MAX_KEYS = 1_000;
 
-/** Values that other processes load, and that this process does not find in its cache: it does not wait for them again. */
+/**
+ * The keys whose values other processes load but this process cannot find in its cache. It loads them without waiting
+ * for the lock.
+ */
 export class UnsharedKeys {
   readonly #keys = new Set<string>();
-  #isWarned = false;
+  #hasWarned = false;
 
   has(key: string): boolean {
     return this.#keys.has(key);
   }
 
-  /** A value that another process has loaded has been found after all. */
+  /** Call this when a value from another process is found in the cache after all. */
   delete(key: string): void {
     this.#keys.delete(key);
   }
 
   add(key: string): void {
-    if (this.#keys.size >= MOST_KEYS) this.#keys.clear();
+    if (this.#keys.size >= MAX_KEYS) this.#keys.clear();
     this.#keys.add(key);
-    if (this.#isWarned) return;
-    this.#isWarned = true;
-    const what = 'Another process has just loaded this value, and the cache does not have it';
-    const cure =
-      'Give refresh() a cache that all processes share; the default one of NestJS is in the memory of one process. ' +
-      'If two caches have the same keys, give each a `namespace`.';
-    warn('CACHE', `${what}: ${JSON.stringify(key)}. So each process loads it for itself. ${cure}`);
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const problem = `Another process just loaded ${JSON.stringify(key)}, but the value is not in this process's cache, so each process loads it separately.`;
+    const fix =
+      'Pass refresh() a cache that all processes share. The default NestJS cache is in memory and is not shared. ' +
+      'If two different caches use the same keys, set a different `namespace` for each.';
+    warn('CACHE', `${problem} ${fix}`);
   }
 }
