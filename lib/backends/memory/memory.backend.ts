@@ -8,56 +8,60 @@ import { YoungMap } from '../../core/util/young-map.js';
 import { MemoryMarks } from './memory.marks.js';
 import { SharedHolders } from './shared-holders.js';
 
+/** Options of {@link memory}. */
 export interface MemoryOptions {
-  /** Says that this application runs as one single process; without it `memory()` refuses to start in production. */
+  /** Confirms that the application runs as a single process. Without this option, `memory()` throws in production. */
   readonly singleProcess?: boolean | undefined;
+  /** The clock that leases and fencing tokens follow. Defaults to the system clock; tests can pass a fake one. */
   readonly clock?: Clock | undefined;
 }
 
 /**
- * Locks of one process, kept in its memory: for tests, for development, for applications that run only once.
+ * Creates a backend that keeps locks in the memory of this process. It does not lock across processes, so use it for
+ * tests, for development, and for applications that run as a single process.
  *
- * @throws LockOptionsError in production (`NODE_ENV`), unless `singleProcess` is `true`; naming an option that is unknown
- *   or unfit
+ * @throws LockOptionsError if an option is unknown or invalid, or if `NODE_ENV` is `production` and `singleProcess` is
+ * not `true`
  */
 export function memory(options: MemoryOptions = {}): LockBackend {
   assertKnownOptions(options, ['singleProcess', 'clock']);
   const { singleProcess = false, clock } = options;
   if (typeof singleProcess !== 'boolean') throw new LockOptionsError('singleProcess', 'must be true or false.');
   if (clock !== undefined && typeof (clock as Clock | null)?.mono !== 'function')
-    throw new LockOptionsError('clock', 'must be a Clock.');
+    throw new LockOptionsError('clock', 'must be a Clock: an object with mono(), wall() and setTimer().');
   if (process.env['NODE_ENV'] === 'production' && !singleProcess) {
     throw new LockOptionsError(
       'backend',
-      'is `memory`, which keeps other processes out of nothing. Choose a shared store for production, or write ' +
-        '`memory({ singleProcess: true })` if this application runs as one single process.',
+      'is the memory backend, which does not lock across processes. In production, use a shared backend such as Redis ' +
+        'or PostgreSQL. If the application runs as a single process, use `memory({ singleProcess: true })`.',
     );
   }
   return new MemoryBackend(clock);
 }
 
-/** A key that one holds alone, or that is kept for a while after its release. */
-interface Single {
-  /** Of the holder; nobody owns a key that is merely kept. */
+/** A key that is held exclusively, or that was released but stays locked until `minHold` has passed. */
+interface ExclusiveEntry {
+  /** `undefined` once the key has been released. */
   owner: string | undefined;
-  /** Monotonic ms; from then on the key is free. */
-  expires: number;
-  /** Last token that may have been used. */
-  last: number;
+  /** When the key becomes free, in monotonic ms. */
+  expiresAt: number;
+  /** The highest fencing token that may have been used. */
+  lastToken: number;
   readonly hold: Hold;
 }
 
-type Entry = Single | SharedHolders;
+type Entry = ExclusiveEntry | SharedHolders;
 
-interface Sleeper {
+/** A pending call of `freed()`. */
+interface KeyWaiter {
   readonly wake: () => void;
-  readonly isAlone: boolean;
+  readonly isExclusive: boolean;
 }
 
-const ALONE: Wish = { mode: 'exclusive' };
-const SWEEP_FROM = 1024;
+const EXCLUSIVE: Wish = { mode: 'exclusive' };
+const MIN_SWEEP_SIZE = 1024;
 
-/** The reference for every other store: the rules of the seam, and nothing else. */
+/** The in-memory backend that {@link memory} creates. It is also the reference implementation of `LockBackend`. */
 export class MemoryBackend implements LockBackend {
   readonly name = 'memory';
   readonly waits = false;
@@ -67,52 +71,52 @@ export class MemoryBackend implements LockBackend {
   readonly marks: MemoryMarks;
   readonly #clock: Clock;
   readonly #entries = new YoungMap<string, Entry>();
-  readonly #sleepers = new Map<string, Set<Sleeper>>();
-  /** No key that was forgotten has seen a larger token: so a free key needs no entry. */
-  #floor = 0;
-  #sweepAt = SWEEP_FROM;
+  readonly #waiters = new Map<string, Set<KeyWaiter>>();
+  /** The highest token of any removed entry. New tokens start above it, so a free key needs no entry. */
+  #tokenFloor = 0;
+  #nextSweepSize = MIN_SWEEP_SIZE;
 
   constructor(clock: Clock = systemClock) {
     this.#clock = clock;
     this.marks = new MemoryMarks(clock);
   }
 
-  /** Entries in memory: keys held or kept, waiters asleep, and what has expired since the last sweep. */
+  /** The number of stored entries: locked keys, keys with waiters, and expired keys that have not been swept yet. */
   get size(): number {
-    return this.#entries.size + this.#sleepers.size;
+    return this.#entries.size + this.#waiters.size;
   }
 
   acquire(request: AcquireRequest): Promise<Hold | Busy> {
     const now = this.#clock.mono();
-    const found = this.#live(request.key, now);
-    if (request.mode === 'shared') return Promise.resolve(this.#share(request, found, now));
-    const entry = found ?? this.#grant(request, now);
+    const existing = this.#getLiveEntry(request.key, now);
+    if (request.mode === 'shared') return Promise.resolve(this.#acquireShared(request, existing, now));
+    const entry = existing ?? this.#grantExclusive(request, now);
     return Promise.resolve(
-      !(entry instanceof SharedHolders) && entry.owner === request.owner ? entry.hold : busy(entry.expires - now),
+      !(entry instanceof SharedHolders) && entry.owner === request.owner ? entry.hold : busy(entry.expiresAt - now),
     );
   }
 
-  freed(key: string, signal: AbortSignal, _since?: number, wish = ALONE): Promise<void> {
+  freed(key: string, signal: AbortSignal, _since?: number, wish = EXCLUSIVE): Promise<void> {
     if (signal.aborted || this.#isFreeFor(key, wish)) return Promise.resolve();
     return new Promise((resolve) => {
-      const sleepers = this.#sleepers.get(key) ?? new Set();
+      const waiters = this.#waiters.get(key) ?? new Set();
       const wake = () => {
         signal.removeEventListener('abort', wake);
-        sleepers.delete(sleeper);
-        if (sleepers.size === 0) this.#sleepers.delete(key);
-        // Others may have waited behind who gives up.
-        else if (signal.aborted && sleeper.isAlone) this.#wake(key);
+        waiters.delete(waiter);
+        if (waiters.size === 0) this.#waiters.delete(key);
+        // Shared waiters may have been blocked only by the exclusive waiter that is giving up.
+        else if (signal.aborted && waiter.isExclusive) this.#wakeWaiters(key);
         resolve();
       };
-      const sleeper: Sleeper = { wake, isAlone: wish.mode === 'exclusive' };
-      this.#sleepers.set(key, sleepers.add(sleeper));
+      const waiter: KeyWaiter = { wake, isExclusive: wish.mode === 'exclusive' };
+      this.#waiters.set(key, waiters.add(waiter));
       signal.addEventListener('abort', wake);
     });
   }
 
   async abandon(key: string, owner: string): Promise<void> {
     const now = this.#clock.mono();
-    const entry = this.#live(key, now);
+    const entry = this.#getLiveEntry(key, now);
     const hold =
       entry instanceof SharedHolders ? entry.findLive(owner, now)?.hold : entry?.owner === owner && entry.hold;
     if (hold) await hold.release({ used: hold.count });
@@ -122,133 +126,142 @@ export class MemoryBackend implements LockBackend {
     return Promise.resolve();
   }
 
-  #live(key: string, now: number): Entry | undefined {
+  #getLiveEntry(key: string, now: number): Entry | undefined {
     const entry = this.#entries.get(key);
-    if (entry === undefined || now < entry.expires) return entry;
-    this.#forget(key, entry);
+    if (entry === undefined || now < entry.expiresAt) return entry;
+    this.#removeEntry(key, entry);
     return undefined;
   }
 
-  #forget(key: string, entry: Entry): void {
-    this.#floor = Math.max(this.#floor, entry.last);
+  #removeEntry(key: string, entry: Entry): void {
+    this.#tokenFloor = Math.max(this.#tokenFloor, entry.lastToken);
     this.#entries.delete(key);
   }
 
-  #grant({ key, owner, leaseMs, turns }: AcquireRequest, now: number): Single {
-    const first = this.#nextToken(this.#floor);
+  #grantExclusive({ key, owner, leaseMs, turns }: AcquireRequest, now: number): ExclusiveEntry {
+    const first = this.#nextToken(this.#tokenFloor);
     const hold: Hold = {
       first: BigInt(first),
       count: turns,
       deadline: deadlineOf(now, leaseMs),
       renew: (renewedMs) => Promise.resolve(this.#renew(key, entry, renewedMs)),
-      release: (how) => this.#givenBack(key, () => this.#release(key, entry, how)),
+      release: (request) => this.#releaseAndYield(key, () => this.#release(key, entry, request)),
     };
-    const entry: Single = { owner, expires: now + leaseMs, last: first + turns - 1, hold };
-    this.#put(key, entry, now);
+    const entry: ExclusiveEntry = { owner, expiresAt: now + leaseMs, lastToken: first + turns - 1, hold };
+    this.#addEntry(key, entry, now);
     return entry;
   }
 
-  #share({ key, owner, leaseMs, turns, permits }: AcquireRequest, found: Entry | undefined, now: number): Hold | Busy {
-    if (found !== undefined && !(found instanceof SharedHolders)) return busy(found.expires - now);
-    const sharers = found ?? new SharedHolders(this.#floor);
-    const own = sharers.findLive(owner, now);
-    if (own) return own.hold;
-    if (this.#isWantedAlone(key)) return busy(sharers.expires - now);
-    const most = permits ?? Infinity;
-    const roomAt = sharers.availableAt(most, now);
-    if (roomAt > now) return busy(roomAt - now);
-    const first = this.#nextToken(sharers.last);
-    const isOurs = (at: number): boolean => this.#live(key, at) === sharers && sharers.findLive(owner, at) === sharer;
-    const counted = sharers.effectiveLimit(most);
+  #acquireShared(
+    { key, owner, leaseMs, turns, permits }: AcquireRequest,
+    existing: Entry | undefined,
+    now: number,
+  ): Hold | Busy {
+    if (existing !== undefined && !(existing instanceof SharedHolders)) return busy(existing.expiresAt - now);
+    const holders = existing ?? new SharedHolders(this.#tokenFloor);
+    const ownHolder = holders.findLive(owner, now);
+    if (ownHolder) return ownHolder.hold;
+    if (this.#hasExclusiveWaiter(key)) return busy(holders.expiresAt - now);
+    const requestedLimit = permits ?? Infinity;
+    const availableAt = holders.availableAt(requestedLimit, now);
+    if (availableAt > now) return busy(availableAt - now);
+    const first = this.#nextToken(holders.lastToken);
+    const isStillHeld = (at: number): boolean =>
+      this.#getLiveEntry(key, at) === holders && holders.findLive(owner, at) === holder;
+    const effectiveLimit = holders.effectiveLimit(requestedLimit);
     const hold: Hold = {
       first: BigInt(first),
       count: turns,
       deadline: deadlineOf(now, leaseMs),
-      permits: counted < most ? counted : undefined,
+      permits: effectiveLimit < requestedLimit ? effectiveLimit : undefined,
       renew: (renewedMs) => {
         const at = this.#clock.mono();
-        if (!isOurs(at)) return Promise.resolve(false);
-        sharer.endsAt = at + renewedMs;
+        if (!isStillHeld(at)) return Promise.resolve(false);
+        holder.endsAt = at + renewedMs;
         return Promise.resolve(deadlineOf(at, renewedMs));
       },
       release: ({ keepMs = 0 }) =>
-        this.#givenBack(key, () => {
+        this.#releaseAndYield(key, () => {
           const at = this.#clock.mono();
-          if (!isOurs(at)) return false;
-          sharers.release(owner, at, keepMs);
-          if (sharers.expires <= at) this.#forget(key, sharers);
-          this.#wake(key);
+          if (!isStillHeld(at)) return false;
+          holders.release(owner, at, keepMs);
+          if (holders.expiresAt <= at) this.#removeEntry(key, holders);
+          this.#wakeWaiters(key);
           return true;
         }),
-      ...(permits === undefined ? { admits: () => Promise.resolve(!this.#isWantedAlone(key)) } : {}),
+      ...(permits === undefined ? { admits: () => Promise.resolve(!this.#hasExclusiveWaiter(key)) } : {}),
     };
-    const sharer = { endsAt: now + leaseMs, permits: most, hold };
-    sharers.add(owner, sharer);
-    sharers.last = first + turns - 1;
-    if (found === undefined) this.#put(key, sharers, now);
+    const holder = { endsAt: now + leaseMs, permits: requestedLimit, hold };
+    holders.add(owner, holder);
+    holders.lastToken = first + turns - 1;
+    if (existing === undefined) this.#addEntry(key, holders, now);
     return hold;
   }
 
-  #put(key: string, entry: Entry, now: number): void {
-    if (this.#entries.size >= this.#sweepAt) this.#sweep(now);
+  #addEntry(key: string, entry: Entry, now: number): void {
+    if (this.#entries.size >= this.#nextSweepSize) this.#sweep(now);
     this.#entries.set(key, entry);
   }
 
-  /** Wall time in µs, as in every store: tokens keep growing when the process starts again. */
-  #nextToken(last: number): number {
-    return Math.max(last + 1, Math.floor(this.#clock.wall() * 1000));
+  /** Tokens are based on the wall clock in µs, so that they keep increasing after the process restarts. */
+  #nextToken(lastToken: number): number {
+    return Math.max(lastToken + 1, Math.floor(this.#clock.wall() * 1000));
   }
 
-  /** Who was woken asks before who releases hears of it and asks again: it would always be faster. */
-  #givenBack(key: string, release: () => boolean): Promise<boolean> {
-    const isWanted = this.#sleepers.has(key);
+  /**
+   * If the key has waiters, delays the result so that they retry first. Otherwise the releasing caller would always
+   * reacquire the key before them.
+   */
+  #releaseAndYield(key: string, release: () => boolean): Promise<boolean> {
+    const hasWaiters = this.#waiters.has(key);
     const released = release();
-    return isWanted ? setImmediate(released) : Promise.resolve(released);
+    return hasWaiters ? setImmediate(released) : Promise.resolve(released);
   }
 
-  #renew(key: string, entry: Single, leaseMs: number): number | false {
+  #renew(key: string, entry: ExclusiveEntry, leaseMs: number): number | false {
     const now = this.#clock.mono();
-    if (this.#live(key, now) !== entry || entry.owner === undefined) return false;
-    entry.expires = now + leaseMs;
+    if (this.#getLiveEntry(key, now) !== entry || entry.owner === undefined) return false;
+    entry.expiresAt = now + leaseMs;
     return deadlineOf(now, leaseMs);
   }
 
-  #release(key: string, entry: Single, { used, keepMs = 0 }: ReleaseRequest): boolean {
+  #release(key: string, entry: ExclusiveEntry, { used, keepMs = 0 }: ReleaseRequest): boolean {
     const now = this.#clock.mono();
-    if (this.#live(key, now) !== entry || entry.owner === undefined) return false;
+    if (this.#getLiveEntry(key, now) !== entry || entry.owner === undefined) return false;
     entry.owner = undefined;
-    entry.last -= entry.hold.count - used;
-    entry.expires = now + keepMs;
-    if (keepMs <= 0) this.#forget(key, entry);
-    // Also when the key is kept: they may be waiting for a later end than the one it has now.
-    this.#wake(key);
+    entry.lastToken -= entry.hold.count - used;
+    entry.expiresAt = now + keepMs;
+    if (keepMs <= 0) this.#removeEntry(key, entry);
+    // Wake the waiters even if the key stays locked: they may be sleeping until the original, later expiry.
+    this.#wakeWaiters(key);
     return true;
   }
 
-  #wake(key: string): void {
-    const sleepers = this.#sleepers.get(key);
-    if (!sleepers) return;
-    const isFree = !(this.#live(key, this.#clock.mono()) instanceof SharedHolders);
-    for (const { wake, isAlone } of sleepers) if (isFree || (!isAlone && !this.#isWantedAlone(key))) wake();
+  #wakeWaiters(key: string): void {
+    const waiters = this.#waiters.get(key);
+    if (!waiters) return;
+    const hasNoSharedHolders = !(this.#getLiveEntry(key, this.#clock.mono()) instanceof SharedHolders);
+    for (const { wake, isExclusive } of waiters)
+      if (hasNoSharedHolders || (!isExclusive && !this.#hasExclusiveWaiter(key))) wake();
   }
 
-  #isWantedAlone(key: string): boolean {
-    for (const { isAlone } of this.#sleepers.get(key) ?? []) if (isAlone) return true;
+  #hasExclusiveWaiter(key: string): boolean {
+    for (const { isExclusive } of this.#waiters.get(key) ?? []) if (isExclusive) return true;
     return false;
   }
 
   #isFreeFor(key: string, { mode, permits = Infinity }: Wish): boolean {
     const now = this.#clock.mono();
-    const entry = this.#live(key, now);
+    const entry = this.#getLiveEntry(key, now);
     if (entry === undefined) return true;
-    const mayShare = mode === 'shared' && entry instanceof SharedHolders && !this.#isWantedAlone(key);
+    const mayShare = mode === 'shared' && entry instanceof SharedHolders && !this.#hasExclusiveWaiter(key);
     return mayShare && entry.availableAt(permits, now) <= now;
   }
 
-  /** Drops what expired and was never asked for again, without a timer; not again before the map has doubled. */
+  /** Removes expired entries that were never requested again. It needs no timer: it runs when the map has doubled. */
   #sweep(now: number): void {
-    for (const key of this.#entries.keys()) this.#live(key, now);
-    this.#sweepAt = Math.max(SWEEP_FROM, 2 * this.#entries.size);
+    for (const key of this.#entries.keys()) this.#getLiveEntry(key, now);
+    this.#nextSweepSize = Math.max(MIN_SWEEP_SIZE, 2 * this.#entries.size);
   }
 }
 

@@ -3,11 +3,11 @@ import type { MarkStore, ReadMark } from '../../core/contract/marks.js';
 
 interface Mark {
   readonly text: string;
-  /** In ms since 1970. */
+  /** When the mark expires, in ms since the Unix epoch. */
   readonly endsAt: number;
 }
 
-/** Marks of one process: they are gone when it ends. */
+/** Keeps marks in memory. They are lost when the process exits. */
 export class MemoryMarks implements MarkStore {
   readonly #clock: Pick<Clock, 'wall'>;
   readonly #marks = new Map<string, Mark>();
@@ -18,17 +18,17 @@ export class MemoryMarks implements MarkStore {
 
   read(key: string): Promise<ReadMark> {
     const now = this.#clock.wall();
-    return Promise.resolve({ text: this.#textOf(key, now), now });
+    return Promise.resolve({ text: this.#getLiveText(key, now), now });
   }
 
   replace(key: string, expected: string | undefined, text: string, keepMs = Infinity): Promise<boolean> {
     const now = this.#clock.wall();
-    const found = this.#textOf(key, now);
-    if (found === expected) this.#marks.set(key, { text, endsAt: now + keepMs });
-    return Promise.resolve(found === expected || found === text);
+    const current = this.#getLiveText(key, now);
+    if (current === expected) this.#marks.set(key, { text, endsAt: now + keepMs });
+    return Promise.resolve(current === expected || current === text);
   }
 
-  #textOf(key: string, now: number): string | undefined {
+  #getLiveText(key: string, now: number): string | undefined {
     const mark = this.#marks.get(key);
     if (mark === undefined || now < mark.endsAt) return mark?.text;
     this.#marks.delete(key);

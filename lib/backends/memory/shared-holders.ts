@@ -1,53 +1,53 @@
 import type { Hold } from '../../core/contract/backend.js';
 import { permitLimit, nextPermitAt, type SharedHolder } from '../../core/util/permits.js';
 
-interface Sharer extends SharedHolder {
-  /** Monotonic ms. */
+interface HolderEntry extends SharedHolder {
+  /** When this holder's lease expires, in monotonic ms. */
   endsAt: number;
   readonly hold: Hold;
 }
 
-/** All who hold one key together, each until an end of its own. */
+/** The shared holders of one key. Each holder has its own expiry. */
 export class SharedHolders {
-  /** By owner; what is kept after its release belongs to nobody. */
-  readonly #sharers = new Map<string | symbol, Sharer>();
+  /** Keyed by owner. A released holder that still counts because of `minHold` has a unique symbol as its key. */
+  readonly #holders = new Map<string | symbol, HolderEntry>();
 
   constructor(
-    /** Last token that may have been used. */
-    public last: number,
+    /** The highest fencing token that may have been used. */
+    public lastToken: number,
   ) {}
 
-  /** Monotonic ms; from then on the key is free. */
-  get expires(): number {
-    return Math.max(-Infinity, ...[...this.#sharers.values()].map(({ endsAt }) => endsAt));
+  /** When the last holder expires and the key becomes free, in monotonic ms. */
+  get expiresAt(): number {
+    return Math.max(-Infinity, ...[...this.#holders.values()].map(({ endsAt }) => endsAt));
   }
 
-  findLive(owner: string, now: number): Sharer | undefined {
-    this.#drop(now);
-    return this.#sharers.get(owner);
+  findLive(owner: string, now: number): HolderEntry | undefined {
+    this.#removeExpired(now);
+    return this.#holders.get(owner);
   }
 
   effectiveLimit(permits: number): number {
-    return permitLimit([...this.#sharers.values()], permits);
+    return permitLimit([...this.#holders.values()], permits);
   }
 
   availableAt(permits: number, now: number): number {
-    this.#drop(now);
-    return nextPermitAt([...this.#sharers.values()], permits, now);
+    this.#removeExpired(now);
+    return nextPermitAt([...this.#holders.values()], permits, now);
   }
 
-  add(owner: string, sharer: Sharer): void {
-    this.#sharers.set(owner, sharer);
+  add(owner: string, holder: HolderEntry): void {
+    this.#holders.set(owner, holder);
   }
 
-  /** @param keepMs for so long its place stays taken */
+  /** @param keepMs how long the released holder still counts as holding the key */
   release(owner: string, now: number, keepMs: number): void {
-    const sharer = this.#sharers.get(owner);
-    this.#sharers.delete(owner);
-    if (sharer && keepMs > 0) this.#sharers.set(Symbol('kept'), { ...sharer, endsAt: now + keepMs });
+    const holder = this.#holders.get(owner);
+    this.#holders.delete(owner);
+    if (holder && keepMs > 0) this.#holders.set(Symbol('released'), { ...holder, endsAt: now + keepMs });
   }
 
-  #drop(now: number): void {
-    for (const [owner, { endsAt }] of this.#sharers) if (endsAt <= now) this.#sharers.delete(owner);
+  #removeExpired(now: number): void {
+    for (const [owner, { endsAt }] of this.#holders) if (endsAt <= now) this.#holders.delete(owner);
   }
 }

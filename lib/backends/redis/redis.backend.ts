@@ -16,61 +16,70 @@ import { RedisWaiter } from './redis.waiter.js';
 
 export interface RedisSettings {
   readonly source: ClientSource;
-  /** The exact name of a key's lock in Redis. */
+  /** Maps a lock key to its Redis key. */
   readonly toLockName: (key: string) => string;
-  /** Whether waiting processes queue in Redis; otherwise they poll. */
+  /** Whether waiting processes queue in Redis. Otherwise they poll. */
   readonly usesQueue: boolean;
+  /**
+   * The length of the periodic gap in which a key is left free for other libraries that poll, in ms. 0 disables gaps.
+   */
   readonly gapMs: number;
-  /** How many replicas must confirm every grant and renewal. */
+  /** How many replicas must acknowledge every grant and renewal. */
   readonly minReplicas: number;
-  /** Whether what is only warned of otherwise is refused. */
+  /** Whether a server that may evict locks causes an error instead of a warning. */
   readonly strict: boolean;
   readonly onWarning: (message: string) => void;
 }
 
-/** Enough for all that one connection can have under way. */
-const MOST_OWED = 10_000;
+/** Enough for all the requests that one connection can have in flight. */
+const MAX_PENDING_LEAVES = 10_000;
 
-/** Locks of one Redis server, or of a cluster: a script grants keys in queue order, and a message wakes the next waiter. */
+/**
+ * The backend for a single Redis server, Sentinel or a cluster. A Lua script grants keys in queue order and wakes the
+ * next waiter through Pub/Sub. See `lua/queue.script.ts` for the algorithm.
+ */
 export class RedisBackend implements LockBackend, WakeListener {
   readonly name = 'redis';
   readonly waits: boolean;
-  /** Only a queue lets nobody who wants the key alone be passed over. */
+  /** Shared locks require the queue. Without it, shared holders could starve an exclusive waiter. */
   readonly shares: boolean;
   readonly maxTurns: number;
   readonly hasTimeouts = true;
   readonly ownsConnections: boolean;
   readonly marks: RedisMarks;
-  // Private to the language, not only to the compiler: who logs a backend must not log the client that it was given.
+  // These are #private fields so that logging the backend does not print the user's client and its credentials.
   readonly #settings: RedisSettings;
   readonly #connections: RedisConnections;
   readonly #waiters = new YoungMap<string, RedisWaiter>();
-  /** Owners of requests that Redis may still get from the driver, however late, although nobody waits for them any more. */
-  readonly #owed = new Map<string, KeyNames>();
-  #opened: LockOperations | undefined;
+  /**
+   * Abandoned owners whose `leave` has not succeeded yet. The driver may still deliver their acquire requests, however
+   * late, so `leave` is retried after every reconnect.
+   */
+  readonly #pendingLeaves = new Map<string, KeyNames>();
+  #openOperations: LockOperations | undefined;
   #channel: WakeChannel | undefined;
-  #checked: Promise<void> | undefined;
+  #startupChecks: Promise<void> | undefined;
 
   constructor(settings: RedisSettings) {
     this.#settings = settings;
-    this.#connections = new RedisConnections(settings.source, settings.minReplicas, () => this.#takeBack());
+    this.#connections = new RedisConnections(settings.source, settings.minReplicas, () => this.#retryPendingLeaves());
     this.ownsConnections = settings.source.userClient === undefined;
     this.waits = this.shares = settings.usesQueue;
     this.maxTurns = settings.usesQueue ? 2 ** 16 : 1;
     this.marks = new RedisMarks(
       () => this.#operations,
-      (key) => this.#namesOf(key),
+      (key) => this.#getKeyNames(key),
     );
   }
 
   acquire(request: AcquireRequest): Promise<Hold | Busy> {
-    const names = this.#namesOf(request.key);
+    const names = this.#getKeyNames(request.key);
     const { leaseMs, turns } = request;
-    const claim: AcquireArgs = { owner: encodeOwner(request), leaseMs, turns };
-    if (!this.waits || !request.mayWait) return this.#tryOnce(names, claim);
+    const args: AcquireArgs = { owner: encodeOwner(request), leaseMs, turns };
+    if (!this.waits || !request.mayWait) return this.#tryOnce(names, args);
     const channel = (this.#channel ??= this.#openChannel());
-    const { owner } = claim;
-    const waiter = new RedisWaiter(names, request, claim, this.#operations, channel, () => {
+    const { owner } = args;
+    const waiter = new RedisWaiter(names, request, args, this.#operations, channel, () => {
       if (this.#waiters.get(owner) === waiter) this.#waiters.delete(owner);
     });
     this.#waiters.set(owner, waiter);
@@ -78,30 +87,30 @@ export class RedisBackend implements LockBackend, WakeListener {
   }
 
   async abandon(key: string, owner: string, wish: Wish = { mode: 'exclusive' }): Promise<void> {
-    await this.#leave(this.#namesOf(key), encodeOwner({ ...wish, owner }));
+    await this.#leave(this.#getKeyNames(key), encodeOwner({ ...wish, owner }));
   }
 
   async ping(): Promise<void> {
-    await (this.#checked ??= this.#checkUp());
+    await (this.#startupChecks ??= this.#runStartupChecks());
     await this.#connections.ready();
     await this.#connections.commands.call('ping');
   }
 
   async close(): Promise<void> {
-    const closed = new LockBackendError('The connection to Redis was closed.', {
+    const closedError = new LockBackendError('The connection to Redis was closed while waiting for the lock.', {
       backend: this.name,
       outcome: 'unknown',
     });
-    for (const waiter of this.#waiters.values()) waiter.fail(closed);
-    // What was asked for in this tick is still to be sent.
+    for (const waiter of this.#waiters.values()) waiter.fail(closedError);
+    // Let the batchers send the operations that were submitted in this tick.
     await setImmediate();
-    this.#owed.clear();
-    this.#opened = this.#channel = this.#checked = undefined;
+    this.#pendingLeaves.clear();
+    this.#openOperations = this.#channel = this.#startupChecks = undefined;
     await this.#connections.close();
   }
 
-  onWake(owner: string, inMs: number): void {
-    this.#waiters.get(owner)?.schedulePoll(inMs);
+  onWake(owner: string, delayMs: number): void {
+    this.#waiters.get(owner)?.schedulePoll(delayMs);
   }
 
   onSubscribed(): void {
@@ -110,23 +119,24 @@ export class RedisBackend implements LockBackend, WakeListener {
 
   onSubscribeDenied(): void {
     this.#settings.onWarning(
-      'The Redis user may not subscribe to nestjs-locked:wake:*, so waiters poll. SECURITY.md has the rights that locks need.',
+      'The Redis user is not allowed to subscribe to nestjs-locked:wake:*, so waiters fall back to polling. ' +
+        'SECURITY.md lists the required privileges.',
     );
     this.onSubscribed();
   }
 
   async #leave(names: KeyNames, owner: string): Promise<void> {
-    if (this.#owed.size < MOST_OWED) this.#owed.set(owner, names);
+    if (this.#pendingLeaves.size < MAX_PENDING_LEAVES) this.#pendingLeaves.set(owner, names);
     await this.#operations.leave(names, owner);
-    this.#owed.delete(owner);
+    this.#pendingLeaves.delete(owner);
   }
 
-  #takeBack(): void {
-    for (const [owner, names] of this.#owed) this.#leave(names, owner).catch(() => undefined);
+  #retryPendingLeaves(): void {
+    for (const [owner, names] of this.#pendingLeaves) this.#leave(names, owner).catch(() => undefined);
   }
 
   get #operations(): LockOperations {
-    return (this.#opened ??= new LockOperations((lane) => this.#connections.clientFor(lane), {
+    return (this.#openOperations ??= new LockOperations((role) => this.#connections.clientFor(role), {
       isCluster: this.#connections.isCluster,
       hasSeparateConnections: this.#settings.minReplicas > 0,
       gapMs: this.#settings.gapMs,
@@ -136,24 +146,24 @@ export class RedisBackend implements LockBackend, WakeListener {
     }));
   }
 
-  async #tryOnce(names: KeyNames, claim: AcquireArgs): Promise<Hold | Busy> {
-    const answer = await this.#operations.acquire(names, claim, 0);
-    if (!answer.granted) return { busy: true, remainingMs: answer.remainingMs < 0 ? undefined : answer.remainingMs };
-    const { value, permits, sentAt: sent } = answer;
-    return new RedisHold(names, this.#operations, { value, permits, deadline: deadlineOf(sent, claim.leaseMs) });
+  async #tryOnce(names: KeyNames, args: AcquireArgs): Promise<Hold | Busy> {
+    const reply = await this.#operations.acquire(names, args, 0);
+    if (!reply.granted) return { busy: true, remainingMs: reply.remainingMs < 0 ? undefined : reply.remainingMs };
+    const { value, permits, sentAt } = reply;
+    return new RedisHold(names, this.#operations, { value, permits, deadline: deadlineOf(sentAt, args.leaseMs) });
   }
 
   #openChannel(): WakeChannel {
-    // Asked for now: a question that comes after the close would open another connection, which nobody would close.
+    // Get the client now. Reading `commands` after close() would open a new connection that is never closed.
     const { isCluster, commands } = this.#connections;
-    /** How many hear a channel; 0 where the server does not say. */
-    const countOf = async (name: string): Promise<number> =>
+    /** Returns the number of subscribers, or 0 if it is unknown. */
+    const countSubscribers = async (name: string): Promise<number> =>
       isCluster ? 0 : Number(await commands.call('publish', name, '').catch(() => 0));
-    return new WakeChannel(this.#connections.open(), this, countOf);
+    return new WakeChannel(this.#connections.open(), this, countSubscribers);
   }
 
-  /** Once, and again after it has failed. */
-  async #checkUp(): Promise<void> {
+  /** `ping()` runs these checks once, and again only if they failed. */
+  async #runStartupChecks(): Promise<void> {
     const { strict, onWarning } = this.#settings;
     const client = this.#connections.commands;
     try {
@@ -161,17 +171,17 @@ export class RedisBackend implements LockBackend, WakeListener {
       await runStartupChecks({
         client,
         operations: this.#operations,
-        probe: this.#namesOf(PROBE_KEY),
+        probe: this.#getKeyNames(PROBE_KEY),
         strict,
         onWarning,
       });
     } catch (error) {
-      this.#checked = undefined;
+      this.#startupChecks = undefined;
       throw isLockError(error) ? error : toBackendError(error, undefined, this.#connections.connectionError);
     }
   }
 
-  #namesOf(key: string): KeyNames {
+  #getKeyNames(key: string): KeyNames {
     return createKeyNames(key, this.#settings.toLockName(key), this.#connections);
   }
 }

@@ -1,13 +1,14 @@
-// All of it: a named import of `Redis` fails where ioredis is too old, before anybody could say so.
+// A named import of `Redis` would fail on an old ioredis before the version check could report the problem.
 import * as ioredis from 'ioredis';
 import type { LockBackend } from '../../core/contract/backend.js';
 import { openRedis, type RedisLockOptions } from './redis.options.js';
 
 /**
- * Locks in Redis ≥ 6.2 or a compatible server, single, with Sentinel, or a cluster. Needs `ioredis`.
+ * Creates a backend that keeps locks in Redis 6.2 or later, or in a compatible server. Supports a single server,
+ * Sentinel and Redis Cluster. Requires `ioredis`.
  *
- * @throws LockOptionsError naming the option that is missing, unknown or out of bounds
- * @throws LockBackendError when ioredis is too old
+ * @throws LockOptionsError if an option is missing, unknown or invalid
+ * @throws LockBackendError if ioredis is too old
  */
 export function redis(options: RedisLockOptions): LockBackend {
   return openRedis(options, ioredis);

@@ -4,13 +4,13 @@ import type { LockValue } from './protocol/lock-value.js';
 import type { LockOperations } from './protocol/lock.operations.js';
 import type { KeyNames } from './protocol/key-names.js';
 
-interface Granted {
+interface Grant {
   readonly value: LockValue;
   readonly deadline: number;
   readonly permits?: number | undefined;
 }
 
-/** A key that this process holds: whoever knows the lock's value may renew it and give it back. */
+/** A hold in Redis. The lock value proves ownership when the hold is renewed or released. */
 export class RedisHold implements Hold {
   readonly first: bigint;
   readonly count: number;
@@ -22,23 +22,24 @@ export class RedisHold implements Hold {
   constructor(
     private readonly names: KeyNames,
     private readonly operations: LockOperations,
-    { value, deadline, permits }: Granted,
+    { value, deadline, permits }: Grant,
   ) {
     const { first, count, text } = value;
     this.first = first;
     this.count = count;
     this.deadline = deadline;
     this.permits = permits;
+    // Only a shared lock without a permit limit can admit more local callers. Its encoded owner ends with `~`.
     if (text.endsWith('~')) this.admits = () => operations.admits(names, text);
     this.#value = text;
   }
 
   async renew(leaseMs: number): Promise<number | false> {
-    const sent = await this.operations.renew(this.names, this.#value, leaseMs);
-    return sent !== false && deadlineOf(sent, leaseMs);
+    const sentAt = await this.operations.renew(this.names, this.#value, leaseMs);
+    return sentAt !== false && deadlineOf(sentAt, leaseMs);
   }
 
-  release(how: ReleaseRequest): Promise<boolean> {
-    return this.operations.release(this.names, this.#value, how);
+  release(request: ReleaseRequest): Promise<boolean> {
+    return this.operations.release(this.names, this.#value, request);
   }
 }

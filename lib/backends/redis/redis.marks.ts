@@ -3,25 +3,25 @@ import type { KeyNames } from './protocol/key-names.js';
 import type { LockOperations } from './protocol/lock.operations.js';
 
 /**
- * A string beside each lock, which nothing but its own time ends. It is on disk when the server's `appendfsync` has
- * written it there, as all that Redis stores.
+ * Stores each mark in a string key next to its lock. A mark outlives the lock and is removed only by its own expiry.
+ * Like all data in Redis, it is only as durable as the server's `appendfsync` setting makes it.
  */
 export class RedisMarks implements MarkStore {
   readonly #operations: () => LockOperations;
-  readonly #namesOf: (key: string) => KeyNames;
+  readonly #getKeyNames: (key: string) => KeyNames;
 
-  constructor(operations: () => LockOperations, namesOf: (key: string) => KeyNames) {
+  constructor(operations: () => LockOperations, getKeyNames: (key: string) => KeyNames) {
     this.#operations = operations;
-    this.#namesOf = namesOf;
+    this.#getKeyNames = getKeyNames;
   }
 
   async read(key: string): Promise<ReadMark> {
-    const { text, serverMicros } = await this.#operations().mark(this.#namesOf(key));
+    const { text, serverMicros } = await this.#operations().mark(this.#getKeyNames(key));
     return { text, now: Math.floor(serverMicros / 1000) };
   }
 
   async replace(key: string, expected: string | undefined, text: string, keepMs?: number): Promise<boolean> {
-    const mark = await this.#operations().mark(this.#namesOf(key), { expected, text, keepMs });
+    const mark = await this.#operations().mark(this.#getKeyNames(key), { expected, text, keepMs });
     return mark.text === text;
   }
 }

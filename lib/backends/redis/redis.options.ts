@@ -7,51 +7,58 @@ import type { Ioredis } from './client/redis.connections.js';
 import { type RedisTarget, createClientSource, TARGET_OPTIONS } from './client/redis.target.js';
 import { parseSharedOptions, SHARED_OPTIONS, type SharedOptions } from './client/shared.options.js';
 
+/** Options of `redis()`. */
 export type RedisLockOptions = RedisTarget &
   SharedOptions & {
     /**
-     * `'redlock'`: while a fleet of clients that poll is replaced by this one. No queue, no hand-over: every release deletes
-     * the key, and `foreignRetry` is 300 ms, the longest pause of redlock's default settings, unless given.
+     * Set this to `'redlock'` during a rolling migration from redlock or another library that polls. It disables the
+     * queue and local handover, so every release deletes the key, and shared locks and permits are unavailable.
+     * `foreignRetry` then defaults to 300 ms, the longest retry delay of redlock's default settings.
      */
     readonly compat?: 'redlock' | undefined;
     /**
-     * The longest pause between two tries of clients of other kinds for the same keys, ≤ 1 s. A key that ours have again and
-     * again is then left free for so long now and then, `wait: 0` finds it busy meanwhile, so that such a client has its
-     * turn within a second and a hold, or within three pauses where those last longer. Default 0: never; they may wait as
-     * long as ours keep the key busy.
+     * The longest retry delay of other lock libraries that poll for the same keys, at most 1 s. A key that this library
+     * keeps busy is then periodically left free for that long, and calls with `wait: 0` find it busy during the gap.
+     * The other library gets the key within one second plus one hold, or within three retry delays if that is longer.
+     *
+     * Default: 0, which leaves no gaps. Other libraries may then wait for as long as this one keeps the key busy.
      */
     readonly foreignRetry?: ConfiguredDuration | undefined;
     /**
-     * How many replicas must have every grant and every renewal before it counts (WAIT), so that a fail-over to one of them
-     * forgets no lock; default 0. Each costs a round trip to the replicas. Not for clusters.
+     * How many replicas must acknowledge each grant and renewal (with `WAIT`) before it succeeds. A failover to one of
+     * those replicas then loses no lock. Adds a round trip to the replicas to each grant and renewal. Not supported on
+     * Redis Cluster. Default: 0.
      */
     readonly minReplicas?: number | undefined;
-    /** Refuses to start on a server that may evict locks, instead of warning; default `false`. */
+    /** Fails at startup, instead of warning, if the server may evict locks. Default: `false`. */
     readonly strict?: boolean | undefined;
   };
 
 const OPTIONS = [...TARGET_OPTIONS, ...SHARED_OPTIONS, 'compat', 'foreignRetry', 'minReplicas', 'strict'];
 
-/** Of redlock by default: 200 ± 100. */
+/** The longest retry delay of redlock's default settings: 200 ms ± 100 ms of jitter. */
 const REDLOCK_RETRY_MS = 300;
-/** By so much a try may come late: its round trip, and the timers of its process. */
-const LATENESS_MS = 10;
+/** Added to the gap because another library's retry can be late by its round trip and timer delays. */
+const GAP_MARGIN_MS = 10;
 
-/** Does what `redis()` promises. */
+/** Implements `redis()` with the given ioredis module. */
 export function openRedis(options: RedisLockOptions, ioredis: Ioredis): LockBackend {
   assertKnownOptions(options, OPTIONS);
   const { compat, minReplicas = 0, strict = false } = options;
   if (compat !== undefined && (compat as unknown) !== 'redlock')
-    throw new LockOptionsError('compat', "must be 'redlock'.");
+    throw new LockOptionsError('compat', "must be 'redlock' or undefined.");
   const { foreignRetry = compat === undefined ? 0 : REDLOCK_RETRY_MS } = options;
   const retryMs = Math.ceil(parseDuration('foreignRetry', foreignRetry, { max: 1_000 }));
-  const gapMs = retryMs === 0 ? 0 : retryMs + LATENESS_MS;
+  const gapMs = retryMs === 0 ? 0 : retryMs + GAP_MARGIN_MS;
   if (!Number.isInteger(minReplicas) || minReplicas < 0)
-    throw new LockOptionsError('minReplicas', 'must be a whole number from 0.');
+    throw new LockOptionsError('minReplicas', 'must be a non-negative integer.');
   if (typeof strict !== 'boolean') throw new LockOptionsError('strict', 'must be true or false.');
   const source = createClientSource(options, ioredis);
   if (minReplicas > 0 && source.isCluster)
-    throw new LockOptionsError('minReplicas', 'is not for clusters: no connection knows which master to ask.');
+    throw new LockOptionsError(
+      'minReplicas',
+      'is not supported on Redis Cluster, where WAIT cannot be routed to the master of a key. Remove the option.',
+    );
   return new RedisBackend({
     ...parseSharedOptions(options),
     source,

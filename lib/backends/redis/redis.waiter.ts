@@ -7,133 +7,143 @@ import { MAX_WAITER_TTL_MS } from './lua/lock.script.js';
 import { RedisHold } from './redis.hold.js';
 import type { WakeChannel } from './wake-channel.js';
 
-/** A client that is not ours wakes nobody: the head looks so often. */
-const FOREIGN_MS = [50, 250] as const;
-/** Where grants cannot be announced. */
-const UNHEARD_MS = [50, 100] as const;
-/** Looks of many keys fall on the same moments, and travel together. */
-const GRID_MS = 20;
+/**
+ * The range of poll intervals for the first waiter while another library holds the key. That library sends no
+ * notification.
+ */
+const FOREIGN_LOCK_POLL_MS = [50, 250] as const;
+/** The range of poll intervals while this process is not subscribed to wake-up notifications. */
+const UNSUBSCRIBED_POLL_MS = [50, 100] as const;
+/** Polls are aligned to multiples of this interval, so that the polls for many keys share a batch. */
+const POLL_ALIGNMENT_MS = 20;
 
 /**
- * This process's entry in the queue of one key. It polls every third of its waiter lease, which keeps the entry alive, and when the
- * current lease ends. Usually a message wakes it earlier. A message is only a hint: the grant, its token and its deadline always come
- * from the reply to a poll, which also extends a provisional grant to the full lease.
+ * This process's entry in the Redis queue of one key. The waiter polls after a third of the entry's TTL, which keeps
+ * the entry alive, or when the current holder's lease expires. Usually a wake-up notification triggers a poll earlier.
+ *
+ * A notification is only a hint. The grant, its token and its deadline always come from the reply to a poll, which also
+ * extends a provisional grant to the full lease.
  */
 export class RedisWaiter {
   readonly result: Promise<Hold | Busy>;
-  #settle!: (answer: Hold | Busy | Promise<Hold | Busy>) => void;
-  #fail!: (error: unknown) => void;
-  readonly #aliveMs: number;
+  #resolve!: (reply: Hold | Busy | Promise<Hold | Busy>) => void;
+  #reject!: (error: unknown) => void;
+  readonly #ttlMs: number;
   #isQueued = false;
-  #stopHeeding: (() => void) | undefined;
+  #removeAbortListener: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #isLooking = false;
-  /** Wanted while a look was under way, whose answer may be older than what happened since. */
-  #looksAgain = false;
+  #isPolling = false;
+  /** Set if a poll is requested while another is in flight, whose reply may already be out of date. */
+  #needsAnotherPoll = false;
   #isLeaving = false;
   #isSettled = false;
 
   constructor(
     private readonly names: KeyNames,
     private readonly request: AcquireRequest,
-    private readonly claim: AcquireArgs,
+    private readonly args: AcquireArgs,
     private readonly operations: LockOperations,
     private readonly channel: WakeChannel,
     private readonly onSettled: () => void,
   ) {
-    this.#aliveMs = Math.min(request.leaseMs, MAX_WAITER_TTL_MS);
+    this.#ttlMs = Math.min(request.leaseMs, MAX_WAITER_TTL_MS);
     this.result = new Promise((resolve, reject) => {
-      this.#settle = resolve;
-      this.#fail = reject;
+      this.#resolve = resolve;
+      this.#reject = reject;
     });
     this.poll();
   }
 
-  /** Asks for the key, and says that somebody still waits; idempotent. */
+  /** Tries to acquire the key, and refreshes the queue entry if it is busy. Safe to call at any time. */
   poll(): void {
     if (this.#isSettled) return;
-    if (this.#isLooking) {
-      this.#looksAgain = true;
+    if (this.#isPolling) {
+      this.#needsAnotherPoll = true;
       return;
     }
     clearTimeout(this.#timer);
-    this.#isLooking = true;
-    this.#looksAgain = false;
+    this.#isPolling = true;
+    this.#needsAnotherPoll = false;
     this.channel.verify(systemClock.mono());
     this.operations
-      .acquire(this.names, this.claim, this.#aliveMs)
-      .then((answer) => this.#answered(answer))
+      .acquire(this.names, this.args, this.#ttlMs)
+      .then((reply) => this.#handleReply(reply))
       .catch((error: unknown) => this.fail(error));
   }
 
-  /** Also when the look was asked for: who does not look in time is taken for dead. */
-  schedulePoll(ms: number): void {
+  /**
+   * The delay is capped at a third of the entry's TTL, even if a notification asks for more. Otherwise the entry could
+   * expire.
+   */
+  schedulePoll(delayMs: number): void {
     if (this.#isSettled) return;
-    if (ms <= 0) {
+    if (delayMs <= 0) {
       this.poll();
       return;
     }
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.poll(), Math.min(ms, this.#aliveMs / 3)).unref();
+    this.#timer = setTimeout(() => this.poll(), Math.min(delayMs, this.#ttlMs / 3)).unref();
   }
 
   fail(error: unknown): void {
     if (this.#isSettled) return;
-    this.#end();
-    this.#fail(error);
+    this.#finish();
+    this.#reject(error);
   }
 
-  #answered(answer: AcquireReply): void {
+  #handleReply(reply: AcquireReply): void {
     if (this.#isSettled) return;
-    this.#isLooking = false;
+    this.#isPolling = false;
     if (this.#isLeaving) {
       this.#leave();
-    } else if (answer.granted) {
-      const { value, permits, sentAt: sent } = answer;
-      const deadline = deadlineOf(sent, this.request.leaseMs);
-      this.#end();
-      this.#settle(new RedisHold(this.names, this.operations, { value, deadline, permits }));
+    } else if (reply.granted) {
+      const { value, permits, sentAt } = reply;
+      const deadline = deadlineOf(sentAt, this.request.leaseMs);
+      this.#finish();
+      this.#resolve(new RedisHold(this.names, this.operations, { value, deadline, permits }));
     } else {
-      if (!this.#isQueued) this.#queued();
-      this.schedulePoll(this.#looksAgain ? 0 : this.#pauseMs(answer));
+      if (!this.#isQueued) this.#onQueued();
+      this.schedulePoll(this.#needsAnotherPoll ? 0 : this.#getPollDelayMs(reply));
     }
   }
 
-  #queued(): void {
+  #onQueued(): void {
     this.#isQueued = true;
     this.request.onQueued?.();
     const { signal } = this.request;
-    this.#stopHeeding = () => signal.removeEventListener('abort', leave);
+    this.#removeAbortListener = () => signal.removeEventListener('abort', leave);
     const leave = (): void => this.#leave();
     signal.addEventListener('abort', leave);
     if (signal.aborted) leave();
   }
 
-  #pauseMs({ remainingMs, isHeadBehindForeignLock: isHeadBehindForeigner }: BusyReply): number {
-    const untilEnd = remainingMs < 0 ? Infinity : remainingMs + 1;
-    if (isHeadBehindForeigner) return Math.min(untilEnd, between(...FOREIGN_MS));
-    if (!this.channel.isSubscribed) return Math.min(untilEnd, between(...UNHEARD_MS));
+  #getPollDelayMs({ remainingMs, isHeadBehindForeignLock }: BusyReply): number {
+    const untilExpiryMs = remainingMs < 0 ? Infinity : remainingMs + 1;
+    if (isHeadBehindForeignLock) return Math.min(untilExpiryMs, randomBetween(...FOREIGN_LOCK_POLL_MS));
+    if (!this.channel.isSubscribed) return Math.min(untilExpiryMs, randomBetween(...UNSUBSCRIBED_POLL_MS));
     const now = systemClock.mono();
-    const due = now + this.#aliveMs / 3;
-    return Math.min(untilEnd, Math.max(1, due - (due % GRID_MS) - now));
+    const due = now + this.#ttlMs / 3;
+    return Math.min(untilExpiryMs, Math.max(1, due - (due % POLL_ALIGNMENT_MS) - now));
   }
 
-  /** The answer of a look under way comes first: it may be a grant. */
+  /**
+   * Leaves the queue. If a poll is in flight, waits for its reply first, because the poll may have acquired the key.
+   */
   #leave(): void {
     this.#isLeaving = true;
-    if (this.#isSettled || this.#isLooking) return;
-    this.#end();
-    this.#settle(this.operations.leave(this.names, this.claim.owner).then(() => ({ busy: true })));
+    if (this.#isSettled || this.#isPolling) return;
+    this.#finish();
+    this.#resolve(this.operations.leave(this.names, this.args.owner).then(() => ({ busy: true })));
   }
 
-  #end(): void {
+  #finish(): void {
     this.#isSettled = true;
     clearTimeout(this.#timer);
-    this.#stopHeeding?.();
+    this.#removeAbortListener?.();
     this.onSettled();
   }
 }
 
-function between(least: number, most: number): number {
-  return least + Math.random() * (most - least);
+function randomBetween(min: number, max: number): number {
+  return min + Math.random() * (max - min);
 }

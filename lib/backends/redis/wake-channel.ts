@@ -6,94 +6,98 @@ import { COUNTED_SUFFIX } from './lua/queue.script.js';
 import type { RedisClient } from './client/redis.client.js';
 
 export interface WakeListener {
-  /** Somebody ought to look at its key again, in so many ms. */
-  onWake(owner: string, inMs: number): void;
-  /** From now on every message arrives; what was sent before may have been missed. */
+  /** The waiter with this owner should poll after `delayMs`. */
+  onWake(owner: string, delayMs: number): void;
+  /** The subscription is active. Notifications that were sent earlier may have been missed. */
   onSubscribed(): void;
-  /** Messages will not come. */
+  /** The Redis user is not allowed to subscribe, so no notifications will arrive. */
   onSubscribeDenied(error: unknown): void;
 }
 
-/** How often the connection is made sure of while somebody waits. */
-const VERIFY_MS = 10_000;
-const REPEAT_MS = 1_000;
+/** How often the subscription is verified while there are waiters. */
+const VERIFY_INTERVAL_MS = 10_000;
+const RESUBSCRIBE_DELAY_MS = 1_000;
 
 /** Only the owner is read. The time, length and tokens in the message are there for older releases. */
-const GRANTED = /^granted \d+ \d+ \d+\.\d+\.(.*)$/s;
-const LOOK = /^look (\d+) (.*)$/s;
+const GRANT_MESSAGE = /^granted \d+ \d+ \d+\.\d+\.(.*)$/s;
+const POLL_MESSAGE = /^look (\d+) (.*)$/s;
 
-/** The one channel on which this process hears that it was granted a key; one connection, however many locks. */
+/** The Pub/Sub channel on which a backend receives wake-up notifications. One connection serves all keys. */
 export class WakeChannel {
   readonly name = `nestjs-locked:wake:${randomUUID()}`;
-  #isLive = false;
-  #isRefused = false;
+  #isSubscribed = false;
+  #isDenied = false;
   #isCounted = false;
   #verifiedAt = 0;
 
   constructor(
     private readonly client: RedisClient,
     private readonly listener: WakeListener,
-    /** How many hear a channel, as the server tells who publishes there. A cluster counts only those who are connected to one node. */
-    private readonly countOf: (channel: string) => Promise<number>,
+    /** Returns the number of subscribers that PUBLISH reports. A cluster counts only the subscribers of one node. */
+    private readonly countSubscribers: (channel: string) => Promise<number>,
   ) {
     client.on('message', (channel: string, message: string) => {
-      if (channel.startsWith(this.name)) this.#hear(message);
+      if (channel.startsWith(this.name)) this.#handleMessage(message);
     });
     client.on('ready', () => void this.#subscribe());
     client.on('close', () => {
-      this.#isLive = false;
+      this.#isSubscribed = false;
     });
     if (client.status === 'ready') void this.#subscribe();
   }
 
-  /** Whether a message sent now would be heard; a waiter looks more often where it would not. */
+  /** Whether a notification sent now would be received. If not, waiters poll more often. */
   get isSubscribed(): boolean {
-    return this.#isLive;
-  }
-
-  /** Where grants are announced; nowhere if this process cannot hear. */
-  get address(): string {
-    if (this.#isRefused) return '';
-    return this.#isLive && this.#isCounted ? this.name + COUNTED_SUFFIX : this.name;
+    return this.#isSubscribed;
   }
 
   /**
-   * Whoever looks has it made sure now and then: a connection that died in silence has to be found out. To subscribe again changes
-   * nothing; and in a cluster only that takes the way on which messages come, unlike PING.
+   * The channel to store in queue entries, or an empty string if subscribing is denied. It ends with `COUNTED_SUFFIX`
+   * if the script can rely on the subscriber count to detect that this process has died.
+   */
+  get address(): string {
+    if (this.#isDenied) return '';
+    return this.#isSubscribed && this.#isCounted ? this.name + COUNTED_SUFFIX : this.name;
+  }
+
+  /**
+   * Periodically checks that the connection is still responsive. Called on every poll. The check subscribes again,
+   * which is idempotent. Unlike PING, it uses the connection that carries the messages even in a cluster.
    */
   verify(now: number): void {
-    if (!this.#isLive || now - this.#verifiedAt < VERIFY_MS) return;
+    if (!this.#isSubscribed || now - this.#verifiedAt < VERIFY_INTERVAL_MS) return;
     this.#verifiedAt = now;
     void this.#subscribe();
   }
 
   async #subscribe(): Promise<void> {
-    const stopWatching = startWatchdog(OPERATION_TIMEOUT_MS, () => this.client.disconnect(true));
+    const cancelTimeout = startWatchdog(OPERATION_TIMEOUT_MS, () => this.client.disconnect(true));
     try {
       await this.client.subscribe(this.name, this.name + COUNTED_SUFFIX);
-      // Each time: this connection may have been left with a replica, where a message from the master is not counted.
-      this.#isCounted = (await this.countOf(this.name + COUNTED_SUFFIX)) > 0;
-      this.#isLive = true;
-      this.#isRefused = false;
+      // Check every time: after a failover this connection may be on a replica, whose subscribers the master does not
+      // count.
+      this.#isCounted = (await this.countSubscribers(this.name + COUNTED_SUFFIX)) > 0;
+      this.#isSubscribed = true;
+      this.#isDenied = false;
       this.#verifiedAt = systemClock.mono();
       this.listener.onSubscribed();
     } catch (error) {
       if (String(error).includes('NOPERM')) {
-        this.#isRefused = true;
+        this.#isDenied = true;
         this.listener.onSubscribeDenied(error);
       } else if (this.client.status === 'ready') {
-        // A cut connection comes back, and then it is tried again; this one is not cut.
-        setTimeout(() => void this.#subscribe(), REPEAT_MS).unref();
+        // A lost connection subscribes again on `ready`. This one is still up, so it needs an explicit retry.
+        setTimeout(() => void this.#subscribe(), RESUBSCRIBE_DELAY_MS).unref();
       }
     } finally {
-      stopWatching();
+      cancelTimeout();
     }
   }
 
-  #hear(message: string): void {
-    const [, grantee] = GRANTED.exec(message) ?? [];
+  #handleMessage(message: string): void {
+    const [, grantee] = GRANT_MESSAGE.exec(message) ?? [];
     if (grantee !== undefined) this.listener.onWake(grantee, 0);
-    const [, inMs, sleeper] = LOOK.exec(message) ?? [];
-    if (sleeper !== undefined) this.listener.onWake(sleeper, Number(inMs));
+    const [, delayMs, waiter] = POLL_MESSAGE.exec(message) ?? [];
+    if (waiter !== undefined) this.listener.onWake(waiter, Number(delayMs));
   }
 }

@@ -3,8 +3,9 @@ import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { exponentialDelay } from '../../../core/util/retry.js';
 
 /**
- * For the connections that we open. Commands fail rather than queue while the server is away: a lock that is granted
- * long after it was asked for helps nobody. A silent link is cut, because nothing else would notice it.
+ * ioredis options for the connections that the backend opens. While the server is unavailable, commands fail instead of
+ * staying queued, because a lock that is granted long after the request is useless. The socket timeout closes an
+ * unresponsive connection, which would otherwise go unnoticed.
  */
 export const CONNECTION_SETTINGS: RedisOptions = {
   connectTimeout: OPERATION_TIMEOUT_MS,
@@ -13,12 +14,12 @@ export const CONNECTION_SETTINGS: RedisOptions = {
   maxRetriesPerRequest: 2,
   autoResubscribe: false,
   retryStrategy: reconnectDelayMs,
-  // How long a process that is done stays for a socket that is gone already.
+  // Limits how long a socket that is already dead can keep the process from exiting.
   disconnectTimeout: 100,
-  // A master that has become a replica: go and find the new one, and ask it again.
+  // READONLY means that the master was demoted to a replica. Returning 2 reconnects and resends the command.
   reconnectOnError: (error) => (error.message.startsWith('READONLY') ? 2 : false),
-  // Then what was under way fails, and it begins anew.
-  sentinelRetryStrategy: (times) => (times < 3 ? reconnectDelayMs(times) : null),
+  // Returning null fails the pending commands and ends the client. RedisConnections then connects it again.
+  sentinelRetryStrategy: (attempt) => (attempt < 3 ? reconnectDelayMs(attempt) : null),
 };
 
 export const CLUSTER_SETTINGS: ClusterOptions = {
@@ -28,13 +29,13 @@ export const CLUSTER_SETTINGS: ClusterOptions = {
   retryDelayOnFailover: 50,
   clusterRetryStrategy: reconnectDelayMs,
   enableOfflineQueue: false,
-  // As they are, and not by their addresses: certificates name hosts.
+  // Keep host names instead of resolving them to IP addresses, because TLS certificates are issued for host names.
   dnsLookup: (host, callback) => {
     callback(null, host);
   },
 };
 
-/** Soon enough that an operation, which waits for a few of them, is told in time that nobody is there. */
-export function reconnectDelayMs(times: number): number {
-  return exponentialDelay(times, 25, 400);
+/** An operation waits for a few connection attempts. The delays are short so that it fails before its timeout. */
+export function reconnectDelayMs(attempt: number): number {
+  return exponentialDelay(attempt, 25, 400);
 }

@@ -1,37 +1,37 @@
 import type { Cluster, Redis } from 'ioredis';
 
-/** Mends what ioredis leaves undone when a socket has gone. */
+/** Works around two ioredis bugs that occur after a socket has closed. In a cluster, this applies to every node. */
 export function applyWorkarounds<Client extends Redis | Cluster>(client: Client): Client {
-  if ('nodes' in client) client.on('+node', mendNode);
-  else mendNode(client);
+  if ('nodes' in client) client.on('+node', patchNode);
+  else patchNode(client);
   return client;
 }
 
-function mendNode(client: Redis): void {
+function patchNode(client: Redis): void {
   let socket: Redis['stream'] | undefined;
   client.on('connecting', () => {
-    // The socket is made in the same turn of the event loop, after this event; not where no Sentinel has answered.
+    // ioredis creates the socket after this event, in the same event loop iteration, unless no Sentinel has replied.
     setImmediate(() => {
       const { stream } = client as { stream?: Redis['stream'] };
-      if (stream !== socket) stream?.on('error', ignoreLate);
+      if (stream !== socket) stream?.on('error', ignoreLateError);
       socket = stream;
     });
   });
-  client.on('close', () => endTimeOut(client));
+  client.on('close', () => clearSocketTimeout(client));
 }
 
 /**
- * Keeps an error that comes late from ending the process. Where a server's certificate is refused, its socket tells of an
- * error twice: at once, and when the server answers the refusal. ioredis listens to the first one only, and Node ends a
- * process in which nobody listens to an error.
+ * Prevents a late socket error from crashing the process. When a server's certificate is rejected, the socket emits two
+ * errors: one immediately, and one when the server responds to the rejection. ioredis only listens for the first, and
+ * Node.js exits on an unhandled `error` event.
  */
-function ignoreLate(): void {
-  // The first one was told.
+function ignoreLateError(): void {
+  // ioredis has already reported the first error.
 }
 
-/** ioredis 5 keeps the time-out of a socket that has gone. It would end the next one, which is well. */
-function endTimeOut(client: Redis): void {
-  const timed = client as unknown as { socketTimeoutTimer?: NodeJS.Timeout | undefined };
-  clearTimeout(timed.socketTimeoutTimer);
-  timed.socketTimeoutTimer = undefined;
+/** ioredis 5 leaves the timeout of a closed socket running. That timer would destroy the next, healthy socket. */
+function clearSocketTimeout(client: Redis): void {
+  const internals = client as unknown as { socketTimeoutTimer?: NodeJS.Timeout | undefined };
+  clearTimeout(internals.socketTimeoutTimer);
+  internals.socketTimeoutTimer = undefined;
 }

@@ -4,7 +4,10 @@ import type { RedisClient } from './redis.client.js';
 
 type Listener = Parameters<RedisClient['on']>[1];
 
-/** A client of the package `redis` (node-redis), spelled out: nobody's compiler needs that package because of us. */
+/**
+ * A client of the `redis` package (node-redis). The type is declared here so that applications compile without that
+ * package.
+ */
 export interface NodeRedis {
   readonly isOpen: boolean;
   readonly isReady: boolean;
@@ -20,7 +23,7 @@ export interface NodeRedis {
   off(event: string, listener: Listener): unknown;
 }
 
-/** Events of ioredis, and what node-redis says then. */
+/** Maps each ioredis event to the equivalent node-redis events. */
 const EVENTS: Readonly<Record<string, readonly string[]>> = {
   ready: ['ready'],
   close: ['reconnecting', 'end'],
@@ -28,12 +31,15 @@ const EVENTS: Readonly<Record<string, readonly string[]>> = {
   error: ['error'],
 };
 
-/** Of `createClient()`: clusters, pools and Sentinels of the same package have no subscriptions of their own. */
+/**
+ * Matches only the result of `createClient()`. Clusters, pools and Sentinel clients of node-redis have no subscriptions
+ * of their own.
+ */
 export function isNodeRedis(client: object): client is NodeRedis {
   return 'isPubSubActive' in client && 'sendCommand' in client;
 }
 
-/** Has node-redis look like ioredis, as far as locks need it. */
+/** Adapts a node-redis client to the subset of the ioredis API that the backend uses. */
 export class NodeRedisClient implements RedisClient {
   readonly isCluster = false;
   readonly #client: NodeRedis;
@@ -52,22 +58,22 @@ export class NodeRedisClient implements RedisClient {
     return { db: database };
   }
 
-  /** Another client of the same server, which connects now, and again whenever it has to. */
+  /** Creates another client for the same server. It connects immediately and reconnects automatically. */
   duplicate(): NodeRedisClient {
     const { socket } = this.#client.options as { readonly socket?: object };
-    const patience = { connectTimeout: OPERATION_TIMEOUT_MS, reconnectStrategy: reconnectDelayMs };
-    const duplicate = new NodeRedisClient(this.#client.duplicate({ socket: { ...socket, ...patience } }));
+    const reconnectOptions = { connectTimeout: OPERATION_TIMEOUT_MS, reconnectStrategy: reconnectDelayMs };
+    const duplicate = new NodeRedisClient(this.#client.duplicate({ socket: { ...socket, ...reconnectOptions } }));
     duplicate.connect().catch(() => undefined);
     return duplicate;
   }
 
   on(event: string, listener: Listener): void {
     if (event === 'message') this.#onMessage = listener;
-    for (const theirs of EVENTS[event] ?? []) this.#client.on(theirs, listener);
+    for (const nodeRedisEvent of EVENTS[event] ?? []) this.#client.on(nodeRedisEvent, listener);
   }
 
   off(event: string, listener: Listener): void {
-    for (const theirs of EVENTS[event] ?? []) this.#client.off(theirs, listener);
+    for (const nodeRedisEvent of EVENTS[event] ?? []) this.#client.off(nodeRedisEvent, listener);
   }
 
   connect(): Promise<unknown> {
@@ -96,10 +102,10 @@ export class NodeRedisClient implements RedisClient {
   }
 
   async subscribe(...channels: string[]): Promise<void> {
-    await this.#client.subscribe(channels, this.#hear);
-    // The second time the line above does not ask the server.
+    await this.#client.subscribe(channels, this.#forwardMessage);
+    // node-redis does not contact the server if it is already subscribed, so PING verifies the connection.
     await this.call('ping');
   }
 
-  readonly #hear = (message: string, channel: string): void => this.#onMessage(channel, message);
+  readonly #forwardMessage = (message: string, channel: string): void => this.#onMessage(channel, message);
 }

@@ -2,80 +2,80 @@ import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import type { RedisClient, ScriptClient } from './redis.client.js';
 import { isErrorReply } from './redis.errors.js';
 
-/** Leaves some time for the answer. */
-const READY_WITHIN_MS = 0.75 * OPERATION_TIMEOUT_MS;
-/** So many connections may fail before callers are told. */
-const MOST_FAILURES = 3;
+/** Leaves part of the operation timeout for the command and its reply. */
+const READY_TIMEOUT_MS = 0.75 * OPERATION_TIMEOUT_MS;
+/** The number of failed connection attempts after which waiting commands are rejected. */
+const MAX_FAILED_ATTEMPTS = 3;
 
 /**
- * Writes only when there is a connection. The driver would keep what it is given for as long as all Sentinels or a whole
- * cluster are away, and send it when they are back: much later than anybody wants it.
+ * Sends scripts only while the client is connected. Otherwise the driver would queue them for as long as all Sentinels
+ * or the whole cluster are unavailable, and send them long after the callers have given up.
  */
 export class ReadyClient implements ScriptClient {
-  #waiting: Promise<void> | undefined;
+  #pendingReady: Promise<void> | undefined;
 
   /**
-   * @param trouble why there is no connection, where that is known
-   * @param scripts what runs them, if it is not the client itself
+   * @param getConnectionError returns the reason why the client is not connected, if it is known
+   * @param scripts runs the scripts; defaults to `client`
    */
   constructor(
     private readonly client: RedisClient,
-    private readonly trouble: () => Error | undefined,
+    private readonly getConnectionError: () => Error | undefined,
     private readonly scripts: ScriptClient = client,
   ) {}
 
   evalsha(...args: Parameters<ScriptClient['evalsha']>): Promise<unknown> {
-    return this.#mayWrite ? this.scripts.evalsha(...args) : this.ready().then(() => this.scripts.evalsha(...args));
+    return this.#canSend ? this.scripts.evalsha(...args) : this.ready().then(() => this.scripts.evalsha(...args));
   }
 
   eval(...args: Parameters<ScriptClient['eval']>): Promise<unknown> {
-    return this.#mayWrite ? this.scripts.eval(...args) : this.ready().then(() => this.scripts.eval(...args));
+    return this.#canSend ? this.scripts.eval(...args) : this.ready().then(() => this.scripts.eval(...args));
   }
 
-  /** Rejects with what the last attempt to connect has failed with. */
+  /** Resolves when commands can be sent. Rejects with the error of the last connection attempt. */
   ready(): Promise<void> {
-    if (this.#mayWrite) return Promise.resolve();
-    if (!this.#waiting) {
-      this.#waiting = this.#untilReady();
-      const end = (): void => {
-        this.#waiting = undefined;
+    if (this.#canSend) return Promise.resolve();
+    if (!this.#pendingReady) {
+      this.#pendingReady = this.#waitUntilReady();
+      const cleanUp = (): void => {
+        this.#pendingReady = undefined;
       };
-      // Before those who wait write, and nobody comes between: what was asked for first is written first.
-      this.#waiting.then(end, end);
+      // Registered first, so it runs just before the waiting commands are sent. No newer command can overtake them.
+      this.#pendingReady.then(cleanUp, cleanUp);
     }
-    return this.#waiting;
+    return this.#pendingReady;
   }
 
-  /** Of a client that has ended for good the driver itself says so. */
-  get #mayWrite(): boolean {
-    return !this.#waiting && ['ready', 'end'].includes(this.client.status);
+  /** Also true for a client that has ended permanently, because the driver then rejects the command itself. */
+  get #canSend(): boolean {
+    return !this.#pendingReady && ['ready', 'end'].includes(this.client.status);
   }
 
-  #untilReady(): Promise<void> {
+  #waitUntilReady(): Promise<void> {
     const { client } = this;
-    // One that the user has made, and has not used yet.
+    // The user created this client with `lazyConnect` and has not used it yet.
     if (client.status === 'wait') client.connect().catch(() => undefined);
     return new Promise<void>((resolve, reject) => {
       let failures = 0;
-      const end = (): void => {
+      const cleanUp = (): void => {
         clearTimeout(timer);
         for (const [event, listener] of Object.entries(listeners)) client.off(event, listener);
       };
       const fail = (): void => {
-        end();
-        reject(this.trouble() ?? new Error('Connection is closed.'));
+        cleanUp();
+        reject(this.getConnectionError() ?? new Error('Connection is closed.'));
       };
       const listeners = {
         ready: () => {
-          end();
+          cleanUp();
           resolve();
         },
         close: () => {
-          if (++failures === MOST_FAILURES || isErrorReply(this.trouble())) fail();
+          if (++failures === MAX_FAILED_ATTEMPTS || isErrorReply(this.getConnectionError())) fail();
         },
         end: fail,
       };
-      const timer = setTimeout(fail, READY_WITHIN_MS);
+      const timer = setTimeout(fail, READY_TIMEOUT_MS);
       for (const [event, listener] of Object.entries(listeners)) client.on(event, listener);
     });
   }

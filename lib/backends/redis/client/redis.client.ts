@@ -4,13 +4,16 @@ export interface ScriptClient {
   eval(source: string, keyCount: number, ...rest: (string | number)[]): Promise<unknown>;
 }
 
-/** Takes whatever the event comes with: only types of methods let a listener say what that is. */
-type Listener = { hear(...args: unknown[]): void }['hear'];
+/**
+ * Declared as a method, whose parameters are bivariant, so that each listener can specify the argument types of its
+ * event.
+ */
+type Listener = { handle(...args: unknown[]): void }['handle'];
 
-/** What locks need of a client: the names are those of ioredis, whose clients and clusters have all of it. */
+/** The subset of the ioredis API that the backend uses. Both `Redis` and `Cluster` implement it. */
 export interface RedisClient extends ScriptClient {
   readonly isCluster: boolean;
-  /** `ready` when commands can be sent, `end` when it will never connect again by itself. */
+  /** `ready` when commands can be sent; `end` when the client no longer reconnects automatically. */
   readonly status: string;
   readonly options: {
     readonly keyPrefix?: string | undefined;
@@ -18,18 +21,18 @@ export interface RedisClient extends ScriptClient {
     readonly host?: string | undefined;
     readonly port?: number | undefined;
     readonly path?: string | undefined;
-    /** Of the master that Sentinels name. */
+    /** The name of the master, when Sentinel is used. */
     readonly name?: string | undefined;
     readonly sentinels?: unknown;
   };
   connect(): Promise<unknown>;
-  /** @param reconnect whether it connects anew */
+  /** @param reconnect whether to connect again afterwards */
   disconnect(reconnect?: boolean): void;
   quit(): Promise<unknown>;
   on(event: string, listener: Listener): unknown;
   off(event: string, listener: Listener): unknown;
   call(command: string, ...args: (string | number)[]): Promise<unknown>;
   subscribe(...channels: string[]): Promise<unknown>;
-  /** Only a cluster has them. */
+  /** Only present on a cluster client. */
   nodes?(role: 'master'): readonly RedisClient[];
 }

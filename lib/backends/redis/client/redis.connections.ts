@@ -4,47 +4,53 @@ import { ReadyClient } from './ready.client.js';
 import type { RedisClient } from './redis.client.js';
 import { ReplicatedClient } from './replicated.client.js';
 
-/** The part of the package that is used: it is handed in, because only an application that locks in Redis has it. */
+/** The ioredis exports that the backend uses. They are passed in because ioredis is an optional dependency. */
 export type Ioredis = Pick<typeof import('ioredis'), 'Redis' | 'Cluster'>;
 
 /**
- * The connection that carries an operation when replicas confirm writes. Renewals must not wait for the confirmation of a grant,
- * and releases must wait for neither. An operation that cancels a grant uses `grants`, so that it cannot overtake the grant.
+ * Selects the connection for an operation when `minReplicas` is set. Renewals must not wait for the replication of a
+ * grant, and releases must not wait for either. An operation that cancels a grant uses `grants`, so that it cannot
+ * overtake the grant.
  */
 export type ConnectionRole = 'grants' | 'renewals' | 'releases';
 
-/** Whose client it is decides who closes it. */
+/** Provides the clients of a backend. The backend closes only the clients that it creates. */
 export interface ClientSource {
-  /** A client that is not used by anybody else. */
+  /** Creates a client for the exclusive use of the backend. */
   create(): RedisClient;
   readonly isCluster: boolean;
-  /** The user's own client: commands go through it, and it is never closed by us. */
+  /** The client that the user passed in, if any. The backend sends commands through it and never closes it. */
   readonly userClient?: RedisClient | undefined;
 }
 
-/** Half of what core gives to closing. */
-const QUIT_WITHIN_MS = OPERATION_TIMEOUT_MS / 2;
+/** Half of the time that core allows for closing a backend. */
+const QUIT_TIMEOUT_MS = OPERATION_TIMEOUT_MS / 2;
 
-/** What a client, or a cluster about one of its nodes, emits before it repeats what was under way. */
-const CUTS = ['close', '-node'] as const;
+/** Emitted when a client or a cluster node loses its connection, before the driver resends the commands in flight. */
+const DISCONNECT_EVENTS = ['close', '-node'] as const;
 
-/** The connections of one backend: opened when first needed, closed together, and opened again by the next use. */
+/**
+ * Manages the connections of one backend. They are opened on first use, closed together, and reopened on the next use.
+ */
 export class RedisConnections {
-  readonly #ours = new Set<RedisClient>();
+  readonly #ownedClients = new Set<RedisClient>();
   #commands: RedisClient | undefined;
-  #cuts = 0;
-  #trouble: Error | undefined;
-  readonly #onCut = (): void => {
-    this.#cuts++;
+  #disconnectCount = 0;
+  #connectionError: Error | undefined;
+  readonly #onDisconnect = (): void => {
+    this.#disconnectCount++;
   };
 
-  #lanes: Partial<Record<ConnectionRole, ReadyClient>> = {};
+  #clientsByRole: Partial<Record<ConnectionRole, ReadyClient>> = {};
 
-  /** @param replicas how many must confirm a grant and a renewal; then these have connections of their own */
+  /**
+   * @param replicas how many replicas must acknowledge grants and renewals. If above 0, both get a dedicated
+   * connection.
+   */
   constructor(
     private readonly source: ClientSource,
     private readonly replicas = 0,
-    /** Told when a connection is there again, and the driver has repeated what was under way. */
+    /** Called when a connection is ready, after the driver has resent the commands that were in flight. */
     private readonly onReady: () => void = () => undefined,
   ) {}
 
@@ -57,84 +63,93 @@ export class RedisConnections {
   }
 
   get commands(): RedisClient {
-    return (this.#commands ??= this.#watched(this.source.userClient ?? this.open()));
+    return (this.#commands ??= this.#addListeners(this.source.userClient ?? this.open()));
   }
 
-  /** How often commands have lost a connection so far, that of one node in a cluster. */
+  /** How often the `commands` client has lost a connection. In a cluster, the connection to each node counts. */
   get disconnectCount(): number {
-    return this.#cuts;
+    return this.#disconnectCount;
   }
 
-  /** Why there is no connection, if there is none. */
+  /** The reason why connecting fails, or `undefined` once a connection is ready. */
   get connectionError(): Error | undefined {
-    return this.#trouble;
+    return this.#connectionError;
   }
 
-  /** What runs the scripts of a lane. */
-  clientFor(lane: ConnectionRole): ReadyClient {
-    return (this.#lanes[this.replicas === 0 ? 'releases' : lane] ??= this.#openLane(lane));
+  /** Returns the client that runs the scripts of a role. Without replicas, all roles use the same client. */
+  clientFor(role: ConnectionRole): ReadyClient {
+    return (this.#clientsByRole[this.replicas === 0 ? 'releases' : role] ??= this.#createClientFor(role));
   }
 
-  /** Settles when commands can be sent; rejects with what keeps them from it. */
+  /** Resolves when commands can be sent. Rejects with the connection error. */
   ready(): Promise<void> {
     return this.clientFor('releases').ready();
   }
 
-  /** A connection of its own: who subscribes, or waits for replicas, holds up everybody behind. */
+  /**
+   * Opens a dedicated connection. SUBSCRIBE and WAIT need one, because they block other commands on their connection.
+   */
   open(): RedisClient {
     const client = this.source.create();
-    // ioredis reconnects by itself and tells every command that fails; without a listener it would also print.
-    const hear = (error: Error): void => {
-      if (client.status !== 'ready') this.#trouble = reasonOf(error, this.#trouble);
+    // ioredis reconnects automatically and rejects the affected commands. Without a listener it would also log the
+    // error.
+    const onError = (error: Error): void => {
+      if (client.status !== 'ready') this.#connectionError = getRootCause(error, this.#connectionError);
     };
-    for (const event of ['error', 'node error']) client.on(event, hear);
-    client.on('ready', () => (this.#trouble = undefined));
+    for (const event of ['error', 'node error']) client.on(event, onError);
+    client.on('ready', () => (this.#connectionError = undefined));
     client.on('ready', this.onReady);
     client.on('end', () => {
-      if (this.#ours.has(client)) client.connect().catch(() => undefined);
+      if (this.#ownedClients.has(client)) client.connect().catch(() => undefined);
     });
-    this.#ours.add(client);
+    this.#ownedClients.add(client);
     return client;
   }
 
   async close(): Promise<void> {
-    const ours = [...this.#ours];
-    this.#ours.clear();
-    for (const event of CUTS) this.#commands?.off(event, this.#onCut);
+    const ownedClients = [...this.#ownedClients];
+    this.#ownedClients.clear();
+    for (const event of DISCONNECT_EVENTS) this.#commands?.off(event, this.#onDisconnect);
     this.#commands?.off('ready', this.onReady);
     this.#commands = undefined;
-    this.#lanes = {};
-    await Promise.all(ours.map(closed));
+    this.#clientsByRole = {};
+    await Promise.all(ownedClients.map(closeClient));
   }
 
-  #openLane(lane: ConnectionRole): ReadyClient {
-    const trouble = (): Error | undefined => this.#trouble;
-    if (this.replicas === 0 || lane === 'releases') return new ReadyClient(this.commands, trouble);
+  #createClientFor(role: ConnectionRole): ReadyClient {
+    const getConnectionError = (): Error | undefined => this.#connectionError;
+    if (this.replicas === 0 || role === 'releases') return new ReadyClient(this.commands, getConnectionError);
     const client = this.open();
-    return new ReadyClient(client, trouble, new ReplicatedClient(client, this.replicas));
+    return new ReadyClient(client, getConnectionError, new ReplicatedClient(client, this.replicas));
   }
 
-  #watched(client: RedisClient): RedisClient {
-    for (const event of CUTS) client.on(event, this.#onCut);
+  #addListeners(client: RedisClient): RedisClient {
+    for (const event of DISCONNECT_EVENTS) client.on(event, this.#onDisconnect);
     if (client === this.source.userClient) client.on('ready', this.onReady);
     return client;
   }
 }
 
-/** A cluster says in the end that no node has answered, and that its connection is closed: each node has said why before. */
-function reasonOf(error: Error & { readonly lastNodeError?: Error | null }, known: Error | undefined): Error {
+/**
+ * Finds the root cause of a connection error. A cluster first reports each node's error, and then generic errors that
+ * must not replace it.
+ */
+function getRootCause(error: Error & { readonly lastNodeError?: Error | null }, previous: Error | undefined): Error {
   const reason = error.lastNodeError ?? error;
-  return reason.message === 'Connection is closed.' ? (known ?? reason) : reason;
+  return reason.message === 'Connection is closed.' ? (previous ?? reason) : reason;
 }
 
-/** Ends once the answers that are under way have come; at once where nobody answers. */
-async function closed(client: RedisClient): Promise<void> {
+/**
+ * Closes a client after the replies in flight have arrived or the quit timeout has passed. A disconnected client is
+ * closed immediately.
+ */
+async function closeClient(client: RedisClient): Promise<void> {
   if (client.status === 'ready') {
-    const bound = new AbortController();
+    const timeout = new AbortController();
     const quit = client.quit().catch(() => undefined);
-    await Promise.race([quit, sleep(QUIT_WITHIN_MS, { signal: bound.signal })]);
-    bound.abort();
+    await Promise.race([quit, sleep(QUIT_TIMEOUT_MS, { signal: timeout.signal })]);
+    timeout.abort();
   }
-  // One that has ended would start a timer for a socket that is no more.
+  // On a client that has already ended, disconnect() would start a timer for a socket that no longer exists.
   if (client.status !== 'end') client.disconnect();
 }

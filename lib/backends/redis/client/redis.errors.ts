@@ -1,102 +1,146 @@
 import { isNativeError } from 'node:util/types';
 import { LockBackendError } from '../../../core/contract/errors.js';
 
-/** Replies of a server that may well do the same a moment later: it loads, fails over, migrates a slot. */
-const PASSING = /^(LOADING|READONLY|MASTERDOWN|NOREPLICAS|CLUSTERDOWN|TRYAGAIN|MOVED|ASK|BUSY) /;
+/**
+ * Error replies after which a retry may succeed, for example while the server loads data, fails over or migrates a
+ * slot.
+ */
+const TRANSIENT_REPLY = /^(LOADING|READONLY|MASTERDOWN|NOREPLICAS|CLUSTERDOWN|TRYAGAIN|MOVED|ASK|BUSY) /;
 
-/** Whatever stands in parentheses in a pattern takes the place of `$1`. */
-const CURES: readonly (readonly [RegExp, string])[] = [
+/** The message for each known error; the first match wins. `$1` is replaced with the pattern's first capture group. */
+const KNOWN_ERRORS: readonly (readonly [RegExp, string])[] = [
   [
     /^WRONGTYPE ([\w-]+)$/,
-    'Under the name of this lock a $1 stands, where a lock is a string (those of Redisson are hashes). It was left as ' +
-      'it is. Give another name, by `prefix` or `keyOf`, or remove what stands there.',
+    'The Redis key of this lock holds a $1, but a lock must be a string (Redisson locks, for example, are hashes). ' +
+      'The key was not changed. Choose another key name with `prefix` or `keyOf`, or delete the existing key.',
   ],
-  [/^WRONGTYPE/, 'Something of another kind stands under a name that is ours (nestjs-locked:…). Remove it.'],
-  [/^OOM/, 'Redis has reached maxmemory and takes no new locks. Give it memory; those that are held live on.'],
-  [/^MISCONF/, 'Redis cannot persist and takes no writes. Look at its log: is the disk full?'],
+  [
+    /^WRONGTYPE/,
+    'A Redis key that is reserved for locks (nestjs-locked:*) holds a value of the wrong type. Delete that key.',
+  ],
+  [
+    /^OOM/,
+    'Redis has reached maxmemory and rejects new locks. ' +
+      'Existing locks are not affected. Free some memory or raise maxmemory.',
+  ],
+  [/^MISCONF/, 'Redis rejects writes because it cannot persist its data. Check the Redis log and the free disk space.'],
   [
     /^(NOPERM.*|ERR The user executing the script can't access.*|ERR ACL failure.* access the .*) keys?\b/,
-    'The Redis user may not touch the keys of this lock. It needs those of the `prefix` and nestjs-locked:*; see SECURITY.md.',
+    'The Redis user is not allowed to access the keys of this lock. ' +
+      'Grant access to the keys under `prefix` and to nestjs-locked:*. See SECURITY.md.',
   ],
   [
     /^(NOPERM|ERR The user executing the script|ERR ACL failure)/,
-    'The Redis user lacks a right that locks need. SECURITY.md has the list of commands and keys.',
+    'The Redis user lacks a privilege that locks require. SECURITY.md lists the required commands and keys.',
   ],
-  [/^not the server's answer/, 'The Redis client is in a transaction (MULTI). Give nestjs-locked one that never is.'],
-  [/^not an answer/, 'What Redis answered was spoilt on its way. Is there a proxy in between? Use TLS.'],
-  [/^replicas:/, 'Too few replicas have confirmed in time what `minReplicas` demands. Check replication.'],
+  [
+    /^Unexpected script reply/,
+    'The Redis client is inside a transaction (MULTI). Pass a `client` that is not used for transactions.',
+  ],
+  [
+    /^Malformed reply/,
+    'The reply from Redis was corrupted in transit. Check any proxy between the application and Redis, and use TLS.',
+  ],
+  [
+    /^Write not replicated/,
+    'Fewer than `minReplicas` Redis replicas acknowledged the write in time. ' +
+      'Check the replicas and their replication lag.',
+  ],
   [
     /^(NOAUTH|WRONGPASS)/,
-    'Redis refused the credentials. Check user and password. Sentinels may have a password of their own: `sentinelPassword`.',
+    'Redis rejected the credentials. Check the user name and password. ' +
+      'If the Sentinels have their own password, set `connection.sentinelPassword`.',
   ],
-  [/^CROSSSLOT/, 'The keys of one lock are in different slots. Give a `keyOf` whose names have one {tag}.'],
-  [/^(NOREPLICAS|READONLY|MASTERDOWN)/, 'Redis takes no writes at present: it fails over, or lacks replicas.'],
-  [/^LOADING/, 'Redis is still loading its data.'],
+  [
+    /^CROSSSLOT/,
+    'The Redis keys of this lock are in different hash slots. Use `keyOf` to give each lock name one {tag}.',
+  ],
+  [
+    /^(NOREPLICAS|READONLY|MASTERDOWN)/,
+    'Redis currently rejects writes. A failover is in progress, or too few replicas are connected.',
+  ],
+  [/^LOADING/, 'Redis is still loading its data. Try again shortly.'],
   [
     /^MOVED/,
-    'This key is on another master of the Redis cluster. Give a URL that begins with redis+cluster://; if you do, its slot is moving.',
+    'This key belongs to another master of the Redis cluster. ' +
+      'Use a redis+cluster:// URL. If you already do, the slot of the key is being migrated.',
   ],
-  [/^(CLUSTERDOWN|TRYAGAIN|ASK)/, 'The Redis cluster is down for this key, or is moving its slot.'],
-  [/^BUSY/, 'Redis is busy with a long script.'],
+  [
+    /^(CLUSTERDOWN|TRYAGAIN|ASK)/,
+    'The Redis cluster cannot serve this key, because its slot is down or is being migrated.',
+  ],
+  [/^BUSY/, 'Redis is blocked by a long-running script. Wait for the script to finish, or stop it with SCRIPT KILL.'],
 ];
 
-const REFUSED = /^[A-Z]+ /;
+/** An error reply of Redis starts with an upper-case code. The backend's own error messages must not look like one. */
+const ERROR_REPLY = /^[A-Z]+ /;
 
 /**
- * What a server's refusal or a failing connection means. A refusal in words of the server changed nothing; silence and
- * cut connections may have.
+ * Converts an error reply or a connection failure to a `LockBackendError`. After an error reply, the operation was not
+ * applied. After a timeout or a lost connection, the outcome is unknown.
  *
- * @param unreachable why there is no connection, where that is known: the driver only says that it has tried
+ * @param connectionError the reason why connecting fails, if known. The driver's own error only says that it ran out of
+ * retries.
  */
-export function toBackendError(cause: unknown, key?: string, unreachable?: unknown): LockBackendError {
-  const said = wordsOf(cause);
-  const refused = isErrorReply(cause);
-  const message = refused
-    ? (cureOf(said) ?? 'Redis refused the operation. The cause says why.')
-    : (cureOf(said) ?? 'Redis could not be reached, or the connection was cut. Check that it runs, and the address.');
+export function toBackendError(cause: unknown, key?: string, connectionError?: unknown): LockBackendError {
+  const text = getErrorText(cause);
+  const isRejected = isErrorReply(cause);
+  const message = isRejected
+    ? (explainError(text) ?? 'Redis rejected the operation. See the cause of this error for details.')
+    : (explainError(text) ??
+      'Redis could not be reached, or the connection was lost. Check its address and that it is running.');
   return new LockBackendError(message, {
-    ...{ key, backend: 'redis', cause: withoutCommand(refused ? cause : (unreachable ?? cause)) },
-    outcome: refused ? 'not-applied' : 'unknown',
-    transient: !refused || PASSING.test(said),
+    ...{ key, backend: 'redis', cause: withoutCommand(isRejected ? cause : (connectionError ?? cause)) },
+    outcome: isRejected ? 'not-applied' : 'unknown',
+    transient: !isRejected || TRANSIENT_REPLY.test(text),
   });
 }
 
-/** Whether a server has answered, and in its own words. */
+/**
+ * Whether the server rejected the command with an error reply. UNBLOCKED does not count: it interrupts WAIT after the
+ * write was applied.
+ */
 export function isErrorReply(cause: unknown): boolean {
-  const said = wordsOf(cause);
-  return REFUSED.test(said) && !said.startsWith('UNBLOCKED');
+  const text = getErrorText(cause);
+  return ERROR_REPLY.test(text) && !text.startsWith('UNBLOCKED');
 }
 
-/** Whether a server has refused a script because its keys are in several slots: nothing of it was done. */
+/** Whether the server rejected a script because its keys are in different hash slots. No part of the script has run. */
 export function isCrossSlot(cause: unknown): boolean {
-  return wordsOf(cause).startsWith('CROSSSLOT ');
+  return getErrorText(cause).startsWith('CROSSSLOT ');
 }
 
-/** Whether the cluster may be moving the slot of a lock: then what needs several keys is sent from master to master. */
+/**
+ * Whether the cluster may be migrating the lock's slot. During a migration, multi-key commands are redirected between
+ * masters.
+ */
 export function isSlotMigration(error: unknown): boolean {
-  return error instanceof LockBackendError && /^(TRYAGAIN|ASK|MOVED) /.test(wordsOf(error.cause));
+  return error instanceof LockBackendError && /^(TRYAGAIN|ASK|MOVED) /.test(getErrorText(error.cause));
 }
 
-/** What the driver puts before the words of a server when it gives up on a cluster, or on all Sentinels. */
-const GIVEN_UP = /^(Too many Cluster redirections|All sentinels are unreachable).*? Last error: (\w*Error: )?/;
+/** The prefix that ioredis adds to the last error when it gives up on a cluster or on all Sentinels. */
+const DRIVER_PREFIX = /^(Too many Cluster redirections|All sentinels are unreachable).*? Last error: (\w*Error: )?/;
 
-/** What the server said, or the last one of several. */
-function wordsOf(cause: unknown): string {
-  const said = isNativeError(cause) ? cause.message : String(cause);
-  return said.replace(GIVEN_UP, '');
+/** Returns the error message without the driver's prefix, so that it starts with the server's error code, if any. */
+function getErrorText(cause: unknown): string {
+  const text = isNativeError(cause) ? cause.message : String(cause);
+  return text.replace(DRIVER_PREFIX, '');
 }
 
-function cureOf(said: string): string | undefined {
-  const [pattern, cure] = CURES.find(([pattern]) => pattern.test(said)) ?? [];
-  return pattern && cure?.replace('$1', pattern.exec(said)?.[1] ?? '');
+function explainError(text: string): string | undefined {
+  const [pattern, explanation] = KNOWN_ERRORS.find(([pattern]) => pattern.test(text)) ?? [];
+  return pattern && explanation?.replace('$1', pattern.exec(text)?.[1] ?? '');
 }
 
-/** ioredis hangs the command on its errors: that of AUTH carries the password, every other the owner. */
+/**
+ * Copies an error without the command that ioredis attaches to it. AUTH contains the password, and scripts contain
+ * owner IDs.
+ */
 function withoutCommand(cause: unknown): unknown {
   if (!isNativeError(cause)) return cause;
-  // Of several addresses that all failed there is only a code.
+  // When all addresses of a host fail, the error has a code but an empty message.
   const { code = '' } = cause as { code?: unknown };
-  const said = new Error(cause.message === '' ? String(code) : cause.message);
-  said.name = cause.name;
-  return said;
+  const copy = new Error(cause.message === '' ? String(code) : cause.message);
+  copy.name = cause.name;
+  return copy;
 }

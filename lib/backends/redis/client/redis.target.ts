@@ -10,60 +10,74 @@ import { parseRedisUrl } from './redis.url.js';
 
 export const TARGET_OPTIONS = ['url', 'connection', 'client'];
 
-/** How to reach Redis: exactly one of the three. */
+/** How to connect to Redis. Set exactly one of `url`, `connection` and `client`. */
 export type RedisTarget =
   | {
-      /** `redis://user:password@host:6379/0`, `rediss://…`, `redis+sentinel://h1,h2/master`, `redis+cluster://h1,h2`. */
+      /**
+       * A URL such as `redis://user:password@host:6379/0`, `rediss://…` (TLS), `redis+sentinel://h1,h2/master` or
+       * `redis+cluster://h1,h2`. Percent-encode the user name and password.
+       */
       readonly url: string;
     }
   | {
-      /** ioredis options, for what a URL cannot say: TLS certificates, sentinel passwords. */
+      /** ioredis options, for settings that a URL cannot express, such as TLS certificates or a Sentinel password. */
       readonly connection: RedisOptions;
     }
   | {
       /**
-       * Your own client: one of ioredis, its Cluster, or what `createClient()` of node-redis returns. Commands go through it, it is
-       * duplicated once to listen, and never closed.
+       * Your own client: an ioredis `Redis` or `Cluster`, or the result of `createClient()` from node-redis. The
+       * backend sends commands through it and never closes it. The client is duplicated once for wake-up notifications,
+       * and twice more if `minReplicas` is set.
        */
       readonly client: Redis | Cluster | NodeRedis;
     };
 
-/** Since then it cuts a connection that died in silence (`socketTimeout`). */
-const NEEDED = { minimum: '5.4.2' };
+/** The backend relies on `socketTimeout` to close unresponsive connections, which requires this ioredis version. */
+const REQUIRED_IOREDIS = { minimum: '5.4.2' };
 
-/** @throws LockOptionsError which never contains the URL; LockBackendError when ioredis is too old */
+/**
+ * Validates the connection options. Does not connect.
+ *
+ * @throws LockOptionsError if the options are invalid. The message never contains the URL.
+ * @throws LockBackendError if ioredis is too old
+ */
 export function createClientSource(options: RedisTarget, ioredis: Ioredis): ClientSource {
-  checkDriverVersion('ioredis', NEEDED, 'redis');
+  checkDriverVersion('ioredis', REQUIRED_IOREDIS, 'redis');
   const { url, connection, client } = options as {
     readonly url?: unknown;
     readonly connection?: RedisOptions;
     readonly client?: Redis | Cluster | NodeRedis;
   };
   if ([url, connection, client].filter((target) => target !== undefined).length !== 1) {
-    throw new LockOptionsError('url', 'or `connection` or `client` must be given, and only one of them.');
+    throw new LockOptionsError('url', 'or `connection` or `client` is required. Set exactly one of them.');
   }
   if (client !== undefined) {
     if (isNodeRedis(client)) {
-      const given = new NodeRedisClient(client);
-      return { userClient: given, isCluster: false, create: () => given.duplicate() };
+      const userClient = new NodeRedisClient(client);
+      return { userClient, isCluster: false, create: () => userClient.duplicate() };
     }
     if (typeof client.duplicate !== 'function' || typeof client.evalsha !== 'function')
-      throw new LockOptionsError('client', 'must be a client or a cluster of ioredis, or a client of node-redis.');
-    return { userClient: client, isCluster: client.isCluster, create: () => applyWorkarounds(duplicateOf(client)) };
+      throw new LockOptionsError(
+        'client',
+        'must be an ioredis Redis or Cluster, or the result of createClient() from node-redis.',
+      );
+    return { userClient: client, isCluster: client.isCluster, create: () => applyWorkarounds(duplicateClient(client)) };
   }
   if (connection !== undefined) {
     const settings = { ...CONNECTION_SETTINGS, ...connection };
     return { isCluster: false, create: () => applyWorkarounds(new ioredis.Redis(settings)) };
   }
-  if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string.');
+  if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string, such as redis://localhost:6379.');
   return parseRedisUrl(url, ioredis);
 }
 
-/** A connection that died in silence is cut, and one that has ended does not keep the process. */
-const FOUND_OUT = { socketTimeout: OPERATION_TIMEOUT_MS, disconnectTimeout: 100 };
+/** These close an unresponsive connection, and keep a dead socket from delaying the exit of the process. */
+const SOCKET_TIMEOUTS = { socketTimeout: OPERATION_TIMEOUT_MS, disconnectTimeout: 100 };
 
-/** The same server, but with a life of its own: it connects when made, and is subscribed by us. */
-function duplicateOf(client: Redis | Cluster): Redis | Cluster {
+/**
+ * Creates an independent client for the same server. It connects immediately, and `WakeChannel` handles resubscribing.
+ */
+function duplicateClient(client: Redis | Cluster): Redis | Cluster {
   if (client.isCluster) return (client as Cluster).duplicate([], { lazyConnect: false });
-  return (client as Redis).duplicate({ lazyConnect: false, autoResubscribe: false, ...FOUND_OUT });
+  return (client as Redis).duplicate({ lazyConnect: false, autoResubscribe: false, ...SOCKET_TIMEOUTS });
 }

@@ -5,29 +5,38 @@ import { CLUSTER_SETTINGS, CONNECTION_SETTINGS } from './connection.settings.js'
 import { applyWorkarounds } from './ioredis.workarounds.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';
 
-const FORM =
+const URL_PATTERN =
   /^(?<scheme>rediss?(?<kind>\+sentinel|\+cluster)?):\/\/(?:(?<user>[^:@/]*)(?::(?<password>[^@/]*))?@)?(?<hosts>[^/?#@]*)(?:\/(?<path>[^?#]*))?(?:\?(?<query>[^#]*))?$/i;
-/** What several hosting services tell people to append: which addresses of a host are looked for, 0 = all. */
-const FAMILY = /^family=([046])$/;
+/**
+ * The only supported query, which several hosting services require. It selects IPv4, IPv6 or both (0) for DNS lookups.
+ */
+const FAMILY_QUERY = /^family=([046])$/;
+/** Matches if an `@` or `/` precedes the last `@`, which suggests that the credentials are not percent-encoded. */
+const UNENCODED_CREDENTIALS = /^redis[a-z+]*:\/\/[^@/]*[@/].*@/is;
 
-const URL_FORMS =
+const URL_FORMATS =
   'redis://user:password@host:6379/0, rediss://… (TLS), redis+sentinel://host:26379,host:26379/master-name/0, ' +
   'redis+cluster://host:6379,host:6379';
 
 /**
- * Reads a URL; opens nothing.
+ * Parses a Redis URL. Does not connect.
  *
- * @returns what makes clients of it
- * @throws LockOptionsError, which never contains the URL: it may carry a password
+ * @throws LockOptionsError if the URL is invalid. The message never contains any part of the URL, which may include a
+ * password.
  */
 export function parseRedisUrl(url: string, { Redis, Cluster }: Ioredis): ClientSource {
-  const { scheme = '', kind, user, password, hosts = '', path = '', query } = FORM.exec(url)?.groups ?? {};
-  if (scheme === '') throw refusal('is none of the forms of a Redis URL');
-  const [, family] = FAMILY.exec(query ?? '') ?? [];
+  const { scheme = '', kind, user, password, hosts = '', path = '', query } = URL_PATTERN.exec(url)?.groups ?? {};
+  if (scheme === '') throw createUrlError(url, 'is not a valid Redis URL');
+  const [, family] = FAMILY_QUERY.exec(query ?? '') ?? [];
   if (query && family === undefined)
-    throw refusal('has a query other than ?family=0, 4 or 6; give `connection` instead');
-  const nodes = hosts.split(',').map((host) => nodeOf(host, kind?.toLowerCase() === '+sentinel' ? 26379 : 6379));
-  const shared: RedisOptions = {
+    throw createUrlError(
+      url,
+      'has an unsupported query. Only ?family=0, 4 or 6 is allowed; use `connection` for other settings',
+    );
+  const nodes = hosts
+    .split(',')
+    .map((host) => parseNode(url, host, kind?.toLowerCase() === '+sentinel' ? 26379 : 6379));
+  const baseOptions: RedisOptions = {
     ...CONNECTION_SETTINGS,
     ...(user ? { username: decodeUrlPart(user) } : {}),
     ...(password ? { password: decodeUrlPart(password) } : {}),
@@ -35,39 +44,45 @@ export function parseRedisUrl(url: string, { Redis, Cluster }: Ioredis): ClientS
     ...(family === undefined ? {} : { family: Number(family) }),
   };
   if (kind === undefined) {
-    const [node, more] = nodes;
-    if (more) throw refusal('names several hosts');
-    const options = { ...shared, ...node, db: databaseOf(path) };
+    const [node, secondNode] = nodes;
+    if (secondNode)
+      throw createUrlError(url, 'has several hosts, which requires redis+sentinel:// or redis+cluster://');
+    const options = { ...baseOptions, ...node, db: parseDatabase(url, path) };
     return { isCluster: false, create: () => applyWorkarounds(new Redis(options)) };
   }
   if (kind.toLowerCase() === '+cluster') {
-    if (path !== '') throw refusal('names a database, which a cluster does not have');
+    if (path !== '') throw createUrlError(url, 'has a database in its path, which Redis Cluster does not support');
     return {
       isCluster: true,
-      create: () => applyWorkarounds(new Cluster(nodes, { ...CLUSTER_SETTINGS, redisOptions: shared })),
+      create: () => applyWorkarounds(new Cluster(nodes, { ...CLUSTER_SETTINGS, redisOptions: baseOptions })),
     };
   }
   const [name = '', database = ''] = path.split('/');
-  if (name === '') throw refusal('does not name the master: redis+sentinel://host:26379/master-name');
+  if (name === '') throw createUrlError(url, 'is missing the name of the Sentinel master');
   const options: RedisOptions = {
-    ...{ ...shared, sentinels: nodes, name: decodeUrlPart(name), db: databaseOf(database) },
-    // Without these ioredis talks to the Sentinels, and with them to the servers, in plain text.
-    ...(shared.tls ? { enableTLSForSentinelMode: true, sentinelTLS: shared.tls } : {}),
+    ...{ ...baseOptions, sentinels: nodes, name: decodeUrlPart(name), db: parseDatabase(url, database) },
+    // Without these options, ioredis connects to the Sentinels and to the master without TLS.
+    ...(baseOptions.tls ? { enableTLSForSentinelMode: true, sentinelTLS: baseOptions.tls } : {}),
   };
   return { isCluster: false, create: () => applyWorkarounds(new Redis(options)) };
 }
 
-function nodeOf(text: string, defaultPort: number): { host: string; port: number } {
+function parseNode(url: string, text: string, defaultPort: number): { host: string; port: number } {
   const node = parseHostAndPort(text, defaultPort);
-  if (!node) throw refusal('has a host that cannot be read');
+  if (!node) throw createUrlError(url, 'has an invalid host or port');
   return node;
 }
 
-function databaseOf(text: string): number {
-  if (!/^\d{0,5}$/.test(text)) throw refusal('has a database that is no number');
+function parseDatabase(url: string, text: string): number {
+  if (!/^\d{0,5}$/.test(text)) throw createUrlError(url, 'has an invalid database number');
   return Number(text);
 }
 
-function refusal(what: string): LockOptionsError {
-  return new LockOptionsError('url', `${what}. The forms are ${URL_FORMS}.`);
+/** `url` is only used to choose the advice. It must not appear in the message. */
+function createUrlError(url: string, problem: string): LockOptionsError {
+  const advice = UNENCODED_CREDENTIALS.test(url)
+    ? 'The password or user name seems to contain a special character. Percent-encode it, for example with ' +
+      'encodeURIComponent(): write %40 for @, %2F for /, %23 for # and %3F for ?.'
+    : `Supported formats: ${URL_FORMATS}.`;
+  return new LockOptionsError('url', `${problem}. ${advice}`);
 }

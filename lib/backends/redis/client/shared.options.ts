@@ -1,19 +1,22 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { warn } from '../../../core/util/warn.js';
 
-/** What holds for one server as well as for several. */
+/** The options that `redis()` and `redisQuorum()` have in common. */
 export interface SharedOptions {
-  /** What the names of locks begin with; default `lock:`. */
+  /** The prefix of the Redis key of each lock. Default: `lock:`. */
   readonly prefix?: string | undefined;
-  /** The exact name of a key's lock, instead of `prefix`: to share locks with another client. Distinct for distinct keys. */
+  /**
+   * Maps a lock key to its exact Redis key, replacing `prefix`. Use it to share locks with another library. It must
+   * return different names for different keys.
+   */
   readonly keyOf?: ((key: string) => string) | undefined;
-  /** Told what is wrong with the server's configuration; default `process.emitWarning`. */
+  /** Receives warnings about the configuration of the server. Default: `process.emitWarning`. */
   readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 export const SHARED_OPTIONS = ['prefix', 'keyOf', 'onWarning'];
 
-/** @throws LockOptionsError naming the option */
+/** @throws LockOptionsError if an option is invalid */
 export function parseSharedOptions(options: SharedOptions): {
   toLockName: (key: string) => string;
   onWarning: (message: string) => void;
@@ -21,7 +24,7 @@ export function parseSharedOptions(options: SharedOptions): {
   const { prefix = 'lock:', keyOf, onWarning = (message) => warn('REDIS', message) } = options;
   if (typeof prefix !== 'string') throw new LockOptionsError('prefix', 'must be a string.');
   if (keyOf !== undefined && typeof keyOf !== 'function')
-    throw new LockOptionsError('keyOf', 'must be a function from a key to a name.');
+    throw new LockOptionsError('keyOf', 'must be a function that maps a lock key to its Redis key.');
   if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
   return { toLockName: keyOf ?? ((key) => prefix + key), onWarning };
 }

@@ -1,43 +1,53 @@
 /**
- * The first part of the script takes, renews and releases keys that nobody waits for. It defines no function, because that would cost
- * more than its work. It stops at the first operation that needs more, before it writes anything for it. The rest of the script goes on
- * from there. Both parts must do the same for such keys.
+ * The first part of the lock script: a fast path that acquires, renews and releases uncontended exclusive locks. It
+ * defines no functions, because creating them would cost more than the work itself.
+ *
+ * The fast path stops at the first operation that it cannot handle, before writing anything for it, and the rest of the
+ * script continues from there. Both paths must behave identically.
+ *
+ * Keys, arguments and results are the same as in `lock.script.ts`:
+ *
+ * | operation | keys                        | arg1       | arg2        | arg3             | result           |
+ * | --------- | --------------------------- | ---------- | ----------- | ---------------- | ---------------- |
+ * | `acquire` | lock, floor, queue, waiters | owner      | lease in ms | number of tokens | `1 <lock value>` |
+ * | `renew`   | lock                        | lock value | lease in ms |                  | `1`              |
+ * | `release` | lock, floor, queue, waiters | lock value | tokens used | `0` (no minHold) | `1`              |
  */
 export const FAST_PATH_SOURCE = `
--- Lua needs more time to print a number than Redis to run a command. So the keys of a batch share these texts.
+-- Formatting a number takes Lua longer than a Redis command takes to run, so a batch reuses these strings.
 local now_text, floor_token, floor_text
-while gap == '0' and at <= #text do
-  -- acquire: owner, lease, turns; renew: held, lease; release: held, used, keep
-  local name, who, number, third, _, after = string.match(text, OPERATION, at)
+while gap_ms == '0' and offset <= #input do
+  local name, arg1, arg2, arg3, _, next_offset = string.match(input, OPERATION_PATTERN, offset)
   local reply = '1'
   if name == 'renew' then
-    if redis.pcall('MGET', KEYS[k])[1] ~= who or redis.pcall('PEXPIRE', KEYS[k], number) ~= 1 then break end
+    if redis.pcall('MGET', KEYS[k])[1] ~= arg1 or redis.pcall('PEXPIRE', KEYS[k], arg2) ~= 1 then break end
     k = k + 1
-  elseif name == 'acquire' or name == 'release' and third == '0' then
+  elseif name == 'acquire' or name == 'release' and arg3 == '0' then
     local lock, floor = KEYS[k], KEYS[k + 1]
     local found = redis.pcall('MGET', lock, floor)
-    local last = tonumber(found[2] or 0)
-    if found.err or not last or last < 0 then break end
+    local last_token = tonumber(found[2] or 0)
+    if found.err or not last_token or last_token < 0 then break end
     if name == 'acquire' then
       if found[1] then break end
       now_text = now_text or time[1] .. string.sub('00000' .. time[2], -6)
-      local first = last < now_us and now_us or last + 1
-      local value = (first == now_us and now_text or string.format('%.0f', first)) .. '.' .. third .. '.' .. who
-      if not (redis.pcall('SET', lock, value, 'PX', number, 'NX') or {}).ok then break end
-      last = first + third - 1
-      reply = '1 ' .. value
+      local first = last_token < now_us and now_us or last_token + 1
+      local new_value = (first == now_us and now_text or string.format('%.0f', first)) .. '.' .. arg3 .. '.' .. arg1
+      if not (redis.pcall('SET', lock, new_value, 'PX', arg2, 'NX') or {}).ok then break end
+      last_token = first + arg3 - 1
+      reply = '1 ' .. new_value
     else
-      if found[1] ~= who or redis.pcall('DEL', lock) ~= 1 then break end
-      if last > now_us then
-        local first, count = string.match(who, '^(%d+)%.(%d+)')
-        last = number + 0 < count + 0 and first + number - 1
+      if found[1] ~= arg1 or redis.pcall('DEL', lock) ~= 1 then break end
+      if last_token > now_us then
+        local first, count = string.match(arg1, '^(%d+)%.(%d+)')
+        last_token = arg2 + 0 < count + 0 and first + arg2 - 1
       else
-        last = false
+        last_token = false
       end
     end
-    if last then
-      if last ~= floor_token then floor_token, floor_text = last, string.format('%.0f', last) end
-      local ms = last - now_us <= 1000 and DAY_AND_A_MS or string.format('%.0f', DAY_MS + math.ceil((last - now_us) / 1000))
+    if last_token then
+      if last_token ~= floor_token then floor_token, floor_text = last_token, string.format('%.0f', last_token) end
+      local ms = last_token - now_us <= 1000 and DAY_PLUS_ONE_MS
+        or string.format('%.0f', DAY_MS + math.ceil((last_token - now_us) / 1000))
       local set = redis.pcall('SET', floor, floor_text, 'PX', ms)
       if set.err then reply = '- ' .. set.err end
     end
@@ -46,7 +56,7 @@ while gap == '0' and at <= #text do
     break
   end
   replies[#replies + 1] = reply
-  at = after
+  offset = next_offset
 end
-if at > #text then return replies end
+if offset > #input then return replies end
 `;

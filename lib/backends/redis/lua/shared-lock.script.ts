@@ -1,193 +1,208 @@
 /**
- * The part of the script that is about keys which several hold together. While they do, the lock is `<first token>.<count>.+`, so
- * that everybody else finds it taken, and lives as long as the last of them. Who they are stands in the field `+` of `waiters`:
- * `<end in ms>.<first token>.<count>.<owner>;` for each. An owner who shares ends with `~`, or with `~5` if it names five permits.
+ * The part of the lock script that implements shared locks (read-write locks) and permits (semaphores). A shared owner
+ * ends with `~`, or with `~<permits>` if it has a permit limit.
  *
- * As in the other operations, the first write is one that a full server accepts, wherever something is given back or renewed.
+ * Keys: the same four as in `lock.script.ts`. While a key is shared:
+ * - `lock` holds `<first token>.<count>.+` and expires with the last shared holder, so all other clients see the key as
+ *   locked.
+ * - The field `+` of `waiters` lists the holders, each as `<expiry in ms>.<first token>.<count>.<owner>;`.
+ *
+ * Arguments and results are documented at each operation in {@link SHARED_LOCK_OPERATIONS}. As with exclusive locks,
+ * releases and renewals start with a write that a full server accepts.
  */
 export const SHARED_LOCK_SOURCE = `
-local SHARED = '+'
+local SHARED_MARKER = '+'
 
-local function is_sharer(owner) return string.find(owner, '~', 1, true) ~= nil end
+local function is_shared_owner(owner) return string.find(owner, '~', 1, true) ~= nil end
 
-local function permits_of(owner) return tonumber(string.match(owner, '~(%d+)$') or '') or math.huge end
+local function get_permits(owner) return tonumber(string.match(owner, '~(%d+)$') or '') or math.huge end
 
--- Made when first needed, as all about waiting is.
-local sharing
-local function shares()
-  if sharing then return sharing end
-  sharing = {}
+-- Like the queue functions, these are created on first use.
+local shared
+local function get_shared()
+  if shared then return shared end
+  shared = {}
   local now_ms = math.floor(now_us / 1000)
 
-  -- Those whose time is not over. Nothing, if the key is not shared: it may be free, or held by one.
-  function sharing.all()
-    local _, _, holder = string.match(value or '', BLOCK)
-    local text = holder == SHARED and redis.call('HGET', waiters, SHARED)
-    if not text then return nil end
+  -- Returns the unexpired shared holders, or nil if the key is free or held exclusively.
+  function shared.list()
+    local _, _, holder = string.match(lock_value or '', VALUE_PATTERN)
+    local encoded = holder == SHARED_MARKER and redis.call('HGET', waiters, SHARED_MARKER)
+    if not encoded then return nil end
     local found = {}
-    for ends, first, count, owner in string.gmatch(text, '(%d+)%.(%d+)%.(%d+)%.([^;]*);') do
-      if tonumber(ends) > now_ms then
-        found[#found + 1] = { ends = tonumber(ends), first = first, count = count, owner = owner }
+    for expires_at, first, count, owner in string.gmatch(encoded, '(%d+)%.(%d+)%.(%d+)%.([^;]*);') do
+      if tonumber(expires_at) > now_ms then
+        found[#found + 1] = { expires_at = tonumber(expires_at), first = first, count = count, owner = owner }
       end
     end
     return found
   end
 
-  function sharing.block_of(one) return one.first .. '.' .. one.count .. '.' .. one.owner end
+  function shared.to_value(entry) return entry.first .. '.' .. entry.count .. '.' .. entry.owner end
 
-  function sharing.find(all, owner)
-    for i, one in ipairs(all or {}) do
-      if one.owner == owner then return one, i end
+  function shared.find(holders, owner)
+    for i, entry in ipairs(holders or {}) do
+      if entry.owner == owner then return entry, i end
     end
   end
 
-  -- The smallest number that somebody names.
-  function sharing.limit(all, owner)
-    local limit = permits_of(owner)
-    for _, one in ipairs(all) do limit = math.min(limit, permits_of(one.owner)) end
+  -- Returns the effective permit limit: the lowest among the holders and this owner.
+  function shared.limit(holders, owner)
+    local limit = get_permits(owner)
+    for _, entry in ipairs(holders) do limit = math.min(limit, get_permits(entry.owner)) end
     return limit
   end
 
-  -- Whether this one may join those who hold the key, if anybody does.
-  function sharing.has_room(all, owner)
-    if value and not all then return false end
-    return #(all or {}) < sharing.limit(all or {}, owner)
+  -- Whether the owner may take a shared lock: the key is free, or it is shared and below the permit limit.
+  function shared.can_join(holders, owner)
+    if lock_value and not holders then return false end
+    return #(holders or {}) < shared.limit(holders or {}, owner)
   end
 
-  -- Until somebody's time is over, or everybody's.
-  function sharing.remaining(all, owner)
-    local soonest = math.huge
-    for _, one in ipairs(all or {}) do soonest = math.min(soonest, one.ends) end
-    if soonest == math.huge or permits_of(owner) == math.huge then return redis.call('PTTL', lock) end
-    return whole(soonest - now_ms)
+  -- Returns the ms until the first holder expires if the owner wants a permit, and otherwise until the lock expires.
+  function shared.remaining(holders, owner)
+    local first_expiry = math.huge
+    for _, entry in ipairs(holders or {}) do first_expiry = math.min(first_expiry, entry.expires_at) end
+    if first_expiry == math.huge or get_permits(owner) == math.huge then return redis.call('PTTL', lock) end
+    return format_int(first_expiry - now_ms)
   end
 
-  function sharing.save(all)
-    if #all == 0 then
+  function shared.save(holders)
+    if #holders == 0 then
       redis.call('DEL', lock)
-      redis.call('HDEL', waiters, SHARED)
-      value = false
+      redis.call('HDEL', waiters, SHARED_MARKER)
+      lock_value = false
       return
     end
-    local text, last_end = {}, 0
-    for i, one in ipairs(all) do
-      text[i] = whole(one.ends) .. '.' .. sharing.block_of(one) .. ';'
-      last_end = math.max(last_end, one.ends)
+    local parts, last_expiry = {}, 0
+    for i, entry in ipairs(holders) do
+      parts[i] = format_int(entry.expires_at) .. '.' .. shared.to_value(entry) .. ';'
+      last_expiry = math.max(last_expiry, entry.expires_at)
     end
-    local ms = whole(last_end - now_ms)
+    local ms = format_int(last_expiry - now_ms)
     redis.call('PEXPIRE', lock, ms)
-    redis.call('HSET', waiters, SHARED, table.concat(text))
-    outlive(waiters, tonumber(ms))
+    redis.call('HSET', waiters, SHARED_MARKER, table.concat(parts))
+    extend_ttl(waiters, tonumber(ms))
   end
 
-  function sharing.add(all, owner, turns, ms)
-    all = all or {}
-    if value then
-      local first = math.max(now_us, last + 1)
-      set_floor(first + turns - 1)
-      all[#all + 1] = { first = whole(first) }
+  function shared.add(holders, owner, token_count, ms)
+    holders = holders or {}
+    if lock_value then
+      local first = math.max(now_us, last_token + 1)
+      set_floor(first + token_count - 1)
+      holders[#holders + 1] = { first = format_int(first) }
     else
-      all[1] = { first = string.match(grant(SHARED, turns, ms), BLOCK) }
+      holders[1] = { first = string.match(grant(SHARED_MARKER, token_count, ms), VALUE_PATTERN) }
     end
-    local one = all[#all]
-    one.ends, one.count, one.owner = now_ms + tonumber(ms), whole(turns), owner
-    sharing.save(all)
-    return sharing.block_of(one)
+    local entry = holders[#holders]
+    entry.expires_at, entry.count, entry.owner = now_ms + tonumber(ms), format_int(token_count), owner
+    shared.save(holders)
+    return shared.to_value(entry)
   end
 
-  -- Extends an existing share to the full lease: it was provisional, or the reply to an earlier request was lost.
-  function sharing.again(all, own, lease)
-    own.ends = math.max(own.ends, now_ms + lease)
-    sharing.save(all)
-    return '1 ' .. sharing.block_of(own)
+  -- Extends a shared hold to the full lease: it was provisional, or the reply to an earlier request was lost.
+  function shared.extend(holders, own_entry, lease_ms)
+    own_entry.expires_at = math.max(own_entry.expires_at, now_ms + lease_ms)
+    shared.save(holders)
+    return '1 ' .. shared.to_value(own_entry)
   end
 
-  -- What is kept longer belongs to nobody, and still takes a place.
-  function sharing.release(held, used, keep)
-    local all = sharing.all()
-    local one, i = sharing.find(all, string.match(held, '^%d+%.%d+%.(.*)$'))
-    if not one or sharing.block_of(one) ~= held then return '0' end
-    if keep == '0' then
-      table.remove(all, i)
+  -- With keep_ms, the holder's entry loses its owner ID but still counts towards the permit limit until it expires.
+  function shared.release(held_value, used, keep_ms)
+    local holders = shared.list()
+    local entry, i = shared.find(holders, string.match(held_value, '^%d+%.%d+%.(.*)$'))
+    if not entry or shared.to_value(entry) ~= held_value then return '0' end
+    if keep_ms == '0' then
+      table.remove(holders, i)
     else
-      one.ends, one.owner = now_ms + tonumber(keep), string.match(one.owner, '~.*$')
+      entry.expires_at, entry.owner = now_ms + tonumber(keep_ms), string.match(entry.owner, '~.*$')
     end
-    sharing.save(all)
-    -- Tokens that were not handed out are given back where they would outrun the clock.
-    local unused = tonumber(one.count) - tonumber(used)
-    if unused > 0 and last > now_us and last == one.first + one.count - 1 then set_floor(last - unused) end
-    if value or gap == '0' or not waiting().open_gap() then
-      if is_queued then waiting().hand_over() end
+    shared.save(holders)
+    -- If the floor is ahead of the clock, return the unused tokens, unless later tokens have been issued since.
+    local unused = tonumber(entry.count) - tonumber(used)
+    if unused > 0 and last_token > now_us and last_token == entry.first + entry.count - 1 then
+      set_floor(last_token - unused)
+    end
+    if lock_value or gap_ms == '0' or not get_wait_queue().open_gap_if_due() then
+      if is_queued then get_wait_queue().hand_off() end
     end
     return '1'
   end
 
-  return sharing
+  return shared
 end
 `;
 
+/** The operations on shared locks. Each takes the lock, floor, queue and waiters keys. */
 export const SHARED_LOCK_OPERATIONS = `
-function operations.share(k, owner, lease, turns, alive_ms)
-  read(k)
-  local all = shares().all()
-  local own = sharing.find(all, owner)
-  if own then return sharing.again(all, own, lease) end
-  local _, _, holder = string.match(value or '', BLOCK)
-  if value and not all then
-    -- A process that knows nothing of shares has handed the key over, for this one alone.
-    if holder == owner then return operations.acquire(k, owner, lease, turns, alive_ms) end
-    return waiting().refuse(owner, turns, alive_ms, redis.call('PTTL', lock), not holder)
+-- Acquires a shared lock or a permit.
+-- Arguments: owner, lease in ms, number of tokens, TTL of the queue entry in ms (0 = do not queue)
+-- Result:    as for acquire. A new grant ends with ' <effective limit>' if another holder has a lower permit limit.
+function operations.share(k, owner, lease_ms, token_count, waiter_ttl_ms)
+  read_state(k)
+  local holders = get_shared().list()
+  local own_entry = shared.find(holders, owner)
+  if own_entry then return shared.extend(holders, own_entry, lease_ms) end
+  local _, _, holder = string.match(lock_value or '', VALUE_PATTERN)
+  if lock_value and not holders then
+    -- An older version of this library, without shared locks, has handed the key off to this owner exclusively.
+    if holder == owner then return operations.acquire(k, owner, lease_ms, token_count, waiter_ttl_ms) end
+    return get_wait_queue().reply_busy(owner, token_count, waiter_ttl_ms, redis.call('PTTL', lock), not holder)
   end
-  if gap ~= '0' and not value then
-    local left = waiting().gap_left()
-    if left > 0 then return queueing.refuse(owner, turns, alive_ms, left, false) end
+  if gap_ms ~= '0' and not lock_value then
+    local remaining_ms = get_wait_queue().gap_remaining()
+    if remaining_ms > 0 then return wait_queue.reply_busy(owner, token_count, waiter_ttl_ms, remaining_ms, false) end
   end
-  -- Who came before is served first, and may be of those who share.
-  local first = is_queued and waiting().head()
-  if first and first.owner ~= owner then
-    queueing.hand_over()
-    all = sharing.all()
-    own = sharing.find(all, owner)
-    if own then return sharing.again(all, own, lease) end
-    first = queueing.head()
+  -- Serve earlier waiters first. If they are shared waiters, the handoff may reach this owner too.
+  local head = is_queued and get_wait_queue().head()
+  if head and head.owner ~= owner then
+    wait_queue.hand_off()
+    holders = shared.list()
+    own_entry = shared.find(holders, owner)
+    if own_entry then return shared.extend(holders, own_entry, lease_ms) end
+    head = wait_queue.head()
   end
-  if (first and first.owner ~= owner) or not sharing.has_room(all, owner) then
-    return waiting().refuse(owner, turns, alive_ms, sharing.remaining(all, owner), false)
+  if (head and head.owner ~= owner) or not shared.can_join(holders, owner) then
+    return get_wait_queue().reply_busy(owner, token_count, waiter_ttl_ms, shared.remaining(holders, owner), false)
   end
-  if first then queueing.dequeue(owner) end
-  local block = sharing.add(all, owner, turns, lease)
-  if gap ~= '0' then waiting().note_demand() end
-  local limit = sharing.limit(sharing.all(), owner)
-  if first then queueing.hand_over() end
-  return '1 ' .. block .. (limit < permits_of(owner) and ' ' .. whole(limit) or '')
+  if head then wait_queue.dequeue(owner) end
+  local granted_value = shared.add(holders, owner, token_count, lease_ms)
+  if gap_ms ~= '0' then get_wait_queue().start_gap_interval() end
+  local limit = shared.limit(shared.list(), owner)
+  if head then wait_queue.hand_off() end
+  return '1 ' .. granted_value .. (limit < get_permits(owner) and ' ' .. format_int(limit) or '')
 end
 
--- The one of those who share the key that has this block, and all of them.
-local function sharing_of(held)
-  local all = shares().all()
-  local own = sharing.find(all, string.match(held, '^%d+%.%d+%.(.*)$'))
-  if own and sharing.block_of(own) == held then return own, all end
+-- Returns the shared holder with this lock value, and the list of all holders.
+local function find_by_value(held_value)
+  local holders = get_shared().list()
+  local own_entry = shared.find(holders, string.match(held_value, '^%d+%.%d+%.(.*)$'))
+  if own_entry and shared.to_value(own_entry) == held_value then return own_entry, holders end
 end
 
--- Renews one of those who share the key.
-function operations.keep(k, held, lease)
-  read(k)
-  if value == held then
-    redis.call('PEXPIRE', lock, lease)
+-- Renews a shared lock or a permit.
+-- Arguments: lock value, lease in ms
+-- Result:    '1', or '0' if the lock is no longer held
+function operations.keep(k, held_value, lease_ms)
+  read_state(k)
+  if lock_value == held_value then
+    redis.call('PEXPIRE', lock, lease_ms)
     return '1'
   end
-  local own, all = sharing_of(held)
-  if not own then return '0' end
-  own.ends = math.floor(now_us / 1000) + lease
-  sharing.save(all)
+  local own_entry, holders = find_by_value(held_value)
+  if not own_entry then return '0' end
+  own_entry.expires_at = math.floor(now_us / 1000) + lease_ms
+  shared.save(holders)
   return '1'
 end
 
--- Whether others may join one who shares the key: it still does, and nobody waits.
-function operations.admits(k, held)
-  read(k)
-  local own = sharing_of(held)
-  if value ~= held and not own then return '0' end
-  return is_queued and waiting().next() and '0' or '1'
+-- Checks whether more callers of the holder's process may join its shared hold.
+-- Arguments: lock value
+-- Result:    '1' if the lock is still held and no process is waiting, otherwise '0'
+function operations.admits(k, held_value)
+  read_state(k)
+  local own_entry = find_by_value(held_value)
+  if lock_value ~= held_value and not own_entry then return '0' end
+  return is_queued and get_wait_queue().live_head() and '0' or '1'
 end
 `;

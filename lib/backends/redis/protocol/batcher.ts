@@ -7,50 +7,52 @@ import type { ScriptClient } from '../client/redis.client.js';
 import { isErrorReply } from '../client/redis.errors.js';
 import { type Reply, runScript } from './run-script.js';
 
-/** One operation of the script: its name and arguments, and the keys it needs. */
+/** One operation of the lock script: its name and arguments, and the Redis keys that it uses. */
 export interface Operation extends FifoEntry<Operation> {
   readonly call: readonly [name: string, ...args: (string | number)[]];
   readonly keys: readonly string[];
-  /** @param sent monotonic time just before it was written */
-  onReply(reply: Reply, sent: number): void;
+  /** @param sentAt the monotonic time just before the batch was sent */
+  onReply(reply: Reply, sentAt: number): void;
   onError(error: unknown): void;
 }
 
 /**
- * Large enough that a busy process sends few commands; small enough that the server works on one batch while we work on
- * the answers of the one before, and that no script lasts longer than a ms.
+ * Large enough that a busy process sends few commands. Small enough that a script runs for at most a millisecond, and
+ * that the server can run one batch while this process handles the replies to the previous one.
  */
-const LARGEST_BATCH = 32;
+const MAX_BATCH_SIZE = 32;
 
 /**
- * Enough to keep a server busy that is some ms away. What is asked for beyond that waits here and not on the wire: so the
- * time for an answer begins when the server can begin, however much is asked for at once.
+ * Enough operations to keep a server busy at a latency of a few milliseconds. Further operations wait in this process,
+ * so that their reply timeout does not run while the server works through the backlog.
  */
-const MOST_UNDER_WAY = 16 * LARGEST_BATCH;
+const MAX_IN_FLIGHT = 16 * MAX_BATCH_SIZE;
 
-/** Of one operation: its name and what the script takes with it. */
-const LINES = 5;
+/** The script reads the operation's name and four arguments, one per line. */
+const LINES_PER_OPERATION = 5;
 
-/** Before core gives up on a call, so that the error says what was waited for. */
-const ANSWERED_WITHIN_MS = OPERATION_TIMEOUT_MS - 200;
+/** Slightly shorter than core's operation timeout, so that the caller gets the more specific Redis error. */
+const REPLY_TIMEOUT_MS = OPERATION_TIMEOUT_MS - 200;
 
-/** Operations that take effect in the order in which they were submitted. */
+/**
+ * Operations that may be sent in the same script call. They run in submission order, except that urgent ones go first.
+ */
 class Group {
   readonly urgent = new Fifo<Operation>();
-  readonly others = new Fifo<Operation>();
-  /** How many were written and have no answer yet. */
-  underWay = 0;
+  readonly normal = new Fifo<Operation>();
+  /** The number of operations that were sent and have no reply yet. */
+  inFlight = 0;
 
   constructor(readonly name: string) {}
 
-  get waiting(): number {
-    return this.urgent.size + this.others.size;
+  get queued(): number {
+    return this.urgent.size + this.normal.size;
   }
 
-  take(most: number): Operation[] {
+  take(limit: number): Operation[] {
     const taken: Operation[] = [];
-    for (const queue of [this.urgent, this.others]) {
-      for (let head = queue.head; head && taken.length < most; head = queue.head) {
+    for (const queue of [this.urgent, this.normal]) {
+      for (let head = queue.head; head && taken.length < limit; head = queue.head) {
         queue.remove(head);
         taken.push(head);
       }
@@ -59,84 +61,89 @@ class Group {
   }
 }
 
-/** Lets the operations of one tick travel together, a script for each group; each gets its own result. */
+/**
+ * Combines the operations of one event loop tick into one script call per group. Each operation gets its own result.
+ */
 export class Batcher {
   readonly #groups = new YoungMap<string, Group>();
-  /** Those that were given something in this tick. */
-  #due: Group[] = [];
+  /** The groups that have new operations and await the next flush. */
+  #dirtyGroups: Group[] = [];
   /** One timer serves all batches. */
-  readonly #clock = new TimerQueue(systemClock);
+  readonly #timers = new TimerQueue(systemClock);
 
   constructor(
     private readonly client: () => ScriptClient,
-    /** The lines that the script reads before its operations. */
+    /** Returns the lines that precede the operations in the script's argument. */
     private readonly header: () => string,
   ) {}
 
-  /** @param isUrgent whether it may overtake others of its group that are not written yet */
+  /** @param isUrgent whether the operation may overtake unsent operations of its group */
   submit(name: string, operation: Operation, isUrgent = false): void {
     let group = this.#groups.get(name);
     if (group === undefined) this.#groups.set(name, (group = new Group(name)));
-    (isUrgent ? group.urgent : group.others).push(operation);
-    const { waiting } = group;
-    if (waiting >= LARGEST_BATCH) this.#send(group);
-    else if (waiting === 1) this.#flushSoon(group);
+    (isUrgent ? group.urgent : group.normal).push(operation);
+    const { queued } = group;
+    if (queued >= MAX_BATCH_SIZE) this.#drain(group);
+    else if (queued === 1) this.#flushSoon(group);
   }
 
-  /** An idle server gets its work in this tick. While it is busy, a whole turn of the event loop is collected. */
+  /**
+   * Flushes at the end of this tick if the group has nothing in flight. Otherwise collects operations for a whole event
+   * loop iteration.
+   */
   #flushSoon(group: Group): void {
-    if (this.#due.push(group) > 1) return;
-    if (group.underWay === 0) process.nextTick(this.#flush);
+    if (this.#dirtyGroups.push(group) > 1) return;
+    if (group.inFlight === 0) process.nextTick(this.#flush);
     else setImmediate(this.#flush);
   }
 
   readonly #flush = (): void => {
-    const due = this.#due;
-    this.#due = [];
-    for (const group of due) this.#send(group);
+    const groups = this.#dirtyGroups;
+    this.#dirtyGroups = [];
+    for (const group of groups) this.#drain(group);
   };
 
-  #send(group: Group): void {
-    while (group.waiting > 0 && group.underWay < MOST_UNDER_WAY) this.#write(group, group.take(LARGEST_BATCH));
+  #drain(group: Group): void {
+    while (group.queued > 0 && group.inFlight < MAX_IN_FLIGHT) this.#sendBatch(group, group.take(MAX_BATCH_SIZE));
   }
 
-  #write(group: Group, batch: readonly Operation[]): void {
+  #sendBatch(group: Group, batch: readonly Operation[]): void {
     const keys: string[] = [];
-    let text = this.header();
+    let input = this.header();
     for (const operation of batch) {
       for (const key of operation.keys) keys.push(key);
-      for (let i = 0; i < LINES; i++) text += `${String(operation.call[i] ?? '')}\n`;
+      for (let i = 0; i < LINES_PER_OPERATION; i++) input += `${String(operation.call[i] ?? '')}\n`;
     }
-    let isOver = false;
-    const end = (): void => {
-      isOver = true;
-      alarm.cancel();
-      group.underWay -= batch.length;
-      this.#send(group);
-      // In a cluster each key is a group of its own; elsewhere there is only one, and it stays.
-      if (group.underWay === 0 && this.#groups.size > 1) this.#groups.delete(group.name);
+    let isFinished = false;
+    const finish = (): void => {
+      isFinished = true;
+      timer.cancel();
+      group.inFlight -= batch.length;
+      this.#drain(group);
+      // In a cluster, each key has its own group, so idle groups are removed. The last group is kept for reuse.
+      if (group.inFlight === 0 && this.#groups.size > 1) this.#groups.delete(group.name);
     };
     const fail = (error: unknown): void => {
-      if (isOver) return;
-      // What waits behind it would only be written to a server that cannot be reached.
+      if (isFinished) return;
+      // After a connection failure, the queued operations fail too: they would be sent to an unreachable server.
       const failed = isErrorReply(error) ? batch : [...batch, ...group.take(Infinity)];
-      end();
+      finish();
       for (const operation of failed) operation.onError(error);
     };
-    const fallSilent = (): void => fail(new Error(`no answer within ${String(ANSWERED_WITHIN_MS)} ms`));
-    const sent = systemClock.mono();
-    group.underWay += batch.length;
+    const onTimeout = (): void => fail(new Error(`No reply within ${String(REPLY_TIMEOUT_MS)} ms`));
+    const sentAt = systemClock.mono();
+    group.inFlight += batch.length;
     const settle = (replies: readonly unknown[]): void => {
-      if (isOver) return;
-      end();
+      if (isFinished) return;
+      finish();
       batch.forEach((operation, i) => {
         const reply = replies[i];
-        if (typeof reply === 'string') operation.onReply(reply, sent);
-        else operation.onError(new Error('not an answer to all that was sent'));
+        if (typeof reply === 'string') operation.onReply(reply, sentAt);
+        else operation.onError(new Error('Malformed reply: the result of an operation is missing'));
       });
     };
-    // A driver has been seen to wait for ever.
-    const alarm = this.#clock.at(sent + ANSWERED_WITHIN_MS, fallSilent, { afterIo: true });
-    runScript(this.client(), keys, text).then(settle, fail);
+    // The driver's own timeouts are not enough: it can leave a command pending forever.
+    const timer = this.#timers.at(sentAt + REPLY_TIMEOUT_MS, onTimeout, { afterIo: true });
+    runScript(this.client(), keys, input).then(settle, fail);
   }
 }

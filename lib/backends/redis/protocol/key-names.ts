@@ -1,35 +1,36 @@
 import { LockKeyError } from '../../../core/contract/errors.js';
 
-/** Where the parts of one lock are. */
+/** The Redis keys that belong to one lock. */
 export interface KeyNames {
   readonly key: string;
   readonly lock: string;
-  /** Lock, token floor, queue, waiters: as the script wants them. */
+  /** The lock, token floor, queue and waiters keys, in the order that the script expects. */
   readonly all: readonly [string, string, string, string];
-  /** What decides the slot in a cluster: operations with the same tag may travel together. */
+  /** The text that determines the cluster slot. Operations with the same tag can be sent in one batch. */
   readonly tag: string;
-  /** The name of a further part of the same slot. */
+  /** Returns the name of another Redis key of this lock, in the same slot. */
   readonly companionKey: (part: string) => string;
 }
 
 /**
- * The keys beside the lock share its slot, and their names collide with nobody's: of a lock with a hash tag they keep
- * the tag, of any other they wrap the whole name as one.
+ * Derives the companion keys of a lock. They are unique to the lock and hash to its cluster slot: if the lock's name
+ * has a hash tag, they keep that tag; otherwise they use the whole name as their tag.
  */
 export function createKeyNames(key: string, lock: string, { keyPrefix = '', isCluster = false } = {}): KeyNames {
-  const hashed = keyPrefix + lock;
-  const tag = hashed.includes('{') ? /^[^{]*\{([^}]+)\}/.exec(hashed)?.[1] : undefined;
-  if (isCluster && tag === undefined && hashed.includes('}')) {
-    const message = 'A key with } and without a hash tag has no fixed place in a cluster. Use another key, or a {tag}.';
+  const fullName = keyPrefix + lock;
+  const tag = fullName.includes('{') ? /^[^{]*\{([^}]+)\}/.exec(fullName)?.[1] : undefined;
+  if (isCluster && tag === undefined && fullName.includes('}')) {
+    const message =
+      'On Redis Cluster, a lock key that contains } must have a hash tag. Use another key, or add a {tag}.';
     throw new LockKeyError(message, { key, backend: 'redis' });
   }
-  const place = tag === undefined ? `{${hashed}}` : `:${hashed}`;
-  const beside = (part: string): string => `nestjs-locked:${part}${place}`;
+  const suffix = tag === undefined ? `{${fullName}}` : `:${fullName}`;
+  const companionKey = (part: string): string => `nestjs-locked:${part}${suffix}`;
   return {
     key,
     lock,
-    all: [lock, beside('floor'), beside('queue'), beside('waiters')],
-    tag: tag ?? hashed,
-    companionKey: beside,
+    all: [lock, companionKey('floor'), companionKey('queue'), companionKey('waiters')],
+    tag: tag ?? fullName,
+    companionKey,
   };
 }

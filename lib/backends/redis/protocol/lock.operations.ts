@@ -10,21 +10,21 @@ import { isSharedOwner } from './owner.js';
 
 export interface BusyReply {
   readonly granted: false;
-  /** Of the present lease; negative where it never ends. */
+  /** How long until a retry may succeed, usually the rest of the current lease. Negative if the lock never expires. */
   readonly remainingMs: number;
-  /** Held by a client that will wake nobody, and nobody of ours stands ahead. */
+  /** The waiter is first in the queue, and the key is held by another library, which sends no wake-up notification. */
   readonly isHeadBehindForeignLock: boolean;
 }
 
-interface Given {
+interface GrantReply {
   readonly granted: true;
   readonly value: LockValue;
-  /** How many permits there are at present, if somebody names fewer. */
+  /** The effective permit limit, if another holder uses a lower limit than this request. */
   readonly permits: number | undefined;
 }
 
-export type AcquireReply = (BusyReply | Given) & {
-  /** Monotonic time just before it was asked for. */
+export type AcquireReply = (BusyReply | GrantReply) & {
+  /** The monotonic time just before the request was sent. */
   readonly sentAt: number;
 };
 
@@ -34,7 +34,7 @@ export interface MarkReply {
   readonly serverMicros: number;
 }
 
-/** A text that is to be put where the expected one stands. */
+/** A compare-and-set of a mark: `text` is written if the current text is `expected`. */
 export interface MarkChange {
   readonly expected: string | undefined;
   readonly text: string;
@@ -43,116 +43,126 @@ export interface MarkChange {
 
 export interface OperationsOptions {
   readonly isCluster: boolean;
-  /** Whether each lane has a client of its own; otherwise all operations of a tick travel together. */
+  /** Whether each connection role has its own client. Otherwise, operations of all roles are batched together. */
   readonly hasSeparateConnections?: boolean;
-  /** How long the key is left free now and then for clients that poll, in ms; 0 = never. */
+  /**
+   * The length of the periodic gap in which a key is left free for other libraries that poll, in ms. 0 disables gaps.
+   */
   readonly gapMs: number;
-  /** Where this process hears of its grants; empty if it only looks. */
+  /** Returns the channel on which this process receives wake-up notifications, or an empty string if it only polls. */
   readonly wakeAddress: () => string;
-  /** How often connections have been cut so far: what was under way then, the driver repeats. */
+  /** Returns the number of lost connections so far. After each, the driver resends the commands that were in flight. */
   readonly disconnectCount?: () => number;
-  /** Why there is no connection, where there is none. */
+  /** Returns the reason why connecting fails, if it does. */
   readonly connectionError?: () => unknown;
 }
 
-/** `owner`: as Redis knows it. */
+/** `owner` is the result of `encodeOwner()`. */
 export type AcquireArgs = Pick<AcquireRequest, 'owner' | 'leaseMs' | 'turns'>;
 
-/** While a cluster moves a slot, it answers only what needs no more than one key. */
-const ONE_KEY = new Set(['renew', 'drop']);
+/**
+ * Operations that use only the lock key. They also work while a cluster migrates the slot, unlike multi-key operations.
+ */
+const SINGLE_KEY_OPERATIONS = new Set(['renew', 'drop']);
 
 type Call = readonly [name: string, ...args: (string | number)[]];
 
-type Read<T> = (reply: Reply, sent: number) => T;
+type ReplyParser<T> = (reply: Reply, sentAt: number) => T;
 
-/** The vocabulary of the script, one method for each operation. */
+/** A typed client for the lock script, with one method per operation. See `lua/lock.script.ts` for the protocol. */
 export class LockOperations {
   readonly #batchers: Readonly<Record<ConnectionRole, Batcher>>;
   readonly #isCluster: boolean;
-  /** Whether only keys of one slot may travel together: in a cluster, and behind some proxies and services. */
+  /**
+   * Whether all keys of a batch must be in one hash slot. Clusters require this, as do some proxies and managed
+   * services.
+   */
   #enforcesSlots: boolean;
-  readonly #trouble: (() => unknown) | undefined;
-  readonly #cuts: () => number;
+  readonly #connectionError: (() => unknown) | undefined;
+  readonly #disconnectCount: () => number;
 
-  constructor(client: (lane: ConnectionRole) => ScriptClient, options: OperationsOptions) {
+  constructor(client: (role: ConnectionRole) => ScriptClient, options: OperationsOptions) {
     const {
       isCluster,
-      hasSeparateConnections: hasLanes = false,
+      hasSeparateConnections = false,
       gapMs,
-      wakeAddress: address,
-      disconnectCount: cuts = () => 0,
-      connectionError: trouble,
+      wakeAddress,
+      disconnectCount = () => 0,
+      connectionError,
     } = options;
     this.#isCluster = this.#enforcesSlots = isCluster;
-    this.#cuts = cuts;
-    this.#trouble = trouble;
-    const batcherOf = (lane: ConnectionRole): Batcher =>
+    this.#disconnectCount = disconnectCount;
+    this.#connectionError = connectionError;
+    const createBatcher = (role: ConnectionRole): Batcher =>
       new Batcher(
-        () => client(lane),
-        () => `${address()}\n${String(gapMs)}\n`,
+        () => client(role),
+        () => `${wakeAddress()}\n${String(gapMs)}\n`,
       );
-    const grants = batcherOf('grants');
-    this.#batchers = hasLanes
-      ? { grants, renewals: batcherOf('renewals'), releases: batcherOf('releases') }
+    const grants = createBatcher('grants');
+    this.#batchers = hasSeparateConnections
+      ? { grants, renewals: createBatcher('renewals'), releases: createBatcher('releases') }
       : { grants, renewals: grants, releases: grants };
   }
 
-  /** @param aliveMs how long a waiter keeps its place if it does not ask again; 0 = tried once, no place */
-  acquire(names: KeyNames, { owner, leaseMs, turns }: AcquireArgs, aliveMs: number): Promise<AcquireReply> {
+  /**
+   * @param waiterTtlMs how long the queue entry lives without another poll. 0 makes a single attempt, without queueing.
+   */
+  acquire(names: KeyNames, { owner, leaseMs, turns }: AcquireArgs, waiterTtlMs: number): Promise<AcquireReply> {
     const call: Call = [
       isSharedOwner(owner) ? 'share' : 'acquire',
       owner,
       Math.ceil(leaseMs),
       turns,
-      Math.ceil(aliveMs),
+      Math.ceil(waiterTtlMs),
     ];
-    return this.#do('grants', names, call, (reply, sent) => answerOf(reply, owner, sent));
+    return this.#execute('grants', names, call, (reply, sentAt) => parseAcquireReply(reply, owner, sentAt));
   }
 
-  /** Gives the lock the block that a quorum has agreed on, if it is still `owner`'s. */
+  /** Replaces the lock's tokens with the block that the quorum chose, if `owner` still holds the lock. */
   raise(names: KeyNames, owner: string, { first, count }: TokenBlock): Promise<boolean> {
-    return this.#do('grants', names, ['raise', owner, String(first), count], isDone);
+    return this.#execute('grants', names, ['raise', owner, String(first), count], parseBoolean);
   }
 
-  /** @returns the monotonic time just before it was written, or `false` when the key is no longer ours */
+  /** @returns the monotonic time just before the request was sent, or `false` if the lock is no longer held */
   renew(names: KeyNames, value: string, leaseMs: number): Promise<number | false> {
     const call: Call = [isSharedOwner(value) ? 'keep' : 'renew', value, Math.ceil(leaseMs)];
-    return this.#do('renewals', names, call, (reply, sent) => isDone(reply) && sent);
+    return this.#execute('renewals', names, call, (reply, sentAt) => parseBoolean(reply) && sentAt);
   }
 
-  /** Whether others may join this one, who shares the key: it still does, and nobody waits for the key. */
+  /** Whether more local callers may join a shared hold: it is still valid, and no process is waiting for the key. */
   admits(names: KeyNames, value: string): Promise<boolean> {
-    return this.#do('releases', names, ['admits', value], isDone);
+    return this.#execute('releases', names, ['admits', value], parseBoolean);
   }
 
   release(names: KeyNames, value: string, { used, keepMs = 0 }: ReleaseRequest): Promise<boolean> {
-    const cuts = this.#cuts();
+    const disconnectCount = this.#disconnectCount();
     const keep = Math.ceil(keepMs);
-    // Repeated after a cut, a release that was applied finds the key no longer ours.
-    const isReleased = (reply: Reply): boolean => isDone(reply) || this.#cuts() !== cuts;
-    const released = this.#do('releases', names, ['release', value, used, keep], isReleased);
+    // After a disconnect, the driver may resend a release that was already applied. Its `0` reply then counts as
+    // success.
+    const isReleased = (reply: Reply): boolean => parseBoolean(reply) || this.#disconnectCount() !== disconnectCount;
+    const released = this.#execute('releases', names, ['release', value, used, keep], isReleased);
     if (!this.#isCluster) return released;
     return released.catch((error: unknown) => {
-      // A share is no value that stands in one key. Who gives it back tries again, until the slot has moved.
+      // Releasing a shared hold needs several keys, so it has no fallback. The caller retries until the migration ends.
       if (!isSlotMigration(error) || isSharedOwner(value)) throw error;
-      // Who waits is not told, and looks by itself.
-      return this.#do('releases', names, ['drop', value, keep], isReleased);
+      // `drop` notifies no waiters. They find the key free at their next poll.
+      return this.#execute('releases', names, ['drop', value, keep], isReleased);
     });
   }
 
   /**
-   * Gives back what `owner` holds, or its place in the queue.
+   * Releases any lock that `owner` holds on the key, and removes its queue entry.
    *
-   * @param used how many tokens of the grant may have been handed out, where that is known
+   * @param used how many tokens of the grant may have been used. Defaults to all of them.
    */
   leave(names: KeyNames, owner: string, used?: number): Promise<boolean> {
-    return this.#do('grants', names, ['leave', owner, used ?? ''], isDone);
+    return this.#execute('grants', names, ['leave', owner, used ?? ''], parseBoolean);
   }
 
-  /** The mark of a key; after a change, if there is one, which replicas confirm as they do grants. */
+  /** Applies `change`, if given, and returns the current mark. Replicas acknowledge a change just like a grant. */
   mark(names: KeyNames, change?: MarkChange): Promise<MarkReply> {
     const keys = [names.companionKey('mark')];
-    if (!change) return this.#do('releases', names, ['mark'], markOf, keys);
+    if (!change) return this.#execute('releases', names, ['mark'], parseMarkReply, keys);
     const { expected, text, keepMs } = change;
     const call: Call = [
       'mark',
@@ -160,65 +170,69 @@ export class LockOperations {
       `=${text}`,
       keepMs === undefined ? '' : Math.ceil(keepMs),
     ];
-    return this.#do('grants', names, call, markOf, keys);
+    return this.#execute('grants', names, call, parseMarkReply, keys);
   }
 
-  #do<T>(
-    lane: ConnectionRole,
+  #execute<T>(
+    role: ConnectionRole,
     names: KeyNames,
     call: Call,
-    read: Read<T>,
-    keys: readonly string[] = ONE_KEY.has(call[0]) ? [names.lock] : names.all,
+    parse: ReplyParser<T>,
+    keys: readonly string[] = SINGLE_KEY_OPERATIONS.has(call[0]) ? [names.lock] : names.all,
   ): Promise<T> {
     return new Promise((resolve, reject) =>
-      this.#submit(new Pending(lane, names, keys, call, read, resolve, reject, this.#onFailed)),
+      this.#submit(new PendingOperation(role, names, keys, call, parse, resolve, reject, this.#onFailed)),
     );
   }
 
-  #submit(operation: AnyPending): void {
-    const { lane, keys, names } = operation;
-    operation.isAlone = this.#enforcesSlots;
-    const group = operation.isAlone ? `${keys.length === 1 ? String(keys[0]) : names.tag}:${String(keys.length)}` : '';
-    // Keys that are held are not to be lost because many more are asked for.
-    this.#batchers[lane].submit(group, operation, lane === 'renewals');
+  #submit(operation: AnyPendingOperation): void {
+    const { role, keys, names } = operation;
+    operation.isGroupedBySlot = this.#enforcesSlots;
+    const group = operation.isGroupedBySlot
+      ? `${keys.length === 1 ? String(keys[0]) : names.tag}:${String(keys.length)}`
+      : '';
+    // Renewals go first, so that a burst of acquisitions cannot make held locks expire.
+    this.#batchers[role].submit(group, operation, role === 'renewals');
   }
 
-  readonly #onFailed = (operation: AnyPending, error: unknown): void => {
-    if (isCrossSlot(error) && !operation.isAlone) {
-      // Who enforces slots behind a single address says so only now.
+  readonly #onFailed = (operation: AnyPendingOperation, error: unknown): void => {
+    if (isCrossSlot(error) && !operation.isGroupedBySlot) {
+      // A proxy that enforces slots behind a single address can only be detected by this error.
       this.#enforcesSlots = true;
       this.#submit(operation);
-    } else operation.reject(toBackendError(error, operation.names.key, this.#trouble?.()));
+    } else operation.reject(toBackendError(error, operation.names.key, this.#connectionError?.()));
   };
 }
 
-/** A class, because a busy process makes hundreds of thousands in a second. */
-class Pending<T> implements Operation {
+/**
+ * An operation that awaits its reply. It is a class for speed: a busy process creates hundreds of thousands per second.
+ */
+class PendingOperation<T> implements Operation {
   previous: Operation | undefined;
   next: Operation | undefined;
-  /** Whether it travels without operations on other keys. */
-  isAlone = false;
+  /** Whether the operation is batched only with operations of the same hash slot. */
+  isGroupedBySlot = false;
 
   constructor(
-    readonly lane: ConnectionRole,
+    readonly role: ConnectionRole,
     readonly names: KeyNames,
     readonly keys: readonly string[],
     readonly call: Call,
-    private readonly read: Read<T>,
+    private readonly parse: ReplyParser<T>,
     private readonly resolve: (value: T) => void,
     readonly reject: (error: unknown) => void,
-    private readonly onFailed: (operation: AnyPending, error: unknown) => void,
+    private readonly onFailed: (operation: AnyPendingOperation, error: unknown) => void,
   ) {}
 
-  onReply(reply: Reply, sent: number): void {
+  onReply(reply: Reply, sentAt: number): void {
     if (reply.startsWith('-')) {
       this.onError(new Error(reply.slice(2)));
       return;
     }
     try {
-      this.resolve(this.read(reply, sent));
+      this.resolve(this.parse(reply, sentAt));
     } catch (error) {
-      // Of this one alone: others travelled with it.
+      // A malformed reply fails only this operation, not the rest of its batch.
       this.onError(error);
     }
   }
@@ -228,35 +242,35 @@ class Pending<T> implements Operation {
   }
 }
 
-/** Whatever it resolves to. */
-type AnyPending = Pick<Pending<never>, keyof Pending<never>>;
+/** A pending operation with any result type. */
+type AnyPendingOperation = Pick<PendingOperation<never>, keyof PendingOperation<never>>;
 
-/** What was spoilt on its way is no "no": whoever takes it for one forgets a key that the store still keeps. */
-function isDone(reply: Reply): boolean {
-  if (reply !== '0' && reply !== '1') throw unreadable();
+/** Throws on a corrupted reply. Treating it as `false` would make the caller forget a lock that Redis still holds. */
+function parseBoolean(reply: Reply): boolean {
+  if (reply !== '0' && reply !== '1') throw createMalformedReplyError();
   return reply === '1';
 }
 
-/** A grant names its owner: what was spoilt on its way grants nobody a key. */
-function answerOf(reply: Reply, owner: string, sent: number): AcquireReply {
+/** Accepts a grant only if it contains the expected owner, so that a corrupted reply is not mistaken for a grant. */
+function parseAcquireReply(reply: Reply, owner: string, sentAt: number): AcquireReply {
   if (reply.startsWith('1 ')) {
     const space = reply.indexOf(' ', 2);
     const value = parseLockValue(space < 0 ? reply.slice(2) : reply.slice(2, space));
     const permits = space < 0 ? undefined : reply.slice(space + 1);
     if (value?.owner === owner && (permits === undefined || /^\d+$/.test(permits)))
-      return { granted: true, value, permits: permits === undefined ? undefined : Number(permits), sentAt: sent };
+      return { granted: true, value, permits: permits === undefined ? undefined : Number(permits), sentAt };
   }
-  const [done, remainingMs = NaN, serverMicros = NaN, isHead] = reply.split(' ').map(Number);
-  if (done !== 0 || !Number.isFinite(remainingMs + serverMicros)) throw unreadable();
-  return { granted: false, remainingMs, isHeadBehindForeignLock: isHead === 1, sentAt: sent };
+  const [status, remainingMs = NaN, serverMicros = NaN, isHead] = reply.split(' ').map(Number);
+  if (status !== 0 || !Number.isFinite(remainingMs + serverMicros)) throw createMalformedReplyError();
+  return { granted: false, remainingMs, isHeadBehindForeignLock: isHead === 1, sentAt };
 }
 
-function markOf(reply: Reply): MarkReply {
+function parseMarkReply(reply: Reply): MarkReply {
   const [, serverMicros, mark] = /^1 (\d+) (|=.*)$/.exec(reply) ?? [];
-  if (mark === undefined) throw unreadable();
+  if (mark === undefined) throw createMalformedReplyError();
   return { text: mark === '' ? undefined : mark.slice(1), serverMicros: Number(serverMicros) };
 }
 
-function unreadable(): Error {
-  return new Error('not an answer to what was asked for');
+function createMalformedReplyError(): Error {
+  return new Error('Malformed reply: the result does not match the operation');
 }

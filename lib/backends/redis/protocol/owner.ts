@@ -1,8 +1,9 @@
 import type { AcquireRequest } from '../../../core/contract/backend.js';
 
 /**
- * The name under which a request is known to Redis. One that shares the key says so in it, with the number of permits that it names:
- * so queue, lock and messages need no other form.
+ * Encodes the lock mode in the owner ID that Redis stores: `<owner>` for an exclusive lock, `<owner>~` for a shared
+ * lock, and `<owner>~<permits>` for a permit. Queue entries, lock values and notifications therefore need no separate
+ * mode field.
  */
 export function encodeOwner({ owner, mode, permits }: Pick<AcquireRequest, 'owner' | 'mode' | 'permits'>): string {
   return mode === 'shared' ? `${owner}~${permits === undefined ? '' : String(permits)}` : owner;

@@ -2,33 +2,38 @@ import { createHash } from 'node:crypto';
 import type { ScriptClient } from '../client/redis.client.js';
 import { SOURCE } from '../lua/lock.script.js';
 
-/** Of one operation: `1` done, `0` not, `-` the server refused a command; then a space and what there is to say. */
+/**
+ * The result of one operation: `1` (success), `0` (not applied) or `-` (error), optionally followed by a space and
+ * details.
+ */
 export type Reply = string;
 
 const SHA = createHash('sha1').update(SOURCE).digest('hex');
 
 /**
- * Runs a batch; the server may have forgotten the script: after a restart, a failover, SCRIPT FLUSH.
+ * Runs a batch of operations. Falls back to EVAL if the script is not cached, as after a restart, a failover or SCRIPT
+ * FLUSH.
  *
- * @returns a {@link Reply} for each operation, or anything where it was spoilt on its way
- * @param text a line each for the channel, the gap, and the name and four arguments of each operation. It is one argument, because
- *   many small ones cost the driver more time than lines cost the server
+ * @param input one line each for the wake-up channel, the gap, and the name and four arguments of every operation. It
+ * is a single argument because encoding many small arguments costs the driver more than splitting lines costs the
+ * server.
+ * @returns a {@link Reply} for each operation. The elements are not validated and may have been corrupted in transit.
  */
 export async function runScript(
   client: ScriptClient,
   keys: readonly string[],
-  text: string,
+  input: string,
 ): Promise<readonly unknown[]> {
   try {
-    return checked(await client.evalsha(SHA, keys.length, ...keys, text));
+    return requireArray(await client.evalsha(SHA, keys.length, ...keys, input));
   } catch (error) {
     if (!String(error).includes('NOSCRIPT')) throw error;
-    return checked(await client.eval(SOURCE, keys.length, ...keys, text));
+    return requireArray(await client.eval(SOURCE, keys.length, ...keys, input));
   }
 }
 
-/** A client in the middle of a transaction answers that the script is queued. */
-function checked(replies: unknown): readonly unknown[] {
+/** A client that is inside a MULTI transaction gets the reply `QUEUED` instead of an array. */
+function requireArray(replies: unknown): readonly unknown[] {
   if (Array.isArray(replies)) return replies;
-  throw new Error(`not the server's answer to a script: ${String(replies)}`);
+  throw new Error(`Unexpected script reply: ${String(replies)}`);
 }

@@ -4,36 +4,36 @@ import type { KeyNames } from './key-names.js';
 import type { LockOperations } from './lock.operations.js';
 import type { RedisClient } from '../client/redis.client.js';
 
-const OLDEST: readonly [number, number] = [6, 2];
-const SLOTS = 16_384;
-/** The first and the last slot of a share, and who serves it: the master is the first. */
-type Share = readonly [first: number, last: number, ...nodes: unknown[]];
-/** How a server says it, to a client and to a script. */
-const FORBIDDEN = {
+const MIN_VERSION: readonly [number, number] = [6, 2];
+const CLUSTER_SLOTS = 16_384;
+/** An entry of the CLUSTER SLOTS reply: a range of slots and the nodes that serve it, starting with the master. */
+type SlotRange = readonly [first: number, last: number, ...nodes: unknown[]];
+/** ACL errors, in the wordings that Redis uses for direct commands and inside scripts. */
+const ACL_ERRORS = {
   command: /NOPERM.*\bcommand\b|can't run this command|no permissions to run the/,
   keys: /NOPERM.*\bkeys?\b|can't access .* keys|no permissions to access the .* key/,
 };
-/** Leases follow the server's clock alone; a gap so large means that somebody's clock is wrong, and tokens with it. */
-const SKEW_MS = 5_000;
+/** Leases use only the server's clock, but a skew this large means that a clock is wrong, which can affect tokens. */
+const MAX_CLOCK_SKEW_MS = 5_000;
 
-/** What the check-up locks: nobody else's key. */
+/** The key that the startup checks lock. It is reserved for this purpose. */
 export const PROBE_KEY = 'nestjs-locked:check-up';
 
 export interface StartupCheckOptions {
   readonly client: RedisClient;
   readonly operations: LockOperations;
-  /** A key that nobody else uses. */
+  /** The Redis keys of {@link PROBE_KEY}. */
   readonly probe: KeyNames;
-  /** Refuse what is otherwise warned of. */
+  /** Whether a server that may evict locks causes an error instead of a warning. */
   readonly strict: boolean;
   readonly onWarning: (message: string) => void;
 }
 
 /**
- * What is wrong with a server's configuration shows at boot, not in production: eviction, version, slots that nobody
- * serves, clocks, rights.
+ * Checks the server's version, eviction policy, clock, cluster slots and privileges, so that configuration problems
+ * show at startup instead of under load.
  *
- * @throws LockBackendError where locks could not work, or where `strict` forbids it
+ * @throws LockBackendError if locks cannot work on this server, or if `strict` is set and the server may evict locks
  */
 export async function runStartupChecks({
   client,
@@ -44,56 +44,66 @@ export async function runStartupChecks({
 }: StartupCheckOptions): Promise<void> {
   const masters = 'nodes' in client ? client.nodes('master') : [client];
   for (const master of masters) {
-    const sent = Date.now();
-    const info = String(await master.call('info').catch(unlessForbidden));
-    // ioredis says nothing where it could not select one, and uses the first.
+    const sentAt = Date.now();
+    const info = String(await master.call('info').catch(ignoreIfDenied));
+    // If ioredis cannot select the database, it silently uses database 0. Selecting it again exposes the error.
     if (master.options.db) await master.call('select', master.options.db);
     if (info === '') continue;
-    const version = fieldOf(info, 'redis_version').split('.').map(Number);
-    if (isOlder(version))
-      throw refused(`Redis ${version.join('.')} is too old for locks: ${OLDEST.join('.')} is needed.`);
-    if (!client.isCluster && fieldOf(info, 'cluster_enabled') === '1') await refuseOneOfSeveral(client);
-    const policy = fieldOf(info, 'maxmemory_policy');
-    // Without a limit nothing is evicted, whatever the policy.
-    if (policy !== '' && policy !== 'noeviction' && fieldOf(info, 'maxmemory') !== '0') {
-      const warning = `Redis evicts keys (maxmemory-policy ${policy}) and locks with them. Set noeviction, or keep locks elsewhere.`;
-      if (strict) throw refused(warning);
+    const version = getInfoField(info, 'redis_version').split('.').map(Number);
+    if (isTooOld(version))
+      throw createStartupError(
+        `Redis ${version.join('.')} is too old for locks. Upgrade to ${MIN_VERSION.join('.')} or later.`,
+      );
+    if (!client.isCluster && getInfoField(info, 'cluster_enabled') === '1') await assertSingleMaster(client);
+    const policy = getInfoField(info, 'maxmemory_policy');
+    // Without a memory limit, Redis evicts nothing under any policy.
+    if (policy !== '' && policy !== 'noeviction' && getInfoField(info, 'maxmemory') !== '0') {
+      const warning =
+        `Redis may evict locks, because its maxmemory-policy is ${policy}. ` +
+        'Set the policy to noeviction, or use another server for locks.';
+      if (strict) throw createStartupError(warning);
       onWarning(warning);
     }
-    const serverMicros = fieldOf(info, 'server_time_usec');
-    const skew = Number(serverMicros) / 1000 - sent;
-    // Not all compatible servers tell their time here.
-    if (serverMicros !== '' && Math.abs(skew) > SKEW_MS) {
-      const seconds = String(Math.round(skew / 1000));
+    const serverMicros = getInfoField(info, 'server_time_usec');
+    const skewMs = Number(serverMicros) / 1000 - sentAt;
+    // Some Redis-compatible servers do not report their time in INFO.
+    if (serverMicros !== '' && Math.abs(skewMs) > MAX_CLOCK_SKEW_MS) {
+      const seconds = String(Math.round(skewMs / 1000));
       onWarning(
-        `The clock of Redis differs from ours by ${seconds} s. Tokens and leases follow that of Redis: check both.`,
+        `The Redis clock differs from this host's clock by ${seconds} s. ` +
+          'Fencing tokens and leases follow the Redis clock. Check the time on both hosts.',
       );
     }
   }
   if (client.isCluster) await checkSlots(client, onWarning);
-  await tryRights(client, operations, probe);
+  await checkPrivileges(client, operations, probe);
 }
 
-/** A cluster of one master can be used as a single server; of several, each serves only its own keys. */
-async function refuseOneOfSeveral(client: RedisClient): Promise<void> {
-  const shares = (await client.call('cluster', 'slots').catch(unlessForbidden)) as readonly Share[] | '';
-  const masters = new Set((shares || []).map(([, , master]) => String(master)));
+/** A client without cluster support only works with a cluster that has a single master, which serves all keys. */
+async function assertSingleMaster(client: RedisClient): Promise<void> {
+  const ranges = (await client.call('cluster', 'slots').catch(ignoreIfDenied)) as readonly SlotRange[] | '';
+  const masters = new Set((ranges || []).map(([, , master]) => String(master)));
   if (masters.size < 2) return;
-  throw refused(
-    `This Redis is one of ${String(masters.size)} masters of a cluster. Give a URL that begins with redis+cluster://, or a Cluster as \`client\`.`,
+  throw createStartupError(
+    `This Redis server is one of ${String(masters.size)} masters of a cluster. ` +
+      `Use a redis+cluster:// URL, or pass an ioredis Cluster as \`client\`.`,
   );
 }
 
 async function checkSlots(client: RedisClient, onWarning: (message: string) => void): Promise<void> {
-  const served = Number(fieldOf(String(await client.call('cluster', 'info')), 'cluster_slots_ok'));
-  if (served === SLOTS) return;
+  const served = Number(getInfoField(String(await client.call('cluster', 'info')), 'cluster_slots_ok'));
+  if (served === CLUSTER_SLOTS) return;
   onWarning(
-    `The Redis cluster serves ${String(served)} of ${String(SLOTS)} slots: keys in the others cannot be locked.`,
+    `The Redis cluster serves only ${String(served)} of ${String(CLUSTER_SLOTS)} slots. ` +
+      "Keys in the other slots cannot be locked. Check the cluster's nodes.",
   );
 }
 
-/** Every operation once, so that a right that is missing shows now, and not with the first lock that has to wait. */
-async function tryRights(client: RedisClient, operations: LockOperations, probe: KeyNames): Promise<void> {
+/**
+ * Acquires, queues for, renews and releases a probe lock, so that a missing privilege shows before the first contended
+ * lock.
+ */
+async function checkPrivileges(client: RedisClient, operations: LockOperations, probe: KeyNames): Promise<void> {
   const [holder, waiter] = [randomUUID(), randomUUID()];
   const request = { leaseMs: 1_000, turns: 1 };
   try {
@@ -102,17 +112,19 @@ async function tryRights(client: RedisClient, operations: LockOperations, probe:
     if (held.granted) await operations.renew(probe, held.value.text, request.leaseMs);
     await Promise.all([operations.leave(probe, holder), operations.leave(probe, waiter)]);
   } catch (error) {
-    // Whose rights end at a namespace may not touch the probe, and need not.
-    if (FORBIDDEN.keys.test(causeOf(error))) return;
-    const missing = FORBIDDEN.command.test(causeOf(error)) ? await missingCommands(client, probe) : [];
-    if (missing.length === 0) throw error;
-    throw refused(`The Redis user may not run ${missing.join(', ')}. SECURITY.md has all the rights that locks need.`);
+    // A user that is restricted to the keys of a namespace cannot access the probe key, and does not need to.
+    if (ACL_ERRORS.keys.test(getCauseText(error))) return;
+    const denied = ACL_ERRORS.command.test(getCauseText(error)) ? await findDeniedCommands(client, probe) : [];
+    if (denied.length === 0) throw error;
+    throw createStartupError(
+      `The Redis user is not allowed to run ${denied.join(', ')}. SECURITY.md lists the required privileges.`,
+    );
   }
 }
 
-/** A script does not say which command was refused. */
-async function missingCommands(client: RedisClient, { all: [lock, , queue, waiters] }: KeyNames): Promise<string[]> {
-  const trials: readonly (readonly [string, ...(string | number)[]])[] = [
+/** Tries each command directly, because a script's ACL error does not say which command was denied. */
+async function findDeniedCommands(client: RedisClient, { all: [lock, , queue, waiters] }: KeyNames): Promise<string[]> {
+  const commands: readonly (readonly [string, ...(string | number)[]])[] = [
     ['time'],
     ['mget', lock],
     ['get', lock],
@@ -130,33 +142,33 @@ async function missingCommands(client: RedisClient, { all: [lock, , queue, waite
     ['hexists', waiters, ''],
     ['hdel', waiters, ''],
   ];
-  const missing: string[] = [];
-  for (const [command, ...args] of trials) {
-    const said = await client.call(command, ...args).catch((error: unknown) => String(error));
-    if (FORBIDDEN.command.test(String(said))) missing.push(command);
+  const denied: string[] = [];
+  for (const [command, ...args] of commands) {
+    const reply = await client.call(command, ...args).catch((error: unknown) => String(error));
+    if (ACL_ERRORS.command.test(String(reply))) denied.push(command);
   }
-  return missing;
+  return denied;
 }
 
-function causeOf(error: unknown): string {
+function getCauseText(error: unknown): string {
   return error instanceof LockBackendError ? String(error.cause) : '';
 }
 
-/** Without the right to ask there is nothing to warn of. */
-function unlessForbidden(error: unknown): '' {
-  if (FORBIDDEN.command.test(String(error))) return '';
+/** Returns an empty result if the user is not allowed to run the command, so that the check is skipped. */
+function ignoreIfDenied(error: unknown): '' {
+  if (ACL_ERRORS.command.test(String(error))) return '';
   throw error;
 }
 
-function fieldOf(info: string, name: string): string {
+function getInfoField(info: string, name: string): string {
   return new RegExp(`^${name}:(.*?)\r?$`, 'm').exec(info)?.[1] ?? '';
 }
 
-function isOlder([major, minor = 0]: readonly number[]): boolean {
+function isTooOld([major, minor = 0]: readonly number[]): boolean {
   if (major === undefined || major === 0) return false;
-  return major < OLDEST[0] || (major === OLDEST[0] && minor < OLDEST[1]);
+  return major < MIN_VERSION[0] || (major === MIN_VERSION[0] && minor < MIN_VERSION[1]);
 }
 
-function refused(message: string): LockBackendError {
+function createStartupError(message: string): LockBackendError {
   return new LockBackendError(message, { backend: 'redis', outcome: 'not-applied' });
 }

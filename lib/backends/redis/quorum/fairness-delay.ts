@@ -2,36 +2,38 @@ import { systemClock } from '../../../core/util/clock.js';
 import { jittered, sleep } from '../../../core/util/retry.js';
 import { ExpiringMap } from '../../../core/util/expiring-map.js';
 
-/** How long a process may go on taking a key before others, who look only now and then, have a chance. */
-const TENURE_MS = 25;
+/** How long a process may keep reacquiring a key before it pauses to give polling processes a chance. */
+const MAX_STREAK_MS = 25;
 const PAUSE_MS = 5;
 
-interface Tenure {
+/** A period in which this process held a key with hardly any interruption, in monotonic ms. */
+interface Streak {
   readonly since: number;
   readonly until: number;
 }
 
 /**
- * Independent servers know no common queue, and who has just released a key is quickest to ask for it again. So a process
- * that has had a key to itself for a while leaves it alone for a moment.
+ * Keeps one process from starving the others. A quorum has no queue, and the process that has just released a key is
+ * the fastest to acquire it again. A process that has held a key for a while therefore pauses briefly before its next
+ * attempt.
  */
 export class FairnessDelay {
-  readonly #tenures = new ExpiringMap<Tenure>();
+  readonly #streaks = new ExpiringMap<Streak>();
 
   recordRelease(key: string, grantedAt: number): void {
     const until = systemClock.mono();
-    const before = this.#tenures.get(key);
-    const since = before && grantedAt - before.until < PAUSE_MS ? before.since : grantedAt;
-    // A hold that continues this tenure and ends after the entry has expired is longer than TENURE_MS by itself.
-    this.#tenures.set(key, { since, until }, until + TENURE_MS + PAUSE_MS);
+    const previous = this.#streaks.get(key);
+    const since = previous && grantedAt - previous.until < PAUSE_MS ? previous.since : grantedAt;
+    // The entry may expire during the next hold. That is harmless: such a hold exceeds MAX_STREAK_MS on its own.
+    this.#streaks.set(key, { since, until }, until + MAX_STREAK_MS + PAUSE_MS);
   }
 
   async waitIfDue(key: string): Promise<void> {
-    const tenure = this.#tenures.get(key);
-    if (tenure === undefined || tenure.until - tenure.since < TENURE_MS) return;
-    this.#tenures.take(key);
-    const left = tenure.until + jittered(PAUSE_MS) - systemClock.mono();
+    const streak = this.#streaks.get(key);
+    if (streak === undefined || streak.until - streak.since < MAX_STREAK_MS) return;
+    this.#streaks.take(key);
+    const remainingMs = streak.until + jittered(PAUSE_MS) - systemClock.mono();
     // Timers truncate fractions of a millisecond.
-    if (left > 0) await sleep(Math.ceil(left), { keepAlive: true });
+    if (remainingMs > 0) await sleep(Math.ceil(remainingMs), { keepAlive: true });
   }
 }

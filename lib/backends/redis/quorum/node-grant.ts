@@ -4,41 +4,44 @@ import type { AcquireReply } from '../protocol/lock.operations.js';
 import type { QuorumNode } from './quorum.node.js';
 
 /**
- * What one server has to do with one claim on a key. Operations of a connection take effect in the order in which they
- * were sent, so a `leave` also takes back what a slow server has not granted yet.
+ * Tracks one acquisition on one server of the quorum. A connection runs operations in the order in which they were
+ * sent, so `leave` also cancels a grant that a slow server has yet to make.
  */
 export class NodeGrant {
-  /** What the server answered when it was last asked for the key. */
+  /** The server's reply to the latest acquire request. */
   vote: Promise<AcquireReply>;
-  /** What its lock holds, if it is ours and the quorum's block was sent to it. */
+  /**
+   * The lock value on this server. Set once the server has granted the lock and the quorum's tokens were sent to it.
+   */
   #value: string | undefined;
   #mayHold = false;
-  #isOver = false;
-  #isAsked = false;
+  #isEnded = false;
+  #isAcquiring = false;
 
   constructor(
     readonly node: QuorumNode,
     private readonly request: AcquireRequest,
   ) {
-    this.vote = this.#ask(request);
+    this.vote = this.#acquire(request);
   }
 
-  /** Waits for the server's vote, and then gives it the block that a majority has agreed on. */
+  /** Waits for the server's vote. If it granted the lock, replaces its tokens with the block that the quorum chose. */
   raise(block: TokenBlock): Promise<boolean> {
     const raised = this.#raise(block);
-    // A slow server has granted a token of its own until then: a repeated claim would take it for the lock's.
+    // Until this settles, a slow server holds the lock with its own token. A retry by the same owner would reuse that
+    // token.
     this.node.inFlight.add(this.request.owner, raised);
     return raised;
   }
 
   async #raise(block: TokenBlock): Promise<boolean> {
     const { granted } = await this.vote;
-    if (!granted || this.#isOver) return false;
+    if (!granted || this.#isEnded) return false;
     const { key, owner } = this.request;
     this.#value = `${String(block.first)}.${String(block.count)}.${owner}`;
     try {
       const raised = await this.node.raise(key, owner, block);
-      if (!raised) this.#isGone();
+      if (!raised) this.#markNotHeld();
       return raised;
     } catch (error) {
       this.#value = undefined;
@@ -49,78 +52,82 @@ export class NodeGrant {
   async renew(leaseMs: number): Promise<boolean> {
     if (this.#value === undefined) {
       if (!this.#mayHold) return false;
-      throw this.node.createFailure(new Error('It has not confirmed that it granted the key.'));
+      throw this.node.createFailure(new Error('The server has not confirmed that it granted the lock.'));
     }
     const renewed = await this.node.renew(this.request.key, this.#value, leaseMs);
-    if (!renewed) this.#isGone();
+    if (!renewed) this.#markNotHeld();
     return renewed;
   }
 
-  /** A server that was away, or has lost its data, takes part again. */
+  /** Acquires the lock again on a server that was unavailable or has lost its data. */
   rejoin(leaseMs: number, block: TokenBlock): void {
-    if (this.#isOver || this.#isAsked || this.#value !== undefined) return;
-    this.vote = this.#ask({ ...this.request, leaseMs });
+    if (this.#isEnded || this.#isAcquiring || this.#value !== undefined) return;
+    this.vote = this.#acquire({ ...this.request, leaseMs });
     this.raise(block).catch(() => undefined);
   }
 
-  async release(how: ReleaseRequest): Promise<boolean> {
-    this.#isOver = true;
-    if (this.#value !== undefined) return await this.node.release(this.request.key, this.#value, how);
-    this.leave(how.used);
+  async release(releaseRequest: ReleaseRequest): Promise<boolean> {
+    this.#isEnded = true;
+    if (this.#value !== undefined) return await this.node.release(this.request.key, this.#value, releaseRequest);
+    this.leave(releaseRequest.used);
     return false;
   }
 
   /**
-   * Takes back whatever the server has granted, or is about to grant.
+   * Releases the lock if the server has granted it or is about to.
    *
-   * @param used how many of its tokens were handed out
+   * @param used how many tokens of the grant were used
    */
   leave(used = 0): void {
-    this.#isOver = true;
-    if (this.#mayHold) this.node.inFlight.add(this.request.owner, this.#takeBack(used));
+    this.#isEnded = true;
+    if (this.#mayHold) this.node.inFlight.add(this.request.owner, this.#cancelGrant(used));
   }
 
-  async #takeBack(used: number): Promise<void> {
-    const left = this.#leaveNow(used);
+  async #cancelGrant(used: number): Promise<void> {
+    const leaving = this.#sendLeave(used);
     const mayBeGranted = this.vote.then(
       ({ granted }) => granted,
       () => true,
     );
-    const isInOrder = await Promise.race([mayBeGranted.then(() => true), left.then(() => false)]);
-    if (isInOrder) await left;
-    // Both had to be sent again, and they may have changed places: the server had forgotten the script.
-    else if (await mayBeGranted) await this.#leaveNow(used);
+    const isInOrder = await Promise.race([mayBeGranted.then(() => true), leaving.then(() => false)]);
+    if (isInOrder) await leaving;
+    // `leave` finished before the acquire request. They can swap order when both are resent after NOSCRIPT, so leave
+    // again.
+    else if (await mayBeGranted) await this.#sendLeave(used);
   }
 
-  async #leaveNow(used: number): Promise<void> {
+  async #sendLeave(used: number): Promise<void> {
     const { key, owner } = this.request;
     await this.node.leave(key, owner, used).catch(() => undefined);
   }
 
-  async #ask(request: AcquireRequest): Promise<AcquireReply> {
-    this.#isAsked = true;
+  async #acquire(request: AcquireRequest): Promise<AcquireReply> {
+    this.#isAcquiring = true;
     try {
       this.node.assertConnected(request.key);
-      // A former claim's `leave` goes by owner too: sent after this, it would take back what this one wins.
-      const unsettled = this.node.inFlight.get(request.owner);
-      if (unsettled) await this.#after(unsettled);
-      // From now on whatever goes wrong: a refusal may be the answer to a repeated request, the first having been granted.
+      // An earlier attempt's `leave` has the same owner. If it were sent after this request, it would release the new
+      // grant.
+      const earlierOperations = this.node.inFlight.get(request.owner);
+      if (earlierOperations) await this.#waitForEarlierOperations(earlierOperations);
+      // From here on, assume a grant after any error: even an error reply may belong to a resent request whose first
+      // copy succeeded.
       this.#mayHold = true;
-      const answer = await this.node.acquire(request);
-      if (!answer.granted) this.#isGone();
-      return answer;
+      const reply = await this.node.acquire(request);
+      if (!reply.granted) this.#markNotHeld();
+      return reply;
     } finally {
-      this.#isAsked = false;
+      this.#isAcquiring = false;
     }
   }
 
-  async #after(unsettled: Promise<void>): Promise<void> {
-    await unsettled;
-    if (this.#isOver) throw this.node.createFailure(new Error('It was not asked in time.'));
+  async #waitForEarlierOperations(earlierOperations: Promise<void>): Promise<void> {
+    await earlierOperations;
+    if (this.#isEnded)
+      throw this.node.createFailure(new Error('The attempt ended before the request could be sent to the server.'));
     this.node.assertConnected(this.request.key);
   }
 
-  #isGone(): void {
+  #markNotHeld(): void {
     this.#value = undefined;
     this.#mayHold = false;
   }

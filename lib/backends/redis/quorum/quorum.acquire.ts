@@ -9,52 +9,62 @@ import { createSplitVoteBackoff, MAX_ROUND_MS, type Quorum } from './quorum.js';
 import type { FairnessDelay } from './fairness-delay.js';
 
 /**
- * One attempt at a key, in two rounds: a majority grants it; then a majority is given the largest of the tokens that
- * were granted, as the lock's and as the floor of all later ones. Any two majorities have a server in common, and
- * whoever is granted the key by it later starts above that floor: so tokens grow, whatever the servers' clocks say.
+ * Makes one attempt to acquire a key on a majority of the servers. This is the Redlock algorithm
+ * (https://redis.io/docs/latest/develop/use/patterns/distributed-locks/) with a second round that adds fencing tokens.
  *
- * Redlock (https://redis.io/docs/latest/develop/use/patterns/distributed-locks/) has the first round and no tokens.
+ * 1. Request the lock from every server. Each server that grants it issues its own block of tokens. A majority must
+ *    grant it.
+ * 2. Write the highest of those blocks to the granting servers, both as the lock's tokens and as the floor for later
+ *    tokens. A majority must confirm the write.
+ *
+ * If either round fails, or less than half of the lease is left afterwards, the lock is released on all servers.
+ *
+ * Any two majorities have a server in common. As long as the servers keep their data, this gives two invariants:
+ * - There is at most one holder, because the common server grants the key to one owner at a time.
+ * - Tokens increase even if the servers' clocks differ, because the common server issues the next holder a token above
+ *   its floor, and round 2 picks the highest token.
  */
 export async function acquireOnQuorum(
   quorum: Quorum,
   request: AcquireRequest,
-  standBack: FairnessDelay,
+  fairnessDelay: FairnessDelay,
 ): Promise<QuorumHold | Busy> {
   await quorum.connected();
-  const sent = systemClock.mono();
+  const sentAt = systemClock.mono();
   const { key, leaseMs } = request;
-  // Later than this less than half of the lease would be left.
-  const until = sent + Math.min(leaseMs / 2 - driftMs(leaseMs), MAX_ROUND_MS);
-  const members = quorum.nodes.map((node) => new NodeGrant(node, request));
-  const giveBack = (): void => {
-    for (const member of members) member.leave();
+  // Both rounds must finish while at least half of the lease is left.
+  const deadline = sentAt + Math.min(leaseMs / 2 - driftMs(leaseMs), MAX_ROUND_MS);
+  const nodeGrants = quorum.nodes.map((node) => new NodeGrant(node, request));
+  const releaseAll = (): void => {
+    for (const nodeGrant of nodeGrants) nodeGrant.leave();
   };
   try {
-    const votes = members.map((member) => member.vote);
-    const grants = await quorum.collectGrants(key, votes, until);
+    const votes = nodeGrants.map((nodeGrant) => nodeGrant.vote);
+    const grants = await quorum.collectGrants(key, votes, deadline);
     if (isBusy(grants)) {
-      giveBack();
+      releaseAll();
       return grants;
     }
-    const block = largest(grants.map(({ value }) => value));
-    const raised = members.map((member) => member.raise(block));
-    if (!(await quorum.decide('confirm the token', key, raised, until))) {
-      giveBack();
-      return createSplitVoteBackoff(systemClock.mono() - sent);
+    const block = findHighestBlock(grants.map(({ value }) => value));
+    const raised = nodeGrants.map((nodeGrant) => nodeGrant.raise(block));
+    if (!(await quorum.decide('confirm the token', key, raised, deadline))) {
+      releaseAll();
+      return createSplitVoteBackoff(systemClock.mono() - sentAt);
     }
-    if (systemClock.mono() > until) throw tooSlow(key);
-    return new QuorumHold(quorum, key, members, { ...block, deadline: deadlineOf(sent, leaseMs) }, standBack);
+    if (systemClock.mono() > deadline) throw createTooSlowError(key);
+    return new QuorumHold(quorum, key, nodeGrants, { ...block, deadline: deadlineOf(sentAt, leaseMs) }, fairnessDelay);
   } catch (error) {
-    giveBack();
+    releaseAll();
     throw error;
   }
 }
 
-function largest(blocks: readonly TokenBlock[]): TokenBlock {
+function findHighestBlock(blocks: readonly TokenBlock[]): TokenBlock {
   return blocks.reduce((a, b) => (b.first > a.first ? b : a));
 }
 
-function tooSlow(key: string): LockBackendError {
-  const message = 'The Redis servers answer too slowly for this lease. Give a longer `lease`, or check them.';
+function createTooSlowError(key: string): LockBackendError {
+  const message =
+    'The Redis quorum took too long to grant the lock. Increase `lease`, or check the latency of the servers.';
   return new LockBackendError(message, { key, backend: 'redis-quorum', outcome: 'unknown', transient: true });
 }

@@ -5,13 +5,16 @@ import { Quorum } from './quorum.js';
 import type { QuorumNode } from './quorum.node.js';
 import { FairnessDelay } from './fairness-delay.js';
 
-/** Locks that a majority of independent servers grants. Without a common queue: waiting processes look again. */
+/**
+ * Holds each lock on a majority of independent Redis servers; see {@link acquireOnQuorum} for the algorithm. There is
+ * no queue, so waiters poll.
+ */
 export class QuorumBackend implements LockBackend {
   readonly name = 'redis-quorum';
   readonly waits = false;
   readonly maxTurns = 2 ** 16;
-  #opened: Quorum | undefined;
-  readonly #standBack = new FairnessDelay();
+  #openQuorum: Quorum | undefined;
+  readonly #fairnessDelay = new FairnessDelay();
 
   constructor(
     private readonly connect: () => readonly QuorumNode[],
@@ -19,37 +22,37 @@ export class QuorumBackend implements LockBackend {
   ) {}
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {
-    await this.#standBack.waitIfDue(request.key);
-    return await acquireOnQuorum(this.#quorum, request, this.#standBack);
+    await this.#fairnessDelay.waitIfDue(request.key);
+    return await acquireOnQuorum(this.#quorum, request, this.#fairnessDelay);
   }
 
   async abandon(key: string, owner: string): Promise<void> {
-    await this.#allDo('take the lock back', key, (node) => node.leave(key, owner));
+    await this.#runOnAllNodes('cancel the lock request', key, (node) => node.leave(key, owner));
   }
 
   async ping(): Promise<void> {
-    await this.#allDo('answer', undefined, (node) => node.ping());
+    await this.#runOnAllNodes('respond to a ping', undefined, (node) => node.ping());
   }
 
   async close(): Promise<void> {
-    const nodes = this.#opened?.nodes ?? [];
-    this.#opened = undefined;
-    // What was given back in this tick travels at its end.
+    const nodes = this.#openQuorum?.nodes ?? [];
+    this.#openQuorum = undefined;
+    // Let the batchers send the releases that were submitted in this tick.
     await setImmediate();
     await Promise.all(nodes.map((node) => node.close()));
   }
 
   get #quorum(): Quorum {
-    return (this.#opened ??= new Quorum(this.connect()));
+    return (this.#openQuorum ??= new Quorum(this.connect()));
   }
 
-  async #allDo(
+  async #runOnAllNodes(
     operation: string,
     key: string | undefined,
-    work: (node: QuorumNode) => Promise<unknown>,
+    run: (node: QuorumNode) => Promise<unknown>,
   ): Promise<void> {
     const quorum = this.#quorum;
-    const asked = quorum.nodes.map((node) => work(node).then(() => true));
-    await quorum.decide(operation, key, asked);
+    const requests = quorum.nodes.map((node) => run(node).then(() => true));
+    await quorum.decide(operation, key, requests);
   }
 }

@@ -3,7 +3,7 @@ import { isLockError, LockBackendError } from '../../../core/contract/errors.js'
 
 const { isNativeError } = types;
 
-/** What went wrong with one server of a quorum: which one, and how. */
+/** The failure of one server of a quorum. The message identifies the server. */
 export class NodeFailure extends Error {
   override readonly name = 'NodeFailure';
   readonly isTransient: boolean;
@@ -12,13 +12,18 @@ export class NodeFailure extends Error {
     readonly node: string,
     cause: unknown,
   ) {
-    const { message = String(cause), cause: deeper } = isNativeError(cause) ? cause : {};
-    super(`${node}: ${message}${isNativeError(deeper) ? ` (${deeper.message})` : ''}`, { cause });
+    const { message = String(cause), cause: innerCause } = isNativeError(cause) ? cause : {};
+    super(`${node}: ${message}${isNativeError(innerCause) ? ` (${innerCause.message})` : ''}`, { cause });
     this.isTransient = cause instanceof LockBackendError ? cause.transient : !isLockError(cause);
   }
 }
 
-/** @param needed how many servers have to answer */
+/**
+ * Creates the error for an operation that did not reach a majority. The error is transient if the servers without a
+ * permanent failure can still form a majority.
+ *
+ * @param operation a verb phrase for the message, such as "renew the lock"
+ */
 export function createNoQuorumError(
   operation: string,
   key: string | undefined,
@@ -26,11 +31,11 @@ export function createNoQuorumError(
   { total, needed }: { total: number; needed: number },
 ): LockBackendError {
   const message =
-    `${String(failures.length)} of ${String(total)} Redis servers did not ${operation}, and ${String(needed)} have to. ` +
-    'Check those that the cause names.';
-  const lasting = failures.filter((failure) => !(failure instanceof NodeFailure && failure.isTransient));
+    `${String(failures.length)} of ${String(total)} Redis servers failed to ${operation}, ` +
+    `but the quorum needs ${String(needed)} to succeed. Check the servers listed in the cause of this error.`;
+  const permanentFailures = failures.filter((failure) => !(failure instanceof NodeFailure && failure.isTransient));
   return new LockBackendError(message, {
-    ...{ key, backend: 'redis-quorum', outcome: 'unknown', transient: lasting.length <= total - needed },
+    ...{ key, backend: 'redis-quorum', outcome: 'unknown', transient: permanentFailures.length <= total - needed },
     cause: new AggregateError(failures, failures.map(String).join('\n')),
   });
 }

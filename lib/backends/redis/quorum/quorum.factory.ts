@@ -7,41 +7,47 @@ import { parseSharedOptions, SHARED_OPTIONS, type SharedOptions } from '../clien
 import { QuorumBackend } from './quorum.backend.js';
 import { QuorumNode } from './quorum.node.js';
 
+/** Options of {@link redisQuorum}. */
 export type RedisQuorumOptions = SharedOptions;
 
-const LEAST_SERVERS = 3;
+const MIN_SERVERS = 3;
 
 /**
- * Locks over several Redis servers that know nothing of each other (Redlock, with fencing tokens): the key is yours while a
- * majority of them says so, so a minority may be down. Waiting processes poll; use an odd number of servers. Needs `ioredis`.
+ * Creates a backend that locks across several independent Redis servers (Redlock, with fencing tokens). A lock is held
+ * while a majority of the servers grants it, so a minority may be down. Use an odd number of servers. Waiting processes
+ * poll. Requires `ioredis`.
  *
- * @param targets at least 3 servers, each independent of the others: no replicas of one another
- * @throws LockOptionsError naming the option that is missing, unknown or out of bounds
+ * @param targets at least 3 independent servers. They must not be replicas of each other.
+ * @throws LockOptionsError if an option is missing, unknown or invalid
  */
 export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuorumOptions = {}): LockBackend {
   assertKnownOptions(options, SHARED_OPTIONS);
-  const shared = parseSharedOptions(options);
-  if (!Array.isArray(targets) || targets.length < LEAST_SERVERS) {
-    throw new LockOptionsError('targets', `must be a list of at least ${String(LEAST_SERVERS)} servers.`);
+  const settings = parseSharedOptions(options);
+  if (!Array.isArray(targets) || targets.length < MIN_SERVERS) {
+    throw new LockOptionsError(
+      'targets',
+      `must be an array of at least ${String(MIN_SERVERS)} independent Redis servers.`,
+    );
   }
   for (const target of targets) assertKnownOptions(target, TARGET_OPTIONS);
-  const identities = targets.map(identityOf).filter((identity) => identity !== undefined);
+  const identities = targets.map(getIdentity).filter((identity) => identity !== undefined);
   if (new Set(identities).size < identities.length) {
-    throw new LockOptionsError('targets', 'must be different servers: one of them is named twice.');
+    throw new LockOptionsError('targets', 'contains the same server twice. List each server only once.');
   }
   const sources = (targets as readonly RedisTarget[]).map((target) => createClientSource(target, ioredis));
   if (targets.length % 2 === 0) {
-    const fewer = String(targets.length - 1);
-    shared.onWarning(
-      `A quorum of ${String(targets.length)} Redis servers survives no more failures than one of ${fewer}.`,
+    const oddCount = String(targets.length - 1);
+    settings.onWarning(
+      `A quorum of ${String(targets.length)} Redis servers tolerates no more failures than a quorum of ${oddCount}. ` +
+        'Use an odd number of servers.',
     );
   }
-  const isOwn = sources.every(({ userClient: given }) => given === undefined);
-  return new QuorumBackend(() => sources.map((source, i) => new QuorumNode(i + 1, source, shared)), isOwn);
+  const ownsConnections = sources.every(({ userClient }) => userClient === undefined);
+  return new QuorumBackend(() => sources.map((source, i) => new QuorumNode(i + 1, source, settings)), ownsConnections);
 }
 
-/** By which a server that is named twice would be counted twice. */
-function identityOf(target: object): unknown {
+/** Returns the value used to detect duplicate targets. A server that is listed twice would get two votes. */
+function getIdentity(target: object): unknown {
   if ('url' in target) return target.url;
   if ('client' in target) return target.client;
   return undefined;

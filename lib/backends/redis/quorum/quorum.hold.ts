@@ -6,7 +6,7 @@ import type { NodeGrant } from './node-grant.js';
 import type { Quorum } from './quorum.js';
 import type { FairnessDelay } from './fairness-delay.js';
 
-/** A key that a majority of the servers holds for this process. */
+/** A hold on a majority of the servers. Each successful renewal also restores the lock on servers that lack it. */
 export class QuorumHold implements Hold {
   readonly first: bigint;
   readonly count: number;
@@ -16,9 +16,9 @@ export class QuorumHold implements Hold {
   constructor(
     private readonly quorum: Quorum,
     private readonly key: string,
-    private readonly members: readonly NodeGrant[],
+    private readonly nodeGrants: readonly NodeGrant[],
     { first, count, deadline }: TokenBlock & { readonly deadline: number },
-    private readonly standBack: FairnessDelay,
+    private readonly fairnessDelay: FairnessDelay,
   ) {
     this.first = first;
     this.count = count;
@@ -26,24 +26,24 @@ export class QuorumHold implements Hold {
   }
 
   async renew(leaseMs: number): Promise<number | false> {
-    const sent = systemClock.mono();
+    const sentAt = systemClock.mono();
     const renewed = await this.quorum.decide(
       'renew the lock',
       this.key,
-      this.members.map((member) => member.renew(leaseMs)),
+      this.nodeGrants.map((nodeGrant) => nodeGrant.renew(leaseMs)),
     );
     if (!renewed) {
-      // A minority that still holds it would be in everybody's way.
-      for (const member of this.members) void member.release({ used: this.count }).catch(() => undefined);
+      // The lock is lost. Release it on the remaining servers, where it would obstruct other processes.
+      for (const nodeGrant of this.nodeGrants) void nodeGrant.release({ used: this.count }).catch(() => undefined);
       return false;
     }
-    for (const member of this.members) member.rejoin(leaseMs, this);
-    return deadlineOf(sent, leaseMs);
+    for (const nodeGrant of this.nodeGrants) nodeGrant.rejoin(leaseMs, this);
+    return deadlineOf(sentAt, leaseMs);
   }
 
-  async release(how: ReleaseRequest): Promise<boolean> {
-    this.standBack.recordRelease(this.key, this.#grantedAt);
-    const released = this.members.map((member) => member.release(how));
+  async release(request: ReleaseRequest): Promise<boolean> {
+    this.fairnessDelay.recordRelease(this.key, this.#grantedAt);
+    const released = this.nodeGrants.map((nodeGrant) => nodeGrant.release(request));
     return await this.quorum.decide('release the lock', this.key, released);
   }
 }

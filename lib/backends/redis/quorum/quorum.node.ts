@@ -15,18 +15,18 @@ export interface NodeSettings {
 }
 
 /**
- * One server of a quorum, and the connection to it: what comes after `close` fails and opens nothing. Whatever it fails
- * with says which server it is.
+ * One server of a quorum and the connection to it. Failures are wrapped in a `NodeFailure` that identifies the server.
+ * After `close()`, operations fail instead of reconnecting.
  */
 export class QuorumNode {
-  readonly inFlight = new Unsettled();
+  readonly inFlight = new InFlightOperations();
   readonly #connections: RedisConnections;
   readonly #client: RedisClient;
   readonly #operations: LockOperations;
   readonly #unwatch: () => void;
-  #checked: Promise<void> | undefined;
-  /** Why there is no connection, once there is none. */
-  #down: Error | undefined;
+  #startupChecks: Promise<void> | undefined;
+  /** Why the connection closed. `undefined` while connected, and during the first connection attempt. */
+  #connectionError: Error | undefined;
 
   constructor(
     private readonly index: number,
@@ -41,10 +41,10 @@ export class QuorumNode {
       wakeAddress: () => '',
       disconnectCount: () => this.#connections.disconnectCount,
     });
-    this.#unwatch = this.#watch();
+    this.#unwatch = this.#watchConnection();
   }
 
-  /** Settles when the first attempt to connect has ended, either way. */
+  /** Resolves when the current connection attempt has succeeded or failed. */
   connected(): Promise<void> {
     const client = this.#client;
     if (!['connecting', 'connect'].includes(client.status)) return Promise.resolve();
@@ -58,12 +58,12 @@ export class QuorumNode {
   }
 
   /**
-   * An attempt is refused at once while there is no connection, rather than made much later.
+   * Fails fast while the server is disconnected. The driver would otherwise queue the request and send it much later.
    *
-   * @throws NodeFailure
+   * @throws NodeFailure if the connection is closed
    */
   assertConnected(key: string): void {
-    if (this.#down) throw this.createFailure(toBackendError(this.#down, key));
+    if (this.#connectionError) throw this.createFailure(toBackendError(this.#connectionError, key));
   }
 
   acquire(request: AcquireRequest): Promise<AcquireReply> {
@@ -78,21 +78,21 @@ export class QuorumNode {
     return this.#run(key, async (operations, names) => (await operations.renew(names, value, leaseMs)) !== false);
   }
 
-  release(key: string, value: string, how: ReleaseRequest): Promise<boolean> {
-    return this.#run(key, (operations, names) => operations.release(names, value, how));
+  release(key: string, value: string, request: ReleaseRequest): Promise<boolean> {
+    return this.#run(key, (operations, names) => operations.release(names, value, request));
   }
 
   leave(key: string, owner: string, used?: number): Promise<boolean> {
     return this.#run(key, (operations, names) => operations.leave(names, owner, used));
   }
 
-  /** The first one also looks for what is wrong with the server's configuration. */
+  /** Also runs the startup checks on the first call, and again after a failed call. */
   async ping(): Promise<void> {
     try {
-      await (this.#checked ??= this.#checkUp());
+      await (this.#startupChecks ??= this.#runStartupChecks());
       await this.#client.call('ping');
     } catch (error) {
-      this.#checked = undefined;
+      this.#startupChecks = undefined;
       throw this.createFailure(isLockError(error) ? error : toBackendError(error));
     }
   }
@@ -103,47 +103,48 @@ export class QuorumNode {
   }
 
   get #name(): string {
-    return `node ${String(this.index)} (${addressOf(this.#client)})`;
+    return `node ${String(this.index)} (${describeServer(this.#client)})`;
   }
 
   createFailure(cause: unknown): NodeFailure {
     return new NodeFailure(this.#name, cause);
   }
 
-  async #checkUp(): Promise<void> {
+  async #runStartupChecks(): Promise<void> {
     const onWarning = (message: string): void => {
       this.settings.onWarning(`${this.#name}: ${message}`);
     };
-    const [client, operations, probe] = [this.#client, this.#operations, this.#namesOf(PROBE_KEY)];
+    const [client, operations, probe] = [this.#client, this.#operations, this.#getKeyNames(PROBE_KEY)];
     await runStartupChecks({ client, operations, probe, strict: false, onWarning });
   }
 
   async #run<T>(key: string, work: (operations: LockOperations, names: KeyNames) => Promise<T>): Promise<T> {
     try {
-      return await work(this.#operations, this.#namesOf(key));
+      return await work(this.#operations, this.#getKeyNames(key));
     } catch (error) {
       throw this.createFailure(error);
     }
   }
 
-  #namesOf(key: string): KeyNames {
+  #getKeyNames(key: string): KeyNames {
     const { isCluster, options } = this.#client;
     return createKeyNames(key, this.settings.toLockName(key), { isCluster, keyPrefix: options.keyPrefix });
   }
 
-  #watch(): () => void {
+  #watchConnection(): () => void {
     const client = this.#client;
-    let said: Error | undefined;
+    let lastError: Error | undefined;
     const listeners: Record<string, (error: Error) => void> = {
       ready: () => {
-        said = this.#down = undefined;
+        lastError = this.#connectionError = undefined;
       },
       close: () => {
-        this.#down = said ?? new Error('Connection is closed.');
+        this.#connectionError = lastError ?? new Error('Connection is closed.');
       },
     };
-    // A user's client without a listener of its own prints its errors: that must not end because of us.
-    if (!this.source.userClient) listeners['error'] = (error) => (said = error);
+    // ioredis logs the errors of a client that has no error listener. Adding one to the user's client would silence
+    // them.
+    if (!this.source.userClient) listeners['error'] = (error) => (lastError = error);
     for (const [event, listener] of Object.entries(listeners)) client.on(event, listener);
     return () => {
       for (const [event, listener] of Object.entries(listeners)) client.off(event, listener);
@@ -151,16 +152,19 @@ export class QuorumNode {
   }
 }
 
-/** Where a server is, without how to get in. */
-function addressOf(client: RedisClient): string {
+/** Describes the server for messages, without credentials. */
+function describeServer(client: RedisClient): string {
   if ('nodes' in client) return 'a cluster';
   const { host, port, path, name, sentinels } = client.options;
   if (sentinels) return `master ${String(name)}`;
   return path ?? `${String(host)}:${String(port)}`;
 }
 
-/** Tracks each owner's operations in flight on one server. The owner's next claim there must wait until they have settled. */
-class Unsettled {
+/**
+ * Tracks each owner's operations in flight on one server. The owner's next acquire request must wait for them to
+ * settle.
+ */
+class InFlightOperations {
   readonly #inFlight = new Map<string, Promise<void>>();
 
   add(owner: string, work: Promise<unknown>): void {

@@ -6,17 +6,19 @@ import { hasAnswer, hasFailure, collectVotes, type Vote } from './votes.js';
 import { createNoQuorumError } from './quorum.errors.js';
 import type { QuorumNode } from './quorum.node.js';
 
-/** Shorter than core's bound on every call, which would not say which servers were silent. */
+/** Shorter than core's operation timeout, whose error would not say which servers failed to reply. */
 export const MAX_ROUND_MS = OPERATION_TIMEOUT_MS * 0.8;
 
-/** What core's bound leaves beside a claim. */
-const CONNECT_MS = (OPERATION_TIMEOUT_MS - MAX_ROUND_MS) * 0.75;
+/** Most of the operation timeout that is left after `MAX_ROUND_MS`. */
+const CONNECT_TIMEOUT_MS = (OPERATION_TIMEOUT_MS - MAX_ROUND_MS) * 0.75;
 
-/** Claims that collided come back within so many times the duration of a round, each at another moment. */
-const SPREAD = 10;
-const LEAST_SPREAD_MS = 20;
+/**
+ * After a split vote, each contender retries after a random delay of up to this many times the duration of its attempt.
+ */
+const BACKOFF_FACTOR = 10;
+const MIN_BACKOFF_RANGE_MS = 20;
 
-/** What a majority of independent servers says. */
+/** Turns the replies of independent servers into a majority decision. */
 export class Quorum {
   readonly majority: number;
   #connected: Promise<void> | undefined;
@@ -25,73 +27,76 @@ export class Quorum {
     this.majority = Math.floor(nodes.length / 2) + 1;
   }
 
-  /** A first claim does not pay for the connections with its lease. Settles also where they are not made in time. */
+  /**
+   * Resolves when a majority of the servers has finished its first connection attempt, or after a timeout. Waiting for
+   * this keeps the connection time out of the first lease.
+   */
   connected(): Promise<void> {
     return (this.#connected ??= this.#connect());
   }
 
   async #connect(): Promise<void> {
-    const asked = this.nodes.map((node) => node.connected());
-    const judge = (votes: readonly Vote<void>[]): true | undefined =>
+    const requests = this.nodes.map((node) => node.connected());
+    const decide = (votes: readonly Vote<void>[]): true | undefined =>
       votes.filter((vote) => vote !== undefined).length >= this.majority ? true : undefined;
-    await collectVotes(asked, {
-      decide: judge,
-      deadline: systemClock.mono() + CONNECT_MS,
-      timeoutError: this.#silence,
+    await collectVotes(requests, {
+      decide,
+      deadline: systemClock.mono() + CONNECT_TIMEOUT_MS,
+      timeoutError: this.#createTimeoutError,
     });
   }
 
   /**
-   * Whether a majority says yes, or a majority says no.
+   * Returns `true` if a majority replies `true`, and `false` if a majority replies `false`.
    *
-   * @throws LockBackendError when neither does
+   * @throws LockBackendError if neither reply can reach a majority
    */
   async decide(
     operation: string,
     key: string | undefined,
-    asked: readonly Promise<boolean>[],
-    until = systemClock.mono() + MAX_ROUND_MS,
+    requests: readonly Promise<boolean>[],
+    deadline = systemClock.mono() + MAX_ROUND_MS,
   ): Promise<boolean> {
-    const judge = (votes: readonly Vote<boolean>[]): boolean | undefined => {
+    const decide = (votes: readonly Vote<boolean>[]): boolean | undefined => {
       const yes = votes.filter((vote) => hasAnswer(vote) && vote.answer).length;
       const no = votes.filter((vote) => hasAnswer(vote) && !vote.answer).length;
       if (yes >= this.majority) return true;
       if (no >= this.majority) return false;
-      const open = votes.filter((vote) => vote === undefined).length;
-      if (Math.max(yes, no) + open >= this.majority) return undefined;
-      throw this.#tooFew(operation, key, votes);
+      const pending = votes.filter((vote) => vote === undefined).length;
+      if (Math.max(yes, no) + pending >= this.majority) return undefined;
+      throw this.#createNoQuorumError(operation, key, votes);
     };
-    return (await collectVotes(asked, { decide: judge, deadline: until, timeoutError: this.#silence })).verdict;
+    return (await collectVotes(requests, { decide, deadline, timeoutError: this.#createTimeoutError })).verdict;
   }
 
   /**
-   * The answers of a majority that grants the key, or "busy".
+   * Returns the grants if a majority grants the key. Returns `Busy` if a majority refuses it or the vote is split.
    *
-   * @throws LockBackendError when too few servers answer
+   * @throws LockBackendError if too few servers reply
    */
   async collectGrants(
     key: string,
-    asked: readonly Promise<AcquireReply>[],
-    until: number,
+    requests: readonly Promise<AcquireReply>[],
+    deadline: number,
   ): Promise<readonly (AcquireReply & { granted: true })[] | Busy> {
-    const began = systemClock.mono();
-    const judge = (votes: readonly Vote<AcquireReply>[]): 'granted' | 'busy' | 'split' | undefined => {
+    const startedAt = systemClock.mono();
+    const decide = (votes: readonly Vote<AcquireReply>[]): 'granted' | 'busy' | 'split' | undefined => {
       const granted = votes.filter((vote) => hasAnswer(vote) && vote.answer.granted).length;
       const busy = votes.filter((vote) => hasAnswer(vote) && !vote.answer.granted).length;
       if (granted >= this.majority) return 'granted';
       if (busy >= this.majority) return 'busy';
       if (votes.filter(hasFailure).length > votes.length - this.majority)
-        throw this.#tooFew('grant the lock', key, votes);
+        throw this.#createNoQuorumError('grant the lock', key, votes);
       return granted + busy < this.majority || votes.includes(undefined) ? undefined : 'split';
     };
-    const rules = { decide: judge, deadline: until, timeoutError: this.#silence, graceAfter: this.majority };
-    const { verdict, votes } = await collectVotes(asked, rules);
+    const rules = { decide, deadline, timeoutError: this.#createTimeoutError, graceAfter: this.majority };
+    const { verdict, votes } = await collectVotes(requests, rules);
     if (verdict === 'granted') return votes.filter(hasAnswer).flatMap(({ answer }) => (answer.granted ? [answer] : []));
-    if (verdict === 'busy') return { busy: true, remainingMs: this.#untilMajorityIsFree(votes) };
-    return createSplitVoteBackoff(systemClock.mono() - began);
+    if (verdict === 'busy') return { busy: true, remainingMs: this.#getMsUntilMajorityIsFree(votes) };
+    return createSplitVoteBackoff(systemClock.mono() - startedAt);
   }
 
-  #untilMajorityIsFree(votes: readonly Vote<AcquireReply>[]): number | undefined {
+  #getMsUntilMajorityIsFree(votes: readonly Vote<AcquireReply>[]): number | undefined {
     const times = votes.map((vote) => {
       if (hasFailure(vote)) return Infinity;
       if (vote === undefined || vote.answer.granted) return 0;
@@ -101,16 +106,19 @@ export class Quorum {
     return time === Infinity ? undefined : time;
   }
 
-  readonly #silence = (index: number): unknown =>
-    this.nodes[index]?.createFailure(new Error('It did not answer in time.'));
+  readonly #createTimeoutError = (index: number): unknown =>
+    this.nodes[index]?.createFailure(new Error('The server did not reply in time.'));
 
-  #tooFew(operation: string, key: string | undefined, votes: readonly Vote<unknown>[]): Error {
+  #createNoQuorumError(operation: string, key: string | undefined, votes: readonly Vote<unknown>[]): Error {
     const failures = votes.filter(hasFailure).map(({ failure }) => failure);
     return createNoQuorumError(operation, key, failures, { total: votes.length, needed: this.majority });
   }
 }
 
-/** Nobody has a majority: all give back, and come again one after another. */
+/**
+ * The result when no contender has a majority. All of them release their grants, and a random delay spreads out their
+ * retries.
+ */
 export function createSplitVoteBackoff(elapsedMs: number): Busy {
-  return { busy: true, remainingMs: Math.random() * Math.max(LEAST_SPREAD_MS, SPREAD * elapsedMs) };
+  return { busy: true, remainingMs: Math.random() * Math.max(MIN_BACKOFF_RANGE_MS, BACKOFF_FACTOR * elapsedMs) };
 }

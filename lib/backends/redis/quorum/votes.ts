@@ -1,64 +1,69 @@
 import { startWatchdog } from '../../../core/util/watchdog.js';
 import { systemClock } from '../../../core/util/clock.js';
 
-/** What one of those that were asked has said so far; `undefined`: nothing. */
+/** The result of the request to one server, or `undefined` while the request is pending. */
 export type Vote<T> = { readonly answer: T } | { readonly failure: unknown } | undefined;
 
 export interface VotingRules<T, V> {
-  /** A verdict as soon as no further vote can change it; always one when nobody is left to vote. */
+  /**
+   * Returns the verdict as soon as no pending vote can change it. Must return a verdict or throw once all votes are in.
+   */
   readonly decide: (votes: readonly Vote<T>[]) => V | undefined;
-  /** When silence counts as a failure, in monotonic ms. */
+  /** When pending votes start to count as failures, in monotonic ms. */
   readonly deadline: number;
-  /** What silence means. */
+  /** Creates the failure for a server that did not reply in time. */
   readonly timeoutError: (index: number) => unknown;
-  /** Once so many have answered and nothing is decided, the others are not waited for much longer. */
+  /** After this many answers without a verdict, the remaining servers only get a short grace period. */
   readonly graceAfter?: number;
 }
 
-/** Least time that is left to the slow. */
-const GRACE_MS = 25;
+/** The grace period is twice the time elapsed so far, but at least this long. It never extends the deadline. */
+const MIN_GRACE_MS = 25;
 
-/** Ends when the outcome is decided, whoever has not answered by then. */
+/** Collects votes until the outcome is decided, without waiting for the remaining servers. */
 export function collectVotes<T, V>(
-  asked: readonly Promise<T>[],
-  { decide: judge, deadline: until, timeoutError: silence, graceAfter: hurryAfter = Infinity }: VotingRules<T, V>,
+  requests: readonly Promise<T>[],
+  { decide, deadline, timeoutError, graceAfter = Infinity }: VotingRules<T, V>,
 ): Promise<{ verdict: V; votes: readonly Vote<T>[] }> {
-  const began = systemClock.mono();
-  const votes = asked.map((): Vote<T> => undefined);
+  const startedAt = systemClock.mono();
+  const votes = requests.map((): Vote<T> => undefined);
   return new Promise((resolve, reject) => {
-    let stopWatching = startWatchdog(until - began, giveUpOnTheSilent);
-    let isHurried = false;
+    let cancelTimeout = startWatchdog(deadline - startedAt, failPendingVotes);
+    let isInGracePeriod = false;
 
-    asked.forEach((vote, index) => {
+    requests.forEach((vote, index) => {
       vote.then(
-        (answer) => cast(index, { answer }),
-        (failure: unknown) => cast(index, { failure }),
+        (answer) => recordVote(index, { answer }),
+        (failure: unknown) => recordVote(index, { failure }),
       );
     });
 
-    function cast(index: number, vote: Vote<T>): void {
+    function recordVote(index: number, vote: Vote<T>): void {
       votes[index] ??= vote;
-      if (conclude() || isHurried || votes.filter(hasAnswer).length < hurryAfter) return;
-      isHurried = true;
-      stopWatching();
+      if (tryDecide() || isInGracePeriod || votes.filter(hasAnswer).length < graceAfter) return;
+      isInGracePeriod = true;
+      cancelTimeout();
       const now = systemClock.mono();
-      stopWatching = startWatchdog(Math.min(until - now, Math.max(GRACE_MS, 2 * (now - began))), giveUpOnTheSilent);
+      cancelTimeout = startWatchdog(
+        Math.min(deadline - now, Math.max(MIN_GRACE_MS, 2 * (now - startedAt))),
+        failPendingVotes,
+      );
     }
 
-    function giveUpOnTheSilent(): void {
-      votes.forEach((vote, index) => (votes[index] = vote ?? { failure: silence(index) }));
-      conclude();
+    function failPendingVotes(): void {
+      votes.forEach((vote, index) => (votes[index] = vote ?? { failure: timeoutError(index) }));
+      tryDecide();
     }
 
-    function conclude(): boolean {
+    function tryDecide(): boolean {
       try {
-        const verdict = judge(votes);
+        const verdict = decide(votes);
         if (verdict === undefined) return false;
         resolve({ verdict, votes: [...votes] });
       } catch (error) {
         reject(error instanceof Error ? error : new Error(String(error)));
       }
-      stopWatching();
+      cancelTimeout();
       return true;
     }
   });
