@@ -3,50 +3,50 @@ import type { LockBackend } from '../core/contract/backend.js';
 import { throwDriverLoadError } from '../core/backend/driver-package.js';
 import { LockOptionsError } from '../core/contract/errors.js';
 
-type Load = (url: string) => LockBackend | Promise<LockBackend>;
+type BackendLoader = (url: string) => LockBackend | Promise<LockBackend>;
 
-const REDIS = ['redis', 'rediss'].flatMap((scheme) => [scheme, `${scheme}+sentinel`, `${scheme}+cluster`]);
+const REDIS_SCHEMES = ['redis', 'rediss'].flatMap((scheme) => [scheme, `${scheme}+sentinel`, `${scheme}+cluster`]);
 
-/** By scheme. A store's code, and the packages it needs, are loaded only when it is asked for. */
-const LOADERS: Readonly<Record<string, Load>> = {
-  memory: memoryOf,
-  sqlite: sqliteOf,
-  postgres: postgresOf,
-  postgresql: postgresOf,
-  mysql: mysqlOf,
-  mariadb: mysqlOf,
-  zookeeper: zookeeperOf,
-  ...Object.fromEntries(REDIS.map((scheme) => [scheme, redisOf])),
+/** Loaders by URL scheme. A backend's code and its driver package are only imported when a URL uses that scheme. */
+const LOADERS: Readonly<Record<string, BackendLoader>> = {
+  memory: loadMemory,
+  sqlite: loadSqlite,
+  postgres: loadPostgres,
+  postgresql: loadPostgres,
+  mysql: loadMysql,
+  mariadb: loadMysql,
+  zookeeper: loadZookeeper,
+  ...Object.fromEntries(REDIS_SCHEMES.map((scheme) => [scheme, loadRedis])),
 };
 
 /**
- * The backend for a URL.
+ * Creates the backend for a URL.
  *
- * @throws LockOptionsError when the store is unknown, its packages are not installed, or the URL is malformed; it never
- *   contains the URL, which may carry a password
+ * @throws LockOptionsError if the scheme is unknown, the driver is not installed, or the URL is malformed. The message
+ * never includes the URL, which may contain a password.
  */
 export async function loadBackend(url: string): Promise<LockBackend> {
   const scheme = /^([a-z][a-z0-9+.-]*):/i.exec(url)?.[1]?.toLowerCase();
-  const known = Object.keys(LOADERS).map((name) => `${name}:`);
+  const supported = Object.keys(LOADERS).map((name) => `${name}:`);
   const load = scheme !== undefined && Object.hasOwn(LOADERS, scheme) ? LOADERS[scheme] : undefined;
   if (load) return await load(url);
-  const given = scheme === undefined ? 'is no URL' : `begins with ${scheme.slice(0, 20)}:, which is not supported`;
-  throw new LockOptionsError('backend', `${given}. Known are ${known.join(', ')}`);
+  const problem = scheme === undefined ? 'is not a URL' : `has the unsupported URL scheme '${scheme.slice(0, 20)}:'`;
+  throw new LockOptionsError('backend', `${problem}. Use a URL that starts with one of: ${supported.join(', ')}`);
 }
 
-async function sqliteOf(url: string): Promise<LockBackend> {
+async function loadSqlite(url: string): Promise<LockBackend> {
   return (await import('./sql/sqlite/sqlite.url.js')).openSqliteUrl(url);
 }
 
-// The code of a store is loaded without its driver, which is loaded here: bundlers let an `import()` of a package that is missing
-// pass where it stands in a `try` block.
+// The backend modules below do not import their drivers. Each driver is imported here, directly inside a `try` block,
+// because bundlers only tolerate an `import()` of a missing package in that position.
 
-async function redisOf(url: string): Promise<LockBackend> {
+async function loadRedis(url: string): Promise<LockBackend> {
   const { openRedis } = await import('./redis/redis.options.js');
-  return openRedis({ url }, await ioredis());
+  return openRedis({ url }, await importIoredis());
 }
 
-async function ioredis() {
+async function importIoredis() {
   try {
     return await import('ioredis');
   } catch (cause) {
@@ -54,12 +54,12 @@ async function ioredis() {
   }
 }
 
-async function postgresOf(url: string): Promise<LockBackend> {
+async function loadPostgres(url: string): Promise<LockBackend> {
   const { openPostgres } = await import('./sql/postgres/postgres.options.js');
-  return openPostgres({ url }, await pg());
+  return openPostgres({ url }, await importPg());
 }
 
-async function pg() {
+async function importPg() {
   try {
     return (await import('pg')).default;
   } catch (cause) {
@@ -67,12 +67,12 @@ async function pg() {
   }
 }
 
-async function mysqlOf(url: string): Promise<LockBackend> {
+async function loadMysql(url: string): Promise<LockBackend> {
   const { openMysql } = await import('./sql/mysql/mysql.options.js');
-  return openMysql({ url }, await mysql2());
+  return openMysql({ url }, await importMysql2());
 }
 
-async function mysql2() {
+async function importMysql2() {
   try {
     return (await import('mysql2')).default;
   } catch (cause) {
@@ -80,12 +80,12 @@ async function mysql2() {
   }
 }
 
-async function zookeeperOf(url: string): Promise<LockBackend> {
+async function loadZookeeper(url: string): Promise<LockBackend> {
   const { openZookeeper } = await import('./zookeeper/zookeeper.options.js');
-  return openZookeeper({ url }, await createZookeeperClient());
+  return openZookeeper({ url }, await importZookeeperClientFactory());
 }
 
-async function createZookeeperClient() {
+async function importZookeeperClientFactory() {
   try {
     const { default: client } = await import('node-zookeeper-client');
     return client.createClient;
@@ -94,8 +94,8 @@ async function createZookeeperClient() {
   }
 }
 
-function memoryOf(url: string): LockBackend {
+function loadMemory(url: string): LockBackend {
   const [matched, singleProcess] = /^memory:(?:\?(singleProcess=true))?$/i.exec(url) ?? [];
   if (matched !== undefined) return memory({ singleProcess: singleProcess !== undefined });
-  throw new LockOptionsError('backend', 'must be `memory:` or `memory:?singleProcess=true`.');
+  throw new LockOptionsError('backend', 'is not a valid memory URL. Use `memory:` or `memory:?singleProcess=true`.');
 }

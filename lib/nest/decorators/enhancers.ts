@@ -1,17 +1,18 @@
 /**
- * Puts an interceptor or filter before the others of a handler or class. Of interceptors the first is the outermost, of
- * filters the first is asked last. The list is known by its content, for Nest does not publish the name of it.
+ * Moves an interceptor or filter to the front of its list on a handler or class. The first interceptor is the outermost
+ * one, and the first filter is tried last. NestJS does not publish the metadata keys of these lists, so the list is
+ * found by its content.
  */
 export function moveEnhancerFirst(handlerOrClass: object, enhancer: unknown): void {
-  for (const name of Reflect.getOwnMetadataKeys(handlerOrClass) as unknown[]) {
-    const list: unknown = Reflect.getOwnMetadata(name, handlerOrClass);
+  for (const metadataKey of Reflect.getOwnMetadataKeys(handlerOrClass) as unknown[]) {
+    const list: unknown = Reflect.getOwnMetadata(metadataKey, handlerOrClass);
     if (!Array.isArray(list) || !list.includes(enhancer)) continue;
-    const others = list.filter((one) => one !== enhancer) as unknown[];
-    Reflect.defineMetadata(name, [enhancer, ...others], handlerOrClass);
+    const others = list.filter((entry) => entry !== enhancer) as unknown[];
+    Reflect.defineMetadata(metadataKey, [enhancer, ...others], handlerOrClass);
   }
 }
 
-/** Applies a decorator of Nest to a method or, where none is given, to a class. */
+/** Applies a NestJS decorator to a method, or to the class if no method is given. */
 export function applyDecorator(
   decorator: ClassDecorator & MethodDecorator,
   target: object,

@@ -6,32 +6,37 @@ import { prepareLead } from '../../core/recipes/recipe-options.js';
 import { DEFAULT_BACKEND } from '../module/default-backend.js';
 import { injectLockService } from '../invocation/lock.binding.js';
 import { formatMethodName } from './lock.metadata.js';
+import { withDecoratorContext } from './option-errors.js';
 
 /** Options of {@link Leader}. */
 export interface LeaderOptions extends LeadOptions {
-  /** Name of the store, where the module has several. */
+  /** Name of the backend to use, if LockModule has several `backends`. */
   readonly backend?: string | undefined;
 }
 
-/** A method that leads, as its decorator was told. */
+/** A `@Leader` method and the arguments of its decorator. */
 export interface LeaderDefinition {
   readonly property: string | symbol;
   readonly key: string;
   readonly options: LeadOptions;
-  /** Name of the store. */
   readonly backendName: string;
 }
 
 type LeaderMethod = (lease: Lease) => unknown;
 
-/** On a prototype: the roles of its own methods. */
-const ROLES = Symbol('nestjs-locked:roles');
+/** Metadata key on a prototype: the definitions of its own `@Leader` methods. */
+const LEADERS = Symbol('nestjs-locked:leaders');
 
 /**
- * Has one process at a time run the method, from the start of the application to its shutdown. It must last as long as it leads: until
- * `lease.signal` aborts. See `LockService.lead`.
+ * Leader election: runs the method in one process at a time, from application startup until shutdown.
  *
- * @throws LockOptionsError, LockKeyError, LockUsageError when the class is defined and something does not fit
+ * Example: `@Leader('price-feed') async follow(lease: Lease) { await this.feed.run(lease.signal); }`
+ *
+ * The method should keep running for as long as this process is the leader, and return when `lease.signal` aborts. See
+ * `LockService.lead` for details.
+ *
+ * @throws LockOptionsError, LockKeyError or LockUsageError when the class is defined, if the options, key or method are
+ * invalid
  */
 export function Leader(key: string, { backend = DEFAULT_BACKEND, ...options }: LeaderOptions = {}) {
   return <M extends LeaderMethod>(
@@ -41,35 +46,39 @@ export function Leader(key: string, { backend = DEFAULT_BACKEND, ...options }: L
   ): void => {
     const name = formatMethodName(target, property);
     if (typeof descriptor.value !== 'function' || typeof target === 'function') {
-      throw new LockUsageError(`@Leader stands on methods of instances only, not on ${name}.`);
+      throw new LockUsageError(`@Leader cannot be used on ${name}. It only supports instance methods.`);
     }
     toStoreKey('', key);
-    if (key.includes('<')) throw new LockUsageError(`The key of ${name} is plain text: a leader has no arguments.`);
-    prepareLead(options);
+    if (key.includes('<')) {
+      throw new LockUsageError(
+        `The @Leader key of ${name} cannot contain placeholders, because a leader method has no caller to supply arguments. Use a fixed key.`,
+      );
+    }
+    withDecoratorContext('@Leader', name, () => prepareLead(options));
     injectLockService(target);
-    Reflect.defineMetadata(
-      ROLES,
-      [...ownRolesOf(target), { property, key, options: { label: key, ...options }, store: backend }],
-      target,
-    );
+    const definition: LeaderDefinition = { property, key, options: { label: key, ...options }, backendName: backend };
+    Reflect.defineMetadata(LEADERS, [...getOwnDefinitions(target), definition], target);
   };
 }
 
-/** The roles of a class, inherited ones too. A method that replaces one has the role only if it says so itself. */
+/**
+ * Returns the `@Leader` methods of a class, including inherited ones. An override only counts if it has its own
+ * `@Leader`.
+ */
 export function getLeaderDefinitions(prototype: object): LeaderDefinition[] {
-  const roles: LeaderDefinition[] = [];
+  const definitions: LeaderDefinition[] = [];
   const seen = new Set<string | symbol>();
   for (
-    let at: object | null = prototype;
-    at && at !== Object.prototype;
-    at = Object.getPrototypeOf(at) as object | null
+    let current: object | null = prototype;
+    current && current !== Object.prototype;
+    current = Object.getPrototypeOf(current) as object | null
   ) {
-    roles.push(...ownRolesOf(at).filter(({ property }) => !seen.has(property)));
-    for (const property of Reflect.ownKeys(at)) seen.add(property);
+    definitions.push(...getOwnDefinitions(current).filter(({ property }) => !seen.has(property)));
+    for (const property of Reflect.ownKeys(current)) seen.add(property);
   }
-  return roles;
+  return definitions;
 }
 
-function ownRolesOf(prototype: object): readonly LeaderDefinition[] {
-  return (Reflect.getOwnMetadata(ROLES, prototype) as readonly LeaderDefinition[] | undefined) ?? [];
+function getOwnDefinitions(prototype: object): readonly LeaderDefinition[] {
+  return (Reflect.getOwnMetadata(LEADERS, prototype) as readonly LeaderDefinition[] | undefined) ?? [];
 }

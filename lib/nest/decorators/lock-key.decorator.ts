@@ -1,25 +1,34 @@
 import { LockUsageError } from '../../core/contract/errors.js';
 
-const MARKS = Symbol('nestjs-locked:marks');
+const LOCK_KEY_PARAMETERS = Symbol('nestjs-locked:lock-key-parameters');
 
 /**
- * Names a parameter for the key template, where its own name cannot be read: it is destructured, the code is minified,
- * or it should be called otherwise. `@Locked('account:<dto.from>') move(@LockKey('dto') { from }: MoveDto)`
+ * Gives a parameter a name for use in the key template of `@Locked`. Use it if the parameter is destructured, if the
+ * code is minified, or if you want a different name in the template.
  *
- * @throws LockUsageError when the class is defined
+ * Example: `@Locked('account:<dto.from>') async move(@LockKey('dto') { from }: MoveDto) { … }`
+ *
+ * @throws LockUsageError when the class is defined, if a method uses the name twice or the parameter belongs to a
+ * constructor
  */
 export function LockKey(name: string): ParameterDecorator {
   return (target, property, position) => {
-    const marks = property === undefined ? undefined : getLockKeyParameters(target, property);
-    if (property === undefined || marks?.has(name)) {
+    const positions = property === undefined ? undefined : getLockKeyParameters(target, property);
+    if (property === undefined || positions?.has(name)) {
       throw new LockUsageError(
-        `@LockKey('${name}') names one parameter of a method: not two, and none of a constructor.`,
+        property === undefined
+          ? `@LockKey('${name}') cannot be used on a constructor parameter. Put it on a parameter of the @Locked method.`
+          : `@LockKey('${name}') is used twice in the method ${String(property)}. Give each parameter a different name.`,
       );
     }
-    Reflect.defineMetadata(MARKS, new Map(marks).set(name, position), target, property);
+    Reflect.defineMetadata(LOCK_KEY_PARAMETERS, new Map(positions).set(name, position), target, property);
   };
 }
 
+/** Returns the position of each `@LockKey` parameter of a method, by name. */
 export function getLockKeyParameters(target: object, property: string | symbol): ReadonlyMap<string, number> {
-  return (Reflect.getOwnMetadata(MARKS, target, property) as ReadonlyMap<string, number> | undefined) ?? new Map();
+  return (
+    (Reflect.getOwnMetadata(LOCK_KEY_PARAMETERS, target, property) as ReadonlyMap<string, number> | undefined) ??
+    new Map()
+  );
 }

@@ -2,121 +2,159 @@ import type { ExecutionContext } from '@nestjs/common';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { LockRule } from '../invocation/lock.rule.js';
 
-/** The key, or several, of one request: `(context) => 'order:' + context.switchToHttp().getRequest().params.id` */
+/**
+ * Returns the lock key, or several keys, for a request.
+ *
+ * Example: `(context) => 'order:' + context.switchToHttp().getRequest().params.id`
+ */
 export type ContextKey = (context: ExecutionContext) => string | readonly string[];
 
-/** What `@UseLock` says about a handler, or about all handlers of a class. */
+/** The arguments of `@UseLock` on a handler or class. */
 interface HandlerLock {
   readonly rule: LockRule;
   readonly getKey: ContextKey;
 }
 
+/** A method that is locked by `@Locked` or `@UseLock`. */
 export interface LockedMember {
   /** `OrderService.pay`, for messages. */
   readonly name: string;
   readonly property: string | symbol;
   readonly method: object;
   readonly rule: LockRule;
-  /** Locked as all handlers of its class are. */
+  /** Whether the rule comes from a `@UseLock` on the class rather than from a decorator on the method. */
   readonly isClassLevel: boolean;
 }
 
-type RulesOfClass = Map<string | symbol, LockRule>;
+type MethodRules = Map<string | symbol, LockRule>;
 
-/** On a prototype: the rules of its own methods. */
+/** Metadata key on a prototype: the rules of its own methods. */
 const METHOD_RULES = Symbol('nestjs-locked:method-rules');
-/** On a handler function or on a class. */
+/** Metadata key on a handler function or a class: its HandlerLock. */
 const HANDLER_LOCK = Symbol('nestjs-locked:handler-lock');
 
 /**
- * Notes the rule of a method.
+ * Records the lock rule of a method.
  *
- * @throws LockUsageError when it has one already: two locks around one method are a mistake, or a deadlock
+ * @throws LockUsageError if the method is already locked. Two lock decorators on one method are a mistake and can
+ * deadlock.
  */
 export function registerMethodRule(prototype: object, property: string | symbol, rule: LockRule): void {
-  const rules = rulesOf(prototype) ?? new Map<string | symbol, LockRule>();
-  const ofClass = rule.decorator === '@Locked' ? getHandlerLock(prototype.constructor)?.rule : undefined;
-  const other = rules.get(property) ?? ofClass;
-  if (other) refuse(formatMethodName(prototype, property), rule, other);
+  const rules = getOwnRules(prototype) ?? new Map<string | symbol, LockRule>();
+  const classRule = rule.decorator === '@Locked' ? getHandlerLock(prototype.constructor)?.rule : undefined;
+  const other = rules.get(property) ?? classRule;
+  if (other) throwDuplicateDecorator(formatMethodName(prototype, property), rule, other);
   rules.set(property, rule);
   Reflect.defineMetadata(METHOD_RULES, rules, prototype);
 }
 
-/** Notes what `@UseLock` says. @throws LockUsageError when it stands above a class that has a `@Locked` method */
+/**
+ * Records the arguments of `@UseLock`.
+ *
+ * @throws LockUsageError if the target is a class that has a `@Locked` method
+ */
 export function setHandlerLock(handlerOrClass: object, lock: HandlerLock): void {
   const { prototype } = handlerOrClass as { readonly prototype?: object };
   for (const { name, rule } of prototype ? getLockedMethods(prototype) : []) {
-    if (rule.decorator === '@Locked') refuse(name, lock.rule, rule);
+    if (rule.decorator === '@Locked') throwDuplicateDecorator(name, lock.rule, rule);
   }
   Reflect.defineMetadata(HANDLER_LOCK, lock, handlerOrClass);
 }
 
-/** What `@UseLock` says of a handler function; of a class, or of one that it extends. */
+/** Returns the `@UseLock` arguments of a handler function or a class. A class inherits them from its base class. */
 export function getHandlerLock(handlerOrClass: object): HandlerLock | undefined {
   return Reflect.getMetadata(HANDLER_LOCK, handlerOrClass) as HandlerLock | undefined;
 }
 
-/** Whether `@UseLock` is all that was said of a method, guards and the like apart: nobody made a handler of it. */
+/**
+ * Whether no decorator has made the method a handler. This ignores the metadata of `@UseLock` itself and metadata that
+ * is an array, such as the lists of guards and interceptors.
+ */
 export function isPlainMethod(method: object): boolean {
-  const says = (key: unknown) => key !== HANDLER_LOCK && !Array.isArray(Reflect.getMetadata(key, method));
-  return !Reflect.getMetadataKeys(method).some(says);
+  const isHandlerMetadata = (key: unknown) => key !== HANDLER_LOCK && !Array.isArray(Reflect.getMetadata(key, method));
+  return !Reflect.getMetadataKeys(method).some(isHandlerMetadata);
 }
 
-/** Every method of a class that is locked, by itself or by its class, inherited ones too. */
+/**
+ * Yields every method of a class that has a lock decorator or is covered by a class-level `@UseLock`, including
+ * inherited ones.
+ */
 export function* getLockedMethods(prototype: unknown): Generator<LockedMember> {
-  // What was given with useValue may be anything.
+  // A `useValue` provider can be any value.
   if (!isObject(prototype) || typeof prototype.constructor !== 'function') return;
-  const ofClass = getHandlerLock(prototype.constructor)?.rule;
-  for (let at: unknown = prototype; isObject(at) && at !== Object.prototype; at = Object.getPrototypeOf(at)) {
-    const rules = rulesOf(at);
-    for (const property of Reflect.ownKeys(at)) {
-      const method: unknown = Object.getOwnPropertyDescriptor(at, property)?.value;
-      const own = rules?.get(property);
-      const rule = own ?? ofClass;
+  const classRule = getHandlerLock(prototype.constructor)?.rule;
+  for (
+    let current: unknown = prototype;
+    isObject(current) && current !== Object.prototype;
+    current = Object.getPrototypeOf(current)
+  ) {
+    const rules = getOwnRules(current);
+    for (const property of Reflect.ownKeys(current)) {
+      const method: unknown = Object.getOwnPropertyDescriptor(current, property)?.value;
+      const methodRule = rules?.get(property);
+      const rule = methodRule ?? classRule;
       if (!rule || typeof method !== 'function' || property === 'constructor') continue;
-      yield { name: formatMethodName(prototype, property), property, method, rule, isClassLevel: own === undefined };
+      yield {
+        name: formatMethodName(prototype, property),
+        property,
+        method,
+        rule,
+        isClassLevel: methodRule === undefined,
+      };
     }
   }
 }
 
-/** Methods that replace a `@Locked` one of a class above, and neither lock nor call it: `super.pay(id)` runs under its lock. */
+/**
+ * Returns the names of methods that override a locked method of a base class and run without a lock. An override that
+ * calls the base method, as in `super.pay(id)`, is not reported, because that call acquires the lock.
+ */
 export function findUnlockedOverrides(prototype: unknown): string[] {
   const names: string[] = [];
-  const replaced = new Set<string | symbol>();
+  const overridden = new Set<string | symbol>();
   if (!isObject(prototype) || typeof prototype.constructor !== 'function') return names;
   if (getHandlerLock(prototype.constructor)) return names;
-  for (let at: unknown = prototype; isObject(at) && at !== Object.prototype; at = Object.getPrototypeOf(at)) {
-    const rules = rulesOf(at);
-    for (const property of Reflect.ownKeys(at)) {
-      if (rules?.has(property) && replaced.has(property)) names.push(formatMethodName(prototype, property));
-      const method: unknown = Object.getOwnPropertyDescriptor(at, property)?.value;
-      if (typeof method !== 'function' || rules?.has(property)) replaced.delete(property);
-      else if (!mayCallSuper(method, property)) replaced.add(property);
+  for (
+    let current: unknown = prototype;
+    isObject(current) && current !== Object.prototype;
+    current = Object.getPrototypeOf(current)
+  ) {
+    const rules = getOwnRules(current);
+    for (const property of Reflect.ownKeys(current)) {
+      if (rules?.has(property) && overridden.has(property)) names.push(formatMethodName(prototype, property));
+      const method: unknown = Object.getOwnPropertyDescriptor(current, property)?.value;
+      if (typeof method !== 'function' || rules?.has(property)) overridden.delete(property);
+      else if (!mayCallSuper(method, property)) overridden.add(property);
     }
   }
   return names;
 }
 
-/** Whether a method may call the one of this name that it replaces. */
+/** Whether the source code of a method contains `super.<property>`, or a computed `super[…]` that could refer to it. */
 export function mayCallSuper(method: object, property: string | symbol): boolean {
-  const called = Function.prototype.toString.call(method).matchAll(/\bsuper\s*(?:\.\s*([\p{ID_Continue}$]+)|\[)/gu);
-  return [...called].some(([, name]) => name === undefined || name === property);
+  const superAccesses = Function.prototype.toString
+    .call(method)
+    .matchAll(/\bsuper\s*(?:\.\s*([\p{ID_Continue}$]+)|\[)/gu);
+  return [...superAccesses].some(([, name]) => name === undefined || name === property);
 }
 
 function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null;
 }
 
-function rulesOf(prototype: object): RulesOfClass | undefined {
-  return Reflect.getOwnMetadata(METHOD_RULES, prototype) as RulesOfClass | undefined;
+function getOwnRules(prototype: object): MethodRules | undefined {
+  return Reflect.getOwnMetadata(METHOD_RULES, prototype) as MethodRules | undefined;
 }
 
-/** `OrderService.pay`, for messages. */
+/** Returns a name such as `OrderService.pay`, for messages. */
 export function formatMethodName(prototype: object, property: string | symbol): string {
   return `${prototype.constructor.name}.${String(property)}`;
 }
 
-function refuse(name: string, one: LockRule, other: LockRule): never {
-  const both = one.decorator === other.decorator ? `${one.decorator} twice` : `${one.decorator} and ${other.decorator}`;
-  throw new LockUsageError(`${name} has ${both}. Keep one; if it needs several keys, give it an array of them.`);
+function throwDuplicateDecorator(name: string, added: LockRule, other: LockRule): never {
+  const decorators =
+    added.decorator === other.decorator ? `${added.decorator} twice` : `${added.decorator} and ${other.decorator}`;
+  throw new LockUsageError(
+    `${name} has ${decorators}. Use only one lock decorator. To lock several keys, give it an array of keys.`,
+  );
 }

@@ -12,6 +12,7 @@ import { callLocked } from '../invocation/locked.method.js';
 import type { LockedMethod, Method } from './method.description.js';
 import type { BusyAnswer, KeySource, LockedDecorator, NoAnswer } from './locked.types.js';
 import { addErrorHandling } from '../invocation/error-handling.js';
+import { withDecoratorContext } from './option-errors.js';
 
 /** Options of {@link Locked}. */
 export type LockedOptions<
@@ -20,31 +21,46 @@ export type LockedOptions<
   V = unknown,
 > = DecoratorOptions<BusyAnswer<S, A, V>> & TransactionOption;
 
-/** Options of {@link Locked} for scheduled methods that are done once for each tick. */
+/** Options of {@link Locked} for a `@Cron` or `@Interval` method that runs once per tick across all processes. */
 export type OnceLockedOptions = JobOptions &
   TransactionOption &
   TickOptions & {
     readonly once: 'tick';
-    /** Name of the store, where the module has several. */
+    /** Name of the backend to use, if LockModule has several `backends`. */
     readonly backend?: string | undefined;
   };
 
 /**
- * Runs the method under a lock, wherever it is called from: `@Locked('order:<id>', { wait: '2s' })`.
+ * Runs a scheduled method once per tick across all processes. The key must be a fixed string.
  *
- * `<id>` is the parameter `id`, after pipes; `<dto.orderId>` a part of it; `<0>` the first one. Values must be non-empty
- * strings, numbers, bigints or booleans. Several templates lock several keys; a function gets the method's arguments.
+ * Example: `@Cron('0 3 * * *') @Locked('nightly-report', { once: 'tick' }) async report() { … }`
  *
- * A method that returns an Observable takes the lock inside each subscription; declare it, `(): Observable<T>`, with the
- * class itself imported and not only its type. A method that returns a stream keeps the lock until the stream has ended.
- *
- * Stands above `@Transactional()` and the like: the lock must outlive the COMMIT. Interceptors run outside of it: where one
- * of them commits, take {@link UseLock}.
- *
- * @throws LockKeyError, LockOptionsError, LockUsageError when the class is defined and something does not fit; when
- *   called what `LockService.using` throws, and LockNotBoundError on an instance without a LockModule
+ * @throws LockKeyError, LockOptionsError or LockUsageError when the class is defined, if the key, options or method are
+ * invalid
  */
 export function Locked(key: string, options: OnceLockedOptions): LockedDecorator<string, 'skip', [], NoAnswer>;
+/**
+ * Acquires a lock before each call of the method, and releases it when the method has finished.
+ *
+ * Example: `@Locked('order:<id>', { wait: '2s' }) async pay(id: string) { … }`
+ *
+ * The key is a template. `<id>` is the value of the parameter `id` (after pipes), `<dto.orderId>` is a property of the
+ * parameter `dto`, and `<0>` is the first argument. Values must be non-empty strings, numbers, bigints or booleans.
+ * Pass an array of templates to lock several keys, or a function to build the key from the method's arguments.
+ *
+ * If the method returns an Observable, each subscription acquires the lock. Declare the return type as `Observable<T>`,
+ * and import `Observable` as a value, not with `import type`. If the method returns a stream, the lock is held until
+ * the stream ends.
+ *
+ * Put `@Locked` above `@Transactional()` and similar decorators, so that the lock is still held at COMMIT. Interceptors
+ * run outside the lock. If an interceptor commits the transaction, use {@link UseLock} instead.
+ *
+ * The decorated method throws the same errors as `LockService.using`. It throws LockNotBoundError if its instance is
+ * not connected to a LockModule.
+ *
+ * @throws LockKeyError, LockOptionsError or LockUsageError when the class is defined, if the key, options or method are
+ * invalid
+ */
 export function Locked<
   const K extends KeySource,
   S extends 'throw' | 'skip' = 'throw',
@@ -61,29 +77,35 @@ export function Locked<
     const name = formatMethodName(target, property);
     const method = descriptor?.value;
     if (!descriptor || typeof method !== 'function' || typeof target === 'function') {
-      throw new LockUsageError(`@Locked stands on methods of instances only, not on ${name}.`);
+      throw new LockUsageError(`@Locked cannot be used on ${name}. It only supports instance methods.`);
     }
-    const site: DecoratedMethod = {
+    const decorated: DecoratedMethod = {
       target,
       property,
       method: method as Method,
       lockKeyPositions: getLockKeyParameters(target, property),
     };
-    const { label, resolveKeys: keysFor } = readKey(key, site, name);
-    const rule = new LockRule('@Locked', label, options as DecoratorOptions & TransactionOption);
-    const returns = resultOf(target, property, method as Method);
+    const { label, resolveKeys } = compileKeySource(key, decorated, name);
+    const rule = withDecoratorContext(
+      '@Locked',
+      name,
+      () => new LockRule('@Locked', label, options as DecoratorOptions & TransactionOption),
+    );
+    const returns = getReturnKind(target, property, method as Method);
     if (rule.dataSource !== undefined && returns === 'observable') {
       throw new LockUsageError(
-        `${name} returns an Observable: a transaction needs an end, so it must return a Promise.`,
+        `${name} returns an Observable, which the \`transaction\` option does not support. Return a Promise, so that the transaction can commit when it resolves.`,
       );
     }
     if (rule.job && (typeof key !== 'string' || key.includes('<'))) {
-      throw new LockUsageError(`The key of ${name} must be one plain text: a schedule gives no arguments.`);
+      throw new LockUsageError(
+        `The key of ${name} must be a single string without placeholders, because a scheduled method receives no arguments.`,
+      );
     }
     registerMethodRule(target, property, rule);
     injectLockService(target);
-    const locked: LockedMethod = { name, property, rule, resolveKeys: keysFor, returns };
-    descriptor.value = wrap(method as Method, locked);
+    const locked: LockedMethod = { name, property, rule, resolveKeys, returns };
+    descriptor.value = wrapMethod(method as Method, locked);
     UseInterceptors(new DisconnectSignalInterceptor(locked))(target, property, descriptor);
     addErrorHandling(target, property, descriptor);
   };
@@ -91,10 +113,10 @@ export function Locked<
 }
 
 /**
- * Combines {@link Locked} with other decorators into a reusable one, like NestJS's `applyDecorators`. They apply as if they were
- * written from top to bottom in this order, so the lock is outermost.
+ * Combines {@link Locked} with other decorators into one reusable decorator, like `applyDecorators` in NestJS. The
+ * decorators apply as if they were written from top to bottom in the given order, so the lock is outermost.
  *
- * `const LockedOrder = () => composeLocked(Locked('order:<id>', { wait: '2s' }), Transactional());`
+ * Example: `const LockedOrder = () => composeLocked(Locked('order:<id>', { wait: '2s' }), Transactional());`
  */
 export function composeLocked<K extends KeySource, S extends 'throw' | 'skip', A extends unknown[], V>(
   locked: LockedDecorator<K, S, A, V>,
@@ -102,34 +124,37 @@ export function composeLocked<K extends KeySource, S extends 'throw' | 'skip', A
 ): LockedDecorator<K, S, A, V> {
   const decorate = (target: object, property: string | symbol, descriptor: PropertyDescriptor): PropertyDescriptor => {
     const decorators = [locked as MethodDecorator, ...others];
-    return decorators.reduceRight((below, decorator) => decorator(target, property, below) ?? below, descriptor);
+    return decorators.reduceRight((current, decorator) => decorator(target, property, current) ?? current, descriptor);
   };
   return decorate as unknown as LockedDecorator<K, S, A, V>;
 }
 
-function readKey(
+function compileKeySource(
   key: KeySource,
-  site: DecoratedMethod,
+  decorated: DecoratedMethod,
   name: string,
 ): { label: string } & Pick<LockedMethod, 'resolveKeys'> {
   if (typeof key === 'function') {
-    const keyOf = key as Method;
+    const keyFunction = key as Method;
     return {
       label: name,
-      resolveKeys: (self, args) => validateKeyFunctionResult(Reflect.apply(keyOf, self, args), args),
+      resolveKeys: (self, args) => validateKeyFunctionResult(Reflect.apply(keyFunction, self, args), args),
     };
   }
   if (typeof key === 'string') {
-    const compiled = compileKey(key, site);
+    const compiled = compileKey(key, decorated);
     return { label: key, resolveKeys: (_self, args) => compiled.resolve(args) };
   }
-  if (key.length === 0) throw new LockKeyError(`The list of keys of ${name} must not be empty.`);
-  const compiled = key.map((template) => compileKey(template, site));
-  return { label: key.join(' + '), resolveKeys: (_self, args) => compiled.map((one) => one.resolve(args)) };
+  if (key.length === 0) throw new LockKeyError(`The @Locked key array of ${name} is empty. Pass at least one key.`);
+  const compiled = key.map((template) => compileKey(template, decorated));
+  return { label: key.join(' + '), resolveKeys: (_self, args) => compiled.map((template) => template.resolve(args)) };
 }
 
-/** A Proxy keeps name, length and own properties; metadata of decorators below it are copied. */
-function wrap(method: Method, locked: LockedMethod): Method {
+/**
+ * Uses a Proxy to preserve the method's name, length and own properties, and copies the metadata of decorators applied
+ * earlier.
+ */
+function wrapMethod(method: Method, locked: LockedMethod): Method {
   const wrapped = new Proxy(method, {
     apply: (_method, self: unknown, args) => callLocked(locked, method, self, args),
   });
@@ -139,7 +164,7 @@ function wrap(method: Method, locked: LockedMethod): Method {
   return wrapped;
 }
 
-function resultOf(target: object, property: string | symbol, method: Method): LockedMethod['returns'] {
+function getReturnKind(target: object, property: string | symbol, method: Method): LockedMethod['returns'] {
   if (returnsPromise(target, property, method)) return 'promise';
   return returnsObservable(target, property) ? 'observable' : 'undeclared';
 }

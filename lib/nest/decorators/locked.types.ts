@@ -2,17 +2,24 @@ import type { Observable } from 'rxjs';
 import type { Taken } from '../../core/contract/options.js';
 
 /**
- * What is locked: a template such as `order:<id>` or `order:<dto.orderId>`, whose placeholders are parameters of the
- * method; several templates; or a function of the method's arguments.
+ * The key argument of `@Locked`. It is one of:
+ *
+ * - a template such as `order:<id>` or `order:<dto.orderId>`, whose placeholders refer to the method's parameters;
+ * - an array of templates, to lock several keys;
+ * - a function that receives the method's arguments and returns one or more keys.
  */
 export type KeySource = string | readonly string[] | ((...args: never[]) => string | readonly string[]);
 
-/** What is done when the key stays taken: an answer of type `V`, made of the error and the method's arguments `A`. */
+/**
+ * The type of the `onBusy` option: `'throw'` or `'skip'` (`S`), or a function that receives the error and the method's
+ * arguments (`A`) and returns a fallback result (`V`).
+ */
 export type BusyAnswer<S extends 'throw' | 'skip', A extends unknown[], V> = S | ((busy: Taken, ...args: A) => V);
 
 /**
- * A decorator for a method that returns a Promise or an Observable and that its key and its `onBusy` fit. (`K`: the key;
- * `S`, `A`, `V`: as in {@link BusyAnswer}.)
+ * The decorator that `Locked()` returns. It only compiles on a method that returns a Promise or an Observable and whose
+ * signature matches the key function and `onBusy`. `K` is the type of the key. For `S`, `A` and `V`, see
+ * {@link BusyAnswer}.
  */
 export type LockedDecorator<K extends KeySource, S extends 'throw' | 'skip', A extends unknown[], V> = <T>(
   target: object,
@@ -20,42 +27,56 @@ export type LockedDecorator<K extends KeySource, S extends 'throw' | 'skip', A e
   descriptor: TypedPropertyDescriptor<T>,
 ) => Verdict<T, K, S, A, V>;
 
-/** Stands for `V` where `onBusy` is no function; a function that only throws has `never`. */
+/**
+ * The default for `V` when `onBusy` is not a function. `never` cannot be used, because it is the type of a function
+ * that always throws.
+ */
 export interface NoAnswer {
   readonly none: unique symbol;
 }
 
-/** As a return type no decorator may have, it makes the compiler say what is wrong, in one line. */
+/**
+ * A compile-time error message. It is not a valid return type for a decorator, so the compiler reports it and prints
+ * `Message`.
+ */
 export interface Wrong<Message extends string> {
   readonly wrong: Message;
 }
 
-/** `undefined` when all is well. */
+/**
+ * The result of type-checking `@Locked` against the method type `T`: `undefined` if they match, otherwise a
+ * {@link Wrong}.
+ */
 export type Verdict<T, K, S, A extends unknown[], V> = T extends AsyncMethod
   ? Fits<KeyArguments<K>, T> extends false
-    ? Wrong<'The key function does not fit the parameters of the method.'>
+    ? Wrong<'The key function does not match the parameters of the method.'>
     : Fits<A, T> extends false
-      ? Wrong<'onBusy does not fit the parameters of the method.'>
+      ? Wrong<'onBusy does not match the parameters of the method.'>
       : [Instead<S, V>] extends [ResultOf<T>]
         ? undefined
-        : Wrong<"What onBusy gives ('skip': undefined) does not fit the result of the method.">
+        : Wrong<"The result of onBusy (undefined for 'skip') does not match the return type of the method.">
   : Wrong<'@Locked needs a method that returns a Promise or an Observable.'>;
 
-/** What the caller gets when the key stays taken. Where there is an answer, `S` says nothing. */
+/** The result that the caller receives when the lock is busy. If `onBusy` is a function, `S` is ignored. */
 type Instead<S, V> = [NoAnswer] extends [V] ? (S extends 'skip' ? undefined : never) : Awaited<V>;
 
 type AsyncMethod = (...args: never[]) => PromiseLike<unknown> | Observable<unknown>;
 
 type KeyArguments<K> = K extends (...args: infer A) => unknown ? A : [];
 
-/** A method may have more parameters than are looked at, wider ones, and optional ones: they are checked when called. */
+/**
+ * Whether the parameters of the method `T` match `Needed`. The method may have additional parameters. It may also have
+ * optional ones, whose values are checked at call time.
+ */
 type Fits<Needed extends unknown[], T> = T extends (...args: infer Given) => unknown
   ? Required<Given> extends [...Needed, ...unknown[]]
     ? true
     : false
   : false;
 
-/** Of an Observable nothing at all is also a result. */
+/**
+ * The value that the method produces. An Observable may complete without a value, so its result includes `undefined`.
+ */
 type ResultOf<T> = T extends (...args: never[]) => Observable<infer R>
   ? R | undefined
   : T extends (...args: never[]) => infer R

@@ -1,19 +1,26 @@
 import type { LeaseOrSet, LockRule } from '../invocation/lock.rule.js';
 
-/** Every method that stands under a decorator; its types were checked there. */
+/** Any decorated method. The decorator's signature has already checked its parameter and return types. */
 export type Method = (this: unknown, ...args: unknown[]) => unknown;
 
-/** What is done under the lock. */
+/** A callback that runs while the lock is held. */
 export type LockCallback = (held: LeaseOrSet) => unknown;
 
-/** What is known of a `@Locked` method when its class is defined. */
+/** Describes a `@Locked` method. Created once, when the class is defined. */
 export interface LockedMethod {
   /** `OrderService.pay`, for messages. */
   readonly name: string;
   readonly property: string | symbol;
   readonly rule: LockRule;
-  /** What it returns: known before it is called, for it is not called before there is a lock. */
+  /**
+   * The declared return type. The wrapper must return the same kind of value before it has the lock and can call the
+   * method.
+   */
   readonly returns: 'promise' | 'observable' | 'undeclared';
-  /** @throws LockKeyError before anything is touched */
+  /**
+   * Builds the key or keys for one call, before any request to the backend.
+   *
+   * @throws LockKeyError if the arguments do not give a valid key
+   */
   resolveKeys(self: unknown, args: readonly unknown[]): string | readonly string[];
 }

@@ -5,32 +5,38 @@ import { LockInterceptor } from '../invocation/lock.interceptor.js';
 import { registerMethodRule, type ContextKey, formatMethodName, setHandlerLock } from './lock.metadata.js';
 import { type DecoratorOptions, LockRule } from '../invocation/lock.rule.js';
 import { addErrorHandling } from '../invocation/error-handling.js';
+import { withDecoratorContext } from './option-errors.js';
 
-/** Options of {@link UseLock}; a function in `onBusy` gets the ExecutionContext. */
+/** Options of {@link UseLock}. An `onBusy` function receives the error and the ExecutionContext. */
 export type UseLockOptions = DecoratorOptions<'throw' | 'skip' | ((busy: Taken, context: ExecutionContext) => unknown)>;
 
 /**
- * Locks a whole handler, with its pipes and all of its own interceptors, by a key taken from the request. Interceptors of
- * the application run outside of it, and above a method those of its class: a transaction of theirs is committed when the
- * lock is gone.
+ * Locks a whole request handler, including its pipes and its own interceptors, with a key taken from the request.
  *
- * The key is built **before** pipes: `/orders/7` and `/orders/007` give two keys, though the order be one. Where the key
- * comes from parameters, prefer {@link Locked}.
+ * Example: `@UseLock((context) => 'order:' + context.switchToHttp().getRequest().params.id)`
  *
- * Above a class it is meant for all of its handlers; that of a method takes the place of that of the class.
+ * The key is built **before** pipes run, so `/orders/7` and `/orders/007` give different keys for the same order. If
+ * the key comes from the handler's parameters, prefer {@link Locked}.
  *
- * @throws LockOptionsError, LockUsageError when the class is defined
+ * On a class, the decorator applies to every handler. A `@UseLock` on a method overrides the one on its class.
+ *
+ * Global interceptors run outside the lock. So do the interceptors of the class, unless the class has `@UseLock`. A
+ * transaction that such an interceptor manages commits after the lock is released.
+ *
+ * @throws LockOptionsError or LockUsageError when the class is defined, if the options are invalid or a method has two
+ * lock decorators
  */
 export function UseLock(keyOf: ContextKey, options: UseLockOptions = {}): MethodDecorator & ClassDecorator {
   return (target: object, property?: string | symbol, descriptor?: PropertyDescriptor): void => {
     const onMethod = property !== undefined && descriptor !== undefined;
     const name = onMethod ? formatMethodName(target, property) : (target as { readonly name: string }).name;
-    const rule = new LockRule('@UseLock', name, options);
+    const rule = withDecoratorContext('@UseLock', name, () => new LockRule('@UseLock', name, options));
     if (onMethod) registerMethodRule(target, property, rule);
     const handlerOrClass = onMethod ? (descriptor.value as object) : target;
     setHandlerLock(handlerOrClass, { rule, getKey: keyOf });
     applyDecorator(UseInterceptors(LockInterceptor), target, property, descriptor);
-    // The first is the outermost: a transaction of another one would be committed after the lock is gone.
+    // The lock must be the outermost interceptor. Otherwise another interceptor could commit its transaction after the
+    // release.
     moveEnhancerFirst(handlerOrClass, LockInterceptor);
     addErrorHandling(target, property, descriptor);
   };

@@ -2,41 +2,70 @@ import { STATUS_CODES } from 'node:http';
 import { HttpException } from '@nestjs/common';
 import { LockBusyError, LockError } from '../../core/contract/errors.js';
 
-/** What a client may know of a {@link LockError}: no key, no holder, nothing of the store. */
+/**
+ * The HTTP response for a {@link LockError}. It is safe to send to clients: it reveals no key, holder or backend
+ * details.
+ */
 export interface HttpLockError {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: { readonly statusCode: number; readonly message: string; readonly code: string };
 }
 
-/** Where trying again makes sense: the key was taken, or this process had too much to do. */
-const AGAIN = new Set(['LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_QUOTA']);
+/** Errors for which a later retry may succeed. Their responses get a `Retry-After` header. */
+const RETRYABLE_CODES = new Set(['LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_QUOTA']);
 
 /**
- * Translates for HTTP: 409 taken, 423 waited in vain, 429 over quota, 503 store or application not available, 400 unfit
- * key, 500 for the rest, a lease lost after the work was done among it.
+ * Client messages for the errors with a 4xx status. They replace `error.message`, which is written for the developer.
+ */
+const CLIENT_MESSAGES: ReadonlyMap<string, string> = new Map([
+  ['LOCK_BUSY', 'The resource is in use. Try again later.'],
+  ['LOCK_TIMEOUT', 'Timed out waiting for the resource, which is in use. Try again later.'],
+  ['LOCK_QUOTA', 'Too many requests are in progress. Try again later.'],
+  ['LOCK_KEY', 'A value that identifies the resource is missing or invalid.'],
+  ['LOCK_STALE_TOKEN', 'The request conflicts with a newer change to the resource.'],
+]);
+
+/**
+ * Converts a lock error to the status, headers and body of an HTTP response, for use in your own exception filter. The
+ * body has a short message for clients instead of `error.message`.
+ *
+ * - 400: invalid key
+ * - 409: the lock is busy, or the fencing token is stale
+ * - 423: timed out waiting for the lock
+ * - 429: a quota was exceeded
+ * - 503: the backend is unavailable, the wait was aborted, or the application is shutting down
+ * - 500: all other errors, including a lost lease, even if the method had already completed
  */
 export function lockErrorToHttp(error: LockError): HttpLockError {
   const { status, code } = error;
-  const headers = AGAIN.has(code) ? { 'Retry-After': String(secondsToWait(error)) } : {};
-  // From 500 on the message speaks of our insides: it belongs into the log.
-  const message = status < 500 ? error.message : (STATUS_CODES[status] ?? 'Internal Server Error');
-  return { status, headers, body: { statusCode: status, message, code } };
+  const headers = RETRYABLE_CODES.has(code) ? { 'Retry-After': String(getRetryAfterSeconds(error)) } : {};
+  return { status, headers, body: { statusCode: status, message: getClientMessage(error), code } };
 }
 
-function secondsToWait(error: LockError): number {
+function getClientMessage({ status, code, message }: LockError): string {
+  // The message of a server error describes internals, so it only goes to the log.
+  if (status >= 500) return STATUS_CODES[status] ?? 'Internal Server Error';
+  // An unknown code comes from the application's own subclass of LockError.
+  return CLIENT_MESSAGES.get(code) ?? message;
+}
+
+function getRetryAfterSeconds(error: LockError): number {
   const remainingMs = error instanceof LockBusyError ? (error.remainingMs ?? 0) : 0;
   return Math.max(1, Math.ceil(remainingMs / 1000));
 }
 
-/** What filters ask an HttpException for. Its status is the error's own. */
+/**
+ * Provides the response body that exception filters read from an HttpException. `getStatus()` returns the error's own
+ * `status`.
+ */
 class HttpLockException extends HttpException {
   override getResponse(): HttpLockError['body'] {
     return lockErrorToHttp(this as unknown as LockError).body;
   }
 }
 
-// Exception filters test `instanceof HttpException`, but core does not depend on NestJS, so importing this file links the prototypes.
-// The errors have no `response` property, because Apollo would then replace their code.
-// `sideEffects` in package.json lists this file and lib/index.ts: a bundler drops the effect if either is missing.
+// Exception filters test `instanceof HttpException`, but core does not depend on NestJS, so importing this file links
+// the prototypes. The errors have no `response` property, because Apollo would then replace their code. `sideEffects`
+// in package.json lists this file and lib/index.ts: a bundler drops the effect if either is missing.
 Object.setPrototypeOf(LockError.prototype, HttpLockException.prototype);

@@ -7,21 +7,24 @@ import { lockErrorToHttp } from './lock-error-to-http.js';
 import { toNonHttpLockError } from './non-http-error.js';
 
 /**
- * Sees lock errors leave handlers. Over HTTP it writes the headers and the log line, whichever filter will answer; for all
- * other transports it lets our own filters find the error.
+ * Intercepts lock errors that a handler throws. For HTTP, it logs the error and sets the response headers, regardless
+ * of which filter sends the response. For other transports, it tags the error so that NonHttpErrorFilter catches it.
  */
 export class LockErrorInterceptor implements NestInterceptor {
-  /** @param isGlobal whether it stands before all handlers of the application, as its global filters do */
+  /**
+   * @param isGlobal whether this is the global instance. A handler that runs global interceptors normally runs global
+   * filters too.
+   */
   constructor(private readonly isGlobal: boolean) {}
 
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
-    const pass = (error: unknown) => (error instanceof LockError ? this.#see(error, context) : error);
-    return next.handle().pipe(catchError((error: unknown) => throwError(() => pass(error))));
+    const mapError = (error: unknown) => (error instanceof LockError ? this.#handleError(error, context) : error);
+    return next.handle().pipe(catchError((error: unknown) => throwError(() => mapError(error))));
   }
 
-  #see(error: LockError, context: ExecutionContext): LockError {
+  #handleError(error: LockError, context: ExecutionContext): LockError {
     const transport = context.getType<string>();
-    // Gateways have global interceptors, but no global filters.
+    // WebSocket gateways run global interceptors, but not global filters.
     if (transport !== 'http') return toNonHttpLockError(error, this.isGlobal && transport !== 'ws');
     logLockError(error, transport);
     const response = getRawResponse(context);

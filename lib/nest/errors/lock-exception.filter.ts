@@ -6,8 +6,13 @@ import { logLockError } from './lock-error.log.js';
 import { lockErrorToHttp } from './lock-error-to-http.js';
 
 /**
- * Tells callers what happened, over HTTP, RPC, WebSocket and GraphQL, each in its own form. An application needs it only
- * where another filter of its own would answer otherwise: lock errors are HttpExceptions, and other transports are seen to.
+ * An exception filter that reports lock errors to HTTP, RPC, WebSocket and GraphQL clients, each in the format of its
+ * transport.
+ *
+ * Most applications do not need it: lock errors are HttpExceptions, and LockModule already handles the other
+ * transports. Use it if one of your own filters would otherwise catch lock errors, and register it after that filter:
+ *
+ * `app.useGlobalFilters(new YourFilter(), new LockExceptionFilter(app.get(HttpAdapterHost)))`
  */
 @Catch(LockError)
 export class LockExceptionFilter implements ExceptionFilter<LockError> {
@@ -16,11 +21,11 @@ export class LockExceptionFilter implements ExceptionFilter<LockError> {
   catch(error: LockError, host: ArgumentsHost): unknown {
     if (host.getType() !== 'http') return replyWithLockError(error, host);
     logLockError(error, 'http');
-    this.#answerHttp(error, host);
+    this.#sendHttpResponse(error, host);
     return undefined;
   }
 
-  #answerHttp(error: LockError, host: ArgumentsHost): void {
+  #sendHttpResponse(error: LockError, host: ArgumentsHost): void {
     const { httpAdapter } = this.adapterHost;
     const response: unknown = host.switchToHttp().getResponse();
     if (httpAdapter.isHeadersSent(response)) {

@@ -3,7 +3,7 @@ import type { LockError } from '../../core/contract/errors.js';
 import { replyWithLockError } from './lock-error-reply.js';
 import { LocalNonHttpLockError, NonHttpLockError } from './non-http-error.js';
 
-/** Answers whoever did not call over HTTP. */
+/** Reports lock errors to clients on transports other than HTTP. */
 @Catch(NonHttpLockError)
 export class NonHttpErrorFilter implements ExceptionFilter<LockError> {
   catch(error: LockError, host: ArgumentsHost): unknown {
@@ -11,6 +11,9 @@ export class NonHttpErrorFilter implements ExceptionFilter<LockError> {
   }
 }
 
-/** For all handlers of a class: NestJS asks it before the global filters, which may want to answer themselves. */
+/**
+ * The class-level variant. NestJS tries class filters before global filters, so this one only catches errors that no
+ * global filter will see. The application's global filters can still handle the others.
+ */
 @Catch(LocalNonHttpLockError)
 export class LocalNonHttpErrorFilter extends NonHttpErrorFilter {}

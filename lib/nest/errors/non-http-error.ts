@@ -1,32 +1,37 @@
 import type { Type } from '@nestjs/common';
 import type { LockError } from '../../core/contract/errors.js';
 
-/** Lock errors on their way to callers over other transports than HTTP, and whether global filters will get to see them. */
-const errors = new WeakMap<object, { readonly hasGlobalFilters: boolean }>();
+/** Lock errors that are tagged for a transport other than HTTP, and whether global filters run for their handler. */
+const taggedErrors = new WeakMap<object, { readonly hasGlobalFilters: boolean }>();
 
 /**
- * NestJS takes the first filter that catches the type of an error, and a filter cannot decline. Over HTTP the application's
- * own filters must answer, so ours catch this type instead of LockError: only what `toMessageError` returns belongs to it.
+ * A pseudo-class for `@Catch` that only matches the errors returned by `toNonHttpLockError`.
+ *
+ * NestJS uses the first filter that matches the type of an error, and a filter cannot pass the error on. HTTP errors
+ * must reach the application's own filters, so this package's automatic filters catch this type instead of LockError.
  */
-export const NonHttpLockError = typeOf((error) => errors.has(error));
+export const NonHttpLockError = createPseudoClass((error) => taggedErrors.has(error));
 
-/** One that no global filter will get to see. */
-export const LocalNonHttpLockError = typeOf((error) => errors.get(error)?.hasGlobalFilters === false);
+/** Matches a NonHttpLockError that no global filter will see. */
+export const LocalNonHttpLockError = createPseudoClass((error) => taggedErrors.get(error)?.hasGlobalFilters === false);
 
-function typeOf(hasInstance: (error: object) => boolean): Type<LockError> {
+function createPseudoClass(hasInstance: (error: object) => boolean): Type<LockError> {
   return { [Symbol.hasInstance]: hasInstance } as unknown as Type<LockError>;
 }
 
-/** The error for one caller: another one, who is told of the same error, may have come over HTTP. */
+/**
+ * Returns a tagged copy of the error. The original stays untagged, because an HTTP request may be failing with the same
+ * object.
+ */
 export function toNonHttpLockError(error: LockError, hasGlobalFilters: boolean): LockError {
-  const own = errors.has(error) ? error : copyOf(error);
-  errors.set(own, { hasGlobalFilters });
-  return own;
+  const tagged = taggedErrors.has(error) ? error : copyError(error);
+  taggedErrors.set(tagged, { hasGlobalFilters });
+  return tagged;
 }
 
-function copyOf(error: LockError): LockError {
+function copyError(error: LockError): LockError {
   const copy = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error) as object) as LockError;
-  // The stack may be an accessor, which knows only the error that it was made for.
+  // `stack` may be an accessor that only works on the original error, so copy its value.
   const stack = { value: error.stack, configurable: true, writable: true };
   return Object.defineProperties(copy, { ...Object.getOwnPropertyDescriptors(error), stack });
 }

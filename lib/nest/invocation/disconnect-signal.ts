@@ -2,37 +2,46 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
 import type { Observable } from 'rxjs';
 
-/** A handler that is about to be called, and the signal of its client. */
-interface Called {
+/** The handler that is about to be called, and the disconnect signal of its request. */
+interface HandlerCall {
   readonly handler: object;
   readonly signal: AbortSignal;
 }
 
-const calls = new AsyncLocalStorage<Called | undefined>();
+const currentCall = new AsyncLocalStorage<HandlerCall | undefined>();
 
-/** Tells one `@Locked` handler when the client has hung up, for then nobody waits for the lock any more. */
+/**
+ * Passes a disconnect signal to a `@Locked` handler, so that it stops waiting for the lock when the HTTP client
+ * disconnects.
+ */
 export class DisconnectSignalInterceptor implements NestInterceptor {
-  /** @param handler by which `callerSignal` knows it */
+  /** @param handler identifies the handler in calls to `getDisconnectSignal` */
   constructor(private readonly handler: object) {}
 
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
     const signal = createDisconnectSignal(context);
-    return signal ? calls.run({ handler: this.handler, signal }, () => next.handle()) : next.handle();
+    return signal ? currentCall.run({ handler: this.handler, signal }, () => next.handle()) : next.handle();
   }
 }
 
-/** Signal of the client who calls this handler. Locks that are taken by anybody else, as an interceptor, know nothing of the client. */
+/**
+ * Returns the disconnect signal of the current request, if it is meant for this handler. Other locks in the same
+ * request, such as those that an interceptor acquires, do not receive the signal.
+ */
 export function getDisconnectSignal(handler: object): AbortSignal | undefined {
-  const called = calls.getStore();
-  return called?.handler === handler ? called.signal : undefined;
+  const call = currentCall.getStore();
+  return call?.handler === handler ? call.signal : undefined;
 }
 
-/** A handler runs on when its client is gone, and may call itself. */
-export function runWithoutDisconnectSignal<T>(work: () => T): T {
-  return calls.getStore() ? calls.run(undefined, work) : work();
+/**
+ * Hides the signal from the handler's body. The handler keeps running after a disconnect, and a recursive call must not
+ * be aborted.
+ */
+export function runWithoutDisconnectSignal<T>(callback: () => T): T {
+  return currentCall.getStore() ? currentCall.run(undefined, callback) : callback();
 }
 
-/** The raw response of Node: Express gives it as it is, Fastify inside of its own. */
+/** The Node.js response object. Express exposes it directly, and Fastify as `reply.raw`. */
 interface RawResponse {
   readonly destroyed: boolean;
   readonly headersSent: boolean;
@@ -40,7 +49,7 @@ interface RawResponse {
   setHeader(name: string, value: string): unknown;
 }
 
-/** `undefined` for everything that is no HTTP request. */
+/** Returns `undefined` if the context is not an HTTP request. */
 export function getRawResponse(context: ExecutionContext): RawResponse | undefined {
   if (context.getType() !== 'http') return undefined;
   const response = context.switchToHttp().getResponse<(RawResponse & { raw?: RawResponse }) | undefined>();
@@ -48,16 +57,20 @@ export function getRawResponse(context: ExecutionContext): RawResponse | undefin
   return typeof raw?.once === 'function' ? raw : undefined;
 }
 
-/** Aborts when the client of an HTTP request hangs up; `undefined` for everything that is no HTTP request. */
+/**
+ * Returns a signal that aborts when the client disconnects or the response ends. Returns `undefined` for other
+ * transports than HTTP.
+ */
 export function createDisconnectSignal(context: ExecutionContext): AbortSignal | undefined {
   const raw = getRawResponse(context);
   if (!raw) return undefined;
-  const hangUp = new AbortController();
-  const gone = () => {
-    hangUp.abort(new Error('The client hung up.'));
+  const controller = new AbortController();
+  const abort = () => {
+    controller.abort(new Error('The client disconnected.'));
   };
-  // It also closes when all is answered; then nobody waits any more. Where there is no socket, as on AWS Lambda, it only finishes.
-  if (raw.destroyed) gone();
-  else for (const event of ['close', 'finish'] as const) raw.once(event, gone);
-  return hangUp.signal;
+  // 'close' also fires after a complete response, when nothing is waiting any more. Without a socket, as on AWS Lambda,
+  // only 'finish' fires.
+  if (raw.destroyed) abort();
+  else for (const event of ['close', 'finish'] as const) raw.once(event, abort);
+  return controller.signal;
 }

@@ -7,7 +7,10 @@ const interceptor = new LockErrorInterceptor(false);
 const filter = new NonHttpErrorFilter();
 const localFilter = new LocalNonHttpErrorFilter();
 
-/** Has callers of a locked handler, or of all handlers of a class, told what happened in the form of their transport. */
+/**
+ * Adds the interceptor and filter that report lock errors in the format of the client's transport, to a locked handler
+ * or class.
+ */
 export function addErrorHandling(target: object, property?: string | symbol, descriptor?: PropertyDescriptor): void {
   applyDecorator(UseFilters(filter), target, property, descriptor);
   applyDecorator(UseInterceptors(interceptor), target, property, descriptor);
@@ -15,8 +18,9 @@ export function addErrorHandling(target: object, property?: string | symbol, des
 }
 
 /**
- * The same for a class whose handlers are not locked, but may call what is. Gateways have no global filters, nor have the
- * microservices of a hybrid application. Filters that the class has itself are asked before ours.
+ * Adds the same error handling to a class whose handlers may call locked services without being locked themselves. This
+ * is needed because global filters do not run for gateways, or for the microservices of a hybrid application. The
+ * class's own filters take precedence.
  */
 export function addFallbackErrorHandling(type: object): void {
   applyDecorator(UseFilters(localFilter), type);

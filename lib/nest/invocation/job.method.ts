@@ -6,42 +6,42 @@ import { getBoundLocker } from './lock.binding.js';
 import type { LockRule } from './lock.rule.js';
 import type { LockCallback, LockedMethod, Method } from '../decorators/method.description.js';
 
-/** The application starts: what is called now is no timer's call. */
-const starting = new AsyncLocalStorage<true>();
+/** Set during the catch-up call at startup, to distinguish it from a call by the scheduler. */
+const catchUpContext = new AsyncLocalStorage<true>();
 
-/** Calls a method with `once` to have it do what was missed. */
-export function runAsCatchUp(work: () => unknown): unknown {
-  return starting.run(true, work);
+/** Runs a callback that calls a `once: 'tick'` method, so that the method catches up on a missed tick. */
+export function runAsCatchUp(callback: () => unknown): unknown {
+  return catchUpContext.run(true, callback);
 }
 
-/** One call of a method with `once`: its timer has rung, or the application starts. */
+/** Handles one call of a `once: 'tick'` method, either by the scheduler or as the catch-up at startup. */
 export async function callJob(
   locked: LockedMethod,
   { options, catchUpMs }: LockRule['job'] & {},
   self: unknown,
   args: unknown[],
-  isEarly: boolean,
+  isInConstructor: boolean,
   body: LockCallback,
 ): Promise<void> {
   const { name, property, rule } = locked;
-  const locker = getBoundLocker(self, rule.backendName, name, isEarly);
+  const locker = getBoundLocker(self, rule.backendName, name, isInConstructor);
   const scheduled = getMethodSchedule((self as Readonly<Record<string | symbol, Method>>)[property] as Method);
   if (!scheduled) throw missingScheduleError(name);
   const job = locker.job(locked.resolveKeys(self, args) as string, scheduled.schedule, options);
-  const work: LockCallback = async (held) => {
+  const runTick: LockCallback = async (held) => {
     try {
       await body(held);
     } catch (error) {
-      // A process that has died after its COMMIT has done all that is to be done.
+      // An earlier attempt committed this tick before its process crashed, so the tick counts as done.
       if (!isTickCommitted(error)) throw error;
     }
   };
-  if (starting.getStore()) await starting.exit(() => job.catchUp(catchUpMs, work));
-  else await job.ring(work);
+  if (catchUpContext.getStore()) await catchUpContext.exit(() => job.catchUp(catchUpMs, runTick));
+  else await job.ring(runTick);
 }
 
 export function missingScheduleError(name: string): LockUsageError {
   return new LockUsageError(
-    `${name} has \`once: 'tick'\`, and no schedule. Put @Cron or @Interval above it; for work without one there is locks.once().`,
+    `${name} uses \`once: 'tick'\` but has no schedule. Add @Cron or @Interval to the method, or use LockService.once() for unscheduled work.`,
   );
 }

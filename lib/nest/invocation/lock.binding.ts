@@ -1,42 +1,38 @@
 import { Inject } from '@nestjs/common';
 import type { Locker } from '../../core/locker.js';
 import { LockNotBoundError } from '../../core/contract/errors.js';
-import {
-  DUPLICATE_PACKAGE_HINT,
-  getLocker,
-  LockService,
-  describeReplacement,
-  getTransactionRunner,
-} from '../module/lock.service.js';
+import { getLocker, LockService, describeReplacement, getTransactionRunner } from '../module/lock.service.js';
 import type { TransactionRunner } from '../module/lock.transactions.js';
 
-/** Nest prints the description when it cannot inject the property: it is the help text for a missing module. */
-const LOCKS = Symbol(
-  'LockService for @Locked: add LockModule.forRoot({ backend }) to the imports of your root module; ' +
-    `if it is there, it is of ${DUPLICATE_PACKAGE_HINT}`,
+/**
+ * The property that holds an instance's LockService. NestJS prints the symbol's description when it cannot inject the
+ * property, so the description serves as the error message for a missing LockModule.
+ */
+const LOCK_SERVICE = Symbol(
+  '@Locked needs LockModule.forRoot(), or provideFakeLocks() in a test. Already imported? Check for another copy of nestjs-locked',
 );
 
-interface Bound {
-  [LOCKS]?: unknown;
+interface BoundInstance {
+  [LOCK_SERVICE]?: unknown;
 }
 
-/** Has Nest put the module's LockService into every instance of the class, whatever its scope. */
+/** Makes NestJS inject the LockService into every instance of the class, in any injection scope. */
 export function injectLockService(prototype: object): void {
-  Inject(LockService)(prototype, LOCKS);
+  Inject(LockService)(prototype, LOCK_SERVICE);
 }
 
-/** Does by hand what Nest does for the classes it instantiates itself. */
+/** Sets the LockService of an instance that NestJS did not create. */
 export function bindLockService(instance: object, locks: LockService): void {
-  (instance as Bound)[LOCKS] = locks;
+  (instance as BoundInstance)[LOCK_SERVICE] = locks;
 }
 
 export function getBoundLockService(instance: object): unknown {
-  return (instance as Bound)[LOCKS];
+  return (instance as BoundInstance)[LOCK_SERVICE];
 }
 
 /**
- * Whether the instance has no locks yet because its constructor is at work, which only the stack can tell, and only if the
- * call is not far from it.
+ * Whether the instance has no LockService yet because its constructor is still running. This inspects the stack trace,
+ * so it misses calls that are nested more deeply than the stack trace limit.
  */
 export function isUnderConstruction(instance: unknown): boolean {
   if (instance === undefined || instance === null || getBoundLockService(instance) !== undefined) return false;
@@ -45,43 +41,49 @@ export function isUnderConstruction(instance: unknown): boolean {
 }
 
 /**
- * The store that a `@Locked` method of this instance locks in. `isEarly`: its constructor has called the method.
+ * Returns the Locker for a `@Locked` method of this instance.
  *
- * @throws LockNotBoundError when there is none: better not to run than to run unlocked
+ * @param isInConstructor whether the instance's constructor called the method
+ * @throws LockNotBoundError if the instance has no usable LockService. The method must never run without its lock.
  */
-export function getBoundLocker(instance: unknown, store: string, method: string, isEarly: boolean): Locker {
+export function getBoundLocker(
+  instance: unknown,
+  backendName: string,
+  method: string,
+  isInConstructor: boolean,
+): Locker {
   const locks = instance === undefined || instance === null ? undefined : getBoundLockService(instance);
-  const locker = getLocker(locks, store, method);
+  const locker = getLocker(locks, backendName, method);
   if (locker) return locker;
-  if (!isEarly) throw notBound(locks, method);
+  if (!isInConstructor) throw notBoundError(locks, method);
   throw new LockNotBoundError(
-    `${method} is @Locked, and was called by the constructor: NestJS gives an instance its locks when that has ended. ` +
-      'Call it in onModuleInit().',
+    `${method} is @Locked and cannot be called from the constructor, because NestJS injects the LockService afterwards. ` +
+      'Call it in onModuleInit() instead.',
   );
 }
 
-/** For an instance whose locks were found. */
-export function warnIfInTransaction(instance: unknown, method: string, isJoined: () => boolean): void {
-  getTransactionRunner(getBoundLockService(Object(instance) as object))?.warnIfInTransaction?.(method, isJoined);
+/** Warns if the method is called inside an open transaction. The instance must already have a LockService. */
+export function warnIfInTransaction(instance: unknown, method: string, isReentrant: () => boolean): void {
+  getTransactionRunner(getBoundLockService(Object(instance) as object))?.warnIfInTransaction?.(method, isReentrant);
 }
 
 /**
- * Where a `@Locked` method of this instance gets its transaction.
+ * Returns the TransactionRunner for a `@Locked` method of this instance.
  *
- * @throws LockNotBoundError when there is nowhere: better not to run than to run outside of one
+ * @throws LockNotBoundError if there is none. The method must never run without its transaction.
  */
 export function getBoundTransactionRunner(instance: unknown, method: string): TransactionRunner {
   const locks = instance === undefined || instance === null ? undefined : getBoundLockService(instance);
   const transactions = getTransactionRunner(locks);
   if (transactions) return transactions;
-  throw notBound(locks, method);
+  throw notBoundError(locks, method);
 }
 
-function notBound(locks: unknown, method: string): LockNotBoundError {
+function notBoundError(locks: unknown, method: string): LockNotBoundError {
   return new LockNotBoundError(
     locks === undefined
-      ? `${method} is @Locked, but its instance was not made by NestJS with LockModule. ` +
-          "Get it from the application, or call bindLocks(instance) of 'nestjs-locked/testing'."
+      ? `${method} is @Locked, but its instance was not created by a NestJS application that imports LockModule.forRoot(). ` +
+          "Inject the instance, or in a test call bindLocks(instance) from 'nestjs-locked/testing'."
       : `${method} is @Locked, but LockService was replaced by ${describeReplacement(locks)}`,
   );
 }

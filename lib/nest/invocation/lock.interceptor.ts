@@ -9,43 +9,54 @@ import { getLocker, LockService, describeReplacement } from '../module/lock.serv
 import { LockNotBoundError } from '../../core/contract/errors.js';
 import { returnsObservable } from '../results/declared-result.js';
 
-/** Runs the rest of a handler's way under the lock that `@UseLock` asks for. */
+/**
+ * The interceptor behind `@UseLock`, which applies it automatically. Runs the inner interceptors, pipes and handler
+ * under the lock.
+ */
 @Injectable()
 export class LockInterceptor implements NestInterceptor {
-  /** It comes by twice where the decorator stands above the class and above the method. */
-  readonly #locked = new WeakSet<ExecutionContext>();
+  /** Requests that are already locked. The interceptor runs twice if both the class and the method have `@UseLock`. */
+  readonly #lockedContexts = new WeakSet<ExecutionContext>();
 
   constructor(private readonly locks: LockService) {}
 
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
     const lock = getHandlerLock(context.getHandler()) ?? getHandlerLock(context.getClass());
-    if (!lock || this.#locked.has(context)) return next.handle();
-    this.#locked.add(context);
+    if (!lock || this.#lockedContexts.has(context)) return next.handle();
+    this.#lockedContexts.add(context);
 
-    const { rule, getKey: keyOf } = lock;
-    const client = createDisconnectSignal(context);
-    const underLock: RunUnderLock = async (work, left) => {
+    const { rule, getKey } = lock;
+    const disconnectSignal = createDisconnectSignal(context);
+    const runUnderLock: RunUnderLock = async (callback, unsubscribeSignal) => {
       const locker = getLocker(this.locks, rule.backendName, context.getClass().name);
       if (!locker)
         throw new LockNotBoundError(
-          `@UseLock cannot lock: LockService was replaced by ${describeReplacement(this.locks)}`,
+          `@UseLock on ${context.getClass().name} cannot acquire its lock, because LockService was replaced by ${describeReplacement(this.locks)}`,
         );
-      const signal = left && client ? AbortSignal.any([left, client]) : (left ?? client);
+      const signal =
+        unsubscribeSignal && disconnectSignal
+          ? AbortSignal.any([unsubscribeSignal, disconnectSignal])
+          : (unsubscribeSignal ?? disconnectSignal);
       const args = [context];
-      return await rule.run(locker, validateKeyFunctionResult(keyOf(context), args), { signal, args }, work);
+      return await rule.run(locker, validateKeyFunctionResult(getKey(context), args), { signal, args }, callback);
     };
-    // A handler runs on when it is let go of: its lock stays until it has settled, lost or not.
-    const mayBeWork = !isSubscription(context);
-    const result = lockObservable(underLock, () => next.handle(), { stopsWhenLost: false, mayBeWork, client }).pipe(
-      // An interceptor outside of this one may try again, with the same context.
-      finalize(() => this.#locked.delete(context)),
+    // Unsubscribing does not stop a running handler, so the lock is held until the handler settles, even if the lease
+    // is lost.
+    const mayWrapPromise = !stopsOnUnsubscribe(context);
+    const result = lockObservable(runUnderLock, () => next.handle(), {
+      stopsWhenLost: false,
+      mayWrapPromise,
+      disconnectSignal,
+    }).pipe(
+      // An outer interceptor may retry with the same context.
+      finalize(() => this.#lockedContexts.delete(context)),
     );
     return rule.skipsWhenBusy ? result.pipe(defaultIfEmpty(undefined)) : result;
   }
 }
 
-/** Whether the handler is one that ends when nobody is subscribed to it any more. */
-function isSubscription(context: ExecutionContext): boolean {
+/** Whether unsubscribing stops the handler, which is true of `@Sse` handlers and handlers that return an Observable. */
+function stopsOnUnsubscribe(context: ExecutionContext): boolean {
   const handler = context.getHandler();
   return isSseHandler(handler) || returnsObservable(context.getClass().prototype as object, handler.name);
 }

@@ -11,71 +11,83 @@ import { prepare } from '../../core/contract/prepare.js';
 import { prepareJob } from '../../core/recipes/recipe-options.js';
 import { DEFAULT_BACKEND } from '../module/default-backend.js';
 
-/** Name of the data source that `transaction: true` means. */
+/** The data source that `transaction: true` refers to. */
 const DEFAULT_DATA_SOURCE = 'default';
 
-/** `skip`: only where the result admits `undefined`. A function gets what the method got, and its value is the result. */
+/**
+ * What a decorated method does when the lock is busy. `'skip'` is only allowed if the method's result type includes
+ * `undefined`. A function receives the error and the method's arguments, and its return value becomes the method's
+ * result.
+ */
 export type OnBusy = 'throw' | 'skip' | ((busy: Taken, ...args: never[]) => unknown);
 
-/** Options of a decorator: those of a call, and the store. */
+/** Options that `@Locked` and `@UseLock` share. */
 export interface DecoratorOptions<B = OnBusy>
   extends Omit<CallOptions, 'signal'>, Pick<UsingOptions, 'onLost' | 'awaitRelease'> {
-  /** When the key stays taken: throw (default), skip the method, or a function's value. */
+  /**
+   * What to do if the lock is still busy after `wait`: `'throw'` (default), `'skip'` the method, or return a function's
+   * result.
+   */
   readonly onBusy?: B | undefined;
-  /** Name of the store, where the module has several. */
+  /** Name of the backend to use, if LockModule has several `backends`. */
   readonly backend?: string | undefined;
 }
 
-/** Of methods, not of handlers: a handler's own transaction would be committed by an interceptor, if at all. */
+/** Only for `@Locked`. With `@UseLock`, transactions are left to the handler's interceptors. */
 export interface TransactionOption {
   /**
-   * Runs the method in a database transaction, inside of the lock, whose first statement refuses a holder whose lease is
-   * no longer the current one. Only what goes through its EntityManager, `currentTransaction()` of 'nestjs-locked/typeorm', is
-   * in it: an injected repository has a connection of its own. `true`: the default data source of TypeORM; or the name of
-   * another. Needs the fence table: see `fencedTransaction`.
+   * Runs the method in a TypeORM transaction while the lock is held. The transaction starts with a fencing check, which
+   * rejects a holder whose fencing token is stale. Pass `true` for the default data source, or the name of another one.
+   *
+   * Only queries on the transaction's EntityManager are part of the transaction. Get it with `currentTransaction()`
+   * from 'nestjs-locked/typeorm'. An injected repository uses a different connection.
+   *
+   * Requires the fence table. See `fencedTransaction`.
    */
   readonly transaction?: boolean | string | undefined;
 }
 
-/** Only for methods with `@Cron` or `@Interval`. */
+/** Options of `@Locked` for methods that have `@Cron` or `@Interval`. */
 export interface TickOptions {
   /**
-   * `'tick'`: the method runs once each time its `@Cron` or `@Interval` is due, in one of all processes. If that process dies, another
-   * one runs it again.
+   * With `'tick'`, each scheduled run (tick) of the method happens in only one process. If that process crashes during
+   * the run, another process runs the tick again.
    */
   readonly once?: 'tick' | undefined;
   /**
-   * With `once`: a process that starts runs the newest tick if nobody has done it, and if it is not older than this. Default: it only
-   * takes over a run that another process had begun.
+   * Requires `once`. At startup, runs the most recent tick if no process has run it and it is no older than this
+   * duration. By default, a starting process only takes over a run that another process began and did not finish.
    */
   readonly catchUp?: Duration | undefined;
 }
 
-/** What differs from call to call. */
+/** The values that differ between calls. */
 interface CallDetails {
   /** Stops waiting when aborted. */
   readonly signal: AbortSignal | undefined;
-  /** What `onBusy` gets after the error. */
+  /** The arguments that an `onBusy` function receives after the error. */
   readonly args: readonly unknown[];
   readonly self?: unknown;
 }
 
 export type LeaseOrSet = Lease | LeaseSet;
 
-/** What a decorator was told: checked when the class is defined, read once per store. */
+/**
+ * The options of a lock decorator. They are validated when the class is defined, and merged with the defaults once per
+ * Locker.
+ */
 export class LockRule {
-  /** Name of the store. */
   readonly backendName: string;
-  /** Name of the data source in whose transaction the method runs. */
+  /** Name of the data source for the method's transaction, or `undefined` if the method has none. */
   readonly dataSource: string | undefined;
   readonly mode: LockMode;
-  /** Of a method that is done once for each tick. */
+  /** Set for a method with `once: 'tick'`. */
   readonly job: { readonly key: string; readonly options: JobOptions; readonly catchUpMs: number } | undefined;
   readonly #options: UsingOptions;
   readonly #onBusy: ((this: unknown, busy: Taken, ...args: unknown[]) => unknown) | undefined;
   readonly #settings = new WeakMap<Locker, Settings>();
 
-  /** @throws LockOptionsError naming the option that is unknown or out of bounds */
+  /** @throws LockOptionsError if an option is unknown or invalid */
   constructor(
     readonly decorator: '@Locked' | '@UseLock',
     label: string,
@@ -89,7 +101,7 @@ export class LockRule {
     }: DecoratorOptions & TransactionOption & TickOptions,
   ) {
     this.backendName = backend;
-    this.dataSource = readTransaction(transaction);
+    this.dataSource = parseTransactionOption(transaction);
     this.#onBusy = typeof onBusy === 'function' ? (onBusy as (busy: Taken, ...args: unknown[]) => unknown) : undefined;
     this.#options = {
       ...options,
@@ -98,8 +110,11 @@ export class LockRule {
     };
     this.mode = prepare(this.#options).mode;
     if (this.mode === 'shared' && this.dataSource !== undefined)
-      throw new LockOptionsError('transaction', 'needs the exclusive lock: several holders at once have no order.');
-    this.job = readJob(label, once, catchUp, {
+      throw new LockOptionsError(
+        'transaction',
+        "requires an exclusive lock, because the fencing check cannot order concurrent holders. Remove `mode: 'shared'` or `permits`.",
+      );
+    this.job = parseJobOptions(label, once, catchUp, {
       ...options,
       ...(onBusy === undefined ? {} : { onBusy }),
       label: this.#options.label,
@@ -110,35 +125,35 @@ export class LockRule {
     return this.#options.onBusy === 'skip';
   }
 
-  /** Whether work whose lease is lost is stopped, where it can be: a stream, a subscription. */
+  /** Whether losing the lease destroys a returned stream or ends a subscription. */
   get stopsWhenLost(): boolean {
     return this.#options.onLost !== 'return';
   }
 
-  /** Does `work` under the lock. `undefined` also when it was skipped. */
+  /** Runs `callback` under the lock. Resolves to `undefined` if the call was skipped. */
   run(
     locker: Locker,
     keys: string | readonly string[],
     call: CallDetails,
-    work: (held: LeaseOrSet) => unknown,
+    callback: (held: LeaseOrSet) => unknown,
   ): Promise<unknown> {
-    return locker.run(keys, this.#settingsFor(locker, call), work);
+    return locker.run(keys, this.#getCallSettings(locker, call), callback);
   }
 
-  /** Whether the running work holds all these keys already. */
+  /** Whether the current async context already holds all of these keys. */
   isReentrant(locker: Locker, keys: unknown): boolean {
     const { namespace } = this.getSettings(locker);
     return [keys].flat().every((key) => findJoinableLease(locker, toStoreKey(namespace, key)) !== undefined);
   }
 
-  /** The options, laid over the defaults of the store. */
+  /** Returns the decorator's options merged over the Locker's defaults. */
   getSettings(locker: Locker): Settings {
     let settings = this.#settings.get(locker);
     if (!settings) this.#settings.set(locker, (settings = locker.prepare(this.#options)));
     return settings;
   }
 
-  #settingsFor(locker: Locker, { signal, args, self }: CallDetails): Settings {
+  #getCallSettings(locker: Locker, { signal, args, self }: CallDetails): Settings {
     let settings = this.getSettings(locker);
     const onBusy = this.#onBusy;
     if (onBusy) settings = { ...settings, onBusy: (busy) => onBusy.call(self, busy, ...args) };
@@ -146,17 +161,17 @@ export class LockRule {
   }
 }
 
-function readJob(key: string, once: unknown, catchUp: unknown, options: JobOptions): LockRule['job'] {
+function parseJobOptions(key: string, once: unknown, catchUp: unknown, options: JobOptions): LockRule['job'] {
   if (once === undefined) {
     if (catchUp === undefined) return undefined;
-    throw new LockOptionsError('catchUp', "needs `once: 'tick'`.");
+    throw new LockOptionsError('catchUp', "requires `once: 'tick'`. Add that option, or remove `catchUp`.");
   }
   if (once !== 'tick') throw new LockOptionsError('once', "must be 'tick'.");
   prepareJob(options);
   return { key, options, catchUpMs: catchUp === undefined ? 0 : parseDuration('catchUp', catchUp) };
 }
 
-function readTransaction(transaction: unknown): string | undefined {
+function parseTransactionOption(transaction: unknown): string | undefined {
   if (transaction === false) return undefined;
   if (transaction === true) return DEFAULT_DATA_SOURCE;
   if (typeof transaction === 'string' && transaction !== '') return transaction;

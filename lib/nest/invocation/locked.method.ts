@@ -1,52 +1,68 @@
 import { callJob } from './job.method.js';
 import { getDisconnectSignal, runWithoutDisconnectSignal } from './disconnect-signal.js';
-import { lockPromise, lockObservable, type RunUnderLock } from '../results/locked-result.js';
+import { lockPromise, lockObservable, type RunUnderLock, type StreamingOptions } from '../results/locked-result.js';
 import { getBoundLocker, getBoundTransactionRunner, isUnderConstruction, warnIfInTransaction } from './lock.binding.js';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { LockCallback, LockedMethod, Method } from '../decorators/method.description.js';
 import { isAsyncGenerator, isObservableResult, getStream } from '../results/result.kind.js';
 import { promiseOrObservable } from '../results/undeclared-result.js';
 
-/** One call of a `@Locked` method. */
+/** Handles one call of a `@Locked` method. */
 export function callLocked(locked: LockedMethod, method: Method, self: unknown, args: unknown[]): unknown {
   const { rule, name } = locked;
-  const caller = getDisconnectSignal(locked);
-  const isEarly = isUnderConstruction(self);
-  const call = caller
+  const disconnectSignal = getDisconnectSignal(locked);
+  const isInConstructor = isUnderConstruction(self);
+  const call = disconnectSignal
     ? () => runWithoutDisconnectSignal(() => Reflect.apply(method, self, args))
     : () => Reflect.apply(method, self, args);
-  const work = rule.dataSource === undefined ? call : async () => complete(name, await call());
-  if (rule.job) return callJob(locked, rule.job, self, args, isEarly, inside(locked, self, work));
-  const underLock: RunUnderLock = (body, left) => {
-    const locker = getBoundLocker(self, rule.backendName, name, isEarly);
-    const signal = left && caller ? AbortSignal.any([left, caller]) : (left ?? caller);
+  const invoke = rule.dataSource === undefined ? call : async () => requireCompleteResult(name, await call());
+  if (rule.job) return callJob(locked, rule.job, self, args, isInConstructor, withTransaction(locked, self, invoke));
+  const runUnderLock: RunUnderLock = (body, unsubscribeSignal) => {
+    const locker = getBoundLocker(self, rule.backendName, name, isInConstructor);
+    const signal =
+      unsubscribeSignal && disconnectSignal
+        ? AbortSignal.any([unsubscribeSignal, disconnectSignal])
+        : (unsubscribeSignal ?? disconnectSignal);
     const keys = locked.resolveKeys(self, args);
-    // One of its own inside of another is refused.
+    // A method with `transaction` needs no warning, because starting its transaction inside another one throws.
     if (rule.dataSource === undefined) warnIfInTransaction(self, name, () => rule.isReentrant(locker, keys));
-    return rule.run(locker, keys, { signal, args, self }, inside(locked, self, body));
+    return rule.run(locker, keys, { signal, args, self }, withTransaction(locked, self, body));
   };
-  // With a transaction the answer comes after COMMIT, which does not wait for the client.
-  const reading = { stopsWhenLost: rule.stopsWhenLost, client: rule.dataSource === undefined ? caller : undefined };
-  const asPromise = () => lockPromise(underLock, work, reading);
-  // Declared as neither: a transaction needs an end, so it can only be a Promise.
+  // With a transaction, the result is returned after COMMIT, so the lock must not wait for the client to read the
+  // result.
+  const streaming: StreamingOptions = {
+    stopsWhenLost: rule.stopsWhenLost,
+    disconnectSignal: rule.dataSource === undefined ? disconnectSignal : undefined,
+  };
+  const asPromise = () => lockPromise(runUnderLock, invoke, streaming);
+  // A method with a transaction must return a Promise, even if its return type is not declared.
   if (rule.dataSource !== undefined) return asPromise();
-  const asObservable = () => lockObservable(underLock, work, reading);
+  const asObservable = () => lockObservable(runUnderLock, invoke, streaming);
   if (locked.returns === 'promise') return asPromise();
   return locked.returns === 'observable' ? asObservable() : promiseOrObservable(asPromise, asObservable);
 }
 
-/** Lock outside, transaction inside. */
-function inside({ rule: { dataSource }, name }: LockedMethod, self: unknown, body: LockCallback): LockCallback {
+/** Wraps `body` in the method's transaction, if it has one. The caller runs the returned callback under the lock. */
+function withTransaction(
+  { rule: { dataSource }, name }: LockedMethod,
+  self: unknown,
+  body: LockCallback,
+): LockCallback {
   if (dataSource === undefined) return body;
   const transactions = getBoundTransactionRunner(self, name);
   return (held) => transactions.run(dataSource, held, async () => await body(held));
 }
 
-/** @throws LockUsageError for a result that goes on when the method has returned: the transaction would have to wait for it */
-function complete(name: string, result: unknown): unknown {
+/**
+ * @throws LockUsageError if the result keeps producing values after the method returns, when the transaction would
+ * already be over
+ */
+function requireCompleteResult(name: string, result: unknown): unknown {
   const stream = getStream(result);
   if (!stream && !isObservableResult(result) && !isAsyncGenerator(result)) return result;
   stream?.destroy();
   const kind = isObservableResult(result) ? 'an Observable' : 'a stream';
-  throw new LockUsageError(`${name} returned ${kind}: a transaction needs an end.`);
+  throw new LockUsageError(
+    `${name} returned ${kind}, which the \`transaction\` option does not support. Return the complete result, so that the transaction can commit.`,
+  );
 }

@@ -9,73 +9,81 @@ import { discoverInstances } from './instances.js';
 import { getLocker } from '../module/lock.service.js';
 import { checkBackend } from './backend.check.js';
 
-/** Token of the options of ScheduleModule, which say what timers it has. */
+/** Injection token of the ScheduleModule options, which say whether cron jobs and intervals are enabled. */
 const SCHEDULE_MODULE_OPTIONS = 'SCHEDULE_MODULE_OPTIONS';
 
-/** Has the `once` methods of an application do what they have missed, where this process has their timers. */
+/**
+ * Validates the application's `once: 'tick'` methods at startup, and runs the catch-up of those that are scheduled in
+ * this process.
+ */
 @Injectable()
 export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
-  readonly #starts: (() => unknown)[] = [];
+  readonly #catchUps: (() => unknown)[] = [];
 
   constructor(private readonly discovery: DiscoveryService) {}
 
-  /** @throws LockUsageError, LockOptionsError, LockBackendError for what could only fail later */
+  /**
+   * @throws LockUsageError, LockOptionsError or LockBackendError if a job is misconfigured and would fail when it runs
+   */
   async onModuleInit(): Promise<void> {
     const jobs = new Map<string, string>();
     for (const { instance, isSingleton } of discoverInstances(this.discovery)) {
       const prototype = Object.getPrototypeOf(instance) as Readonly<Record<string | symbol, unknown>>;
       for (const member of getLockedMethods(prototype)) {
-        if (!member.rule.job || isReplaced(member, prototype[member.property])) continue;
-        refuseTwins(jobs, member);
-        await this.#check(instance, member, isSingleton);
+        if (!member.rule.job || isOverridden(member, prototype[member.property])) continue;
+        assertUniqueKey(jobs, member);
+        await this.#register(instance, member, isSingleton);
       }
     }
   }
 
   onApplicationBootstrap(): void {
-    for (const start of this.#starts.splice(0)) {
-      const caughtUp = runAsCatchUp(start) as Promise<unknown>;
+    for (const catchUp of this.#catchUps.splice(0)) {
+      const caughtUp = runAsCatchUp(catchUp) as Promise<unknown>;
       caughtUp.catch((error: unknown) => {
         new Logger('nestjs-locked').error(error);
       });
     }
   }
 
-  async #check(instance: object, { name, property, rule }: LockedMember, isSingleton: boolean): Promise<void> {
-    const present = (instance as Readonly<Record<string | symbol, () => unknown>>)[property];
-    const scheduled = present && getMethodSchedule(present);
+  async #register(instance: object, { name, property, rule }: LockedMember, isSingleton: boolean): Promise<void> {
+    const currentMethod = (instance as Readonly<Record<string | symbol, () => unknown>>)[property];
+    const scheduled = currentMethod && getMethodSchedule(currentMethod);
     if (!scheduled) throw missingScheduleError(name);
     if (!isSingleton) {
       throw new LockUsageError(
-        `${name} has a schedule, but its class is made anew for each request. Make it a singleton.`,
+        `${name} uses \`once: 'tick'\`, but its class is request-scoped or depends on a request-scoped provider. Make the class a singleton.`,
       );
     }
     const locker = getLocker(getBoundLockService(instance), rule.backendName, name);
-    // A mock: told when the method is called.
+    // LockService was replaced, probably by a mock. The method throws if it is called.
     if (!locker) return;
     await checkBackend(locker, () => locker.jobStatus(name));
-    if (scheduled.isDisabled || !this.#hasTimers(scheduled.kind)) return;
-    this.#starts.push(async () => {
-      await Reflect.apply(present, instance, []);
+    if (scheduled.isDisabled || !this.#isTimerEnabled(scheduled.kind)) return;
+    this.#catchUps.push(async () => {
+      await Reflect.apply(currentMethod, instance, []);
     });
   }
 
-  #hasTimers(kind: TimerKind): boolean {
+  #isTimerEnabled(kind: TimerKind): boolean {
     const modules = this.discovery.getProviders().filter(({ token }) => token === SCHEDULE_MODULE_OPTIONS);
     return modules.some(({ instance }) => (instance as Partial<Record<TimerKind, boolean>>)[kind] !== false);
   }
 }
 
-/** Whether a class below has put another method in its place, which does not call it. */
-function isReplaced({ method, property }: LockedMember, present: unknown): boolean {
-  return present !== method && !(typeof present === 'function' && mayCallSuper(present, property));
+/** Whether a subclass overrides the method without calling it through `super`. */
+function isOverridden({ method, property }: LockedMember, currentMethod: unknown): boolean {
+  return currentMethod !== method && !(typeof currentMethod === 'function' && mayCallSuper(currentMethod, property));
 }
 
-/** What the one has done would count as done for the other. @throws LockUsageError */
-function refuseTwins(jobs: Map<string, string>, { name, rule }: LockedMember): void {
+/**
+ * @throws LockUsageError if two jobs share a key, because a tick that one job ran would also count as done for the
+ * other
+ */
+function assertUniqueKey(jobs: Map<string, string>, { name, rule }: LockedMember): void {
   const key = JSON.stringify([rule.backendName, rule.job?.options.namespace, rule.job?.key]);
   const other = jobs.get(key) ?? name;
   jobs.set(key, name);
   if (other === name) return;
-  throw new LockUsageError(`${other} and ${name} are jobs with the same key. Give each its own.`);
+  throw new LockUsageError(`The jobs ${other} and ${name} use the same key. Give each job its own key.`);
 }

@@ -8,37 +8,44 @@ import { type LeaderDefinition, getLeaderDefinitions } from '../decorators/leade
 import { discoverInstances } from './instances.js';
 import { getLocker } from '../module/lock.service.js';
 
-type Leading = Record<string | symbol, (lease: Lease) => unknown>;
+type LeaderInstance = Record<string | symbol, (lease: Lease) => unknown>;
 
-/** Has the `@Leader` methods of an application stand for their roles, each once, however many LockModules there are. */
+/**
+ * Starts leader election for each `@Leader` method. There is one instance per application, even if LockModule is
+ * imported several times.
+ */
 @Injectable()
 export class ApplicationLeaders implements OnApplicationBootstrap {
   constructor(private readonly discovery: DiscoveryService) {}
 
-  /** @throws LockUsageError naming a method that nobody could call */
+  /** @throws LockUsageError if a `@Leader` method has no singleton instance with a LockService */
   onApplicationBootstrap(): void {
     for (const { instance, isSingleton } of discoverInstances(this.discovery)) {
       const prototype = Object.getPrototypeOf(instance) as object | null;
-      for (const role of prototype ? getLeaderDefinitions(prototype) : []) {
-        const name = formatMethodName(instance, role.property);
+      for (const definition of prototype ? getLeaderDefinitions(prototype) : []) {
+        const name = formatMethodName(instance, definition.property);
         if (!isSingleton) {
           throw new LockUsageError(
-            `${name} is a @Leader, but its class is made anew for each request. Make it a singleton.`,
+            `${name} is a @Leader, but its class is request-scoped or depends on a request-scoped provider. Make the class a singleton.`,
           );
         }
-        this.#stand(instance as Leading, role, name);
+        this.#startElection(instance as LeaderInstance, definition, name);
       }
     }
   }
 
-  #stand(instance: Leading, { property, key, options, backendName: store }: LeaderDefinition, name: string): void {
-    const locker = getLocker(getBoundLockService(instance), store, name);
+  #startElection(
+    instance: LeaderInstance,
+    { property, key, options, backendName }: LeaderDefinition,
+    name: string,
+  ): void {
+    const locker = getLocker(getBoundLockService(instance), backendName, name);
     if (!locker)
       throw new LockUsageError(
-        `${name} is a @Leader, but its instance was not made by NestJS. Provide it with useClass.`,
+        `${name} is a @Leader, but NestJS did not create its instance, or LockService was replaced. Provide the class with useClass.`,
       );
-    const leading = locker.lead(key, options, (lease) => instance[property]?.(lease));
-    leading.catch((error: unknown) => {
+    const election = locker.lead(key, options, (lease) => instance[property]?.(lease));
+    election.catch((error: unknown) => {
       new Logger('nestjs-locked').error(error);
     });
   }

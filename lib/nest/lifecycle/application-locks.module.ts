@@ -4,41 +4,44 @@ import type { Locker } from '../../core/locker.js';
 import { FARTHEST, setModuleDistance } from './module-order.js';
 import { LockerRegistry } from '../module/locker.registry.js';
 
-/** Ends the locks of an application after all its other modules have ended: until then their work may need locks. */
+/**
+ * Closes the application's Lockers after all other modules have shut down, because those modules may need locks until
+ * then.
+ */
 @Injectable()
 export class ApplicationLocks implements OnApplicationShutdown {
   readonly lockers = new LockerRegistry();
-  /** When work under the locks has had enough time to end, in monotonic ms. */
-  readonly #drained = new Map<Locker, { readonly at: number; readonly timer: NodeJS.Timeout }>();
+  /** The Lockers that are draining. `at` is the drain deadline, in monotonic ms. */
+  readonly #draining = new Map<Locker, { readonly at: number; readonly timer: NodeJS.Timeout }>();
 
   constructor(modules: ModulesContainer) {
-    // BullMQ's workers end in a global module.
+    // This module must shut down even after global modules, because BullMQ closes its workers in one.
     setModuleDistance(modules, ApplicationLocksModule, FARTHEST);
   }
 
-  /** Work in progress has `drainMs` to end, whatever the other modules wait for. */
+  /** Closes the Locker after `drainMs` at the latest, even if other modules are still shutting down. */
   drain(locker: Locker, drainMs: number): void {
-    if (this.#drained.has(locker)) return;
+    if (this.#draining.has(locker)) return;
     const timer = setTimeout(() => {
       void closeLocker(locker, 0);
     }, drainMs);
-    this.#drained.set(locker, { at: performance.now() + drainMs, timer });
+    this.#draining.set(locker, { at: performance.now() + drainMs, timer });
   }
 
   async onApplicationShutdown(): Promise<void> {
-    const ends = [...this.#drained].map(async ([locker, { at, timer }]) => {
+    const closing = [...this.#draining].map(async ([locker, { at, timer }]) => {
       clearTimeout(timer);
       await closeLocker(locker, Math.max(0, at - performance.now()));
     });
-    await Promise.all(ends);
+    await Promise.all(closing);
   }
 }
 
-/** NestJS makes a module of which there is only one kind once per application, however many LockModules import it. */
+/** A static module, so NestJS creates it once per application, no matter how many LockModules import it. */
 @Module({ providers: [ApplicationLocks], exports: [ApplicationLocks] })
 export class ApplicationLocksModule {}
 
-/** The rest of the application must close too, whatever a store says. */
+/** Logs a failure instead of throwing, so that the rest of the application still shuts down. */
 export async function closeLocker(locker: Locker, drainMs: number): Promise<void> {
   try {
     await locker.close({ drain: drainMs });

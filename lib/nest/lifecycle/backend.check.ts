@@ -4,42 +4,48 @@ import { Logger } from '@nestjs/common';
 import { LockBackendError } from '../../core/contract/errors.js';
 import type { Locker } from '../../core/locker.js';
 
-const MIGRATED_WITHIN_MS = 10_000;
-const LOOK_EVERY_MS = 250;
+const MIGRATION_TIMEOUT_MS = 10_000;
+const POLL_INTERVAL_MS = 250;
 
-/** What cannot work is told at boot; a store that is only unreachable may be back before the first lock is wanted. */
-export async function checkBackend(locker: Locker, ask: () => Promise<unknown>): Promise<void> {
+/**
+ * Checks a backend at startup by calling `probe`. A permanent error is thrown and fails the startup. An unreachable
+ * backend only causes a warning, because it may recover before the first lock is needed.
+ */
+export async function checkBackend(locker: Locker, probe: () => Promise<unknown>): Promise<void> {
   try {
-    await untilPrepared(locker, ask);
+    await waitForSchema(locker, probe);
   } catch (error) {
-    const isFinal = !(error instanceof LockBackendError) || (error.outcome === 'not-applied' && !error.transient);
-    if (isFinal) throw error;
+    const isPermanent = !(error instanceof LockBackendError) || (error.outcome === 'not-applied' && !error.transient);
+    if (isPermanent) throw error;
     new Logger('nestjs-locked').warn(
-      `The lock store '${locker.name}' does not answer yet. ${error.message}${reasonOf(error)}`,
+      `The lock backend '${locker.name}' is not available yet. The application starts anyway. ${error.message}${formatCause(error)}`,
     );
   }
 }
 
-/** At the first deploy a migration may be running, in this application or in another process. */
-async function untilPrepared(locker: Locker, ask: () => Promise<unknown>): Promise<void> {
-  const until = performance.now() + MIGRATED_WITHIN_MS;
-  for (let isTold = false; ; isTold = true) {
+/**
+ * Retries `probe` while a table is missing. On the first deployment, this or another process may still be running the
+ * migration.
+ */
+async function waitForSchema(locker: Locker, probe: () => Promise<unknown>): Promise<void> {
+  const deadline = performance.now() + MIGRATION_TIMEOUT_MS;
+  for (let hasLogged = false; ; hasLogged = true) {
     try {
-      await ask();
+      await probe();
       return;
     } catch (error) {
-      const mayWait = error instanceof LockBackendError && error.unprepared && performance.now() < until;
-      if (!mayWait) throw error;
+      const shouldRetry = error instanceof LockBackendError && error.unprepared && performance.now() < deadline;
+      if (!shouldRetry) throw error;
     }
-    if (!isTold)
+    if (!hasLogged)
       new Logger('nestjs-locked').log(
-        `The lock store '${locker.name}' waits for its table: a migration may be running.`,
+        `The lock backend '${locker.name}' is missing a table. Waiting up to ${String(MIGRATION_TIMEOUT_MS / 1000)} s in case a migration is running.`,
       );
-    await sleep(LOOK_EVERY_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
 }
 
-/** What the driver said: for the log, and not part of a message that may reach clients. */
-function reasonOf({ cause }: LockBackendError): string {
+/** Formats the driver's message for the log. It is not part of `error.message`, which may reach clients. */
+function formatCause({ cause }: LockBackendError): string {
   return isNativeError(cause) && cause.message !== '' ? ` (${cause.message})` : '';
 }

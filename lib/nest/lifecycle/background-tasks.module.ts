@@ -5,9 +5,9 @@ import { ApplicationLeaders } from './application-leaders.js';
 import { ApplicationLocks, ApplicationLocksModule } from './application-locks.module.js';
 import { NEAREST, setModuleDistance } from './module-order.js';
 
-/** Tells leaders and jobs to end before any module ends: their work may need what the other modules have. */
+/** Signals leaders and jobs to stop before any other module is destroyed, because they may depend on those modules. */
 @Injectable()
-class ApplicationWork implements OnModuleDestroy {
+class BackgroundTasksShutdown implements OnModuleDestroy {
   constructor(
     private readonly locks: ApplicationLocks,
     modules: ModulesContainer,
@@ -20,9 +20,9 @@ class ApplicationWork implements OnModuleDestroy {
   }
 }
 
-/** What locks do without being called. It begins when all other modules have started. */
+/** Runs the leaders and the job catch-ups. It starts after all other modules and stops before them. */
 @Module({
   imports: [DiscoveryModule, ApplicationLocksModule],
-  providers: [ApplicationWork, ApplicationLeaders, ApplicationJobs],
+  providers: [BackgroundTasksShutdown, ApplicationLeaders, ApplicationJobs],
 })
 export class BackgroundTasksModule {}

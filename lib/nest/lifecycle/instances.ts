@@ -1,13 +1,15 @@
 import type { DiscoveryService } from '@nestjs/core';
 
-/** An object that the application has made or was given. */
+/** A provider or controller instance. */
 interface Instance {
   readonly instance: object;
-  /** `false`: its class is made anew for each request, and this one is only its prototype's. */
+  /**
+   * `false` if the class is instantiated per request. `instance` is then only a placeholder with the class's prototype.
+   */
   readonly isSingleton: boolean;
 }
 
-/** All providers and controllers, each once, however many modules it is in. */
+/** Yields each provider and controller instance once, even if several modules provide it. */
 export function* discoverInstances(discovery: DiscoveryService): Generator<Instance> {
   const seen = new Set<unknown>();
   for (const wrapper of [...discovery.getProviders(), ...discovery.getControllers()]) {

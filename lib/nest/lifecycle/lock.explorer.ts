@@ -24,12 +24,13 @@ import { DEFAULT_BACKEND } from '../module/default-backend.js';
 import { getLocker, LockService, getTransactionRunner } from '../module/lock.service.js';
 import { TypeOrmTransactionRunner } from '../module/lock.transactions.js';
 
-/** Token of the options of GraphQLModule. */
+/** Injection token of the GraphQLModule options. */
 const GRAPHQL_OPTIONS = 'GqlModuleOptions';
 
 /**
- * Looks once, at boot, at everything that is locked: gives the locks to instances that Nest did not make itself
- * (`useFactory`, `useValue`), refuses what could only fail later, and has errors told where messages are handled.
+ * Scans all providers and controllers once at startup. It binds the LockService to instances that NestJS did not create
+ * (`useFactory`, `useValue`), rejects lock decorators that would fail at call time, and adds error handling to gateways
+ * and message handlers.
  */
 @Injectable()
 export class LockExplorer implements OnModuleInit {
@@ -38,113 +39,126 @@ export class LockExplorer implements OnModuleInit {
     private readonly locks: LockService,
     private readonly transactions: TypeOrmTransactionRunner,
   ) {
-    // Now: when modules are initialised, NestJS has read the filters of gateways and message handlers already.
-    for (const { metatype } of this.#all()) if (hasMessageHandlers(metatype)) addFallbackErrorHandling(metatype);
+    // This cannot wait until onModuleInit(): by then NestJS has already read the filters of gateways and message
+    // handlers.
+    for (const { metatype } of this.#getWrappers())
+      if (hasMessageHandlers(metatype)) addFallbackErrorHandling(metatype);
   }
 
-  /** @throws LockOptionsError, LockUsageError naming the method */
+  /** @throws LockOptionsError or LockUsageError if a locked method is misconfigured. The message names the method. */
   async onModuleInit(): Promise<void> {
-    const all = this.#all();
-    // With several stores of the same name in one application it is not ours to say which of them was meant.
-    const services = all.filter(({ token }) => token === LockService);
-    const alone = new Set(services.map(({ instance }) => defaultLockerOf(instance))).size === 1;
-    const graphql: unknown = all.find(({ token }) => token === GRAPHQL_OPTIONS)?.instance;
+    const wrappers = this.#getWrappers();
+    // If several LockModules have different default Lockers, the right one for an instance is ambiguous, so nothing is
+    // bound.
+    const services = wrappers.filter(({ token }) => token === LockService);
+    const isUnambiguous = new Set(services.map(({ instance }) => getDefaultLocker(instance))).size === 1;
+    const graphqlOptions: unknown = wrappers.find(({ token }) => token === GRAPHQL_OPTIONS)?.instance;
     const warnings = new StartupWarnings();
-    this.transactions.detector.discover(all.map(({ instance }): unknown => instance));
-    for (const { instance } of all) {
-      const made: unknown = instance;
-      if (typeof made !== 'object' || made === null) continue;
-      const prototype: unknown = Object.getPrototypeOf(made);
+    this.transactions.detector.discover(wrappers.map(({ instance }): unknown => instance));
+    for (const { instance } of wrappers) {
+      const target: unknown = instance;
+      if (typeof target !== 'object' || target === null) continue;
+      const prototype: unknown = Object.getPrototypeOf(target);
       for (const member of getLockedMethods(prototype)) {
-        if (alone) this.#bind(made, member);
-        const locks = getBoundLockService(made);
+        if (isUnambiguous) this.#bind(target, member);
+        const locks = getBoundLockService(target);
         const locker = getLocker(locks, member.rule.backendName, member.name);
         if (locker) {
           checkMode(member, locker);
           warnings.checkMinHold(member, locker);
         }
         if (!locker && locks !== undefined) warnings.addReplacedService(member, locks);
-        await check(member, locks, { prototype: prototype as object, interceptsFields: interceptsFields(graphql) });
+        await checkMethod(member, locks, {
+          prototype: prototype as object,
+          interceptsFields: hasFieldInterceptors(graphqlOptions),
+        });
       }
       for (const name of findUnlockedOverrides(prototype)) warnings.addUnlockedOverride(name);
     }
     warnings.log();
   }
 
-  #all(): ReturnType<DiscoveryService['getProviders']> {
+  #getWrappers(): ReturnType<DiscoveryService['getProviders']> {
     return [...this.discovery.getProviders(), ...this.discovery.getControllers()];
   }
 
   #bind(instance: object, { name }: LockedMember): void {
     const locks = getBoundLockService(instance);
-    const locker = defaultLockerOf(locks);
-    if (locks !== undefined && locker === defaultLockerOf(this.locks)) return;
-    // Made once and given to one application after another, as tests do.
-    const isFree = locks === undefined || locker?.isClosed;
-    if (isFree !== true) throw new LockUsageError(whyNot(name, 'has locks of another application that still runs'));
-    if (!Object.isExtensible(instance)) throw new LockUsageError(whyNot(name, 'is frozen'));
+    const locker = getDefaultLocker(locks);
+    if (locks !== undefined && locker === getDefaultLocker(this.locks)) return;
+    // An instance can be rebound once its previous application has closed. Tests often reuse one instance in this way.
+    const canBind = locks === undefined || locker?.isClosed;
+    if (canBind !== true)
+      throw new LockUsageError(formatBindError(name, 'is already bound to another running application'));
+    if (!Object.isExtensible(instance)) throw new LockUsageError(formatBindError(name, 'is frozen'));
     bindLockService(instance, this.locks);
   }
 }
 
-/** By which it is seen whether two LockServices mean the same locks; `undefined` for what is none of ours. */
-function defaultLockerOf(locks: unknown): Locker | undefined {
+/**
+ * Two LockServices with the same default Locker share their locks. Returns `undefined` if `locks` is not a real
+ * LockService.
+ */
+function getDefaultLocker(locks: unknown): Locker | undefined {
   return getLocker(locks, DEFAULT_BACKEND, 'LockService');
 }
 
-function whyNot(name: string, fault: string): string {
-  return `${name} is @Locked, but its instance, which NestJS did not make itself, ${fault}. Provide it with useClass.`;
+function formatBindError(name: string, problem: string): string {
+  return `${name} is @Locked, but LockModule cannot bind its instance, which was not created by NestJS and ${problem}. Provide the class with useClass.`;
 }
 
-/** @throws LockOptionsError where the store cannot do what the method asks for */
+/** @throws LockOptionsError if the method needs a shared lock and the backend does not support it */
 function checkMode({ name, rule }: LockedMember, { backend }: Locker): void {
   if (rule.mode === 'exclusive' || backend.shares === true) return;
-  const message = `of ${name} needs a store that several can share a key of, and '${backend.name}' is none.`;
+  const message = `of ${name} requests a shared lock or semaphore, which the '${backend.name}' backend does not support. Use an exclusive lock or another backend.`;
   throw new LockOptionsError('mode', message);
 }
 
-/** Where a method stands. */
-interface Surroundings {
+interface MethodContext {
   readonly prototype: object;
-  /** Whether GraphQL calls the resolvers of fields through interceptors. */
+  /** Whether GraphQLModule runs interceptors for field resolvers. */
   readonly interceptsFields: boolean;
 }
 
-function interceptsFields(graphql: unknown): boolean {
-  const { fieldResolverEnhancers } = Object(graphql) as { readonly fieldResolverEnhancers?: readonly unknown[] };
+function hasFieldInterceptors(graphqlOptions: unknown): boolean {
+  const { fieldResolverEnhancers } = Object(graphqlOptions) as { readonly fieldResolverEnhancers?: readonly unknown[] };
   return fieldResolverEnhancers?.includes('interceptors') === true;
 }
 
-async function check(member: LockedMember, locks: unknown, surroundings: Surroundings): Promise<void> {
+async function checkMethod(member: LockedMember, locks: unknown, context: MethodContext): Promise<void> {
   const { name, method, rule } = member;
   if (rule.dataSource !== undefined) await getTransactionRunner(locks)?.checkDataSource(rule.dataSource, name);
-  if (rule.decorator === '@UseLock') checkHandler(member, surroundings);
+  if (rule.decorator === '@UseLock') checkHandler(member, context);
   const kind = rule.skipsWhenBusy ? describeRequestHandler(method) : undefined;
   if (kind === undefined) return;
   throw new LockOptionsError(
     'onBusy',
-    `of ${name} must not be 'skip': it is ${kind}, and its caller would take the empty reply for a result. ` +
-      'Let it throw, or give a function that returns a reply.',
+    `of ${name} must not be 'skip': it is ${kind}, so the client would mistake the empty reply for a result. ` +
+      "Use 'throw', or a function that returns a reply.",
   );
 }
 
-/** `@UseLock` locks what Nest calls through interceptors: anything else would run unlocked. */
+/**
+ * Rejects `@UseLock` where it would not protect the method. It only takes effect on handlers that NestJS calls through
+ * interceptors.
+ */
 function checkHandler(
-  { name, property, method, rule, isClassLevel: ofClass }: LockedMember,
-  { prototype, interceptsFields: mayBeField }: Surroundings,
+  { name, property, method, rule, isClassLevel }: LockedMember,
+  { prototype, interceptsFields }: MethodContext,
 ): void {
   const kind =
-    mayBeField && isGraphqlField(method)
+    interceptsFields && isGraphqlField(method)
       ? undefined
       : describeUninterceptedMethod(method, property, prototype.constructor);
-  const refuse = (fault: string) => new LockUsageError(`@UseLock does not work on ${name}: ${fault}`);
-  if (kind !== undefined) throw refuse(`it is ${kind}, which is called without interceptors. Use @Locked.`);
-  // What it awaits would go on without the lock when its client leaves, and begin once more when that comes back.
+  const usageError = (problem: string) => new LockUsageError(`@UseLock does not work on ${name}: ${problem}`);
+  if (kind !== undefined) throw usageError(`it is ${kind}, which is called without interceptors. Use @Locked.`);
+  // If the client disconnects, the pending Promise would continue without the lock, and a reconnect would start the
+  // handler again.
   if (isSseHandler(method) && returnsPromise(prototype, property, method))
-    throw refuse('it is an @Sse handler that returns a Promise. Use @Locked.');
-  if (ofClass) return;
+    throw usageError('it is an @Sse handler that returns a Promise. Use @Locked.');
+  if (isClassLevel) return;
   if (getHandlerLock(method)?.rule !== rule) {
-    throw refuse('a decorator above it has put another function in its place. Put @UseLock above that.');
+    throw usageError('a decorator above it has replaced the method. Move @UseLock above that decorator.');
   }
-  if (isPlainMethod(method)) throw refuse('it is no handler. Use @Locked.');
+  if (isPlainMethod(method)) throw usageError('it is not a route, message handler or resolver. Use @Locked.');
 }

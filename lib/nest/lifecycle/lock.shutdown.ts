@@ -8,7 +8,10 @@ import type { ShutdownOptions } from '../module/lock.options.js';
 import type { Lockers } from '../module/lock.service.js';
 import { closeSiblingImportsLast } from './module-order.js';
 
-/** Ends the locks in two steps: first nobody waits long any more; then, when the server is closed, work under locks has some time to end. */
+/**
+ * Shuts down the Lockers of one LockModule in two steps. While the server still handles requests, waits are capped at
+ * `shutdown.wait`. After the server has closed, holders get `shutdown.drain` to finish.
+ */
 export class LockShutdown implements BeforeApplicationShutdown, OnApplicationShutdown {
   readonly #waitMs: number;
   readonly #drainMs: number;
@@ -20,29 +23,32 @@ export class LockShutdown implements BeforeApplicationShutdown, OnApplicationShu
     { wait = 1_000, drain = 10_000, ...unknown }: ShutdownOptions = {},
   ) {
     for (const name of Object.keys(unknown)) {
-      throw new LockOptionsError(`shutdown.${name}`, 'is unknown here; known are wait, drain.');
+      throw new LockOptionsError(`shutdown.${name}`, 'is unknown. The valid options are: wait, drain.');
     }
     this.#waitMs = parseDuration('shutdown.wait', wait);
     this.#drainMs = parseDuration('shutdown.drain', drain);
-    // The module that their client comes from must not close it before the keys are back.
-    if (this.#borrowers.length > 0) closeSiblingImportsLast(modules, ApplicationLocksModule);
+    // The module that provides a borrowed connection must not close it before the locks are released.
+    if (this.#borrowingLockers.length > 0) closeSiblingImportsLast(modules, ApplicationLocksModule);
   }
 
   beforeApplicationShutdown(): void {
     for (const locker of this.lockers.values()) locker.quiesce(this.#waitMs);
   }
 
-  /** Over a client that the application may close next, the keys go back now; others are kept as long as modules may need them. */
+  /**
+   * Closes the Lockers that use the application's connections now, because the application may close those connections
+   * next. Lockers with their own connections stay open for other modules, until the drain deadline.
+   */
   async onApplicationShutdown(): Promise<void> {
     const lockers = [...this.lockers.values()];
     for (const locker of lockers) {
       if (locker.backend.ownsConnections) this.application.drain(locker, this.#drainMs);
     }
-    await Promise.all(this.#borrowers.map((locker) => closeLocker(locker, this.#drainMs)));
+    await Promise.all(this.#borrowingLockers.map((locker) => closeLocker(locker, this.#drainMs)));
   }
 
-  /** Those on connections of the application. */
-  get #borrowers(): Locker[] {
+  /** The Lockers whose backends use connections that the application owns. */
+  get #borrowingLockers(): Locker[] {
     return [...this.lockers.values()].filter((locker) => !locker.backend.ownsConnections);
   }
 }

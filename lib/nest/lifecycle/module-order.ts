@@ -3,32 +3,34 @@ import type { ModulesContainer } from '@nestjs/core';
 type AnyModule = ReturnType<ModulesContainer['get']> & {};
 
 /**
- * NestJS starts the modules that are farthest from the root first, and ends them last. Global modules are the farthest, and among
- * those the one that was imported first. This puts a module before or after all others.
+ * NestJS orders modules by their `distance` from the root module: the farthest starts first and shuts down last. Global
+ * modules are normally the farthest, and among them the one imported first. These two distances place a module before
+ * or after all others.
  */
 export const FARTHEST = Infinity;
 export const NEAREST = -Infinity;
 
-/** Gives all modules of one class this distance. */
+/** Sets the distance of every module of the given class. */
 export function setModuleDistance(modules: ModulesContainer, type: unknown, distance: number): void {
   for (const module of modules.values()) if (module.metatype === type) module.distance = distance;
 }
 
 /**
- * What others give to a module with this import is there before it, and after it. Global modules are imported everywhere, and keep their
- * place. So do those that have imports themselves: these would be there too late.
+ * Finds each module that imports `type`, and makes its other imports start first and shut down last. Two kinds of
+ * imports keep their position: global modules, because every module imports them, and modules with imports of their
+ * own, because they would then start before their dependencies.
  */
 export function closeSiblingImportsLast(modules: ModulesContainer, type: unknown): void {
   for (const { imports } of modules.values()) {
-    const given = importsOf(imports);
-    if (!given.some(({ metatype }) => metatype === type)) continue;
-    for (const module of given)
-      if (module.distance !== NEAREST && importsOf(module.imports).length === 0) module.distance = FARTHEST;
+    const siblings = getNonGlobalImports(imports);
+    if (!siblings.some(({ metatype }) => metatype === type)) continue;
+    for (const module of siblings)
+      if (module.distance !== NEAREST && getNonGlobalImports(module.imports).length === 0) module.distance = FARTHEST;
   }
 }
 
-/** Without global ones. NestJS 11 has `undefined` for an import that it could not resolve. */
-function importsOf(imports: AnyModule['imports']): AnyModule[] {
+/** Excludes global modules, and the `undefined` that NestJS 11 stores for an import that it could not resolve. */
+function getNonGlobalImports(imports: AnyModule['imports']): AnyModule[] {
   return [...(imports as Set<AnyModule | undefined>)].filter(
     (module) => module !== undefined && !module.isGlobal,
   ) as AnyModule[];

@@ -1,59 +1,63 @@
 import { Logger } from '@nestjs/common';
 import type { Locker } from '../../core/locker.js';
 import type { LockedMember } from '../decorators/lock.metadata.js';
+import { withDecoratorContext } from '../decorators/option-errors.js';
 import { describeReplacement } from '../module/lock.service.js';
 import { getShortestInterval } from '../schedule/method.schedule.js';
 
-/** Runs of a schedule come a little early and late: so much of the pause between two of them is enough. */
-const LONGEST_PART = 0.9;
+/**
+ * The largest safe ratio of `minHold` to the schedule's interval. It is below 1 because timers fire slightly early or
+ * late.
+ */
+const MAX_MIN_HOLD_RATIO = 0.9;
 
 /**
- * What is no error, and hardly meant. Each is told once, with all methods that it is about: an application has many instances of
- * one class.
+ * Collects configurations that are valid but probably unintended. Each warning is logged once and lists all affected
+ * methods, because an application can have many instances of one class.
  */
 export class StartupWarnings {
-  readonly #foreign = new Set<string>();
+  readonly #withReplacedService = new Set<string>();
   #replacement = '';
-  readonly #overridden = new Set<string>();
-  readonly #keptTooLong = new Set<string>();
+  readonly #unlockedOverrides = new Set<string>();
+  readonly #withLongMinHold = new Set<string>();
 
-  /** LockService is a mock, perhaps: an application may be tested with one, as long as it calls nothing that is locked. */
+  /** Only a warning, because a test may mock LockService as long as it calls no locked method. */
   addReplacedService({ name }: LockedMember, locks: unknown): void {
-    this.#foreign.add(name);
+    this.#withReplacedService.add(name);
     this.#replacement = describeReplacement(locks);
   }
 
   addUnlockedOverride(name: string): void {
-    this.#overridden.add(name);
+    this.#unlockedOverrides.add(name);
   }
 
-  /** The next run of the schedule finds the key still kept from the one before. */
+  /** Records a scheduled method whose `minHold` would still hold the lock when the next run starts. */
   checkMinHold({ name, method, rule }: LockedMember, locker: Locker): void {
-    const { minHoldMs } = rule.getSettings(locker);
-    const pauseMs = getShortestInterval(method);
-    if (pauseMs !== undefined && minHoldMs > LONGEST_PART * pauseMs) {
-      this.#keptTooLong.add(`${name} (minHold ${String(minHoldMs)} ms, a run every ${String(pauseMs)} ms)`);
+    const { minHoldMs } = withDecoratorContext(rule.decorator, name, () => rule.getSettings(locker));
+    const intervalMs = getShortestInterval(method);
+    if (intervalMs !== undefined && minHoldMs > MAX_MIN_HOLD_RATIO * intervalMs) {
+      this.#withLongMinHold.add(`${name} (minHold ${String(minHoldMs)} ms, a run every ${String(intervalMs)} ms)`);
     }
   }
 
   log(): void {
-    tell(
-      this.#foreign,
+    logWarning(
+      this.#withReplacedService,
       `LockService was replaced by ${this.#replacement} These methods will throw an error when they are called:`,
     );
-    tell(
-      this.#overridden,
-      'These methods run without a lock. They replace a @Locked method of the class that they extend:',
-      'Put @Locked above them too.',
+    logWarning(
+      this.#unlockedOverrides,
+      'These methods override a @Locked method of a base class and run without a lock:',
+      'Add @Locked to the overrides too.',
     );
-    tell(
-      this.#keptTooLong,
-      'Runs of these methods will be skipped. `minHold` keeps the key until the next run has begun:',
-      'Make `minHold` half as long as the pause between two runs.',
+    logWarning(
+      this.#withLongMinHold,
+      'These scheduled methods will skip runs, because `minHold` still holds the lock when the next run starts:',
+      'Set `minHold` to about half of the interval between runs.',
     );
   }
 }
 
-function tell(names: ReadonlySet<string>, fault: string, cure = ''): void {
-  if (names.size > 0) new Logger('nestjs-locked').warn(`${fault} ${[...names].join(', ')}. ${cure}`.trimEnd());
+function logWarning(names: ReadonlySet<string>, problem: string, fix = ''): void {
+  if (names.size > 0) new Logger('nestjs-locked').warn(`${problem} ${[...names].join(', ')}. ${fix}`.trimEnd());
 }

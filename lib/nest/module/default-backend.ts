@@ -1,2 +1,2 @@
-/** Name of the store that `LockService` itself stands for. */
+/** Name of the backend that is used when no name is given. Its injection token is the `LockService` class. */
 export const DEFAULT_BACKEND = 'default';

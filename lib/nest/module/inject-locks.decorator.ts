@@ -2,12 +2,20 @@ import { Inject, type InjectionToken } from '@nestjs/common';
 import { DEFAULT_BACKEND } from './default-backend.js';
 import { LockService } from './lock.service.js';
 
-/** Injection token of the LockService of one store; that of the default store is the class itself. */
+/**
+ * Returns the injection token of the LockService for a named backend. For the default backend, it is the LockService
+ * class.
+ */
 export function getLocksToken(store: string = DEFAULT_BACKEND): InjectionToken<LockService> {
+  // NestJS prints the token when it cannot resolve it, so the token includes a hint.
   return store === DEFAULT_BACKEND ? LockService : `LockService '${store}' (LockModule.forRootAsync: list it in names)`;
 }
 
-/** `constructor(@InjectLocks('ledger') private readonly ledger: LockService)` */
+/**
+ * Injects the LockService of a named backend. `store` is a name from the `backends` option of LockModule.
+ *
+ * Example: `constructor(@InjectLocks('ledger') private readonly ledger: LockService) {}`
+ */
 export function InjectLocks(store: string = DEFAULT_BACKEND): ParameterDecorator & PropertyDecorator {
   return Inject(getLocksToken(store));
 }

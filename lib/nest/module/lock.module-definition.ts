@@ -18,11 +18,14 @@ const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModule
 })
   .setClassMethodName('forRoot')
   .setFactoryMethodName('createLockOptions')
-  .setExtras<LockModuleExtras>({ isGlobal: true, names: undefined }, complete)
+  .setExtras<LockModuleExtras>({ isGlobal: true, names: undefined }, addProviders)
   .build();
 
-/** `forRoot` hands over all its options, `forRootAsync` the extras alone: hence `names`. */
-function complete(definition: DynamicModule, extras: LockModuleExtras & LockModuleOptions): DynamicModule {
+/**
+ * Adds the providers to the module definition. With `forRoot`, `extras` contains all options. With `forRootAsync`,
+ * `backends` is not known yet, so the backend names must be passed in `names`.
+ */
+function addProviders(definition: DynamicModule, extras: LockModuleExtras & LockModuleOptions): DynamicModule {
   const names = [...new Set([DEFAULT_BACKEND, ...(extras.names ?? Object.keys(extras.backends ?? {}))])];
   const lockers: Provider = {
     provide: LOCKERS,
@@ -37,17 +40,22 @@ function complete(definition: DynamicModule, extras: LockModuleExtras & LockModu
   };
   const services = names.map((name): Provider => ({
     provide: getLocksToken(name),
-    useFactory: (all: Lockers, ours: TypeOrmTransactionRunner) => new LockService(all, name, ours),
+    useFactory: (lockersByName: Lockers, runner: TypeOrmTransactionRunner) =>
+      new LockService(lockersByName, name, runner),
     inject: [LOCKERS, TypeOrmTransactionRunner],
   }));
   const shutdown: Provider = {
     provide: LockShutdown,
-    useFactory: (all: Lockers, application: ApplicationLocks, modules: ModulesContainer, options: LockModuleOptions) =>
-      new LockShutdown(all, application, modules, options.shutdown),
+    useFactory: (
+      lockersByName: Lockers,
+      application: ApplicationLocks,
+      modules: ModulesContainer,
+      options: LockModuleOptions,
+    ) => new LockShutdown(lockersByName, application, modules, options.shutdown),
     inject: [LOCKERS, ApplicationLocks, ModulesContainer, MODULE_OPTIONS_TOKEN],
   };
-  // Locks are taken in services too, where nothing of a locked handler is in the way of their errors.
-  const errors: Provider[] = [
+  // Registered globally, because a handler without a lock decorator can call a service that throws a lock error.
+  const errorHandling: Provider[] = [
     { provide: APP_INTERCEPTOR, useFactory: () => new LockErrorInterceptor(true) },
     { provide: APP_FILTER, useClass: NonHttpErrorFilter },
   ];
@@ -55,7 +63,15 @@ function complete(definition: DynamicModule, extras: LockModuleExtras & LockModu
     ...definition,
     global: extras.isGlobal ?? true,
     imports: [...(definition.imports ?? []), DiscoveryModule, ApplicationLocksModule, BackgroundTasksModule],
-    providers: [...(definition.providers ?? []), lockers, transactions, ...services, shutdown, ...errors, LockExplorer],
+    providers: [
+      ...(definition.providers ?? []),
+      lockers,
+      transactions,
+      ...services,
+      shutdown,
+      ...errorHandling,
+      LockExplorer,
+    ],
     exports: names.map(getLocksToken),
   };
 }

@@ -4,46 +4,59 @@ import type { ConfiguredDuration } from '../../core/contract/duration.js';
 import type { ConfiguredLockOptions } from '../../core/contract/options.js';
 
 /**
- * A store: what a factory such as `memory()` or `sqlite({ file })` returns, or a URL: `memory:`, `sqlite:./locks.db`.
+ * A backend URL such as `memory:` or `sqlite:./locks.db`, or the result of a backend factory such as `memory()` or
+ * `sqlite({ file })`.
  */
 export type BackendSource = LockBackend | string;
 
-/** A store with defaults of its own, which come before those of the module. */
+/** An entry of `backends` with its own lock defaults, which override those of the module. */
 export interface StoreOptions extends ConfiguredLockOptions {
   readonly backend: BackendSource;
-  /** Limits of this process on the locks of this store. */
+  /** Limits on the locks that this process holds or waits for in this backend. */
   readonly quota?: Partial<Quota> | undefined;
+  /** Overrides the module's `checkOrder` for this backend. */
   readonly checkOrder?: boolean | undefined;
 }
 
+/** Timeouts for a graceful shutdown. */
 export interface ShutdownOptions {
-  /** From the beginning of the shutdown, while the server still serves, nobody waits longer than this; default 1 s. */
+  /** The longest wait for a lock once shutdown has begun and the server is still handling requests. Default: 1 s. */
   readonly wait?: ConfiguredDuration | undefined;
-  /** How long holders may work on before their leases are taken from them; default 10 s. */
+  /** How long holders may keep running before they lose their leases. Default: 10 s. */
   readonly drain?: ConfiguredDuration | undefined;
 }
 
-/** Options of `LockModule.forRoot`: one `backend`, or several `backends`, and defaults for every lock. */
+/** Options of `LockModule.forRoot`: either `backend` or `backends`, and the defaults for every lock. */
 export interface LockModuleOptions extends ConfiguredLockOptions {
+  /** The backend that stores the locks. Required unless `backends` is set. */
   readonly backend?: BackendSource | undefined;
-  /** Several stores by name; one of them is called `default`. */
+  /** Several backends by name, instead of `backend`. One must be named `default`. */
   readonly backends?: Readonly<Record<string, BackendSource | StoreOptions>> | undefined;
-  /** Limits of this process, per store. */
+  /** Limits on the locks that this process holds or waits for, per backend. */
   readonly quota?: Partial<Quota> | undefined;
-  /** Whether two calls that take the same locks in opposite orders are an error. Default: yes, except in production (`NODE_ENV`). */
+  /**
+   * Whether to throw when two calls acquire the same locks in opposite orders, which can deadlock. Default: `true`,
+   * unless `NODE_ENV` is `production`.
+   */
   readonly checkOrder?: boolean | undefined;
   readonly shutdown?: ShutdownOptions | undefined;
 }
 
-/** For `useClass` and `useExisting`. */
+/** The interface of the class passed to `useClass` or `useExisting` in `LockModule.forRootAsync`. */
 export interface LockOptionsFactory {
   createLockOptions(): LockModuleOptions | Promise<LockModuleOptions>;
 }
 
-/** What must be known before any option is: it decides what the module offers for injection. */
+/**
+ * Options that define the module's providers. With `forRootAsync`, pass them next to `useFactory` instead of returning
+ * them from it.
+ */
 export interface LockModuleExtras {
-  /** Default `true`: imported once, the locks are there in every module. */
+  /** Whether the module is available in every module without being imported there. Default: `true`. */
   readonly isGlobal?: boolean | undefined;
-  /** Names of the stores, `default` among them; `forRoot` reads them from `backends`. */
+  /**
+   * The names in `backends`. Only needed with `forRootAsync`, because `forRoot` reads them from `backends`. `default`
+   * is implied.
+   */
   readonly names?: readonly string[] | undefined;
 }

@@ -3,40 +3,55 @@ import { LockOptionsError } from '../../core/contract/errors.js';
 import { DEFAULT_BACKEND } from './default-backend.js';
 import type { TransactionRunner } from './lock.transactions.js';
 
+/** The Lockers of a LockModule, by backend name. */
 export type Lockers = ReadonlyMap<string, Locker>;
 
 /**
- * A LockService has itself as the property of this name. Tracing packages put a Proxy around it, and a Proxy gives access to
- * properties, but not to private fields.
+ * The property in which a LockService stores a reference to itself. Tracing packages wrap providers in a Proxy, which
+ * forwards properties but not private fields.
  */
-const ITSELF = Symbol('nestjs-locked:itself');
-/** The same for all copies of this package in one process, so that each can tell a LockService of another one from a mock. */
-const OF_ANY_COPY = Symbol.for('nestjs-locked.LockService');
-
-/** How two copies come about, and what to do. */
-export const DUPLICATE_PACKAGE_HINT =
-  'another copy of nestjs-locked. Load one copy only: see `npm ls nestjs-locked`, ' +
-  'and let all code of the application either import it or require it.';
-
-/** The LockService that `value` is, or is a Proxy of; `undefined` when it is none of ours, but a mock for example. */
-let serviceOf: (value: unknown) => LockService | undefined;
+const SELF = Symbol('nestjs-locked:self');
+/**
+ * Shared by all copies of this package in a process, so that a LockService from another copy can be distinguished from
+ * a mock.
+ */
+const BRAND = Symbol.for('nestjs-locked.LockService');
 
 /**
- * The Locker of one store behind an injected LockService; `undefined` when `value` is none of ours. `user` is who asks, for
- * the message.
- *
- * @throws LockOptionsError when the module has no such store
+ * Returns the LockService that `value` is or wraps in a Proxy. Returns `undefined` for anything else, such as a mock.
  */
-export let getLocker: (value: unknown, store: string, user: string) => Locker | undefined;
+let unwrapService: (value: unknown) => LockService | undefined;
 
-/** Where its `@Locked` methods get their transactions; `undefined` when `value` is none of ours, or was given none. */
+/**
+ * Returns the Locker for a named backend, or `undefined` if `value` is not a real LockService.
+ *
+ * @param usedBy the method or class that needs the Locker, for the error message
+ * @throws LockOptionsError if the module has no backend with that name
+ */
+export let getLocker: (value: unknown, backendName: string, usedBy: string) => Locker | undefined;
+
+/**
+ * Returns the TransactionRunner of a LockService, or `undefined` if it has none or `value` is not a real LockService.
+ */
 export let getTransactionRunner: (value: unknown) => TransactionRunner | undefined;
 
-/** Takes locks by hand, where {@link Locked} does not fit. Inject it; `on('ledger')` is the store of that name. */
+/**
+ * Acquires locks programmatically, as an alternative to {@link Locked}. Inject it like any other provider.
+ *
+ * ```ts
+ * constructor(private readonly locks: LockService) {}
+ *
+ * async pay(id: string) {
+ *   return await this.locks.using(`order:${id}`, { wait: '2s' }, () => this.charge(id));
+ * }
+ * ```
+ *
+ * It uses the default backend. Call `on('ledger')` to use the backend named `ledger`.
+ */
 export class LockService {
   readonly #lockers: Lockers;
   readonly #transactions: TransactionRunner | undefined;
-  /** Name of the store, as the module was given it. */
+  /** The name of this service's backend in the `backends` option, or `default`. */
   readonly name: string;
 
   /** {@inheritDoc Locker.using} */
@@ -58,14 +73,14 @@ export class LockService {
   /** {@inheritDoc Locker.ping} */
   readonly ping: Locker['ping'];
 
-  /** @internal Made by LockModule. */
+  /** @internal Created by LockModule. */
   constructor(lockers: Lockers, name: string = DEFAULT_BACKEND, transactions?: TransactionRunner) {
     this.#lockers = lockers;
     this.#transactions = transactions;
     this.name = name;
-    Object.defineProperty(this, ITSELF, { value: this });
-    Object.defineProperty(this, OF_ANY_COPY, { value: true });
-    const locker = find(lockers, name);
+    Object.defineProperty(this, SELF, { value: this });
+    Object.defineProperty(this, BRAND, { value: true });
+    const locker = requireLocker(lockers, name);
     this.using = locker.using.bind(locker);
     this.acquire = locker.acquire.bind(locker);
     this.tryAcquire = locker.tryAcquire.bind(locker);
@@ -78,43 +93,54 @@ export class LockService {
   }
 
   /**
-   * The locks of another store of this module.
+   * Returns the LockService for another backend of this module. `store` is a name from the `backends` option.
    *
-   * @throws LockOptionsError when the module has no store of that name
+   * @throws LockOptionsError if the module has no backend with that name
    */
   on(store: string): LockService {
     return store === this.name ? this : new LockService(this.#lockers, store, this.#transactions);
   }
 
   static {
-    serviceOf = (value) => {
-      const itself: unknown = (value as { [ITSELF]?: unknown } | null | undefined)?.[ITSELF];
-      // An auto-mock has every property that it is asked for, but no private field.
-      return typeof itself === 'object' && itself !== null && #lockers in itself ? itself : undefined;
+    unwrapService = (value) => {
+      const self: unknown = (value as { [SELF]?: unknown } | null | undefined)?.[SELF];
+      // An auto-mock returns a value for every property, but it cannot have the private field.
+      return typeof self === 'object' && self !== null && #lockers in self ? self : undefined;
     };
-    getLocker = (value, store, user) => {
-      const service = serviceOf(value);
-      return service && find(service.#lockers, store, user);
+    getLocker = (value, backendName, usedBy) => {
+      const service = unwrapService(value);
+      return service && requireLocker(service.#lockers, backendName, usedBy);
     };
     getTransactionRunner = (value) => {
-      const service = serviceOf(value);
+      const service = unwrapService(value);
       return service && service.#transactions;
     };
   }
 }
 
-/** Names what stands in the place of our LockService, and says what to do. */
+/**
+ * Describes the object that was injected instead of LockService, and the fix. Completes the sentence "LockService was
+ * replaced by …".
+ */
 export function describeReplacement(value: unknown): string {
-  // An auto-mock has every property that it is asked for, but never as `true`.
-  const isOfAnotherCopy = (value as { [OF_ANY_COPY]?: unknown } | null | undefined)?.[OF_ANY_COPY] === true;
-  if (isOfAnotherCopy) return `that of ${DUPLICATE_PACKAGE_HINT}`;
-  return "another object, perhaps a mock. In tests, use provideFakeLocks() of 'nestjs-locked/testing'.";
+  // An auto-mock returns a value for every property, but never `true`.
+  const isFromAnotherCopy = (value as { [BRAND]?: unknown } | null | undefined)?.[BRAND] === true;
+  if (isFromAnotherCopy) {
+    return (
+      'the LockService of another copy of nestjs-locked. Check `npm ls nestjs-locked` for duplicates, ' +
+      'and load the package with either import or require, not both.'
+    );
+  }
+  return "another object, probably a mock. In tests, use provideFakeLocks() from 'nestjs-locked/testing'.";
 }
 
-function find(lockers: Lockers, name: string, user?: string): Locker {
+function requireLocker(lockers: Lockers, name: string, usedBy?: string): Locker {
   const locker = lockers.get(name);
   if (locker) return locker;
   const known = [...lockers.keys()].join(', ');
-  const whose = user === undefined ? '' : `of ${user} `;
-  throw new LockOptionsError('backend', `${whose}is '${name}', but LockModule has no such store. It has: ${known}.`);
+  const subject = usedBy === undefined ? '' : `of ${usedBy} `;
+  throw new LockOptionsError(
+    'backend',
+    `${subject}is '${name}', but LockModule has no backend with that name. Use one of: ${known}.`,
+  );
 }

@@ -4,71 +4,77 @@ import { getTick } from '../../core/recipes/once/current-tick.js';
 import type { LeaseOrSet } from '../invocation/lock.rule.js';
 import { OpenTransactionDetector } from './open-transaction.detector.js';
 
-/** Where the methods with `transaction` get theirs. */
+/** Provides the transactions for `@Locked` methods that use the `transaction` option. */
 export interface TransactionRunner {
-  /** Runs `work` in a fenced transaction of the application's data source of that name. */
-  run(dataSource: string, held: LeaseOrSet, work: () => unknown): Promise<unknown>;
-  /** @throws LockOptionsError when the application has no such data source; `user` is the method that names it */
-  checkDataSource(dataSource: string, user: string): Promise<void>;
-  /** Warns of locks that are taken inside of a transaction; `isJoined` is whether the running work holds them already. */
-  warnIfInTransaction?(user: string, isJoined: () => boolean): void;
+  /** Runs `callback` in a fenced transaction on the named data source. */
+  run(dataSource: string, held: LeaseOrSet, callback: () => unknown): Promise<unknown>;
+  /** @throws LockOptionsError if the application has no such data source. The message names the method `usedBy`. */
+  checkDataSource(dataSource: string, usedBy: string): Promise<void>;
+  /**
+   * Warns if the method `usedBy` acquires its lock inside an open transaction, unless the caller already holds that
+   * lock.
+   */
+  warnIfInTransaction?(usedBy: string, isReentrant: () => boolean): void;
 }
 
-/** What is used of 'nestjs-locked/typeorm', spelled out: nobody's compiler needs TypeORM because of it. */
-interface Fenced {
-  tokenOf(name: string): string | (abstract new (...args: never[]) => object);
+/**
+ * The functions needed from 'nestjs-locked/typeorm'. They are declared here so that applications compile without
+ * TypeORM's types.
+ */
+interface TypeOrmSupport {
+  getDataSourceToken(name: string): string | (abstract new (...args: never[]) => object);
   findCurrentTransaction(): unknown;
   fencedTransaction(
     dataSource: never,
     held: LeaseOrSet,
     options: { readonly tick?: Date | undefined },
-    work: () => Promise<unknown>,
+    callback: () => Promise<unknown>,
   ): Promise<unknown>;
 }
 
-/** Those of the DataSources that the application provides, as `@nestjs/typeorm` names them. */
+/** Runs transactions on the application's DataSources, which it finds by the injection tokens of `@nestjs/typeorm`. */
 export class TypeOrmTransactionRunner implements TransactionRunner {
   readonly detector = new OpenTransactionDetector();
-  // TypeORM is loaded when the first method asks for it: most applications have none.
-  #fenced: Promise<Fenced> | undefined;
+  // TypeORM is loaded on first use, because most applications do not have it installed.
+  #support: Promise<TypeOrmSupport> | undefined;
 
   constructor(private readonly moduleRef: ModuleRef) {}
 
-  async run(dataSource: string, held: LeaseOrSet, work: () => unknown): Promise<unknown> {
-    const fenced = await this.#load();
+  async run(dataSource: string, held: LeaseOrSet, callback: () => unknown): Promise<unknown> {
+    const support = await this.#load();
     const tick = getTick(held);
     const options = tick === undefined ? {} : { tick: new Date(tick) };
-    return await fenced.fencedTransaction(
-      this.#find(fenced, dataSource, '@Locked'),
+    return await support.fencedTransaction(
+      this.#getDataSource(support, dataSource, '@Locked'),
       held,
       options,
-      async () => await work(),
+      async () => await callback(),
     );
   }
 
-  async checkDataSource(dataSource: string, user: string): Promise<void> {
-    this.#find(await this.#load(), dataSource, user);
+  async checkDataSource(dataSource: string, usedBy: string): Promise<void> {
+    this.#getDataSource(await this.#load(), dataSource, usedBy);
   }
 
-  warnIfInTransaction(user: string, isJoined: () => boolean): void {
-    this.detector.warnIfInTransaction(user, isJoined);
+  warnIfInTransaction(usedBy: string, isReentrant: () => boolean): void {
+    this.detector.warnIfInTransaction(usedBy, isReentrant);
   }
 
-  #load(): Promise<Fenced> {
-    return (this.#fenced ??= this.#loadOnce());
+  #load(): Promise<TypeOrmSupport> {
+    return (this.#support ??= this.#loadOnce());
   }
 
-  async #loadOnce(): Promise<Fenced> {
-    const fenced = await loadFenced();
-    this.detector.addProbe(() => fenced.findCurrentTransaction() !== undefined);
-    return fenced;
+  async #loadOnce(): Promise<TypeOrmSupport> {
+    const support = await loadTypeOrmSupport();
+    this.detector.addProbe(() => support.findCurrentTransaction() !== undefined);
+    return support;
   }
 
-  #find(fenced: Fenced, name: string, user: string): never {
+  #getDataSource(support: TypeOrmSupport, name: string, usedBy: string): never {
     try {
-      return this.moduleRef.get<never>(fenced.tokenOf(name), { strict: false });
+      return this.moduleRef.get<never>(support.getDataSourceToken(name), { strict: false });
     } catch (cause) {
-      const message = `of ${user} names the data source '${name}', but the application provides none of that name.`;
+      const message = `of ${usedBy} refers to the data source '${name}', which the application does not provide.`;
       throw new LockOptionsError(
         'transaction',
         `${message} Import TypeOrmModule.forRoot({ name }) for it, or correct the name.`,
@@ -80,10 +86,14 @@ export class TypeOrmTransactionRunner implements TransactionRunner {
   }
 }
 
-async function loadFenced(): Promise<Fenced> {
-  const { loadTypeOrm, getDataSourceToken: tokenOf } = await import('../../backends/typeorm/load-typeorm.js');
+async function loadTypeOrmSupport(): Promise<TypeOrmSupport> {
+  const { loadTypeOrm, getDataSourceToken } = await import('../../backends/typeorm/load-typeorm.js');
   const { DataSource } = await loadTypeOrm('transaction', 'typeorm');
   const { fencedTransaction } = await import('../../fencing/typeorm/fenced.transaction.js');
   const { findCurrentTransaction } = await import('../../fencing/typeorm/current-transaction.js');
-  return { tokenOf: (name) => tokenOf(DataSource, name), findCurrentTransaction, fencedTransaction };
+  return {
+    getDataSourceToken: (name) => getDataSourceToken(DataSource, name),
+    findCurrentTransaction,
+    fencedTransaction,
+  };
 }

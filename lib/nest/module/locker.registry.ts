@@ -5,68 +5,70 @@ import { Locker } from '../../core/locker.js';
 import type { LockerOptions } from '../../core/locker-options.js';
 import type { BackendSource } from './lock.options.js';
 
-/** A store as a LockModule was given it. */
-interface NamedStore {
+/** One backend as configured in a LockModule. */
+interface BackendConfig {
   readonly name: string;
   readonly source: BackendSource;
   readonly options: LockerOptions;
 }
 
-const OTHER_OPTIONS =
-  'with different options for the same store. A locked method that calls one of another import with the same key would wait ' +
-  'for itself.';
-const OTHER_MEMORY = 'each time with a store of its own in memory. Locks of one do not keep out those of the other.';
+const DIFFERENT_OPTIONS =
+  'with different options for the same backend. Locks are not reentrant across these imports, so a nested call with the same key ' +
+  'would wait for its own caller.';
+const SEPARATE_MEMORY =
+  'each time with its own memory backend. Locks in one backend do not exclude locks in the other.';
 
-interface Opened extends NamedStore {
+interface Entry extends BackendConfig {
   readonly locker: Promise<Locker>;
 }
 
 /**
- * The Lockers of one application. LockModule may be imported by several of its modules: where they say the same they get the
- * same locks, so that a method which calls another one with the same key joins its lease.
+ * The Lockers of one application. If several modules import LockModule with the same configuration, they share one
+ * Locker, so that locks stay reentrant across those modules.
  */
 export class LockerRegistry {
-  readonly #opened: Opened[] = [];
+  readonly #entries: Entry[] = [];
 
-  /** All that could be opened. */
+  /** Returns the Lockers that opened successfully. */
   async all(): Promise<Locker[]> {
-    const opened = await Promise.allSettled(this.#opened.map(({ locker }) => locker));
-    return opened.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+    const results = await Promise.allSettled(this.#entries.map(({ locker }) => locker));
+    return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   }
 
-  async open(store: NamedStore, openBackend: (source: unknown) => Promise<LockBackend>): Promise<Locker> {
-    const rivals = this.#opened.filter(({ name }) => name === store.name);
-    const akin = rivals.filter(({ source }) => source === store.source);
-    const same = akin.find(({ options }) => isDeepStrictEqual(options, store.options));
-    if (same) return await same.locker;
-    const locker = this.#make(store, akin[0], openBackend);
-    this.#opened.push({ ...store, locker });
-    if (akin.length > 0) warn(OTHER_OPTIONS);
-    else if (await this.#areApart(await locker, rivals)) warn(OTHER_MEMORY);
+  async open(config: BackendConfig, openBackend: (source: unknown) => Promise<LockBackend>): Promise<Locker> {
+    const sameName = this.#entries.filter(({ name }) => name === config.name);
+    const sameSource = sameName.filter(({ source }) => source === config.source);
+    const identical = sameSource.find(({ options }) => isDeepStrictEqual(options, config.options));
+    if (identical) return await identical.locker;
+    const locker = this.#createLocker(config, sameSource[0], openBackend);
+    this.#entries.push({ ...config, locker });
+    if (sameSource.length > 0) warnDuplicateImport(DIFFERENT_OPTIONS);
+    else if (await this.#isSeparateMemory(await locker, sameName)) warnDuplicateImport(SEPARATE_MEMORY);
     return await locker;
   }
 
-  async #make(
-    { name, source, options }: NamedStore,
-    akin: Opened | undefined,
+  async #createLocker(
+    { name, source, options }: BackendConfig,
+    sameSourceEntry: Entry | undefined,
     openBackend: (source: unknown) => Promise<LockBackend>,
   ): Promise<Locker> {
-    const known = (await akin?.locker)?.backend;
-    // A store in memory is the only one that another instance does not know of, and it has nothing to close.
-    const backend = known && !known.close ? known : await openBackend(source);
+    const existing = (await sameSourceEntry?.locker)?.backend;
+    // A backend without `close` is a memory backend. Reuse it, because a second instance would not see the locks of the
+    // first.
+    const backend = existing && !existing.close ? existing : await openBackend(source);
     return new Locker(backend, { ...options, name });
   }
 
-  /** Whether somebody else has locks of the same name that do not keep ours out. */
-  async #areApart({ backend }: Locker, rivals: readonly Opened[]): Promise<boolean> {
+  /** Whether this is a memory backend and another import uses a separate memory backend under the same name. */
+  async #isSeparateMemory({ backend }: Locker, sameName: readonly Entry[]): Promise<boolean> {
     if (backend.close) return false;
-    const others = await Promise.all(rivals.map(async ({ locker }) => (await locker).backend));
+    const others = await Promise.all(sameName.map(async ({ locker }) => (await locker).backend));
     return others.some((other) => other !== backend && other.name === backend.name);
   }
 }
 
-function warn(fault: string): void {
+function warnDuplicateImport(problem: string): void {
   new Logger('nestjs-locked').warn(
-    `LockModule is imported more than once, ${fault} Import it once, in the root module.`,
+    `LockModule is imported more than once, ${problem} Import it once, in the root module.`,
   );
 }

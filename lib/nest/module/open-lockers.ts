@@ -9,71 +9,97 @@ import type { BackendSource, LockModuleOptions, StoreOptions } from './lock.opti
 import { checkBackend } from '../lifecycle/backend.check.js';
 import { LockerRegistry } from './locker.registry.js';
 
-const OURS = new Set(['backend', 'backends', 'quota', 'shutdown']);
+/** Options that the module handles itself. All others are lock defaults, which the Locker validates. */
+const MODULE_OPTIONS = new Set(['backend', 'backends', 'quota', 'shutdown']);
 
-/** Token of the Lockers of one LockModule, by name. */
+const UNDEFINED_BACKEND =
+  "is undefined. If it comes from an environment variable, is that variable set? Pass a URL such as 'redis://localhost:6379', " +
+  'or a backend such as `memory()`.';
+
+/** Injection token of a LockModule's Lockers. */
 export const LOCKERS = Symbol('nestjs-locked:lockers');
 
 /**
- * Opens the stores of a module, or finds them among those that the application has already.
+ * Opens a Locker for each backend of a LockModule, or reuses one that the application has already opened.
  *
- * @throws LockOptionsError naming the option that is missing, unknown or out of bounds; LockBackendError when a store
- *   cannot work as it is configured
+ * @throws LockOptionsError if an option is missing, unknown or invalid
+ * @throws LockBackendError if a backend cannot work with its configuration
  */
 export async function openLockers(
   options: LockModuleOptions,
   names: readonly string[],
-  shared = new LockerRegistry(),
+  registry = new LockerRegistry(),
 ): Promise<Lockers> {
   const lockers = new Map<string, Locker>();
   try {
-    for (const [name, store] of storesOf(options, names)) {
-      const given = { ...lockOptionsOf(options), ...lockOptionsOf(store), quota: store.quota ?? options.quota };
-      lockers.set(name, await shared.open({ name, source: store.backend, options: given }, open));
+    for (const [name, config] of getBackendConfigs(options, names)) {
+      const lockOptions = {
+        ...pickLockOptions(options),
+        ...pickLockOptions(config),
+        quota: config.quota ?? options.quota,
+      };
+      lockers.set(name, await registry.open({ name, source: config.backend, options: lockOptions }, openBackend));
     }
     await Promise.all([...lockers.values()].map((locker) => checkBackend(locker, () => locker.ping())));
     return lockers;
   } catch (error) {
-    // Nobody is left who could: their connections would keep the process, and whoever waits for its end.
+    // Startup has failed, so no shutdown hook will close these Lockers. Their connections would keep the process alive.
     await Promise.allSettled([...lockers.values()].map((locker) => locker.close({ drain: 0 })));
     throw error;
   }
 }
 
-function storesOf({ backend, backends }: LockModuleOptions, names: readonly string[]): Map<string, StoreOptions> {
-  if ((backend === undefined) === (backends === undefined)) {
+function getBackendConfigs(
+  { backend, backends }: LockModuleOptions,
+  names: readonly string[],
+): Map<string, StoreOptions> {
+  if (backend === undefined && backends === undefined) throw new LockOptionsError('backend', UNDEFINED_BACKEND);
+  if (backend !== undefined && backends !== undefined) {
     throw new LockOptionsError(
       'backend',
-      'must be given, or `backends`, and not both: a URL or for example `memory()`.',
+      "cannot be combined with `backends`. Remove it, or move it into `backends` under the name 'default'.",
     );
   }
-  const stores = new Map<string, StoreOptions>();
-  for (const [name, store] of Object.entries(backends ?? { [DEFAULT_BACKEND]: backend })) {
-    if (store !== undefined) stores.set(name, isStoreOptions(store) ? store : { backend: store });
+  const configs = new Map<string, StoreOptions>();
+  for (const [name, config] of Object.entries(backends ?? { [DEFAULT_BACKEND]: backend })) {
+    if (config !== undefined) configs.set(name, isStoreOptions(config) ? config : { backend: config });
   }
-  const missing = names.find((name) => !stores.has(name));
-  if (missing !== undefined) throw new LockOptionsError('backends', `has no store called '${missing}'.`);
-  const unnamed = [...stores.keys()].find((name) => !names.includes(name));
-  if (unnamed !== undefined) {
-    throw new LockOptionsError('names', `must list '${unnamed}', which is among the backends: nobody could inject it.`);
+  const missing = names.find((name) => !configs.has(name));
+  if (missing !== undefined) {
+    throw new LockOptionsError(
+      'backends',
+      `has no backend named '${missing}'. Add one, or if it comes from an environment variable, check that the variable is set.`,
+    );
   }
-  return stores;
+  const unlisted = [...configs.keys()].find((name) => !names.includes(name));
+  if (unlisted !== undefined) {
+    throw new LockOptionsError(
+      'names',
+      `must list '${unlisted}', which is in \`backends\`. Otherwise that backend cannot be injected.`,
+    );
+  }
+  return configs;
 }
 
-function isStoreOptions(store: BackendSource | StoreOptions): store is StoreOptions {
-  // Given without types, it may be null.
-  return typeof store === 'object' && 'backend' in Object(store);
+function isStoreOptions(config: BackendSource | StoreOptions): config is StoreOptions {
+  // JavaScript callers may pass null.
+  return typeof config === 'object' && 'backend' in Object(config);
 }
 
-async function open(source: unknown): Promise<LockBackend> {
+async function openBackend(source: unknown): Promise<LockBackend> {
+  if (source === undefined) throw new LockOptionsError('backend', UNDEFINED_BACKEND);
   if (typeof source === 'string') return await loadBackend(source);
   const backend = source as LockBackend | null | undefined;
   if (typeof backend?.acquire === 'function') return backend;
-  throw new LockOptionsError('backend', 'must be a URL, or what a backend factory such as `memory()` returns.');
+  throw new LockOptionsError('backend', 'must be a URL, or the result of a backend factory such as `memory()`.');
 }
 
-/** What is left for the Locker to check. An option that is there but `undefined` must not hide the module's default. */
-function lockOptionsOf(options: LockModuleOptions | StoreOptions): ConfiguredLockOptions {
-  const given = Object.entries(options).filter(([name, value]) => value !== undefined && !OURS.has(name));
-  return Object.fromEntries(given);
+/**
+ * Returns the lock defaults in `options`. Drops `undefined` values, so that they do not override the module's defaults.
+ */
+function pickLockOptions(options: LockModuleOptions | StoreOptions): ConfiguredLockOptions {
+  const lockOptions = Object.entries(options).filter(
+    ([name, value]) => value !== undefined && !MODULE_OPTIONS.has(name),
+  );
+  return Object.fromEntries(lockOptions);
 }

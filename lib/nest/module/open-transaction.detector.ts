@@ -1,66 +1,75 @@
 import { Logger } from '@nestjs/common';
 
-type Function = (...args: never[]) => unknown;
+type AnyFunction = (...args: never[]) => unknown;
 
 interface Manager {
   readonly queryRunner?: { readonly isTransactionActive?: boolean };
 }
 
-/** Tells whether the running work is inside of a transaction. */
-type Witness = () => boolean;
+/** Returns whether the current async context is inside a transaction. */
+type TransactionProbe = () => boolean;
 
 /**
- * Notices locks that are taken inside of a transaction: they go back before it commits, and the next holder does not see what was
- * written. Only some transactions can be seen from outside, so this is a warning and no rule.
+ * Detects locks that are acquired inside a transaction. Such a lock is released before the transaction commits, so the
+ * next holder does not see the writes. Only some transactions can be detected, so this logs a warning instead of
+ * throwing.
  */
 export class OpenTransactionDetector {
-  readonly #witnesses: Witness[] = [];
-  readonly #told = new Set<string>();
+  readonly #probes: TransactionProbe[] = [];
+  readonly #warnedMethods = new Set<string>();
 
-  /** @param candidates whatever the application provides */
+  /** Adds a probe for each of the application's providers that can report an open transaction. */
   discover(candidates: Iterable<unknown>): void {
     for (const candidate of new Set(candidates)) {
-      const witness = attempt(() => witnessOf(candidate));
-      if (witness) this.addProbe(witness);
+      const probe = ignoreErrors(() => createProbe(candidate));
+      if (probe) this.addProbe(probe);
     }
   }
 
-  addProbe(witness: Witness): void {
-    this.#witnesses.push(witness);
+  addProbe(probe: TransactionProbe): void {
+    this.#probes.push(probe);
   }
 
-  /** @param isJoined whether the running work holds the key already: then that lock counts */
-  warnIfInTransaction(method: string, isJoined: () => boolean): void {
-    if (this.#witnesses.length === 0 || this.#told.has(method)) return;
-    if (!this.#witnesses.some((isOpen) => attempt(isOpen)) || isJoined()) return;
-    this.#told.add(method);
+  /**
+   * Warns at most once per method.
+   *
+   * @param isReentrant whether the caller already holds the key. In that case the outer call releases the lock, so
+   * there is no warning.
+   */
+  warnIfInTransaction(method: string, isReentrant: () => boolean): void {
+    if (this.#probes.length === 0 || this.#warnedMethods.has(method)) return;
+    if (!this.#probes.some((isOpen) => ignoreErrors(isOpen)) || isReentrant()) return;
+    this.#warnedMethods.add(method);
     new Logger('nestjs-locked').warn(
-      `${method} takes its lock inside of a transaction. The lock goes back before the transaction commits, so the next holder ` +
-        'does not see what was written. Put @Locked above @Transactional, or begin the transaction inside of the locked method.',
+      `${method} acquires its lock inside a transaction. The lock is released before the transaction commits, so the next holder ` +
+        'will not see the writes. Put @Locked above @Transactional, or start the transaction inside the locked method.',
     );
   }
 }
 
-/** Some providers refuse to be asked outside of a request: the proxies of nestjs-cls do. Nothing is known then. */
-function attempt<T>(ask: () => T): T | undefined {
+/**
+ * Returns `undefined` if the callback throws. Some providers, such as the proxies of nestjs-cls, throw when used
+ * outside a request.
+ */
+function ignoreErrors<T>(callback: () => T): T | undefined {
   try {
-    return ask();
+    return callback();
   } catch {
     return undefined;
   }
 }
 
-function witnessOf(candidate: unknown): Witness | undefined {
+function createProbe(candidate: unknown): TransactionProbe | undefined {
   const { manager, createQueryRunner, isTransactionActive, withTransaction } = Object(candidate) as {
     readonly [name: string]: unknown;
   };
-  // A DataSource of TypeORM: inside of its transactions typeorm-transactional gives it another manager.
+  // A TypeORM DataSource. Inside a transaction, typeorm-transactional replaces its `manager`.
   if (typeof createQueryRunner === 'function' && isObject(manager)) {
     return () => (candidate as { readonly manager: Manager }).manager.queryRunner?.isTransactionActive === true;
   }
-  // TransactionHost of nestjs-cls, for whichever database.
+  // The TransactionHost of nestjs-cls, for any database.
   if (typeof isTransactionActive === 'function' && typeof withTransaction === 'function') {
-    return () => Reflect.apply(isTransactionActive as Function, candidate, []) === true;
+    return () => Reflect.apply(isTransactionActive as AnyFunction, candidate, []) === true;
   }
   return undefined;
 }

@@ -5,30 +5,31 @@ import type { Locker } from '../../core/locker.js';
 import { getLocker, LockService, describeReplacement } from '../module/lock.service.js';
 import { type Acquired, MarkLocks } from './mark-locks.js';
 
-/** What is used of `LocksStorage`. */
+/** The part of `LocksStorage` from `@nestjs/locks` that {@link LockedStore} uses. */
 export interface SourceRegistry {
   registerSource(source: object): unknown;
 }
 
 /**
- * A store for `@nestjs/locks`, NestJS's own lock module. It keeps the locks of that module in the store of LockModule. List it in the
- * `providers` of the module that imports `LocksModule`. It has only been tested against a stand-in for that package.
+ * A store for `@nestjs/locks`, NestJS's own lock module, that keeps its locks in the backend of LockModule. Add it to
+ * the `providers` of the module that imports `LocksModule`. It has only been tested against a stand-in for that
+ * package.
  *
- * @throws LockOptionsError at boot, when the store of LockModule cannot keep them
+ * @throws LockOptionsError at startup, if the backend does not support marks, which are needed to store these locks
  */
 @Injectable()
 export class LockedStore {
-  // Not `#`: tracing packages put a Proxy around providers, and a Proxy has no private fields.
+  // Not `#private`, because tracing packages wrap providers in a Proxy, which does not forward private fields.
   private readonly locker: Locker;
   private readonly locks: MarkLocks;
 
   constructor(@Inject(LocksStorage) storage: SourceRegistry, locks: LockService) {
-    this.locker = ownLockerOf(locks);
-    this.locks = locksOn(this.locker);
+    this.locker = requireLocker(locks);
+    this.locks = createMarkLocks(this.locker);
     storage.registerSource(this);
   }
 
-  /** For `providers`, when LockModule has several stores: `LockedStore.on('ledger')` uses the one with this name. */
+  /** Returns a provider that uses a named backend of LockModule: `providers: [LockedStore.on('ledger')]`. */
   static on(store: string): FactoryProvider<LockedStore> {
     return {
       provide: LockedStore,
@@ -37,43 +38,45 @@ export class LockedStore {
     };
   }
 
-  /** `ttl` is in ms, as everywhere here. */
+  /** Acquires the lock for `ttl` ms if it is free. Does not wait, and is not reentrant. */
   async acquire(key: string, owner: string, ttl: number): Promise<Acquired> {
     this.assertOpen();
     return await this.locks.acquire(key, owner, ttl);
   }
 
+  /** Makes the lock expire `ttl` ms from now. Returns `false` if `owner` no longer holds it. */
   async renew(key: string, owner: string, ttl: number): Promise<boolean> {
     this.assertOpen();
     return await this.locks.renew(key, owner, ttl);
   }
 
+  /** Releases the lock. Returns `false` if `owner` no longer held it. */
   async release(key: string, owner: string): Promise<boolean> {
     this.assertOpen();
     return await this.locks.release(key, owner);
   }
 
-  /** A store that has closed its own connections would open them again, and nobody would close them. */
+  /** After shutdown, a request would make the backend reopen its connections, and nothing would close them again. */
   private assertOpen(): void {
     const { backend, isClosed } = this.locker;
     if (isClosed && backend.ownsConnections) throw new LockShutdownError({ backend: backend.name });
   }
 }
 
-function ownLockerOf(locks: LockService): Locker {
+function requireLocker(locks: LockService): Locker {
   const locker = getLocker(locks, locks.name, 'LockedStore');
   if (locker) return locker;
   throw new LockUsageError(`LockedStore needs LockService, which was replaced by ${describeReplacement(locks)}`);
 }
 
-function locksOn(locker: Locker): MarkLocks {
+function createMarkLocks(locker: Locker): MarkLocks {
   const { marks, backend } = locker;
   const { name } = backend;
   if (marks) return new MarkLocks(marks, locker.prepare().namespace);
   throw new LockOptionsError(
     'backend',
-    `is ${name}, which cannot keep the locks of @nestjs/locks. Add another store to \`backends\`, for example ` +
-      "PostgreSQL or a single Redis, and name it: `LockedStore.on('name')`.",
+    `is ${name}, which cannot store the locks of @nestjs/locks. Add another backend to \`backends\`, such as ` +
+      "PostgreSQL or a single Redis server, and select it with `LockedStore.on('name')`.",
     { backend: name },
   );
 }

@@ -1,4 +1,4 @@
-/** What is used of the package, spelled out: it need not be installed where this one is compiled. */
+/** Declares the part of `@nestjs/locks` that this package uses, so that it compiles without that package installed. */
 declare module '@nestjs/locks' {
   export class LocksStorage {
     registerSource(source: object): unknown;

@@ -4,61 +4,73 @@ import { from, Observable, Subject, takeUntil } from 'rxjs';
 import type { LeaseOrSet } from '../invocation/lock.rule.js';
 import { isAsyncGenerator, isObservableResult, isStreamedByNest, getStream } from './result.kind.js';
 
-/** Does `work` under the lock; settles with its result when the lock is given back. */
-export type RunUnderLock = (work: (held: LeaseOrSet) => unknown, signal?: AbortSignal) => Promise<unknown>;
+// Decides how long a lock is held, depending on what the locked method returns. A plain value releases the lock
+// immediately. A stream or Observable keeps producing values after the method has returned, so the lock is held until
+// it ends.
 
-/** What may end the lock on a result that is read later. */
-interface Reading {
-  /** Whether a lost lease ends it. */
+/** Runs `callback` under the lock. Settles with the callback's result after the lock is released. */
+export type RunUnderLock = (callback: (held: LeaseOrSet) => unknown, signal?: AbortSignal) => Promise<unknown>;
+
+/** The events that end a streamed result early and release its lock. */
+export interface StreamingOptions {
+  /** Whether losing the lease ends the stream or subscription. */
   readonly stopsWhenLost: boolean;
-  /** Of the HTTP client who gets the result: aborts when its response is closed. */
-  readonly client?: AbortSignal | undefined;
+  /** Aborts when the HTTP response that receives the result is closed. */
+  readonly disconnectSignal?: AbortSignal | undefined;
 }
 
 /**
- * For methods that return a Promise. A stream is handed out at once and keeps the lock until it has ended, and an
- * Observable takes the lock again for each subscription.
+ * Runs a method that returns a Promise under the lock. If the Promise resolves to a stream, the caller receives the
+ * stream immediately and the lock is held until it ends. If it resolves to an Observable, each subscription acquires
+ * the lock again.
  */
-export function lockPromise(underLock: RunUnderLock, work: () => unknown, reading: Reading): Promise<unknown> {
+export function lockPromise(
+  runUnderLock: RunUnderLock,
+  callback: () => unknown,
+  streaming: StreamingOptions,
+): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    const whole = underLock((held) =>
-      // No `async`: each promise has its price, and this is on the way of every call.
-      Promise.resolve(work()).then((result) => {
-        if (isObservableResult(result)) return lockObservable(underLock, () => result, reading);
-        const read = untilRead(result, held, reading);
-        if (!read) return result;
-        resolve(isAsyncGenerator(result) ? withContext(result) : result);
-        return read.then(() => result);
+    const lockedRun = runUnderLock((held) =>
+      // Not `async`, to avoid an extra promise on the path of every call.
+      Promise.resolve(callback()).then((result) => {
+        if (isObservableResult(result)) return lockObservable(runUnderLock, () => result, streaming);
+        const consumed = waitUntilConsumed(result, held, streaming);
+        if (!consumed) return result;
+        resolve(isAsyncGenerator(result) ? bindToContext(result) : result);
+        return consumed.then(() => result);
       }),
     );
-    whole.then(resolve, reject);
+    lockedRun.then(resolve, reject);
   });
 }
 
 const DONE = Symbol('done');
 
-interface Subscription extends Reading {
-  /** The Observable may stand for a method at work: unless it has shown a value, unsubscribing does not end it. */
-  readonly mayBeWork?: boolean;
+interface ObservableOptions extends StreamingOptions {
+  /**
+   * Whether the Observable may wrap a running async method, which unsubscribing cannot stop. If so, the lock is held
+   * after an unsubscribe until the source emits or ends.
+   */
+  readonly mayWrapPromise?: boolean;
 }
 
 /**
- * For methods that return an Observable: each subscription takes the lock, and keeps it until completion, error or
- * unsubscription.
+ * Runs a method that returns an Observable under the lock. Each subscription acquires the lock and holds it until the
+ * source completes or fails, or the subscriber unsubscribes.
  */
 export function lockObservable(
-  underLock: RunUnderLock,
+  runUnderLock: RunUnderLock,
   source: () => unknown,
-  { stopsWhenLost, client, mayBeWork = false }: Subscription,
+  { stopsWhenLost, disconnectSignal, mayWrapPromise = false }: ObservableOptions,
 ): Observable<unknown> {
   return new Observable((subscriber) => {
-    const left = new AbortController();
+    const unsubscribed = new AbortController();
     subscriber.add(() => {
-      left.abort(new Error('The subscriber has left.'));
+      unsubscribed.abort(new Error('The subscriber unsubscribed.'));
     });
-    const work = (held: LeaseOrSet) =>
+    const callback = (held: LeaseOrSet) =>
       new Promise((resolve, reject) => {
-        const readings: Promise<void>[] = [];
+        const pendingReads: Promise<void>[] = [];
         const stop = new Subject<void>();
         let completed = false;
         let stopped = false;
@@ -69,60 +81,62 @@ export function lockObservable(
           stopped = true;
           stop.next();
         };
-        // The subscriber may have left while the grant was under way.
+        // The subscriber may have unsubscribed while the acquire request was in flight.
         if (subscriber.closed) {
           done();
           return;
         }
         const result = source();
-        let isWork = mayBeWork || !isObservableResult(result);
+        let isMethodRunning = mayWrapPromise || !isObservableResult(result);
         const observable = isObservableResult(result) ? result : from(Promise.resolve(result));
-        // Before it is subscribed to: a source that emits at once must hear at once that nobody listens any more.
+        // Registered before subscribing, so that an unsubscribe also stops a source that emits synchronously.
         subscriber.add(() => {
-          if (isWork) return;
+          if (isMethodRunning) return;
           stopSource();
           if (!completed) done();
         });
         if (stopsWhenLost) {
-          const forget = onAbort(held.signal, (reason) => {
+          const cleanup = onAbort(held.signal, (reason) => {
             stopSource();
             reject(reason);
           });
-          subscriber.add(forget);
+          subscriber.add(cleanup);
         }
         observable.pipe(takeUntil(stop)).subscribe({
           next(value) {
-            isWork = false;
+            isMethodRunning = false;
             if (subscriber.closed) {
               getStream(value)?.destroy();
               stopSource();
               done();
               return;
             }
-            const read = untilRead(value, held, { stopsWhenLost, client });
-            if (read) readings.push(read);
+            const consumed = waitUntilConsumed(value, held, { stopsWhenLost, disconnectSignal });
+            if (consumed) pendingReads.push(consumed);
             subscriber.next(value);
           },
           error: reject,
           complete() {
             if (stopped) return;
             completed = true;
-            if (readings.length === 0) {
+            if (pendingReads.length === 0) {
               done();
             } else {
-              // Whoever reads them waits for this first.
+              // Complete before the release, because the consumer only starts to read the emitted streams after
+              // completion.
               subscriber.complete();
-              void Promise.all(readings).then(done);
+              void Promise.all(pendingReads).then(done);
             }
           },
         });
       });
-    // An error at once would come before the caller has its subscription.
-    const whole = (async () => await underLock(work, left.signal))();
-    whole.then(
-      (answer) => {
-        // What onBusy answers instead.
-        if (answer !== DONE && answer !== undefined) subscriber.next(answer);
+    // The async wrapper turns a synchronous throw into a rejection, so that the error arrives after subscribe() has
+    // returned.
+    const lockedRun = (async () => await runUnderLock(callback, unsubscribed.signal))();
+    lockedRun.then(
+      (outcome) => {
+        // Any other value is the fallback that `onBusy` returned.
+        if (outcome !== DONE && outcome !== undefined) subscriber.next(outcome);
         subscriber.complete();
       },
       (error: unknown) => {
@@ -132,56 +146,73 @@ export function lockObservable(
   });
 }
 
-/** Settles when nobody reads the result any more. `undefined`: it is complete already. */
-function untilRead(result: unknown, held: LeaseOrSet, { stopsWhenLost, client }: Reading): Promise<void> | undefined {
+/**
+ * Returns a promise that resolves when a streamed result is no longer being read, or `undefined` if there is nothing to
+ * wait for.
+ */
+function waitUntilConsumed(
+  result: unknown,
+  held: LeaseOrSet,
+  { stopsWhenLost, disconnectSignal }: StreamingOptions,
+): Promise<void> | undefined {
   const stream = getStream(result);
-  if (stream) return ended(stream, stopsWhenLost ? held.signal : undefined, client);
-  // Nobody but NestJS is known to read these, and it reads no more when the response is closed.
-  if (!client || held.signal.aborted || !isStreamedByNest(result)) return undefined;
-  const inside = AsyncLocalStorage.snapshot();
+  if (stream) return waitForStreamEnd(stream, stopsWhenLost ? held.signal : undefined, disconnectSignal);
+  // The end of an async iterable or web Response is only known when NestJS sends it: NestJS stops reading when the
+  // response closes.
+  if (!disconnectSignal || held.signal.aborted || !isStreamedByNest(result)) return undefined;
+  const runInContext = AsyncLocalStorage.snapshot();
   return new Promise((resolve) => {
     const end = (): void => {
       resolve();
     };
-    onAbort(client, () => {
+    onAbort(disconnectSignal, () => {
       if (!isAsyncGenerator(result)) end();
-      // Its body may still be at work: this is answered behind that.
-      else inside(() => result.return(undefined)).then(end, end);
+      // The generator may still be running. `return()` is queued and only settles after the current step.
+      else runInContext(() => result.return(undefined)).then(end, end);
     });
   });
 }
 
-/** The body of a generator runs where it is read. So its locks would not know of the one that it stands under. */
-function withContext(generator: AsyncGenerator): AsyncIterableIterator<unknown> {
-  const inside = AsyncLocalStorage.snapshot();
+/**
+ * Binds a generator to the current async context. A generator's body runs in the context of its reader, so nested locks
+ * would otherwise not see the lease that is already held.
+ */
+function bindToContext(generator: AsyncGenerator): AsyncIterableIterator<unknown> {
+  const runInContext = AsyncLocalStorage.snapshot();
   return {
-    next: (...given: [] | [unknown]) => inside(() => generator.next(...given)),
-    return: (value: unknown) => inside(() => generator.return(value)),
-    throw: (error: unknown) => inside(() => generator.throw(error)),
+    next: (...args: [] | [unknown]) => runInContext(() => generator.next(...args)),
+    return: (value: unknown) => runInContext(() => generator.return(value)),
+    throw: (error: unknown) => runInContext(() => generator.throw(error)),
     [Symbol.asyncIterator]() {
       return this;
     },
   };
 }
 
-/** Settles when nobody reads from the stream any more. A lost lease destroys it, and so does a client who has left. */
-function ended(stream: Readable, lost: AbortSignal | undefined, client: AbortSignal | undefined): Promise<void> {
+/** Resolves when the stream has ended. Destroys the stream if the lease is lost or the client disconnects. */
+function waitForStreamEnd(
+  stream: Readable,
+  lostSignal: AbortSignal | undefined,
+  disconnectSignal: AbortSignal | undefined,
+): Promise<void> {
   return new Promise((resolve) => {
-    const forget = [
-      lost && onAbort(lost, (reason) => stream.destroy(reason)),
-      client && onAbort(client, () => stream.destroy()),
+    const cleanup = [
+      lostSignal && onAbort(lostSignal, (reason) => stream.destroy(reason)),
+      disconnectSignal && onAbort(disconnectSignal, () => stream.destroy()),
     ];
     finished(stream, { writable: false }, () => {
-      for (const one of forget) one?.();
+      for (const removeListener of cleanup) removeListener?.();
       resolve();
     });
   });
 }
 
-/** @returns takes the listener off again: work that joined a lease may end long before it */
-function onAbort(signal: AbortSignal, act: (reason: Error) => void): () => void {
+/**
+ * @returns a function that removes the listener. A reentrant call may end long before the lease that owns the signal.
+ */
+function onAbort(signal: AbortSignal, listener: (reason: Error) => void): () => void {
   const aborted = () => {
-    act(signal.reason as Error);
+    listener(signal.reason as Error);
   };
   if (signal.aborted) aborted();
   else signal.addEventListener('abort', aborted);

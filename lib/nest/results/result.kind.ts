@@ -2,14 +2,14 @@ import type { Readable } from 'node:stream';
 import { StreamableFile } from '@nestjs/common';
 import { isObservable, type Observable } from 'rxjs';
 
-/** Nothing has a property of this name but auto-mocks, which have whatever they are asked for. */
-const UNHEARD_OF = 'nestjs-locked:unheard-of';
+/** A property that no real object has. Auto-mocks return a value for every property, so this identifies them. */
+const AUTO_MOCK_PROBE = 'nestjs-locked:auto-mock-probe';
 
 export function isObservableResult(result: unknown): result is Observable<unknown> {
   return isObservable(result) && !isAutoMock(result);
 }
 
-/** The stream that a result is, or has. */
+/** Returns the readable stream if the result is one, or is a StreamableFile. */
 export function getStream(result: unknown): Readable | undefined {
   if (result instanceof StreamableFile) return result.getStream();
   const stream = result as Partial<Readable> | null | undefined;
@@ -18,7 +18,7 @@ export function getStream(result: unknown): Readable | undefined {
   return isStream ? (stream as Readable) : undefined;
 }
 
-/** Whether NestJS reads it when its handler has returned it: an async iterable, or a Response of the web. */
+/** Whether NestJS reads the result after the handler has returned: an async iterable or a web `Response`. */
 export function isStreamedByNest(result: unknown): boolean {
   if (typeof result !== 'object' || result === null || isAutoMock(result)) return false;
   const { [Symbol.asyncIterator]: iterate, then } = result as Partial<AsyncIterable<unknown> & Promise<unknown>>;
@@ -31,5 +31,5 @@ export function isAsyncGenerator(result: unknown): result is AsyncGenerator {
 }
 
 function isAutoMock(result: object): boolean {
-  return Reflect.get(result, UNHEARD_OF) !== undefined;
+  return Reflect.get(result, AUTO_MOCK_PROBE) !== undefined;
 }

@@ -1,13 +1,16 @@
 import type { Observable } from 'rxjs';
 
-/** As rxjs names it, with and without the symbol of the proposal. */
-const INTEROP = [(Symbol as { observable?: symbol }).observable ?? '@@observable', '@@observable'];
-const WAYS_TO_OBSERVE = ['subscribe', 'pipe', 'lift', 'forEach', 'toPromise', ...INTEROP];
+/** The interop keys by which rxjs recognises an Observable, with and without a `Symbol.observable` polyfill. */
+const INTEROP_KEYS = [(Symbol as { observable?: symbol }).observable ?? '@@observable', '@@observable'];
+const OBSERVABLE_MEMBERS = ['subscribe', 'pipe', 'lift', 'forEach', 'toPromise', ...INTEROP_KEYS];
 
 /**
- * For methods whose declared type tells neither a Promise nor an Observable: it was left out, or imported with
- * `import type`. They may not be called before there is a lock, and their caller wants the result now. So it gets a
- * Promise that becomes an Observable when it is used as one before the work has begun.
+ * Builds the result of a method whose return type is unknown at runtime, because the type was omitted or imported with
+ * `import type`.
+ *
+ * The caller needs a result immediately, but the method cannot be called before the lock is acquired. So the caller
+ * receives a Promise that also has the methods of an Observable. If one of those is accessed before the next microtask,
+ * the call is treated as an Observable.
  */
 export function promiseOrObservable(
   asPromise: () => Promise<unknown>,
@@ -15,15 +18,16 @@ export function promiseOrObservable(
 ): Promise<unknown> {
   let observable: Observable<unknown> | undefined;
   const promise = Promise.resolve().then(() => observable ?? asPromise());
-  const ways = WAYS_TO_OBSERVE.map((name) => {
+  const descriptors = OBSERVABLE_MEMBERS.map((name) => {
     const get = (): unknown => {
       observable ??= asObservable();
-      // Its subscribers are told: a refusal of the work that had begun already is nobody's surprise.
+      // Subscribers receive errors through the Observable. If the Promise path has already started, avoid an unhandled
+      // rejection.
       promise.catch(() => undefined);
-      const way: unknown = Reflect.get(observable, name);
-      return typeof way === 'function' ? (way.bind(observable) as unknown) : way;
+      const member: unknown = Reflect.get(observable, name);
+      return typeof member === 'function' ? (member.bind(observable) as unknown) : member;
     };
     return [name, { get, configurable: true }];
   });
-  return Object.defineProperties(promise, Object.fromEntries(ways) as PropertyDescriptorMap);
+  return Object.defineProperties(promise, Object.fromEntries(descriptors) as PropertyDescriptorMap);
 }
