@@ -1,4 +1,4 @@
-// Who may import whom: the table of docs/architecture.md. Type imports count: they end up in the published types.
+// Who may import whom: the table of docs/internals/architecture.md. Type imports count: they end up in the published types.
 
 const CORE = '^lib/core/';
 const FENCING = '^lib/fencing/(?!typeorm/)';

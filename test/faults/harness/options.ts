@@ -49,7 +49,7 @@ export function readOptions(argv: readonly string[]): Options {
     .option('--lease <ms>', 'override the lease of every run', wholeNumber)
     .option(
       '--report',
-      'write the results to docs/faults.md; without a selection, only render the stored results again',
+      'write the results to docs/reference/faults.md; without a selection, only render the stored results again',
     )
     .addHelpText('after', EPILOGUE)
     .allowExcessArguments(false)

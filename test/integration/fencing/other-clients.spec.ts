@@ -77,7 +77,7 @@ async function withMikroOrm(url: string): Promise<Client> {
   };
 }
 
-/** As in docs/fencing.md. */
+/** As in docs/guides/fencing.md. */
 describe.each([
   ['Knex', 'postgres', withKnex],
   ['Knex', 'mariadb', withKnex],

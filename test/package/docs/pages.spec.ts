@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 
 const names = [
   'README.md',
-  ...(await readdir('docs')).filter((name) => name.endsWith('.md')).map((name) => `docs/${name}`),
+  ...(await readdir('docs', { recursive: true })).filter((name) => name.endsWith('.md')).map((name) => `docs/${name}`),
 ];
 const others = ['CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md', 'LICENSE'];
 const texts = new Map(
@@ -45,18 +45,18 @@ interface Headline {
 const HEADLINES: readonly Headline[] = [
   {
     bullet: /flash sale/,
-    page: 'docs/performance.md',
+    page: 'docs/reference/performance.md',
     figures: [/│ stock +│ +([\d,]+)/, /│ sold +│ +([\d,]+)/, /│ sold +│[^│]+│ +([\d,]+)/],
   },
-  { bullet: /µs/, page: 'docs/performance.md', figures: [/^\| `decorator`.*?([\d.]+) µs/m] },
+  { bullet: /µs/, page: 'docs/reference/performance.md', figures: [/^\| `decorator`.*?([\d.]+) µs/m] },
   {
     bullet: /SET NX PX/,
-    page: 'docs/performance.md',
+    page: 'docs/reference/performance.md',
     figures: [/processes with (\d+) workers each/, /^\| `redis-contended`.*?([\d.]+) × the grants/m],
   },
   {
     bullet: /faults\.md/,
-    page: 'docs/faults.md',
+    page: 'docs/reference/faults.md',
     figures: [/matrix has (\d+) cells/, /^\| Passed[^|]*\| (\d+)/m, /^\| \[Known limit[^|]*\| (\d+)/m],
   },
 ];

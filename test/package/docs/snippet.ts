@@ -3,7 +3,7 @@ import ts from 'typescript';
 
 /** A TypeScript block of README.md or of a page under docs/. */
 export interface Snippet {
-  /** `README.md`, `docs/errors.md`. */
+  /** `README.md`, `docs/reference/errors.md`. */
   readonly page: string;
   /** Number of its first line in the page. */
   readonly line: number;
@@ -18,7 +18,9 @@ const FENCES = /^```ts\n(?<code>.*?)^```$/gms;
 const FILE_NAME = /^\/\/ (?<file>[\w./-]+\.ts)\n/;
 
 export async function readPages(): Promise<Map<string, Snippet[]>> {
-  const docs = (await readdir('docs')).filter((name) => name.endsWith('.md')).map((name) => `docs/${name}`);
+  const docs = (await readdir('docs', { recursive: true }))
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => `docs/${name}`);
   const pages = ['README.md', ...docs.sort()].map(async (page) => [page, snippetsOf(page, await text(page))] as const);
   return new Map(await Promise.all(pages));
 }

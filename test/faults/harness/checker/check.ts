@@ -49,7 +49,7 @@ export interface Conditions {
 }
 
 /**
- * Judges a history by the rules of docs/faults.md, in one pass. All processes share one clock, so the order of what they
+ * Judges a history by the rules of docs/reference/faults.md, in one pass. All processes share one clock, so the order of what they
  * did is known, and nothing has to be searched.
  *
  * @param events in the order of time

@@ -48,7 +48,7 @@ export interface Fault {
   readonly blocksLoops?: true;
   /** Whether it takes the CPU from the workers. */
   readonly starvesWorkers?: true;
-  /** What it breaks by what the kind of store is; docs/faults.md says why. */
+  /** What it breaks by what the kind of store is; docs/reference/faults.md says why. */
   readonly excuses?: (kind: StoreKind) => Excuse;
   /** Instead of the usual ones. */
   readonly habits?: readonly Habit[];

@@ -1,4 +1,4 @@
-/* The prose of docs/faults.md. */
+/* The prose of docs/reference/faults.md. */
 import { MIN_HANDOFFS } from '../checker/handoffs.js';
 import { MAX_STALL_EXCUSES } from '../checker/stalls.js';
 import { MAX_EXTENSION_MS } from '../endings.js';
@@ -81,7 +81,7 @@ export const CELLS = `## All cells
 
 - **Reported in time**: lost leases whose holder was told before its deadline. A paused process only learns of the loss when it resumes.
 - **Unfenced writes lost**: lost updates of a counter that ignores fencing tokens. The workload writes even after it has lost the lease, so
-  these are expected. They show what [fencing](fencing.md) prevents.
+  these are expected. They show what [fencing](../guides/fencing.md) prevents.
 - **Recovery**: the time from the end of the last fault until every key was granted again.
 
 A cell without grants has tested nothing, and the report generator rejects it.`;

@@ -13,7 +13,7 @@ const INJECTIONS: Column<Cell> = ['Injections', ({ faults }) => faults];
 const count = (value: number): string => value.toLocaleString('en');
 const distinct = (values: readonly (string | number)[]): string => [...new Set(values)].join(' or ');
 
-/** Renders docs/faults.md. */
+/** Renders docs/reference/faults.md. */
 export function pageOf(cells: readonly Cell[]): string {
   const descriptions = new Map(rows().map(({ id, what }) => [id, what]));
   const sections = [

@@ -11,7 +11,7 @@ interface Box {
   readonly text: string;
 }
 
-/** Renders docs/faults.svg: one row per fault, one column per backend. */
+/** Renders docs/reference/faults.svg: one row per fault, one column per backend. */
 export function pictureOf(cells: readonly Cell[]): string {
   const lines = rows();
   const width = TITLE_WIDTH + COLUMNS.length * WIDTH + 8;

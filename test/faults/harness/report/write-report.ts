@@ -20,7 +20,7 @@ export interface Measurement {
  * @param measurement without it, the stored results are rendered again
  * @throws ReportError if a run or a cell has no grants. Nothing is written then
  */
-export function writeReport(measurement?: Measurement, folder = 'docs'): void {
+export function writeReport(measurement?: Measurement, folder = 'docs/reference'): void {
   const data = join(folder, 'faults.json');
   const stored = existsSync(data) ? (JSON.parse(readFileSync(data, 'utf8')) as Cell[]) : [];
   const cells = measurement ? merge(stored, measurement) : stored;

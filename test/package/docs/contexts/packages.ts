@@ -1,3 +1,3 @@
-/* Names that the pages use without an import: docs/getting-started.md says so. */
+/* Names that the pages use without an import: docs/guides/getting-started.md says so. */
 export * from 'nestjs-locked';
 export * from '@nestjs/common';

@@ -18,9 +18,9 @@ import { OPERATION_TIMEOUT_MS } from '../../../../lib/core/contract/deadline.js'
 /** The longest poll interval, with jitter. */
 const POLL_MS = 1.25 * FALLBACK_POLL_MS;
 
-describe('the constants in docs/storage-formats.md', () => {
+describe('the constants in docs/internals/storage-formats.md', () => {
   it('have the documented values', () => {
-    const rows = readFileSync('docs/storage-formats.md', 'utf8').matchAll(/^\| `([A-Z][\w.]+)` +\| (\d+) /gm);
+    const rows = readFileSync('docs/internals/storage-formats.md', 'utf8').matchAll(/^\| `([A-Z][\w.]+)` +\| (\d+) /gm);
     expect(Object.fromEntries([...rows].map(([, name, value]) => [name, Number(value)]))).toEqual({
       ...{
         GRANT_MS: PROVISIONAL_GRANT_MS,
