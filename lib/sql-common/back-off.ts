@@ -7,12 +7,15 @@ const MAX_CONFLICT_DELAY_MS = 16;
 const FIRST_RECONNECT_DELAY_MS = 10;
 const MAX_RECONNECT_DELAY_MS = 250;
 
-/** Waits before the next attempt, after `failed` attempts. Keeps the process alive, because a caller awaits the outcome. */
-export function backOff(failed: number, trouble: 'rival' | 'link' = 'rival'): Promise<void> {
-  if (trouble === 'rival' && failed <= IMMEDIATE_RETRIES) return new Promise((resolve) => setImmediate(resolve));
+/**
+ * Waits before a retry after a conflict (`rival`) or a connection failure (`link`). Keeps the process alive, because a
+ * caller awaits the outcome.
+ */
+export function backOff(failedAttempts: number, kind: 'rival' | 'link' = 'rival'): Promise<void> {
+  if (kind === 'rival' && failedAttempts <= IMMEDIATE_RETRIES) return new Promise((resolve) => setImmediate(resolve));
   const delayMs =
-    trouble === 'link'
-      ? exponentialDelay(failed - 1, FIRST_RECONNECT_DELAY_MS, MAX_RECONNECT_DELAY_MS)
-      : exponentialDelay(failed - IMMEDIATE_RETRIES - 1, 1, MAX_CONFLICT_DELAY_MS);
+    kind === 'link'
+      ? exponentialDelay(failedAttempts - 1, FIRST_RECONNECT_DELAY_MS, MAX_RECONNECT_DELAY_MS)
+      : exponentialDelay(failedAttempts - IMMEDIATE_RETRIES - 1, 1, MAX_CONFLICT_DELAY_MS);
   return sleep(jittered(delayMs), { keepAlive: true });
 }

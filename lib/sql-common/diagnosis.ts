@@ -1,82 +1,99 @@
-/** What an error of a database means. */
+/** The classification of a database error. */
 export interface Diagnosis {
   /**
-   * `rival`: somebody else was quicker (busy, deadlock, serialization failure), the same again may well succeed at once;
-   * `link`: the server or the way to it is away, and may be back in a moment; `unprepared`: the table is not there yet;
-   * `fault`: repeating it is of no use.
+   * - `rival`: a conflict with another transaction (busy, deadlock, serialisation failure). An immediate retry may
+   *   succeed.
+   * - `link`: the server or the connection is unavailable, and may recover soon.
+   * - `unprepared`: the table does not exist yet.
+   * - `fault`: a permanent failure that a retry cannot fix.
    */
   readonly kind: 'rival' | 'link' | 'unprepared' | 'fault';
-  /** Whether the statement certainly did nothing, or may have been applied. A `rival` or a `fault` mostly did nothing. */
+  /**
+   * Whether the statement certainly had no effect, or may have been applied. Conflicts and permanent failures usually
+   * had none.
+   */
   readonly outcome: 'not-applied' | 'unknown';
-  /** What happened and what to do; no path, no credential. */
+  /** What failed and how to fix it. It never contains a path or a credential. */
   readonly message: string;
 }
 
-type Entry = readonly [
-  sign: string | RegExp,
-  trouble: Diagnosis['kind'],
+type DiagnosisRule = readonly [
+  pattern: string | RegExp,
+  kind: Diagnosis['kind'],
   outcome: Diagnosis['outcome'],
-  message: string,
+  message: string | ((driverMessage: unknown) => string),
 ];
 
 /**
- * By the error's code, its number or its name, or what one of them begins with; several are separated by blanks. A RegExp looks at
- * the message, where a code says too little. The first that fits counts.
+ * The first matching rule applies. A string pattern is a space-separated list of prefixes of the error's `code`,
+ * `errno` or `name`. A RegExp is tested against the error's message, for cases where the code is not specific enough.
  */
-export type DiagnosisRules = readonly Entry[];
+export type DiagnosisRules = readonly DiagnosisRule[];
 
 export const UNTRUSTED_TLS_MESSAGE =
-  'The database offers no TLS that this process trusts. Check the name of the host, and give its certificate authority in the `ssl` option.';
+  "The TLS connection to the database failed, probably because its certificate is not trusted. Check the host name, and set the CA certificate in the `ssl` option or in the URL's TLS parameters.";
 
-/** Somebody has changed a row between two statements. */
+/** Another process changed a row between two statements of one operation. The operation can be retried. */
 export class RowChangedError extends Error {
-  override readonly name = 'OvertakenError';
+  override readonly name = 'RowChangedError';
 }
 
-/** Our own, and those of Node's sockets and resolver: the same under every driver. */
-const COMMON: DiagnosisRules = [
-  ['OvertakenError', 'rival', 'not-applied', 'Others who share this key were quicker all the time.'],
+/** The rules for every driver: errors of this library, and of Node.js sockets, DNS and TLS. */
+const COMMON_RULES: DiagnosisRules = [
+  [
+    'RowChangedError',
+    'rival',
+    'not-applied',
+    'The update of a shared lock kept conflicting with other processes until it timed out. Retry, or reduce the contention for this key.',
+  ],
   [
     'ECONNREFUSED ENOTFOUND EAI_AGAIN EHOSTUNREACH ENETUNREACH EHOSTDOWN',
     'link',
     'not-applied',
-    'The database cannot be reached. Check host, port and network.',
+    'The database cannot be reached. Check the host, the port and the network.',
   ],
-  ['ECONNRESET EPIPE ETIMEDOUT ECONNABORTED', 'link', 'unknown', 'The connection to the database was cut.'],
+  [
+    'ECONNRESET EPIPE ETIMEDOUT ECONNABORTED',
+    'link',
+    'unknown',
+    'The connection to the database was lost. Check the server and the network.',
+  ],
   ['CERT ERR_TLS DEPTH_ZERO SELF_SIGNED UNABLE_TO_ ERR_SSL', 'fault', 'not-applied', UNTRUSTED_TLS_MESSAGE],
 ];
 
-/** Finds an error, also inside TypeORM's QueryFailedError, among what is known of an engine. */
-export function diagnose(error: unknown, known: DiagnosisRules): Diagnosis {
+/**
+ * Classifies a driver's error by the engine's rules and then the common ones. TypeORM's QueryFailedError is unwrapped.
+ */
+export function diagnose(error: unknown, rules: DiagnosisRules): Diagnosis {
   const { code, errno, name, message: text } = unwrapDriverError(error);
-  const codes = [code, errno, name].filter((given) => given !== undefined).map(String);
-  const fits = (sign: string | RegExp): boolean =>
-    typeof sign === 'string'
-      ? sign.split(' ').some((prefix) => codes.some((given) => given.startsWith(prefix)))
-      : sign.test(String(text));
-  const entry = [...known, ...COMMON].find(([sign]) => fits(sign));
-  if (entry === undefined) {
+  const codes = [code, errno, name].filter((value) => value !== undefined).map(String);
+  const matches = (pattern: string | RegExp): boolean =>
+    typeof pattern === 'string'
+      ? pattern.split(' ').some((prefix) => codes.some((value) => value.startsWith(prefix)))
+      : pattern.test(String(text));
+  const rule = [...rules, ...COMMON_RULES].find(([pattern]) => matches(pattern));
+  if (rule === undefined) {
     return {
       kind: 'fault',
       outcome: 'not-applied',
-      message: `The lock store failed with ${String(codes[0])}. The cause tells more.`,
+      message: `The database operation failed with ${String(codes[0])}. See the error's \`cause\` for details.`,
     };
   }
-  const [, trouble, outcome, message] = entry;
-  return { kind: trouble, outcome, message };
+  const [, kind, outcome, message] = rule;
+  return { kind, outcome, message: typeof message === 'string' ? message : message(text) };
 }
 
-/** As drivers throw them. */
+/** The fields that the drivers set on their errors. */
 export interface DriverError {
   readonly code?: unknown;
-  /** The number that MySQL and MariaDB have for it. */
+  /** The error number of MySQL and MariaDB. */
   readonly errno?: unknown;
   readonly sqlState?: unknown;
   readonly name?: unknown;
   readonly message?: unknown;
 }
 
-/** What the driver has thrown, also inside TypeORM's error. */
+/** Returns the driver's error, unwrapping TypeORM's error if necessary. */
 export function unwrapDriverError(error: unknown): DriverError {
   const { driverError = error } = Object(error) as { driverError?: unknown };
   return Object(driverError) as DriverError;

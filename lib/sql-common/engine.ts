@@ -1,12 +1,12 @@
 import { LockOptionsError } from '../core/contract/errors.js';
 
-/** SQL engines whose text differs. MariaDB and MySQL share all of it but a few bounds on transactions. */
+/** The supported SQL engines. MySQL and MariaDB use the same SQL, except for a few transaction timeouts. */
 export type SqlEngine = 'postgres' | 'mysql' | 'mariadb' | 'sqlite';
 
-/** The same engines by the names that URLs and TypeORM have for them. */
+/** An engine name, including the aliases that URLs and TypeORM use. */
 export type SqlEngineName = SqlEngine | 'postgresql' | 'better-sqlite3';
 
-const NAMES: Readonly<Record<SqlEngineName, SqlEngine>> = {
+const ENGINES_BY_NAME: Readonly<Record<SqlEngineName, SqlEngine>> = {
   postgres: 'postgres',
   postgresql: 'postgres',
   mysql: 'mysql',
@@ -15,17 +15,17 @@ const NAMES: Readonly<Record<SqlEngineName, SqlEngine>> = {
   'better-sqlite3': 'sqlite',
 };
 
-/** @throws LockOptionsError when no engine has that name */
+/** @throws LockOptionsError if no engine has that name */
 export function parseEngineName(name: unknown): SqlEngine {
-  if (typeof name === 'string' && Object.hasOwn(NAMES, name)) return NAMES[name as SqlEngineName];
-  throw new LockOptionsError('engine', `must be one of ${Object.keys(NAMES).join(', ')}.`);
+  if (typeof name === 'string' && Object.hasOwn(ENGINES_BY_NAME, name)) return ENGINES_BY_NAME[name as SqlEngineName];
+  throw new LockOptionsError('engine', `must be one of ${Object.keys(ENGINES_BY_NAME).join(', ')}.`);
 }
 
-/** An identifier that {@link checkedTable} has let through, as the engine wants it quoted. */
+/** Quotes a possibly schema-qualified name. It does not escape, so every part must have passed `validateTableName`. */
 export function quoteIdentifier(engine: SqlEngine, ...path: readonly (string | undefined)[]): string {
-  const mark = engine === 'mysql' || engine === 'mariadb' ? '`' : '"';
+  const quote = engine === 'mysql' || engine === 'mariadb' ? '`' : '"';
   return path
     .filter((name) => name !== undefined)
-    .map((name) => mark + name + mark)
+    .map((name) => quote + name + quote)
     .join('.');
 }

@@ -1,61 +1,90 @@
 import { diagnose, type DiagnosisRules, type Diagnosis } from './diagnosis.js';
+import { describeMissingTable } from './missing-table.js';
 
-const RIVAL = 'Others were quicker all the time. Keep transactions on this table short.';
-const CUT = 'The connection to PostgreSQL was cut.';
-const FULL = 'PostgreSQL accepts no connection just now.';
-const SILENT = 'PostgreSQL did not answer in time. Check its load and the network.';
+const CONFLICT =
+  'The statement kept conflicting with other transactions until it timed out. Keep transactions on this table short.';
+const CONNECTION_LOST = 'The connection to PostgreSQL was lost. Check the server and the network.';
+const NOT_ACCEPTING =
+  'PostgreSQL is not accepting connections. It may be starting or stopping, or have reached its connection limit.';
+const TIMED_OUT = 'PostgreSQL did not reply in time. Check its load and the network.';
 
-/** By SQLSTATE, a class of them, or a message of the driver's own, which have none. */
-const KNOWN: DiagnosisRules = [
-  [/^Query read timeout/, 'link', 'unknown', SILENT],
-  [/^timeout exceeded when trying to connect|connection timeout/, 'link', 'not-applied', SILENT],
-  [/^Connection terminated/, 'link', 'unknown', CUT],
-  // Before anything is written.
-  [/^Client has encountered a connection error|^Client was closed/, 'link', 'not-applied', CUT],
-  [/does not support SSL/, 'fault', 'not-applied', 'PostgreSQL offers no TLS, and the options ask for it.'],
-  ['40001 40P01 55P03', 'rival', 'not-applied', RIVAL],
-  ['57P01 57P02 08006 08003 08P01', 'link', 'unknown', CUT],
-  ['57P03 57P05 08 53300', 'link', 'not-applied', FULL],
+/** By SQLSTATE or SQLSTATE class. The errors of pg itself have no code, and are matched by message. */
+const RULES: DiagnosisRules = [
+  [/^Query read timeout/, 'link', 'unknown', TIMED_OUT],
+  [/^timeout exceeded when trying to connect|connection timeout/, 'link', 'not-applied', TIMED_OUT],
+  [/^Connection terminated/, 'link', 'unknown', CONNECTION_LOST],
+  // pg throws these before it sends the statement.
+  [/^Client has encountered a connection error|^Client was closed/, 'link', 'not-applied', CONNECTION_LOST],
+  [
+    /does not support SSL/,
+    'fault',
+    'not-applied',
+    'The options require TLS, but the PostgreSQL server does not support it. Enable TLS on the server, or change `sslmode` or `ssl`.',
+  ],
+  ['40001 40P01 55P03', 'rival', 'not-applied', CONFLICT],
+  ['57P01 57P02 08006 08003 08P01', 'link', 'unknown', CONNECTION_LOST],
+  ['57P03 57P05 08 53300', 'link', 'not-applied', NOT_ACCEPTING],
   [
     '25006',
     'link',
     'not-applied',
-    'PostgreSQL is read-only: a standby, or a fail-over under way. Connect to the primary.',
+    'PostgreSQL is read-only: it is a standby, or a failover is in progress. Connect to the primary.',
   ],
-  ['53100', 'fault', 'not-applied', 'The disk of PostgreSQL is full. Free some space.'],
+  ['53100', 'fault', 'not-applied', "The PostgreSQL server's disk is full. Free some space."],
   [
     '42P01',
     'unprepared',
     'not-applied',
-    'The lock table does not exist. Run the migration CreateLocks1767225600000 or the DDL of lockTableDdl(), or let it be made: `createTable: true`.',
+    (driverMessage) => describeMissingTable(driverMessage, { hasCreateOption: true }),
   ],
-  ['3F000', 'fault', 'not-applied', 'The schema of the lock table does not exist. Check `schema`.'],
+  [
+    '3F000',
+    'fault',
+    'not-applied',
+    'The schema of the lock table does not exist. Create it, or check the `schema` option.',
+  ],
   [
     '42703',
     'fault',
     'not-applied',
-    'The lock table has other columns. Let it be made anew by the migration of this version.',
+    'The lock table does not have the expected columns. Check the `table` option, or recreate the table with the SQL from lockTableDdl().',
   ],
   [
     '42501',
     'fault',
     'not-applied',
-    'The role may not use the lock table. It needs SELECT, INSERT, UPDATE and DELETE on it.',
+    'The database role may not use the lock table or the marks table. Grant SELECT, INSERT, UPDATE and DELETE on the table.',
   ],
-  ['28', 'fault', 'not-applied', 'PostgreSQL refuses the credentials. Check user, password and pg_hba.conf.'],
+  [
+    '28',
+    'fault',
+    'not-applied',
+    'PostgreSQL rejected the credentials. Check the user name, the password and pg_hba.conf.',
+  ],
   ['3D000', 'fault', 'not-applied', 'The database does not exist. Check its name.'],
-  ['22021 22P05', 'fault', 'not-applied', 'The database cannot keep this key: its encoding is not UTF8.'],
-  ['DriverPackageNotInstalledError', 'fault', 'not-applied', 'The driver is not installed: npm install pg'],
-  // Supabase's pooler has one code for whatever it refuses, XX000, which is an internal error elsewhere.
+  [
+    '22021 22P05',
+    'fault',
+    'not-applied',
+    'The database cannot store this key because its encoding is not UTF8. Use a UTF8 database.',
+  ],
+  [
+    'DriverPackageNotInstalledError',
+    'fault',
+    'not-applied',
+    'The PostgreSQL driver is not installed. Run: npm install pg',
+  ],
+  // Matched by message, because Supabase's pooler reports every refusal as XX000, which otherwise means an internal
+  // error.
   [
     /max client(s| connections) reached|circuit ?breaker|unable to check out connection from the pool/i,
     'link',
     'not-applied',
-    FULL,
+    NOT_ACCEPTING,
   ],
 ];
 
-/** What an error of pg means. */
+/** Classifies an error of pg. */
 export function diagnosePostgres(error: unknown): Diagnosis {
-  return diagnose(error, KNOWN);
+  return diagnose(error, RULES);
 }

@@ -1,43 +1,71 @@
 import { diagnose, type DiagnosisRules, type Diagnosis } from './diagnosis.js';
+import { describeMissingTable } from './missing-table.js';
 
 const BUSY =
-  'Other processes kept the lock file busy all the time. Keep transactions on it short, or give locks a file of their own.';
+  'Other processes kept the lock file busy until the operation timed out. Keep transactions on this file short, or use a separate file for locks.';
 
-const UNOPENED = 'The lock file cannot be opened. Check its path, and the rights on it and on its folder.';
+const CANNOT_OPEN = 'The lock file cannot be opened. Check its path, and the permissions of the file and its folder.';
 
-/** By the error's code; SQLite's extended codes begin with the primary one. */
-const KNOWN: DiagnosisRules = [
+/** By error code. SQLite's extended codes start with their primary code, so they match too. */
+const RULES: DiagnosisRules = [
   ['SQLITE_BUSY SQLITE_LOCKED', 'rival', 'not-applied', BUSY],
-  // A failed write may have left its COMMIT behind; every other error rolls the statement back.
-  ['SQLITE_IOERR', 'fault', 'unknown', 'The lock file cannot be read or written: the disk fails.'],
-  ['SQLITE_FULL', 'fault', 'not-applied', 'The disk of the lock file is full. Free some space.'],
+  // After an I/O error, the commit may still have reached the disk. Every other error rolls the statement back.
+  [
+    'SQLITE_IOERR',
+    'fault',
+    'unknown',
+    'The lock file cannot be read or written because of an I/O error. Check the disk.',
+  ],
+  ['SQLITE_FULL', 'fault', 'not-applied', 'The disk that holds the lock file is full. Free some space.'],
   [
     'SQLITE_READONLY',
     'fault',
     'not-applied',
-    'The lock file cannot be written. Check the rights on it and on its folder.',
+    'The lock file cannot be written. Check the permissions of the file and its folder.',
   ],
-  ['SQLITE_PERM', 'fault', 'not-applied', 'The lock file cannot be opened. Check the rights on it and on its folder.'],
-  ['SQLITE_CANTOPEN', 'fault', 'not-applied', UNOPENED],
-  // libsql has words for it, and no code.
-  [/^ConnectionFailed\b/, 'fault', 'not-applied', UNOPENED],
+  [
+    'SQLITE_PERM',
+    'fault',
+    'not-applied',
+    'The lock file cannot be opened. Check the permissions of the file and its folder.',
+  ],
+  ['SQLITE_CANTOPEN', 'fault', 'not-applied', CANNOT_OPEN],
+  // libsql reports this failure without a code.
+  [/^ConnectionFailed\b/, 'fault', 'not-applied', CANNOT_OPEN],
+  // The backend creates its own tables, so a missing one was dropped, and waiting for a migration would not help.
+  [
+    /no such table/,
+    'fault',
+    'not-applied',
+    (driverMessage) => describeMissingTable(driverMessage, { hasCreateOption: false }),
+  ],
   [
     'SQLITE_CORRUPT',
     'fault',
     'not-applied',
     'The lock file is damaged. Stop every process that uses it, and delete it.',
   ],
-  ['ENOENT', 'fault', 'not-applied', 'The folder of the lock file does not exist. Check the path, or make the folder.'],
+  [
+    'ENOENT',
+    'fault',
+    'not-applied',
+    'The folder of the lock file does not exist. Check the path, or create the folder.',
+  ],
   [
     'NO_ENGINE DriverPackageNotInstalledError',
     'fault',
     'not-applied',
-    'Nothing here opens SQLite files. Node does from 22.13 on; for older ones: npm install better-sqlite3, or npm install libsql, which needs no compiler.',
+    'No SQLite driver is available. Use Node.js 22.13 or later, which has one built in, or run `npm install better-sqlite3` or `npm install libsql` (which needs no compiler).',
   ],
-  ['SQLITE_NOTADB', 'fault', 'not-applied', 'The lock file is no SQLite database. Give locks a file of their own.'],
+  [
+    'SQLITE_NOTADB',
+    'fault',
+    'not-applied',
+    'The lock file is not a SQLite database. Check the path, and use a separate file for locks.',
+  ],
 ];
 
-/** What an error of the driver means. */
+/** Classifies an error of a SQLite driver. */
 export function diagnoseSqlite(error: unknown): Diagnosis {
-  return diagnose(error, KNOWN);
+  return diagnose(error, RULES);
 }

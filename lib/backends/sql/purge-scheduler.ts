@@ -1,19 +1,24 @@
 import { type ClockTimer, systemClock } from '../../core/util/clock.js';
 import { jittered } from '../../core/util/retry.js';
 
-const ROUND_EVERY_MS = 60 * 60 * 1000;
-const SLICE_EVERY_MS = 250;
+const SCAN_INTERVAL_MS = 60 * 60 * 1000;
+const SLICE_INTERVAL_MS = 250;
 
-/** Walks through the table once an hour, slice by slice, and has idle rows forgotten. Never keeps the process alive. */
+/**
+ * Scans a table about once an hour, one slice at a time, and deletes obsolete rows. It never keeps the process alive.
+ */
 export class PurgeScheduler {
   #timer: ClockTimer | undefined;
 
-  /** @param purge forgets idle rows in the slice behind a key, and returns where the next one begins */
+  /**
+   * @param purge purges the slice after the given key, and returns the slice's last key, or `undefined` at the end of
+   * the table
+   */
   constructor(private readonly purge: (after: string) => Promise<string | undefined>) {}
 
-  start(firstRoundMs = jittered(ROUND_EVERY_MS)): void {
+  start(firstScanMs = jittered(SCAN_INTERVAL_MS)): void {
     this.stop();
-    this.#next('', firstRoundMs);
+    this.#schedule('', firstScanMs);
   }
 
   stop(): void {
@@ -21,16 +26,16 @@ export class PurgeScheduler {
     this.#timer = undefined;
   }
 
-  #next(after: string, delayMs: number): void {
-    const timer = systemClock.setTimer(() => void this.#work(after, timer), delayMs);
+  #schedule(after: string, delayMs: number): void {
+    const timer = systemClock.setTimer(() => void this.#purgeSlice(after, timer), delayMs);
     this.#timer = timer;
   }
 
-  async #work(after: string, timer: ClockTimer): Promise<void> {
-    // Trouble is told to those who ask for locks; the janitor comes again.
-    const rest = await this.purge(after).catch(() => undefined);
+  async #purgeSlice(after: string, timer: ClockTimer): Promise<void> {
+    // A failure only ends this scan. If the database has a problem, lock calls report it.
+    const cursor = await this.purge(after).catch(() => undefined);
     if (this.#timer !== timer) return;
-    if (rest === undefined) this.#next('', jittered(ROUND_EVERY_MS));
-    else this.#next(rest, SLICE_EVERY_MS);
+    if (cursor === undefined) this.#schedule('', jittered(SCAN_INTERVAL_MS));
+    else this.#schedule(cursor, SLICE_INTERVAL_MS);
   }
 }

@@ -13,7 +13,10 @@ import { SqlHold } from './sql.hold.js';
 import { FairnessDelay } from './waiting/fairness-delay.js';
 import { withdrawWriterMarker, waitUntilFree, createExclusiveWait } from './waiting/wait-until-free.js';
 
-/** The lock policy that all SQL engines share. Each key is one row, and each statement is its own transaction. */
+/**
+ * The engine-independent locking logic of the SQL backends. Each key is one row, and each statement is its own
+ * transaction.
+ */
 export class SqlBackend implements LockBackend {
   readonly name: string;
   readonly waits = false;
@@ -24,8 +27,8 @@ export class SqlBackend implements LockBackend {
     read: (key) => this.#connection.run((table) => table.marks.read(key), key),
     replace: (key, ...change) => this.#connection.run((table) => table.marks.replace(key, ...change), key),
   };
-  readonly #standBack = new FairnessDelay();
-  readonly #rows = new SharedRowUpdater();
+  readonly #fairnessDelay = new FairnessDelay();
+  readonly #sharedUpdater = new SharedRowUpdater();
   readonly #connection: SqlConnection;
   readonly #hasQueue: boolean;
 
@@ -36,8 +39,9 @@ export class SqlBackend implements LockBackend {
   }
 
   /**
-   * Short leases stay out of the queue, because its provisional grant would outlast them. This is an arrow function, so that it also
-   * works on a wrapper that inherits from this backend with `Object.create`.
+   * Whether waiters with this lease use the backend's queue. Short leases do not, because a provisional grant would
+   * outlast them. This is an arrow function, so that it also works on a wrapper that inherits from this backend with
+   * `Object.create`.
    */
   readonly keepsPlaces = (leaseMs: number): boolean => this.#hasQueue && leaseMs > PROVISIONAL_GRANT_MS;
 
@@ -45,45 +49,45 @@ export class SqlBackend implements LockBackend {
     const { key, owner, turns, leaseMs } = request;
     // A wrapper around this backend may copy only the fields of an older release.
     const { joinsQueue = request.mayWait && this.keepsPlaces(leaseMs) } = request;
-    const operate = this.#connection.untilClosed(key);
-    if (joinsQueue && this.#standBack.wasJustQueued(owner)) return { busy: true };
-    if (this.#standBack.has(key)) {
-      await this.#standBack.wait(key, () => operate((table) => table.readStatus(key)), request.signal);
+    const run = this.#connection.untilClosed(key);
+    if (joinsQueue && this.#fairnessDelay.wasJustQueued(owner)) return { busy: true };
+    if (this.#fairnessDelay.has(key)) {
+      await this.#fairnessDelay.wait(key, () => run((table) => table.readStatus(key)), request.signal);
     }
-    if (request.mode === 'shared') return await acquireShared(request, operate, this.#rows, this.#standBack);
-    const answer = await operate((table) => table.acquire(key, owner, turns, leaseMs, joinsQueue));
-    if (!isGrant(answer)) return { busy: true, remainingMs: Math.max(answer?.remainingMs ?? 0, 0) };
-    // What remains, not what was asked for: a repeated request finds a lease that has been running for a while.
-    const deadline = deadlineOf(answer.sent, Math.min(answer.remainingMs, leaseMs));
-    return new SqlHold(key, owner, answer, deadline, this.#connection.reopening(key), this.#standBack);
+    if (request.mode === 'shared') return await acquireShared(request, run, this.#sharedUpdater, this.#fairnessDelay);
+    const result = await run((table) => table.acquire(key, owner, turns, leaseMs, joinsQueue));
+    if (!isGrant(result)) return { busy: true, remainingMs: Math.max(result?.remainingMs ?? 0, 0) };
+    // Use the remaining time if it is shorter than the requested lease: a retry may find a lease that started earlier.
+    const deadline = deadlineOf(result.sent, Math.min(result.remainingMs, leaseMs));
+    return new SqlHold(key, owner, result, deadline, this.#connection.reopening(key), this.#fairnessDelay);
   }
 
   async freed(
     key: string,
     signal: AbortSignal,
     since = systemClock.mono(),
-    wish?: Wish | AcquireRequest,
+    access?: Wish | AcquireRequest,
   ): Promise<void> {
     // A waiter that gives up at shutdown still withdraws its wait marker, and must not reopen the table for that.
-    const operate = this.#connection.untilClosed(key);
-    const owner = wish && 'owner' in wish ? wish.owner : undefined;
-    const waiting =
-      wish?.mode === 'shared'
-        ? createSharedWait(key, wish.permits ?? Infinity, operate, since)
-        : createExclusiveWait(key, operate, owner);
-    await operate((table) => waitUntilFree(table, key, signal, since, waiting));
+    const run = this.#connection.untilClosed(key);
+    const owner = access && 'owner' in access ? access.owner : undefined;
+    const strategy =
+      access?.mode === 'shared'
+        ? createSharedWait(key, access.permits ?? Infinity, run, since)
+        : createExclusiveWait(key, run, owner);
+    await run((table) => waitUntilFree(table, key, signal, since, strategy));
   }
 
-  async abandon(key: string, owner: string, wish?: Wish): Promise<void> {
-    const operate = this.#connection.untilClosed(key);
-    const left = createReleaseChange(owner);
-    await operate(async (table) => {
-      if (wish?.mode === 'shared') {
-        await this.#rows.update(table, key, left);
+  async abandon(key: string, owner: string, access?: Wish): Promise<void> {
+    const run = this.#connection.untilClosed(key);
+    const releaseChange = createReleaseChange(owner);
+    await run(async (table) => {
+      if (access?.mode === 'shared') {
+        await this.#sharedUpdater.update(table, key, releaseChange);
         return;
       }
       if ((await table.dequeue?.(key, owner)) === true) return;
-      // Tokens stay where they are: nobody knows how many were used.
+      // Count all tokens as used, because the real number is unknown.
       await table.release(key, owner, { used: MAX_TURNS, keepMs: 0 });
       await withdrawWriterMarker(table, key);
     });

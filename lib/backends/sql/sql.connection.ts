@@ -10,7 +10,7 @@ const TIMEOUT_MS = 0.9 * OPERATION_TIMEOUT_MS;
 
 /** Opens the lock table on first use, retries transient failures, and purges old rows while the table is open. */
 export class SqlConnection {
-  readonly #janitors = [
+  readonly #purgeSchedulers = [
     new PurgeScheduler((after) => this.run((table) => table.purge(after))),
     new PurgeScheduler((after) => this.run((table) => table.marks.purge(after))),
   ];
@@ -18,7 +18,9 @@ export class SqlConnection {
   readonly #dialect: Dialect;
   #opening: Promise<LockTable> | undefined;
   #table: LockTable | undefined;
-  /** Counts calls of `close`. An older operation must not reopen the table, or it could take a key that nobody releases. */
+  /**
+   * Counts calls of `close`. An older operation must not reopen the table, or it could take a key that nobody releases.
+   */
   #generation = 0;
 
   constructor(dialect: Dialect) {
@@ -47,31 +49,31 @@ export class SqlConnection {
     timeoutMs = TIMEOUT_MS,
     generation = this.#generation,
   ): Promise<T> {
-    const until = systemClock.mono() + timeoutMs;
+    const deadline = systemClock.mono() + timeoutMs;
     let table = this.#table;
     let mayBeDone = false;
-    for (let failed = 1; ; failed++) {
+    for (let attempt = 1; ; attempt++) {
       try {
         this.#assertOpen(generation, mayBeDone, key);
         if (table === undefined) {
-          table = await this.#opened();
+          table = await this.#ensureOpen();
           this.#assertOpen(generation, mayBeDone, key);
         }
         return await operation(table, mayBeDone);
       } catch (cause) {
         if (isLockError(cause)) throw cause;
-        const { kind: trouble, outcome, message } = this.#dialect.diagnose(cause);
+        const { kind, outcome, message } = this.#dialect.diagnose(cause);
         // Nothing was sent if the table could not be opened.
         mayBeDone ||= table !== undefined && outcome === 'unknown';
-        const transient = trouble === 'rival' || trouble === 'link';
-        if (!transient || systemClock.mono() >= until) {
+        const transient = kind === 'rival' || kind === 'link';
+        if (!transient || systemClock.mono() >= deadline) {
           throw new LockBackendError(message, {
             outcome: mayBeDone ? 'unknown' : 'not-applied',
-            unprepared: trouble === 'unprepared',
+            unprepared: kind === 'unprepared',
             ...{ transient, key, backend: this.#dialect.name, cause },
           });
         }
-        await backOff(failed, trouble);
+        await backOff(attempt, kind);
       }
     }
   }
@@ -84,7 +86,7 @@ export class SqlConnection {
     if (table === undefined) return;
     if (this.#table === table) {
       this.#table = undefined;
-      for (const janitor of this.#janitors) janitor.stop();
+      for (const scheduler of this.#purgeSchedulers) scheduler.stop();
     }
     await table.close();
   }
@@ -92,12 +94,12 @@ export class SqlConnection {
   #assertOpen(generation: number, mayBeDone: boolean, key: string | undefined): void {
     if (generation === this.#generation) return;
     const outcome = mayBeDone ? 'unknown' : 'not-applied';
-    const message = 'The lock store was closed before it could do this.';
+    const message = 'The lock backend was closed before the operation completed.';
     throw new LockBackendError(message, { outcome, key, backend: this.#dialect.name });
   }
 
   /** Concurrent callers share one attempt. A failure is not cached. */
-  #opened(): Promise<LockTable> {
+  #ensureOpen(): Promise<LockTable> {
     this.#opening ??= this.#open().catch((error: unknown) => {
       this.#opening = undefined;
       throw error;
@@ -110,15 +112,18 @@ export class SqlConnection {
     const table = await this.#withTimeout(this.#dialect.open());
     if (generation !== this.#generation) return table;
     this.#table = table;
-    for (const janitor of this.#janitors) janitor.start();
+    for (const scheduler of this.#purgeSchedulers) scheduler.start();
     return table;
   }
 
-  /** A driver can hang while it connects. A table that opens after the timeout is closed, and the next call opens another. */
+  /**
+   * A driver can hang while it connects. A table that opens after the timeout is closed, and the next call opens
+   * another.
+   */
   #withTimeout(opening: Promise<LockTable>): Promise<LockTable> {
     return new Promise((resolve, reject) => {
       const timer = systemClock.setTimer(() => {
-        const message = 'The lock store did not answer while it was opened. Check that it is reachable.';
+        const message = `Connecting to the lock database timed out after ${String(TIMEOUT_MS)} ms. Check that the database is reachable.`;
         reject(new LockBackendError(message, { outcome: 'not-applied', transient: true, backend: this.#dialect.name }));
         opening.then((late) => late.close()).catch(() => undefined);
       }, TIMEOUT_MS);

@@ -14,11 +14,12 @@ const DDL: Readonly<Record<SqlEngine, (table: string, schema?: string) => string
 };
 
 /**
- * DDL of the lock table, for those who create tables by hand.
+ * Returns the `CREATE TABLE` statement for the lock table, for use in your own migrations.
  *
- * @param engine `postgres`, `mysql`, `mariadb` or `sqlite`; TypeORM's names of them will do as well
- * @param schema of PostgreSQL
- * @throws LockOptionsError for an engine that is not supported, or a name that is no plain identifier
+ * @param engine `postgres`, `mysql`, `mariadb` or `sqlite`. The aliases `postgresql` and `better-sqlite3` also work
+ * @param table the name of the lock table. Default: `nestjs_locked`
+ * @param schema the schema of the table (PostgreSQL only)
+ * @throws LockOptionsError if the engine is not supported, or a name is not a plain identifier
  */
 export function lockTableDdl(engine: SqlEngineName | (string & {}), table?: string, schema?: string): string {
   const ddl = DDL[parseEngineName(engine)];
@@ -33,18 +34,19 @@ const MARK_DIALECTS: Readonly<Record<SqlEngine, MarkDialect>> = {
 };
 
 /**
- * DDL of the second table, for those who create tables by hand. `once` and the store for `@nestjs/locks` need this table, and
- * shared keys on MySQL and MariaDB. Its name is the name of the lock table and `_marks`.
+ * Returns the `CREATE TABLE` statement for the marks table, for use in your own migrations. The table stores small
+ * compare-and-set records, such as job records. It is required by `once`, by the store for `@nestjs/locks`, and by
+ * shared locks on MySQL and MariaDB. Its name is the lock table's name followed by `_marks`.
  *
- * @param engine `postgres`, `mysql`, `mariadb` or `sqlite`; TypeORM's names of them will do as well
- * @param table name of the lock table, without `_marks`; default `nestjs_locked`
- * @param schema the schema of the table, on PostgreSQL
- * @throws LockOptionsError for an engine that is not supported, or a name that is no plain identifier
+ * @param engine `postgres`, `mysql`, `mariadb` or `sqlite`. The aliases `postgresql` and `better-sqlite3` also work
+ * @param table the name of the lock table, without `_marks`. Default: `nestjs_locked`
+ * @param schema the schema of the table (PostgreSQL only)
+ * @throws LockOptionsError if the engine is not supported, or a name is not a plain identifier
  */
 export function markTableDdl(engine: SqlEngineName | (string & {}), table?: string, schema?: string): string {
   const kind = parseEngineName(engine);
-  const isThere = kind === 'postgres' && schema !== undefined;
-  const path = isThere ? [validateTableName(schema, 'schema')] : [];
+  const hasSchema = kind === 'postgres' && schema !== undefined;
+  const path = hasSchema ? [validateTableName(schema, 'schema')] : [];
   return buildMarkTableDdl(
     quoteIdentifier(kind, ...path, markTableName(validateTableName(table))),
     MARK_DIALECTS[kind],

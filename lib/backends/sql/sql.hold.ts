@@ -4,7 +4,10 @@ import { deadlineOf, renewTimeoutMs } from '../../core/contract/deadline.js';
 import type { Grant, RunOperation, Operation, SentAt } from './table/lock-table.js';
 import type { FairnessDelay } from './waiting/fairness-delay.js';
 
-/** A granted row, known to the table by its owner: the row holds the block's tokens, a turn's token would not match. */
+/**
+ * An exclusive hold. Statements match its row by owner and not by token, because each turn uses a different token of
+ * the grant.
+ */
 export class SqlHold implements Hold {
   readonly first: bigint;
   readonly count: number;
@@ -15,8 +18,8 @@ export class SqlHold implements Hold {
     private readonly owner: string,
     grant: Grant,
     readonly deadline: number,
-    private readonly operate: RunOperation,
-    private readonly standBack: FairnessDelay,
+    private readonly run: RunOperation,
+    private readonly fairnessDelay: FairnessDelay,
   ) {
     this.grantedAt = grant.sent;
     this.first = grant.first;
@@ -25,21 +28,22 @@ export class SqlHold implements Hold {
 
   async renew(leaseMs: number): Promise<number | false> {
     const renewing: Operation<SentAt | undefined> = (table) => table.renew(this.key, this.owner, leaseMs);
-    const sent = await this.operate(renewing, renewTimeoutMs(leaseMs));
+    const sent = await this.run(renewing, renewTimeoutMs(leaseMs));
     return sent !== undefined && deadlineOf(sent, leaseMs);
   }
 
   async release({ used, keepMs = 0, again }: ReleaseRequest): Promise<boolean> {
     const sent = systemClock.mono();
-    return await this.operate(async (table, mayBeDone) => {
-      const returned = await table.release(this.key, this.owner, { first: this.first, used, keepMs, again });
-      if (returned?.isHandedOff === true && again !== undefined) this.standBack.recordQueued(again);
-      if (returned?.hasWaiters === true) {
+    return await this.run(async (table, mayBeDone) => {
+      const released = await table.release(this.key, this.owner, { first: this.first, used, keepMs, again });
+      if (released?.isHandedOff === true && again !== undefined) this.fairnessDelay.recordQueued(again);
+      if (released?.hasWaiters === true) {
         const last = this.first + BigInt(used) - 1n;
-        this.standBack.start(this.key, last, sent - this.grantedAt, systemClock.mono() - sent);
+        this.fairnessDelay.start(this.key, last, sent - this.grantedAt, systemClock.mono() - sent);
       }
-      // Not ours any more after an attempt whose answer was lost: that attempt has released it.
-      return returned !== undefined || mayBeDone;
+      // If an earlier attempt lost its reply and the row no longer belongs to this owner, assume that the attempt
+      // released it.
+      return released !== undefined || mayBeDone;
     });
   }
 }

@@ -12,35 +12,45 @@ import {
 import { SqlBackend } from '../sql.backend.js';
 import { type ParsedServerUrl, parseServerUrl } from './sql.url.js';
 
-/** Options of a store that its driver itself opens: one of `url` and `pool`, and our own. */
+/** The database to connect to: either a URL, or a pool of the application whose connection options are copied. */
 export type ServerSource<Pool> = { readonly url: string } | { readonly pool: Pool };
 
-/** What a driver does for that. */
+/** The driver-specific steps of {@link createServerBackend}. */
 export interface DriverAdapter {
   readonly engine: ServerEngine;
-  /** @throws LockOptionsError when it is no pool of the driver */
+  /** @throws LockOptionsError if `pool` is not a pool of this driver */
   readonly getPoolOptions: (pool: unknown) => DriverOptions;
-  readonly createServer: (way: DriverOptions) => Server;
+  readonly createServer: (driverOptions: DriverOptions) => Server;
 }
 
-/** @throws LockOptionsError naming the option that is missing, unknown or out of bounds */
+/**
+ * Creates a PostgreSQL or MySQL backend that uses the driver directly, without TypeORM.
+ *
+ * @throws LockOptionsError if an option is missing, unknown or invalid
+ */
 export function createServerBackend(
   options: object,
-  { engine, getPoolOptions: wayOf, createServer: serverAt }: DriverAdapter,
+  { engine, getPoolOptions, createServer }: DriverAdapter,
 ): LockBackend {
   assertKnownOptions(options, ['url', 'pool', ...SERVER_SETTINGS, 'onWarning']);
-  const { url, pool, ...own } = options as ServerOwnOptions & { readonly url?: unknown; readonly pool?: unknown };
+  const { url, pool, ...backendOptions } = options as ServerOwnOptions & {
+    readonly url?: unknown;
+    readonly pool?: unknown;
+  };
   if ((url === undefined) === (pool === undefined)) {
-    throw new LockOptionsError('url', 'or `pool` must be given, and only one of them.');
+    throw new LockOptionsError('url', 'or `pool` is required. Set exactly one of them.');
   }
-  const { driverOptions: way, backendOptions: said } =
-    pool === undefined ? readUrl(engine, url) : { driverOptions: wayOf(pool), backendOptions: {} };
-  return new SqlBackend(createServerDialect(serverAt(way), { ...said, ...own }));
+  const { driverOptions, backendOptions: urlOptions } =
+    pool === undefined ? parseUrlForEngine(engine, url) : { driverOptions: getPoolOptions(pool), backendOptions: {} };
+  return new SqlBackend(createServerDialect(createServer(driverOptions), { ...urlOptions, ...backendOptions }));
 }
 
-function readUrl(engine: ServerEngine, url: unknown): ParsedServerUrl {
+function parseUrlForEngine(engine: ServerEngine, url: unknown): ParsedServerUrl {
   if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string.');
-  const read = parseServerUrl(url);
-  if (read?.engine === engine) return read;
-  throw new LockOptionsError('url', `must begin with ${engine === 'postgres' ? 'postgres:' : 'mysql: or mariadb:'}//.`);
+  const parsed = parseServerUrl(url);
+  if (parsed?.engine === engine) return parsed;
+  throw new LockOptionsError(
+    'url',
+    `must start with ${engine === 'postgres' ? 'postgres:' : 'mysql:// or mariadb:'}//.`,
+  );
 }

@@ -8,55 +8,72 @@ import { PostgresDialect } from '../postgres/postgres.dialect.js';
 import type { PgPool } from '../postgres/postgres.pool.js';
 import type { OpenPool } from '../pool/server.js';
 
-/** MariaDB is a MySQL here. */
+/** `mysql` includes MariaDB. */
 export type ServerEngine = 'postgres' | 'mysql';
 
-/** A database server, and how a pool of connections to it is opened. */
+/** A database server: its engine, and a function that opens a connection pool to it. */
 export type Server =
   | { readonly engine: 'postgres'; readonly openPool: OpenPool<PgPool> }
   | { readonly engine: 'mysql'; readonly openPool: OpenPool<Mysql2Pool> };
 
-/** What a store on a database server may be told; all of it also as parameters of a URL, but `onWarning`. */
+/**
+ * Options of the PostgreSQL and MySQL backends. All except `onWarning` can also be set as query parameters of the URL.
+ */
 export interface ServerOwnOptions {
-  /** Default `nestjs_locked`. */
+  /** The name of the lock table. Default: `nestjs_locked`. */
   readonly table?: string | undefined;
-  /** PostgreSQL: the schema of the table; default: the connection's, or the first of the search path. */
+  /**
+   * PostgreSQL only: the schema of the lock table. Default: the connection's schema, or the first one in the search
+   * path.
+   */
   readonly schema?: string | undefined;
-  /** Make the table when it is missing; needs the right to. Default `false`: a migration or the DDL makes it. */
+  /**
+   * Creates missing tables, which requires the CREATE privilege. Default: `false`, so create them with a migration or
+   * the DDL.
+   */
   readonly createTable?: boolean | undefined;
-  /** Connections for locks alone, 2 to 100; default 5. One is reserved for renewals and releases. */
+  /**
+   * The size of the backend's own connection pool, from 2 to 100. One connection is reserved for renewals and releases.
+   * Default: 5.
+   */
   readonly poolSize?: number | undefined;
   /**
-   * PostgreSQL: where to LISTEN, when the statements go through a pooler in transaction mode: a URL of the server itself.
-   * `false`: waiters poll.
+   * PostgreSQL only: how waiters receive wake-up notifications. With `true` (the default), the backend opens one more
+   * connection and runs `LISTEN` on it. Behind a pooler in transaction mode, set a URL that connects directly to the
+   * server. With `false`, waiters poll.
    */
   readonly listen?: string | boolean | undefined;
-  /** Told what is wrong with the server's configuration; default `process.emitWarning`. */
+  /** Receives warnings about the server's configuration. Default: `process.emitWarning`. */
   readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 export const SERVER_SETTINGS = ['table', 'schema', 'createTable', 'poolSize', 'listen'];
 
-const POOL_SIZE = 5;
+const DEFAULT_POOL_SIZE = 5;
 
-/** @throws LockOptionsError naming the option that is out of bounds */
-export function createServerDialect(server: Server, own: ServerOwnOptions): Dialect {
-  const { table, schema, createTable = false, poolSize = POOL_SIZE, listen = true } = own;
-  const { onWarning = warn.bind(undefined, 'SQL') } = own;
+/** @throws LockOptionsError if an option is invalid */
+export function createServerDialect(server: Server, options: ServerOwnOptions): Dialect {
+  const { table, schema, createTable = false, poolSize = DEFAULT_POOL_SIZE, listen = true } = options;
+  const { onWarning = warn.bind(undefined, 'SQL') } = options;
   if (typeof createTable !== 'boolean') throw new LockOptionsError('createTable', 'must be true or false.');
   if (!Number.isInteger(poolSize) || poolSize < 2 || poolSize > 100) {
-    throw new LockOptionsError('poolSize', 'must be a whole number from 2 to 100.');
+    throw new LockOptionsError('poolSize', 'must be an integer from 2 to 100.');
   }
   if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
   const settings = { table: validateTableName(table), createTable, poolSize, onWarning };
   if (server.engine !== 'postgres') {
-    const foreign = own.schema === undefined ? (own.listen === undefined ? undefined : 'listen') : 'schema';
-    if (foreign !== undefined) throw new LockOptionsError(foreign, 'is for PostgreSQL only.');
+    const postgresOption =
+      options.schema === undefined ? (options.listen === undefined ? undefined : 'listen') : 'schema';
+    if (postgresOption !== undefined)
+      throw new LockOptionsError(postgresOption, 'is for PostgreSQL only. Remove it for MySQL and MariaDB.');
     return new MysqlDialect({ ...settings, openPool: server.openPool });
   }
   if (typeof listen !== 'boolean' && !(/^postgres(ql)?:\/\//.test(listen) && URL.canParse(listen))) {
-    throw new LockOptionsError('listen', 'must be true, false or a URL postgres://….');
+    throw new LockOptionsError(
+      'listen',
+      'must be true, false or a valid postgres:// URL. Percent-encode special characters in its password.',
+    );
   }
-  const checkedSchema = schema === undefined ? undefined : validateTableName(schema, 'schema');
-  return new PostgresDialect({ ...settings, openPool: server.openPool, listen, schema: checkedSchema });
+  const validSchema = schema === undefined ? undefined : validateTableName(schema, 'schema');
+  return new PostgresDialect({ ...settings, openPool: server.openPool, listen, schema: validSchema });
 }

@@ -3,33 +3,33 @@ import { checkDriverVersion, type VersionRequirement } from '../../../core/backe
 const TYPEORM = { minimum: '0.3.0' };
 
 const DRIVERS = {
-  /** Lets a process end although it has idle connections. */
+  /** The first version with `allowExitOnIdle`, which lets a process exit while it has idle connections. */
   pg: { minimum: '8.7.0' },
-  /** Keeps connections alive. */
+  /** Needed for `enableKeepAlive`. */
   mysql2: { minimum: '2.2.5' },
 } satisfies Record<string, VersionRequirement>;
 
-/** Older ones ignore `verifyIdentity`, and take every certificate of a known authority. */
-const CHECKS_NAMES = { minimum: '3.0.0' };
+/** Older versions of mysql2 ignore `verifyIdentity`, and accept any certificate from a trusted authority. */
+const MYSQL2_WITH_VERIFY_IDENTITY = { minimum: '3.0.0' };
 
 /**
- * Looks at the packages that a SQL store stands on when TypeORM opens it.
+ * Checks the installed versions of TypeORM and of the database driver.
  *
- * @param given a driver that the user hands to TypeORM instead: its version is not known
- * @throws LockBackendError which names the version that is needed
+ * @param customDriver a driver that the user passes to TypeORM. Its version is unknown, so it is not checked
+ * @throws LockBackendError with the required version, if a package is too old
  */
-export function checkTypeOrmDriver(driver: keyof typeof DRIVERS, backend: string, given: unknown): void {
+export function checkTypeOrmDriver(driver: keyof typeof DRIVERS, backend: string, customDriver: unknown): void {
   checkDriverVersion('typeorm', TYPEORM, backend);
-  if (given === undefined) checkSqlDriverVersion(driver, backend);
+  if (customDriver === undefined) checkSqlDriverVersion(driver, backend);
 }
 
-/** @throws LockBackendError which names the version that is needed */
+/** @throws LockBackendError with the required version, if the driver is too old */
 export function checkSqlDriverVersion(driver: keyof typeof DRIVERS, backend: string): void {
   checkDriverVersion(driver, DRIVERS[driver], backend);
 }
 
-/** @throws LockBackendError when the name of the host is to be checked in its certificate, and mysql2 is too old for it */
+/** @throws LockBackendError if `ssl` asks for host name verification and mysql2 is too old to do it */
 export function checkVerifyIdentitySupport(ssl: unknown, backend: string): void {
   const { verifyIdentity } = Object(ssl) as { verifyIdentity?: unknown };
-  if (verifyIdentity === true) checkDriverVersion('mysql2', CHECKS_NAMES, backend);
+  if (verifyIdentity === true) checkDriverVersion('mysql2', MYSQL2_WITH_VERIFY_IDENTITY, backend);
 }

@@ -1,9 +1,9 @@
-import { assertKnownOptions } from '../../../core/contract/known-options.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { decodeUrlPart } from '../../../core/backend/url-parts.js';
 import type { DriverOptions } from '../pool/server.js';
 import { SERVER_SETTINGS, type ServerEngine, type ServerOwnOptions } from './server.options.js';
 import { TLS_PARAMETERS, parseTlsOptions } from './url.tls.js';
+import { assertKnownParameters } from './url.parameters.js';
 
 const SCHEMES: Readonly<Record<string, ServerEngine>> = {
   postgres: 'postgres',
@@ -14,8 +14,11 @@ const SCHEMES: Readonly<Record<string, ServerEngine>> = {
 
 export const URL_FORMS = 'postgres://user:password@host:5432/database, mysql://…, mariadb://…, sqlite:./locks.db';
 
-/** How Prisma pools and waits. Locks have a pool and bounds of their own, and find out by themselves whether there is a pooler. */
-const OF_PRISMA = [
+/**
+ * Prisma's pool and timeout parameters, which are accepted and ignored. The backend has its own pool and timeouts, and
+ * detects a pooler itself.
+ */
+const IGNORED_PRISMA_PARAMETERS = [
   ...['connection_limit', 'pool_timeout', 'connect_timeout', 'socket_timeout'],
   ...['max_connection_lifetime', 'max_idle_connection_lifetime', 'statement_cache_size'],
 ];
@@ -23,52 +26,58 @@ const OF_PRISMA = [
 const PARAMETERS = {
   postgres: [
     ...['host', 'port', 'options', 'application_name', 'channel_binding'],
-    ...[...TLS_PARAMETERS.postgres, ...OF_PRISMA, 'pgbouncer'],
+    ...[...TLS_PARAMETERS.postgres, ...IGNORED_PRISMA_PARAMETERS, 'pgbouncer'],
   ],
-  mysql: ['socket', 'allowPublicKeyRetrieval', ...TLS_PARAMETERS.mysql, ...OF_PRISMA, 'prefer_socket'],
+  mysql: ['socket', 'allowPublicKeyRetrieval', ...TLS_PARAMETERS.mysql, ...IGNORED_PRISMA_PARAMETERS, 'prefer_socket'],
 };
 
-/** Stands where the URL has no host: WHATWG's reads no user then. */
-const NOWHERE = 'nowhere.invalid';
+/** Substituted for a missing host, because the WHATWG parser rejects a URL that has a user but no host. */
+const PLACEHOLDER_HOST = 'nowhere.invalid';
 
-/** What a URL says: the way to the server, and options of ours in its query. */
+/**
+ * Matches an `@` after the first `/`, `?` or `#`. In an invalid URL, that character is probably part of the password.
+ */
+const MISPLACED_AT_SIGN = /^[^/]*\/\/[^/?#]*[/?#].*@/s;
+
 export interface ParsedServerUrl {
   readonly engine: ServerEngine;
-  /** Options of the driver. */
+  /** How to connect to the server, under the driver's option names. */
   readonly driverOptions: DriverOptions;
+  /** The backend's own options from the query. */
   readonly backendOptions: ServerOwnOptions;
 }
 
 /**
- * Reads the URL of a database server, and the certificates that it names; connects to nothing.
+ * Parses the URL of a database server, and reads the certificate files that it names. It does not connect.
  *
- * @returns `undefined` when the scheme is not one of a server
- * @throws LockOptionsError, which never contains the URL: it may carry a password
+ * @returns `undefined` if the scheme is not that of PostgreSQL, MySQL or MariaDB
+ * @throws LockOptionsError if the URL is invalid. The error never contains the URL, which may include a password
  */
 export function parseServerUrl(text: string): ParsedServerUrl | undefined {
   const scheme = /^[a-z0-9+.-]+(?=:)/i.exec(text)?.[0].toLowerCase() ?? '';
   const engine = Object.hasOwn(SCHEMES, scheme) ? SCHEMES[scheme] : undefined;
   if (engine === undefined) return undefined;
-  const url = parsed(text);
-  const database = decodeUrlPart(url?.pathname.slice(1) ?? '');
-  if (!url || url.hash !== '' || database === '' || database.includes('/')) throw unreadable();
-  const query = queryOf(url, PARAMETERS[engine]);
-  const address = addressOf(url, query);
+  const url = tryParseUrl(text);
+  if (!url || url.hash !== '' || url.pathname.includes('/', 1)) throw createInvalidUrlError(text);
+  const database = decodeUrlPart(url.pathname.slice(1));
+  if (database === '' || database.includes('/')) throw createInvalidUrlError(text);
+  const query = parseQuery(url, PARAMETERS[engine]);
+  const address = parseAddress(url, query);
   const ssl = parseTlsOptions(engine, address.host ?? '', query);
-  const way = {
+  const driverOptions = {
     ...address,
     ...(url.username === '' ? {} : { user: decodeUrlPart(url.username) }),
     ...(url.password === '' ? {} : { password: decodeUrlPart(url.password) }),
     database,
     ...(ssl === undefined ? {} : { ssl }),
-    ...othersOf(query),
+    ...parseDriverParameters(query),
   };
-  return { engine, driverOptions: way, backendOptions: ownOf(query) };
+  return { engine, driverOptions, backendOptions: parseBackendOptions(query) };
 }
 
-function parsed(text: string): URL | undefined {
-  const whole = text.replace(/^([^:/]+:\/\/(?:[^/?#]*@)?)(?=[:/])(?![^/?#]*@)/, `$1${NOWHERE}`);
-  return URL.canParse(whole) ? new URL(whole) : undefined;
+function tryParseUrl(text: string): URL | undefined {
+  const withHost = text.replace(/^([^:/]+:\/\/(?:[^/?#]*@)?)(?=[:/])(?![^/?#]*@)/, `$1${PLACEHOLDER_HOST}`);
+  return URL.canParse(withHost) ? new URL(withHost) : undefined;
 }
 
 interface Address {
@@ -77,22 +86,22 @@ interface Address {
   readonly socketPath?: string;
 }
 
-/** The query goes first, as for pg and Prisma: a socket can only stand there. */
-function addressOf(url: URL, query: Readonly<Record<string, string>>): Address {
-  // Prisma writes it in brackets.
+/** As in pg and Prisma, the query takes precedence over the URL's host and port. A socket path can be given there. */
+function parseAddress(url: URL, query: Readonly<Record<string, string>>): Address {
+  // Prisma puts the path in parentheses.
   const socketPath = query['socket']?.replace(/^\((.*)\)$/, '$1');
   if (socketPath !== undefined) return { socketPath };
-  const inUrl = url.hostname === NOWHERE ? '' : decodeUrlPart(url.hostname).replace(/^\[|\]$/g, '');
-  const host = query['host'] ?? inUrl;
-  if (host === '') throw unreadable();
+  const urlHost = url.hostname === PLACEHOLDER_HOST ? '' : decodeUrlPart(url.hostname).replace(/^\[|\]$/g, '');
+  const host = query['host'] ?? urlHost;
+  if (host === '') throw new LockOptionsError('url', `has no host. Expected one of: ${URL_FORMS}.`);
   const port = query['port'] ?? url.port;
   if (!/^\d{0,5}$/.test(port) || Number(port) > 65_535)
-    throw new LockOptionsError('port', 'must be the number of a port.');
+    throw new LockOptionsError('port', 'must be a port number, at most 65535.');
   return { host, ...(port === '' ? {} : { port: Number(port) }) };
 }
 
-/** Options that only one of the drivers has. */
-function othersOf({
+/** Converts the parameters that only one of the drivers supports. */
+function parseDriverParameters({
   application_name: name,
   channel_binding: binding,
   options,
@@ -108,28 +117,33 @@ function othersOf({
   };
 }
 
-function queryOf(url: URL, parameters: readonly string[]): Readonly<Record<string, string>> {
+function parseQuery(url: URL, parameters: readonly string[]): Readonly<Record<string, string>> {
   const query = Object.fromEntries(url.searchParams);
   const known = [...SERVER_SETTINGS, ...parameters];
-  // It may be the rest of a password in which a ? was not encoded: then its names are not to be repeated.
-  if (/@|%40/.test(url.search) && Object.keys(query).some((name) => !known.includes(name))) throw unreadable();
-  assertKnownOptions(query, known);
+  // The query may be the rest of a password with an unencoded `?`, so the error must not name the unknown parameter.
+  if (/@|%40/.test(url.search) && Object.keys(query).some((name) => !known.includes(name))) throw createEncodingError();
+  assertKnownParameters(query, known);
   return query;
 }
 
-function unreadable(): LockOptionsError {
+function createInvalidUrlError(text: string): LockOptionsError {
+  if (MISPLACED_AT_SIGN.test(text)) return createEncodingError();
+  return new LockOptionsError('url', `is not a valid database URL. Expected one of: ${URL_FORMS}.`);
+}
+
+function createEncodingError(): LockOptionsError {
   return new LockOptionsError(
     'url',
-    `cannot be read. The forms are ${URL_FORMS}; special characters in user and password are percent-encoded.`,
+    'is not valid, probably because the password or user name contains a special character. Percent-encode it: write @ as %40, / as %2F, ? as %3F and # as %23, or use encodeURIComponent().',
   );
 }
 
-/** All is text in a URL. */
-function ownOf(query: Readonly<Record<string, string>>): ServerOwnOptions {
-  const read = ([name, value]: [string, string]): [string, unknown] => {
+/** Picks the backend's own options from the query, and converts booleans and numbers from text. */
+function parseBackendOptions(query: Readonly<Record<string, string>>): ServerOwnOptions {
+  const convert = ([name, value]: [string, string]): [string, unknown] => {
     if (value === 'true' || value === 'false') return [name, value === 'true'];
     return [name, name === 'poolSize' ? Number(value) : value];
   };
-  const own = Object.entries(query).filter(([name]) => SERVER_SETTINGS.includes(name));
-  return Object.fromEntries(own.map(read));
+  const entries = Object.entries(query).filter(([name]) => SERVER_SETTINGS.includes(name));
+  return Object.fromEntries(entries.map(convert));
 }

@@ -4,11 +4,15 @@ import { LockOptionsError } from '../../../core/contract/errors.js';
 
 type Query = Readonly<Record<string, string>>;
 
-/** What of a certificate is checked: nothing, who vouches for it, or also whether it is for the name of the host. */
-type Check = 'nothing' | 'authority' | 'name';
+/**
+ * How much of the server's certificate is verified: nothing, its issuing authority, or the authority and the host name.
+ */
+type Verification = 'nothing' | 'authority' | 'name';
 
-/** By parameter and word. `sslmode` is of libpq, `ssl-mode` of MySQL's clients, `sslaccept` of Prisma. */
-const CHECKS: Readonly<Record<string, Readonly<Record<string, Check | 'no TLS'>>>> = {
+/**
+ * By parameter and value. `sslmode` comes from libpq, `ssl-mode` from the MySQL clients, and `sslaccept` from Prisma.
+ */
+const VERIFICATIONS: Readonly<Record<string, Readonly<Record<string, Verification | 'no TLS'>>>> = {
   sslmode: {
     disable: 'no TLS',
     'no-verify': 'nothing',
@@ -27,11 +31,11 @@ const CHECKS: Readonly<Record<string, Readonly<Record<string, Check | 'no TLS'>>
   sslaccept: { accept_invalid_certs: 'nothing', strict: 'name' },
 };
 
-/** Words that ask for TLS, and leave it to other parameters what is checked. */
-const OPEN = [undefined, 'prefer', 'require', 'PREFERRED', 'REQUIRED'];
+/** Values of `sslmode` and `ssl-mode` that let other parameters decide how much is verified. */
+const OVERRIDABLE_MODES = [undefined, 'prefer', 'require', 'PREFERRED', 'REQUIRED'];
 
-/** Parameters that name a file, and what Node calls its content. */
-const FILES = {
+/** Maps each parameter that names a file to the Node.js TLS option that takes the file's content. */
+const FILE_PARAMETERS = {
   sslrootcert: 'ca',
   'ssl-ca': 'ca',
   sslcert: 'ca',
@@ -41,87 +45,103 @@ const FILES = {
   sslidentity: 'pfx',
 } as const;
 
-const OF_PRISMA = ['sslaccept', 'sslcert', 'sslidentity', 'sslpassword'];
+const PRISMA_TLS_PARAMETERS = ['sslaccept', 'sslcert', 'sslidentity', 'sslpassword'];
 
 export const TLS_PARAMETERS = {
-  postgres: ['sslmode', 'sslrootcert', 'sslkey', 'uselibpqcompat', ...OF_PRISMA],
-  mysql: ['sslmode', 'ssl-mode', 'ssl-ca', 'ssl-cert', 'ssl-key', ...OF_PRISMA],
+  postgres: ['sslmode', 'sslrootcert', 'sslkey', 'uselibpqcompat', ...PRISMA_TLS_PARAMETERS],
+  mysql: ['sslmode', 'ssl-mode', 'ssl-ca', 'ssl-cert', 'ssl-key', ...PRISMA_TLS_PARAMETERS],
 };
 
 /**
- * The option `ssl` of the driver. Certificates are verified unless the URL says otherwise in plain words.
+ * Builds the driver's `ssl` option from the query of a URL. Certificates are verified unless the URL explicitly chooses
+ * a mode without verification.
  *
- * @returns `undefined` when the URL says nothing of TLS
- * @throws LockOptionsError for what the driver would not do
+ * @returns `undefined` if the URL has no TLS parameters
+ * @throws LockOptionsError if the parameters are invalid, contradict each other, or ask for something that the driver
+ * cannot do
  */
 export function parseTlsOptions(engine: 'postgres' | 'mysql', host: string, query: Query): object | false | undefined {
-  const files = filesOf(query);
-  const check = checkOf(query, files);
-  if (check === undefined) return undefined;
-  if (check === 'no TLS') return false;
+  const files = readTlsFiles(query);
+  const verification = resolveVerification(query, files);
+  if (verification === undefined) return undefined;
+  if (verification === 'no TLS') return false;
   const passphrase = query['sslpassword'] === undefined ? {} : { passphrase: query['sslpassword'] };
-  return { ...files, ...passphrase, ...(engine === 'postgres' ? ofPg(check, files) : ofMysql2(check, host)) };
+  return {
+    ...files,
+    ...passphrase,
+    ...(engine === 'postgres' ? toPgOptions(verification, files) : toMysql2Options(verification, host)),
+  };
 }
 
-function checkOf(query: Query, files: Files): Check | 'no TLS' | undefined {
+function resolveVerification(query: Query, files: TlsFiles): Verification | 'no TLS' | undefined {
   if (query['sslmode'] !== undefined && query['ssl-mode'] !== undefined) {
-    throw new LockOptionsError('ssl-mode', 'means the same as sslmode: give one of them.');
+    throw new LockOptionsError('ssl-mode', 'has the same purpose as `sslmode`. Set only one of them.');
   }
-  const asked = wordOf(query, 'sslmode') ?? wordOf(query, 'ssl-mode');
-  const accepted = wordOf(query, 'sslaccept');
-  if (asked === 'no TLS' && (accepted === 'name' || Object.keys(files).length > 0)) {
-    throw new LockOptionsError('sslmode', 'turns TLS off, and another parameter asks for it.');
+  const fromMode = parseMode(query, 'sslmode') ?? parseMode(query, 'ssl-mode');
+  const fromAccept = parseMode(query, 'sslaccept');
+  if (fromMode === 'no TLS' && (fromAccept === 'name' || Object.keys(files).length > 0)) {
+    throw new LockOptionsError(
+      'sslmode',
+      'disables TLS, but `sslaccept` or a certificate parameter requires TLS. Remove one of them.',
+    );
   }
-  if (asked === 'no TLS') return asked;
-  if (accepted === 'name') return accepted;
-  if (!OPEN.includes(query['sslmode'] ?? query['ssl-mode']?.toUpperCase())) return asked;
-  if (accepted !== undefined) return accepted;
+  if (fromMode === 'no TLS') return fromMode;
+  if (fromAccept === 'name') return fromAccept;
+  if (!OVERRIDABLE_MODES.includes(query['sslmode'] ?? query['ssl-mode']?.toUpperCase())) return fromMode;
+  if (fromAccept !== undefined) return fromAccept;
   if (files.ca !== undefined) return 'authority';
-  if (asked !== undefined && query['uselibpqcompat'] === 'true') return 'nothing';
-  return asked ?? (Object.keys(files).length > 0 ? 'authority' : undefined);
+  if (fromMode !== undefined && query['uselibpqcompat'] === 'true') return 'nothing';
+  return fromMode ?? (Object.keys(files).length > 0 ? 'authority' : undefined);
 }
 
-function wordOf(query: Query, parameter: string): Check | 'no TLS' | undefined {
-  const word = query[parameter];
-  if (word === undefined) return undefined;
-  const known = CHECKS[parameter] ?? {};
-  const written = parameter === 'ssl-mode' ? word.toUpperCase() : word;
-  if (Object.hasOwn(known, written)) return known[written];
-  throw new LockOptionsError(parameter, `must be one of ${Object.keys(known).join(', ')}.`);
+function parseMode(query: Query, parameter: string): Verification | 'no TLS' | undefined {
+  const value = query[parameter];
+  if (value === undefined) return undefined;
+  const modes = VERIFICATIONS[parameter] ?? {};
+  const normalised = parameter === 'ssl-mode' ? value.toUpperCase() : value;
+  if (Object.hasOwn(modes, normalised)) return modes[normalised];
+  throw new LockOptionsError(parameter, `must be one of ${Object.keys(modes).join(', ')}.`);
 }
 
-/** As pg does it: where any known authority will do, the name must fit too, because everybody can get a certificate. */
-function ofPg(check: Check, { ca }: Files): object {
-  if (check !== 'authority' || ca === undefined) return { rejectUnauthorized: check !== 'nothing' };
+/**
+ * Like pg, this also verifies the host name unless the URL names a CA, because anyone can get a certificate from a
+ * public authority.
+ */
+function toPgOptions(verification: Verification, { ca }: TlsFiles): object {
+  if (verification !== 'authority' || ca === undefined) return { rejectUnauthorized: verification !== 'nothing' };
   return { rejectUnauthorized: true, checkServerIdentity: () => undefined };
 }
 
-function ofMysql2(check: Check, host: string): object {
-  if (check !== 'name') return { rejectUnauthorized: check !== 'nothing' };
-  // mysql2 would look for the name localhost in the certificate.
+function toMysql2Options(verification: Verification, host: string): object {
+  if (verification !== 'name') return { rejectUnauthorized: verification !== 'nothing' };
+  // For an IP address, mysql2 would verify the certificate against the name `localhost`.
   if (isIP(host) === 0) return { rejectUnauthorized: true, verifyIdentity: true };
-  const cure = 'Write the name of the host, or sslmode=verify-ca.';
-  throw new LockOptionsError('url', `asks for a check of the host's name, and has an address. ${cure}`);
+  const fix = 'Use the host name, or set `sslmode=verify-ca`.';
+  throw new LockOptionsError(
+    'url',
+    `asks for host name verification, which mysql2 cannot do for an IP address. ${fix}`,
+  );
 }
 
-type Files = Readonly<Partial<Record<'ca' | 'cert' | 'key' | 'pfx', Buffer>>>;
+type TlsFiles = Readonly<Partial<Record<'ca' | 'cert' | 'key' | 'pfx', Buffer>>>;
 
-function filesOf(query: Query): Files {
-  const files = Object.entries(FILES).flatMap(([parameter, content]) => {
+function readTlsFiles(query: Query): TlsFiles {
+  const files = Object.entries(FILE_PARAMETERS).flatMap(([parameter, option]) => {
     const path = query[parameter];
     if (path === undefined) return [];
-    // Beside a key it is the client's, as libpq has it; alone it is the authority's, as Prisma has it.
-    const isOwn = parameter === 'sslcert' && query['sslkey'] !== undefined;
-    return [[isOwn ? 'cert' : content, read(parameter, path)]];
+    // With `sslkey`, `sslcert` is the client certificate, as in libpq. Without it, `sslcert` is the CA certificate, as
+    // in Prisma.
+    const isClientCert = parameter === 'sslcert' && query['sslkey'] !== undefined;
+    return [[isClientCert ? 'cert' : option, readTlsFile(parameter, path)]];
   });
-  return Object.fromEntries(files) as Files;
+  return Object.fromEntries(files) as TlsFiles;
 }
 
-function read(parameter: string, path: string): Buffer {
+function readTlsFile(parameter: string, path: string): Buffer {
   try {
     return readFileSync(path);
   } catch {
-    // Without a cause, which would repeat what may have been meant for another parameter.
-    throw new LockOptionsError(parameter, 'must be the path of a file that can be read.');
+    // The cause is left out because it contains the value, which could be a secret meant for another parameter.
+    throw new LockOptionsError(parameter, 'must be the path of a readable file.');
   }
 }

@@ -1,41 +1,41 @@
 import { sliceStatement } from '../table/common.statements.js';
 import type { SqlTag } from '../table/statement.js';
 
-/** What differs from engine to engine. */
+/** The engine-specific SQL of the marks table. */
 export interface MarkDialect {
   /** The database's clock, in ms since the epoch. */
   readonly now: string;
   readonly types: { readonly name: string; readonly text: string };
-  /** What stands behind the columns of the table. */
+  /** The SQL that follows the column list in CREATE TABLE. */
   readonly tableOptions: string;
   readonly sql: SqlTag;
   /** The cast that a numeric parameter needs, if any. */
   readonly asBigint: string;
-  /** What an INSERT does where the key has a row: it puts its own values there if that one has ended. */
+  /** The conflict clause of the INSERT. It overwrites an existing row only if that row has expired. */
   readonly orReplaceExpired: (table: string) => string;
 }
 
-/** @param table quoted already */
-export function buildMarkTableDdl(table: string, { types, tableOptions: storage }: MarkDialect): string {
+/** @param table the quoted name of the marks table */
+export function buildMarkTableDdl(table: string, { types, tableOptions }: MarkDialect): string {
   return `CREATE TABLE IF NOT EXISTS ${table} (
   name ${types.name} NOT NULL PRIMARY KEY,
   mark ${types.text} NOT NULL,
   ends_at bigint NOT NULL
-)${storage}`;
+)${tableOptions}`;
 }
 
 /**
- * The statements of the marks table, for every engine. `table` is already quoted. The caller reads a mark back to see whether a write
- * took effect, because engines and drivers count changed rows differently.
+ * The statements of the marks table, for every engine. `table` is already quoted. The caller reads a mark back to see
+ * whether a write took effect, because engines and drivers count changed rows differently.
  */
-export function markStatements(table: string, { now, sql, asBigint, orReplaceExpired: orReplaceEnded }: MarkDialect) {
+export function markStatements(table: string, { now, sql, asBigint, orReplaceExpired }: MarkDialect) {
   const mark = `(SELECT mark FROM ${table} WHERE name = :key AND ends_at > ${now})`;
   return {
     read: sql('key')`SELECT ${{ now, mark }}`,
 
     create: sql('key', 'text', 'keepMs')`INSERT INTO ${table} (name, mark, ends_at)
 VALUES (:key, :text, ${now} + :keepMs${asBigint})
-${orReplaceEnded(table)}`,
+${orReplaceExpired(table)}`,
 
     replace: sql('text', 'keepMs', 'key', 'expected')`UPDATE ${table}
 SET mark = :text, ends_at = ${now} + :keepMs${asBigint}

@@ -1,32 +1,36 @@
 import type { ReadMark } from '../../../core/contract/marks.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
+import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
+import { describeMissingTable } from '../../../sql-common/missing-table.js';
 import type { Awaitable } from '../table/lock-table.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
 import type { markStatements } from './mark.statements.js';
 
-/** How an engine runs the statements of this table. */
+/** The engine-specific access to the marks table. */
 export interface MarkTableDriver {
-  /** Makes the table where that is the engine's custom; once for each connection to the database. */
+  /**
+   * Checks the table, and creates it if the engine or its settings call for that. Called until it has succeeded once.
+   */
   readonly prepare: () => Awaitable<unknown>;
-  /** Whether it fails because there is no such table. */
+  /** Whether an error of `prepare` means that the table does not exist. */
   readonly isMissing: (error: unknown) => boolean;
   /** Makes one attempt and returns the first row, if any. Fails with the driver's own errors. */
   readonly run: (statement: Statement, params: Params<string>) => Awaitable<Columns<string> | undefined>;
 }
 
-/** Longer than anybody waits, and still a whole number when it is added to the clock. */
-const FOR_EVER_MS = 1e15;
+/** The TTL of a mark that never expires. It is small enough to stay a safe integer when it is added to the clock. */
+const NO_EXPIRY_MS = 1e15;
 
-const MISSING =
-  'The table of marks does not exist. `once` and the store for @nestjs/locks need it, and shared keys on MySQL. Run the migration CreateMarks1767225600002 or the DDL of markTableDdl(), or let it be made: `createTable: true`.';
-
-/** The table of marks, which nobody needs who only takes locks: it is opened when a mark is first asked for. */
+/**
+ * The marks table, which stores small compare-and-set records. Plain locks do not need it, so it is prepared on first
+ * use.
+ */
 export class MarkTable {
   #prepared: Promise<unknown> | undefined;
 
   constructor(
     private readonly sql: ReturnType<typeof markStatements>,
-    private readonly access: MarkTableDriver,
+    private readonly driver: MarkTableDriver,
   ) {}
 
   async read(key: string): Promise<ReadMark> {
@@ -34,12 +38,12 @@ export class MarkTable {
     return { text: typeof row?.mark === 'string' ? row.mark : undefined, now: Number(row?.now) };
   }
 
-  /** @returns whether `text` stands there now */
+  /** @returns whether the mark now contains `text` */
   async replace(
     key: string,
     expected: string | undefined,
     text: string,
-    keepMs: number = FOR_EVER_MS,
+    keepMs: number = NO_EXPIRY_MS,
   ): Promise<boolean> {
     const params = { key, text, keepMs: Math.ceil(keepMs) };
     if (expected === undefined) await this.#run(this.sql.create, params);
@@ -48,8 +52,8 @@ export class MarkTable {
   }
 
   /**
-   * Forgets what has ended in a slice of the table behind the key `after`; returns where the next one begins. Leaves that to others,
-   * if nobody here has needed the table.
+   * Deletes the expired marks in one slice after the key `after`. Returns the slice's last key, or `undefined` at the
+   * end of the table. Does nothing if this process has never used the table, which may not exist.
    */
   async purge(after: string): Promise<string | undefined> {
     if (this.#prepared === undefined) return undefined;
@@ -63,7 +67,7 @@ export class MarkTable {
     return to;
   }
 
-  /** Settles when the table is there, and may be used. */
+  /** Resolves when the table exists and can be used. A failure is not cached. */
   async ready(): Promise<void> {
     await (this.#prepared ??= this.#prepare().catch((error: unknown) => {
       this.#prepared = undefined;
@@ -76,15 +80,16 @@ export class MarkTable {
     params: Params<NoInfer<P>>,
   ): Promise<Columns<C> | undefined> {
     await this.ready();
-    return await this.access.run(statement, params);
+    return await this.driver.run(statement, params);
   }
 
   async #prepare(): Promise<void> {
     try {
-      await this.access.prepare();
+      await this.driver.prepare();
     } catch (error) {
-      if (!this.access.isMissing(error)) throw error;
-      throw new LockBackendError(MISSING, { outcome: 'not-applied', unprepared: true, cause: error });
+      if (!this.driver.isMissing(error)) throw error;
+      const message = describeMissingTable(unwrapDriverError(error).message, { table: 'marks', hasCreateOption: true });
+      throw new LockBackendError(message, { outcome: 'not-applied', unprepared: true, cause: error });
     }
   }
 }

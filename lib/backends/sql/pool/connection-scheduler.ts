@@ -2,78 +2,82 @@ import { systemClock } from '../../../core/util/clock.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';
 
-/** Holders renew and give back; seekers ask, look and poll. */
+/**
+ * `holder` is for urgent statements, such as renewals and releases. `seeker` is for acquire attempts, polls and
+ * maintenance.
+ */
 export type Priority = 'holder' | 'seeker';
 
 /**
- * Who gets one of the few connections to the lock store. However many seekers there are, a release does not queue
- * behind their polls: holders go first, and seekers never have all connections.
+ * Shares the backend's small connection pool between two priority classes, so that a release never queues behind the
+ * polls of many waiters. `holder` statements go first, and `seeker` statements never occupy the last connection.
  */
 export class ConnectionScheduler {
-  readonly #waiting: Readonly<Record<Priority, Fifo<Place>>> = { holder: new Fifo(), seeker: new Fifo() };
+  readonly #waiting: Readonly<Record<Priority, Fifo<ConnectionRequest>>> = { holder: new Fifo(), seeker: new Fifo() };
   readonly #busy: Record<Priority, number> = { holder: 0, seeker: 0 };
 
   /**
-   * @param connections how many there are, ≥ 2
-   * @param patienceMs how long to wait for one
+   * @param connections the size of the pool, at least 2
+   * @param timeoutMs how long a statement may wait for a connection
    */
   constructor(
     private readonly connections: number,
-    private readonly patienceMs: number,
+    private readonly timeoutMs: number,
   ) {}
 
   /**
-   * @param hasWaited whether this work has had its turn before: then it goes to the head of its lane
-   * @throws LockBackendError when no connection became free in time; `work` has not begun then
+   * @param hasWaited whether the caller has already queued for an earlier statement of this operation. It then goes to
+   * the front of its class
+   * @throws LockBackendError if no connection became free in time. `work` has not started in that case
    */
-  async run<T>(lane: Priority, work: () => Promise<T>, hasWaited = false): Promise<T> {
-    if (this.hasBacklog(lane) || !this.#isFree(lane)) await this.#turn(lane, hasWaited);
-    else this.#busy[lane]++;
+  async run<T>(priority: Priority, work: () => Promise<T>, hasWaited = false): Promise<T> {
+    if (this.hasBacklog(priority) || !this.#hasCapacity(priority)) await this.#waitForConnection(priority, hasWaited);
+    else this.#busy[priority]++;
     try {
       return await work();
     } finally {
-      this.#busy[lane]--;
-      this.#callNext();
+      this.#busy[priority]--;
+      this.#startNext();
     }
   }
 
-  /** Whether others wait for a connection in this lane. */
-  hasBacklog(lane: Priority): boolean {
-    return this.#waiting[lane].head !== undefined;
+  /** Whether statements of this priority are waiting for a connection. */
+  hasBacklog(priority: Priority): boolean {
+    return this.#waiting[priority].head !== undefined;
   }
 
-  #isFree(lane: Priority): boolean {
+  #hasCapacity(priority: Priority): boolean {
     const { holder, seeker } = this.#busy;
-    return holder + seeker < this.connections && (lane === 'holder' || seeker < this.connections - 1);
+    return holder + seeker < this.connections && (priority === 'holder' || seeker < this.connections - 1);
   }
 
-  #turn(lane: Priority, hasWaited: boolean): Promise<void> {
+  #waitForConnection(priority: Priority, hasWaited: boolean): Promise<void> {
     return new Promise((resolve, reject) => {
-      const waiting = this.#waiting[lane];
-      const place: Place = {
+      const waiting = this.#waiting[priority];
+      const request: ConnectionRequest = {
         previous: undefined,
         next: undefined,
         start: () => {
           timer.cancel();
-          waiting.remove(place);
-          this.#busy[lane]++;
+          waiting.remove(request);
+          this.#busy[priority]++;
           resolve();
         },
       };
-      if (hasWaited) waiting.unshift(place);
-      else waiting.push(place);
+      if (hasWaited) waiting.unshift(request);
+      else waiting.push(request);
       const timer = systemClock.setTimer(() => {
-        waiting.remove(place);
-        const message = 'All connections to the lock store were busy. Give it a larger `poolSize`, or check its load.';
+        waiting.remove(request);
+        const message = `All connections of the lock backend stayed busy for ${String(this.timeoutMs)} ms. Increase \`poolSize\`, or check the database's load.`;
         reject(new LockBackendError(message, { outcome: 'not-applied', transient: true }));
-      }, this.patienceMs);
+      }, this.timeoutMs);
     });
   }
 
-  #callNext(): void {
-    for (const lane of ['holder', 'seeker'] as const) {
-      const next = this.#waiting[lane].head;
-      if (next && this.#isFree(lane)) {
+  #startNext(): void {
+    for (const priority of ['holder', 'seeker'] as const) {
+      const next = this.#waiting[priority].head;
+      if (next && this.#hasCapacity(priority)) {
         next.start();
         return;
       }
@@ -81,6 +85,6 @@ export class ConnectionScheduler {
   }
 }
 
-interface Place extends FifoEntry<Place> {
+interface ConnectionRequest extends FifoEntry<ConnectionRequest> {
   readonly start: () => void;
 }

@@ -2,17 +2,17 @@ import { systemClock } from '../../../core/util/clock.js';
 import { ExpiringMap } from '../../../core/util/expiring-map.js';
 
 /** A contended key will probably be contended again within this time. */
-const REMEMBERED_MS = 1_000;
+const TTL_MS = 1_000;
 
 /**
- * The keys that several processes have wanted lately. The short statements `take` and `free` would do nothing for such a key, so the
- * full statement is sent at once. A wrong guess only costs time.
+ * Remembers which keys were recently contended between processes. The fast-path statements `take` and `free` would do
+ * nothing for such a key, so the full statement is sent immediately. A wrong guess only costs time.
  */
 export class ContendedKeys {
   readonly #keys = new ExpiringMap<true>();
 
   add(key: string): void {
-    this.#keys.set(key, true, systemClock.mono() + REMEMBERED_MS);
+    this.#keys.set(key, true, systemClock.mono() + TTL_MS);
   }
 
   has(key: string): boolean {

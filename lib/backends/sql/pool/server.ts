@@ -2,35 +2,38 @@ import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 
-/** Options of a driver, by the names that the driver has for them. */
+/** Options under the driver's own names. */
 export type DriverOptions = Readonly<Record<string, unknown>>;
 
 /**
- * Opens a pool of the driver for locks alone. The driver itself may do that, or whatever the application reaches its database by.
+ * Opens a driver pool that only the lock backend uses, either directly or through TypeORM.
  *
- * @param own what locks need. It goes before the options of the user, which say how to reach the server
+ * @param overrides the options that the backend requires. They take precedence over the user's connection options
  */
-export type OpenPool<P> = (own: DriverOptions) => Promise<P>;
+export type OpenPool<P> = (overrides: DriverOptions) => Promise<P>;
 
-/** What a dialect of a database server is told. */
+/** The settings of the PostgreSQL and MySQL dialects. */
 export interface ServerSettings<P> {
   readonly openPool: OpenPool<P>;
   readonly table: string;
-  /** Make the table when it is missing. */
+  /** Whether to create missing tables. */
   readonly createTable: boolean;
-  /** Connections for locks alone, ≥ 2. */
+  /** The size of the backend's own pool, at least 2. */
   readonly poolSize: number;
-  /** Told what is wrong with the server's configuration. */
+  /** Receives warnings about the server's configuration. */
   readonly onWarning: (message: string) => void;
 }
 
-/** After so long the driver gives a statement or a connection up, and drops the connection: no longer than the caller waits. */
+/**
+ * The driver's timeout for a statement or a connection attempt, after which it drops the connection. Shorter than the
+ * caller's timeout.
+ */
 export const DRIVER_TIMEOUT_MS = 0.85 * OPERATION_TIMEOUT_MS;
 
-/** Runs one statement, which has no values. */
+/** Runs one statement without parameters. */
 export type RunSql = (sql: string) => Promise<unknown>;
 
-/** Has the pool closed again when what is checked of the server does not do. */
+/** Awaits the startup checks of a server, and closes the pool if they fail. */
 export async function closeOnError<T>(check: Promise<T>, close: () => Promise<unknown>): Promise<T> {
   try {
     return await check;
@@ -40,38 +43,40 @@ export async function closeOnError<T>(check: Promise<T>, close: () => Promise<un
   }
 }
 
-/** What the driver says when a table cannot be made: because nobody may, or because another has just made it. */
+/** The driver's error codes for the expected failures of CREATE TABLE. */
 interface CreateTableErrorCodes {
+  /** The role lacks the CREATE privilege. */
   readonly forbidden: readonly string[];
+  /** Another process has just created the table. */
   readonly existing: readonly string[];
 }
 
-/** A table, and what is needed to make it. */
 interface TableSpec {
-  /** Quoted. */
+  /** The quoted name. */
   readonly table: string;
-  /** Any one of its columns. */
+  /** Any column of the table, for the test of the UPDATE privilege. */
   readonly column: string;
-  /** Where it is to be made when it is missing. */
+  /** The statement that creates the table; `undefined` if a missing table must not be created. */
   readonly ddl: string | undefined;
   readonly createErrors: CreateTableErrorCodes;
 }
 
-/** Sees to it that the table is there, and that this role may use it. */
-export async function prepareTable(
-  run: RunSql,
-  { table, column, ddl, createErrors: refusals }: TableSpec,
-): Promise<void> {
-  const refusal = ddl === undefined ? undefined : await makeTable(run, ddl, refusals);
-  await checkRights(run, table, column, refusal);
+/** Creates the table if `ddl` is given, and checks that it exists and that this role may read and write it. */
+export async function prepareTable(run: RunSql, { table, column, ddl, createErrors }: TableSpec): Promise<void> {
+  const createError = ddl === undefined ? undefined : await tryCreateTable(run, ddl, createErrors);
+  await checkPrivileges(run, table, column, createError);
 }
 
 /**
- * Makes a table where there is none.
+ * Creates the table if it does not exist.
  *
- * @returns why this role may make none: there may be one already
+ * @returns the error if the role lacks the CREATE privilege. That is not fatal, because the table may already exist
  */
-async function makeTable(run: RunSql, ddl: string, { forbidden, existing }: CreateTableErrorCodes): Promise<unknown> {
+async function tryCreateTable(
+  run: RunSql,
+  ddl: string,
+  { forbidden, existing }: CreateTableErrorCodes,
+): Promise<unknown> {
   try {
     await run(ddl);
   } catch (error) {
@@ -83,17 +88,18 @@ async function makeTable(run: RunSql, ddl: string, { forbidden, existing }: Crea
 }
 
 /**
- * Does nothing, but only for who may do it: a right that is missing shows at boot, not in the first release.
+ * Runs statements that match no rows, so that a missing privilege is reported at startup instead of at the first
+ * release.
  *
- * @param refusal why the table could not be made, if it was to be
+ * @param createError the privilege error of CREATE TABLE, if there was one
  */
-async function checkRights(run: RunSql, table: string, column: string, refusal: unknown): Promise<void> {
+async function checkPrivileges(run: RunSql, table: string, column: string, createError: unknown): Promise<void> {
   try {
     await run(`SELECT 1 FROM ${table} WHERE 1 = 0`);
   } catch (error) {
-    if (refusal === undefined) throw error;
-    const message = `The table ${table} cannot be used, and this role may not make one. Have a migration make it, or grant CREATE.`;
-    throw new LockBackendError(message, { outcome: 'not-applied', cause: refusal });
+    if (createError === undefined) throw error;
+    const message = `The table ${table} is missing or not readable, and this role may not create it. Create it with a migration, or grant the CREATE privilege.`;
+    throw new LockBackendError(message, { outcome: 'not-applied', cause: createError });
   }
   await run(`INSERT INTO ${table} SELECT * FROM ${table} WHERE 1 = 0`);
   await run(`UPDATE ${table} SET ${column} = ${column} WHERE 1 = 0`);

@@ -4,130 +4,145 @@ import type { HolderColumns, RowSnapshot } from '../table/lock-table.js';
 import { SHARED_PREFIX } from '../table/lock-row.js';
 
 /** `endsAt` is in ms since the epoch, by the database's clock. */
-interface Sharer extends SharedHolder {
+interface HolderEntry extends SharedHolder {
   /** Empty for a permit that stays taken for a while after its release. */
   readonly owner: string;
 }
 
 /**
- * All who waited to share a key are told at the same time, and have it together: for so long after the first one, they need not stand
- * back for who wants it alone. The second part is for their way to the store and back, which the last look has just taken.
+ * The join window. All waiting readers are woken together, so they may join for a short time after the first one even
+ * if a writer is waiting. The window is this base plus a few round trips, as measured by the latest read of the row.
  */
-const TOGETHER_MS = 10;
-const ROUND_TRIPS = 3;
-const LONGEST_TOGETHER_MS = 50;
+const JOIN_WINDOW_MS = 10;
+const JOIN_WINDOW_ROUND_TRIPS = 3;
+const MAX_JOIN_WINDOW_MS = 50;
 
 /**
- * When a writer gives the key back, readers let other waiting writers have it first, so that no readers come in between. They do so until
- * they have waited for this long: a writer may have died, and writers may come for ever.
+ * When a writer releases the key, readers let other waiting writers go first, so that writers run back to back. A
+ * reader stops yielding once it has waited this long, because the writer may have crashed, or writers may keep
+ * arriving.
  */
-const GIVES_WAY_MS = 100;
+const MAX_YIELD_MS = 100;
 
-/** The shared holders of a key, as its `owner` column lists them. docs/storage-formats.md has the grammar. */
+/**
+ * An immutable list of a key's shared holders, as stored in the `owner` column. docs/storage-formats.md has the
+ * grammar.
+ */
 export class SharedHolderList {
   private constructor(
-    /** By the database's clock. */
+    /** The database's clock when the row was read. */
     private readonly now: number,
-    private readonly all: readonly Sharer[],
+    private readonly entries: readonly HolderEntry[],
   ) {}
 
-  /** Nobody, if the key is free, or held by one alone. */
+  /** Parses the unexpired holders of a row. The list is empty if the key is free or held exclusively. */
   static fromRow({ owner, expiresAt, remainingMs, isShared }: RowSnapshot): SharedHolderList {
     const now = expiresAt - remainingMs;
     const text = isShared === true ? owner.slice(SHARED_PREFIX.length) : '';
-    const texts = text.split(',').filter((one) => one !== '');
-    return new SharedHolderList(now, []).#with(texts.map((one) => read(one, expiresAt)));
+    const parts = text.split(',').filter((part) => part !== '');
+    return new SharedHolderList(now, []).#withEntries(parts.map((part) => parseEntry(part, expiresAt)));
   }
 
-  /** What stands in the row for them. */
+  /** The column values that store this list. */
   get columns(): HolderColumns {
-    const texts = this.all.map(({ owner, endsAt, permits }) =>
+    const parts = this.entries.map(({ owner, endsAt, permits }) =>
       permits === Infinity ? `${owner}:${String(endsAt)}` : `${owner}:${String(endsAt)}:${String(permits)}`,
     );
     return {
-      owner: SHARED_PREFIX + texts.join(','),
-      expiresAt: Math.max(0, ...this.all.map(({ endsAt }) => endsAt)),
+      owner: SHARED_PREFIX + parts.join(','),
+      expiresAt: Math.max(0, ...this.entries.map(({ endsAt }) => endsAt)),
     };
   }
 
   get size(): number {
-    return this.all.length;
+    return this.entries.length;
   }
 
-  /** Whether no process holds it. Places may still be taken. */
+  /** Whether every holder has released. Released permits may still be reserved by `minHold`. */
   get isReleased(): boolean {
-    return this.all.every(({ owner }) => owner === '');
+    return this.entries.every(({ owner }) => owner === '');
   }
 
   /** The ms until there is room for a caller that asks for `permits`. */
   msUntilVacancy(permits: number): number {
-    return nextPermitAt(this.all, permits, this.now) - this.now;
+    return nextPermitAt(this.entries, permits, this.now) - this.now;
   }
 
+  /** The effective permit limit: the smallest of `permits` and the limits of the current holders. */
   limit(permits: number): number {
-    return permitLimit(this.all, permits);
+    return permitLimit(this.entries, permits);
   }
 
-  /** How long this one still holds it, in ms. */
+  /** The remaining lease of `owner` in ms, or `undefined` if it is not a holder. */
   remainingMs(owner: string): number | undefined {
-    const own = this.all.find((sharer) => sharer.owner === owner);
-    return own && own.endsAt - this.now;
+    const holder = this.entries.find((entry) => entry.owner === owner);
+    return holder && holder.endsAt - this.now;
   }
 
   withHolder(owner: string, permits: number, leaseMs: number): SharedHolderList {
-    return this.#with([...this.all, { owner, permits, endsAt: this.now + Math.ceil(leaseMs) }]);
+    return this.#withEntries([...this.entries, { owner, permits, endsAt: this.now + Math.ceil(leaseMs) }]);
   }
 
   withRenewal(owner: string, leaseMs: number): SharedHolderList {
     const endsAt = this.now + Math.ceil(leaseMs);
-    return this.#with(this.all.map((sharer) => (sharer.owner === owner ? { ...sharer, endsAt } : sharer)));
+    return this.#withEntries(this.entries.map((entry) => (entry.owner === owner ? { ...entry, endsAt } : entry)));
   }
 
   withRelease(owner: string, keepMs: number): SharedHolderList {
     const endsAt = this.now + Math.ceil(keepMs);
-    return this.#with(this.all.map((sharer) => (sharer.owner === owner ? { ...sharer, owner: '', endsAt } : sharer)));
+    return this.#withEntries(
+      this.entries.map((entry) => (entry.owner === owner ? { ...entry, owner: '', endsAt } : entry)),
+    );
   }
 
-  /** Those who have not ended yet. */
-  #with(all: readonly Sharer[]): SharedHolderList {
+  /** Builds a list from the entries that have not expired. */
+  #withEntries(entries: readonly HolderEntry[]): SharedHolderList {
     return new SharedHolderList(
       this.now,
-      all.filter(({ endsAt }) => endsAt > this.now),
+      entries.filter(({ endsAt }) => endsAt > this.now),
     );
   }
 }
 
-/** The first of those who share a key, whose end is that of the row. */
+/** The `owner` column for the first shared holder. It has no expiry of its own, because `expires_at` applies. */
 export function encodeFirstHolder(owner: string, permits: number | undefined): string {
   return SHARED_PREFIX + (permits === undefined ? owner : `${owner}::${String(permits)}`);
 }
 
-/** For how many ms a reader who waits since that time still lets writers go first; ≤ 0: it does not. */
+/**
+ * For how many more ms a reader that started waiting at `since` yields to writers. Zero or less means that it no longer
+ * yields.
+ */
 export function remainingYieldMs(since: number | undefined): number {
-  return since === undefined ? 0 : since + GIVES_WAY_MS - systemClock.mono();
+  return since === undefined ? 0 : since + MAX_YIELD_MS - systemClock.mono();
 }
 
 /**
- * For how many ms nobody else can share the key, who names so many permits; ≤ 0: it is open.
+ * For how many ms a new shared holder that asks for `permits` is blocked. Zero or less means that it can join now.
  *
- * @param waysMs see {@link remainingYieldMs}
+ * @param yieldMs see {@link remainingYieldMs}
  */
-export function blockedForMs(seen: RowSnapshot, sharers: SharedHolderList, permits: number, waysMs: number): number {
-  const { isShared, isWriterWaiting: isWantedAlone, remainingMs, wantedMs } = seen;
-  if (isShared !== true) return remainingMs <= 0 && isWantedAlone === true ? waysMs : remainingMs;
-  // Who waits for the key alone goes first, also when the last of those who shared it has just left.
-  if (isWantedAlone === true && !isJustShared(seen)) return wantedMs;
-  return sharers.msUntilVacancy(permits);
+export function blockedForMs(
+  snapshot: RowSnapshot,
+  holders: SharedHolderList,
+  permits: number,
+  yieldMs: number,
+): number {
+  const { isShared, isWriterWaiting, remainingMs, wantedMs } = snapshot;
+  if (isShared !== true) return remainingMs <= 0 && isWriterWaiting === true ? yieldMs : remainingMs;
+  // A waiting writer goes first, even if the last shared holder has just left.
+  if (isWriterWaiting === true && !isInJoinWindow(snapshot)) return wantedMs;
+  return holders.msUntilVacancy(permits);
 }
 
-function isJustShared({ sent, expiresAt, remainingMs, firstToken }: RowSnapshot): boolean {
-  // Tokens begin at the database's clock in µs.
-  const sharedMs = expiresAt - remainingMs - Number(firstToken / 1_000n);
-  const togetherMs = TOGETHER_MS + ROUND_TRIPS * (systemClock.mono() - sent);
-  return remainingMs > 0 && sharedMs >= 0 && sharedMs < Math.min(togetherMs, LONGEST_TOGETHER_MS);
+function isInJoinWindow({ sent, expiresAt, remainingMs, firstToken }: RowSnapshot): boolean {
+  // The first token is the database's clock in µs at the grant, so it gives the age of the shared hold.
+  const ageMs = expiresAt - remainingMs - Number(firstToken / 1_000n);
+  const windowMs = JOIN_WINDOW_MS + JOIN_WINDOW_ROUND_TRIPS * (systemClock.mono() - sent);
+  return remainingMs > 0 && ageMs >= 0 && ageMs < Math.min(windowMs, MAX_JOIN_WINDOW_MS);
 }
 
-function read(text: string, rowEndsAt: number): Sharer {
+function parseEntry(text: string, rowEndsAt: number): HolderEntry {
   const [owner = '', endsAt = '', permits = ''] = text.split(':');
   return {
     owner,

@@ -5,17 +5,21 @@ import type { Priority } from '../pool/connection-scheduler.js';
 import type { LockTable, RowSnapshot } from '../table/lock-table.js';
 import { SharedHolderList } from './shared-holder-list.js';
 
-const FEW = 8;
-const LONGEST_ASIDE_MS = 100;
+/** Processes that may be competing for a row in addition to those estimated from its holders. */
+const EXTRA_CONTENDERS = 8;
+const MAX_BACKOFF_MS = 100;
 
-/** Who shares a key, as it was seen, and as it is to be. */
+/** A snapshot of a row, and the edits to its holders that will be written back. */
 export class RowDraft {
   holders: SharedHolderList;
-  /** How many tokens those who join may use. */
+  /** The largest number of tokens that a joining holder asked for; 0 if no holder joins. */
   turns = 0;
-  /** A lease that is forgotten in a crash of the server could be granted twice; a release that is costs no more than a lease. */
+  /**
+   * Whether the write must survive a server crash. A lost grant or renewal could let the key be granted twice, while a
+   * lost release only blocks the key until the lease ends.
+   */
   isDurable = false;
-  /** Whether those who wait are told. */
+  /** Whether to send waiters a wake-up notification. */
   shouldNotify = false;
 
   constructor(readonly snapshot: RowSnapshot) {
@@ -23,79 +27,86 @@ export class RowDraft {
   }
 }
 
-/** What one holder or seeker wants to change. */
+/** One caller's edit of the holder list: a join, a renewal or a release. */
 export class RowChange<T> {
-  /** How often others were quicker. */
+  /** How many compare-and-swaps with this change have failed. */
   conflicts = 0;
 
   constructor(
     readonly priority: Priority,
-    /** May be called again, for another draft. */
+    /** Edits the draft. After a conflict, it is called again with a new draft. */
     readonly apply: (draft: RowDraft) => T,
   ) {}
 }
 
-interface Entry {
+interface PendingChange {
   readonly change: RowChange<unknown>;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
 }
 
 /**
- * Changes of who shares a key. Each is made to the row as it was seen, and fails if that has changed. So those that this process wants
- * at the same time are made together: one by one, they would only be in each other's way.
+ * Updates the shared holders of a key with a compare-and-swap. Concurrent changes from this process would conflict with
+ * each other, so each key has at most one update in flight, and the changes that arrive meanwhile are written together
+ * as the next batch.
  */
 export class SharedRowUpdater {
-  /** By key: what waits for the present round. */
-  readonly #waiting = new Map<string, Entry[]>();
+  /** For each key with an update in flight, the next batch. */
+  readonly #nextBatches = new Map<string, PendingChange[]>();
 
   /**
-   * One attempt.
+   * Makes one attempt to apply a change.
    *
-   * @param seen how the key stands, if that is known
-   * @throws OvertakenError when another process was quicker
+   * @param snapshot the row, if the caller has just read it
+   * @throws RowChangedError if another process changed the row first
    */
-  update<T>(table: LockTable, key: string, update: RowChange<T>, seen?: RowSnapshot): Promise<T> {
+  update<T>(table: LockTable, key: string, change: RowChange<T>, snapshot?: RowSnapshot): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      const entry = { change: update, resolve, reject };
-      const waiting = this.#waiting.get(key);
-      if (waiting) {
-        waiting.push(entry);
+      const entry = { change, resolve, reject };
+      const nextBatch = this.#nextBatches.get(key);
+      if (nextBatch) {
+        nextBatch.push(entry);
         return;
       }
-      void this.#work(table, key, [entry], seen);
+      void this.#processBatches(table, key, [entry], snapshot);
     });
   }
 
-  async #work(table: LockTable, key: string, first: readonly Entry[], seen: RowSnapshot | undefined): Promise<void> {
-    for (let [round, known] = [first, seen]; round.length > 0; known = undefined) {
-      const next: Entry[] = [];
-      this.#waiting.set(key, next);
+  async #processBatches(
+    table: LockTable,
+    key: string,
+    firstBatch: readonly PendingChange[],
+    snapshot: RowSnapshot | undefined,
+  ): Promise<void> {
+    for (let [batch, known] = [firstBatch, snapshot]; batch.length > 0; known = undefined) {
+      const next: PendingChange[] = [];
+      this.#nextBatches.set(key, next);
       try {
-        for (const settle of await play(table, key, round, known)) settle();
+        for (const settle of await applyBatch(table, key, batch, known)) settle();
       } catch (error) {
-        // Each of them knows how long it may try again.
-        for (const { reject } of round) reject(error);
+        // Each caller retries until its own timeout.
+        for (const { reject } of batch) reject(error);
       }
-      round = next;
+      batch = next;
     }
-    this.#waiting.delete(key);
+    this.#nextBatches.delete(key);
   }
 }
 
-/** @returns what tells each of them how it has ended */
-async function play(
+/** @returns for each change, a function that settles its promise */
+async function applyBatch(
   table: LockTable,
   key: string,
-  round: readonly Entry[],
+  batch: readonly PendingChange[],
   known: RowSnapshot | undefined,
 ): Promise<(() => void)[]> {
-  const lane = round.some(({ change }) => change.priority === 'holder') ? 'holder' : 'seeker';
-  const draft = new RowDraft(known ?? (await table.readSnapshot(key, lane)) ?? NOBODY);
+  const priority = batch.some(({ change }) => change.priority === 'holder') ? 'holder' : 'seeker';
+  const draft = new RowDraft(known ?? (await table.readSnapshot(key, priority)) ?? EMPTY_ROW);
   const before = draft.holders;
-  // A place that is given back is for those who have waited for it: who comes just now is too early.
-  const inOrder = [...round].sort((one, other) => ORDER[one.change.priority] - ORDER[other.change.priority]);
-  const ends = inOrder.map(({ change, resolve, reject }) => {
+  // Joins are applied before releases, so that a released permit goes to an existing waiter and not to a caller in this
+  // batch.
+  const inOrder = [...batch].sort((a, b) => APPLY_ORDER[a.change.priority] - APPLY_ORDER[b.change.priority]);
+  const settlers = inOrder.map(({ change, resolve, reject }) => {
     try {
       const result = change.apply(draft);
       return () => {
@@ -107,33 +118,35 @@ async function play(
       };
     }
   });
-  const { snapshot: seen, holders: sharers, turns, isDurable: isLasting, shouldNotify: isTold } = draft;
-  if (sharers === before) return ends;
-  // Who holds the key alone has taken it meanwhile.
-  if (seen.isShared !== true) throw new RowChangedError();
-  const since = systemClock.mono();
-  if (await table.swapHolders(key, seen, { ...sharers.columns, turns, isDurable: isLasting, isTold }, lane))
-    return ends;
-  for (const { change } of round) change.conflicts++;
-  const lost = Math.max(...round.map(({ change }) => change.conflicts));
-  const tookMs = systemClock.mono() - since;
-  await sleep(Math.random() * Math.min(tookMs * rivals(lost, sharers.size), LONGEST_ASIDE_MS), { keepAlive: true });
+  const { snapshot, holders, turns, isDurable, shouldNotify } = draft;
+  if (holders === before) return settlers;
+  // The row is no longer shared: an exclusive holder has taken the key meanwhile.
+  if (snapshot.isShared !== true) throw new RowChangedError();
+  const startedAt = systemClock.mono();
+  if (await table.swapHolders(key, snapshot, { ...holders.columns, turns, isDurable, isTold: shouldNotify }, priority))
+    return settlers;
+  for (const { change } of batch) change.conflicts++;
+  const conflicts = Math.max(...batch.map(({ change }) => change.conflicts));
+  const tookMs = systemClock.mono() - startedAt;
+  await sleep(Math.random() * Math.min(tookMs * estimateContenders(conflicts, holders.size), MAX_BACKOFF_MS), {
+    keepAlive: true,
+  });
   throw new RowChangedError();
 }
 
 /**
- * How many others may be after the same: a whole fleet comes when it is told that the key is free, and leaves when somebody wants it
- * alone. The more there are, the longer each has to stand aside, or nobody would get on.
+ * Estimates how many processes compete for the row. Many join together after a wake-up notification, and many leave
+ * together when a writer waits. The backoff must grow with their number, or none of them would make progress.
  */
-function rivals(lost: number, sharers: number): number {
-  // One that was quicker need not be followed by another.
-  return Math.min(2 ** (lost - 1) - 1, 2 * sharers + FEW);
+function estimateContenders(conflicts: number, holders: number): number {
+  // The first conflict gives 0, so the first retry has no backoff: there may have been only one competitor.
+  return Math.min(2 ** (conflicts - 1) - 1, 2 * holders + EXTRA_CONTENDERS);
 }
 
-const ORDER: Readonly<Record<Priority, number>> = { seeker: 0, holder: 1 };
+const APPLY_ORDER: Readonly<Record<Priority, number>> = { seeker: 0, holder: 1 };
 
-/** How a key stands that has no row. */
-const NOBODY: RowSnapshot = {
+/** The snapshot of a key that has no row. */
+const EMPTY_ROW: RowSnapshot = {
   ...{ sent: -Infinity, owner: '', expiresAt: 0, remainingMs: 0, wantedMs: 0 },
   ...{ firstToken: 0n, last: 0n },
 };

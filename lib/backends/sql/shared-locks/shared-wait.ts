@@ -4,38 +4,48 @@ import type { RunOperation, RowSnapshot, WaitMarker } from '../table/lock-table.
 import type { WaitStrategy } from '../waiting/wait-until-free.js';
 import { blockedForMs, remainingYieldMs, SharedHolderList } from './shared-holder-list.js';
 
-/** So long the first word of who waits for a place lasts. A word outlives its waiter, and slows the others down until it ends. */
-const SHORTEST_WORD_MS = 250;
+/**
+ * The initial TTL of a permit waiter's marker. It is short because a marker outlives its waiter, and slows other
+ * processes down until it expires.
+ */
+const MIN_PERMIT_MARKER_MS = 250;
 
-/** For who shares the key with others, so that no more than `permits` hold it. */
-export function createSharedWait(key: string, permits: number, operate: RunOperation, since: number): WaitStrategy {
-  const wordIn = ({ isShared, isWriterWaiting: isWantedAlone }: RowSnapshot, word: WaitMarker): WaitMarker => {
+/** Creates the wait strategy for a permit, or for a read lock if `permits` is `Infinity`. */
+export function createSharedWait(key: string, permits: number, run: RunOperation, since: number): WaitStrategy {
+  const chooseMarker = ({ isShared, isWriterWaiting }: RowSnapshot, marker: WaitMarker): WaitMarker => {
     if (isShared === true) {
-      const ms = Math.min(SHORTEST_WORD_MS + systemClock.mono() - since, MAX_PERMIT_MARKER_MS);
-      return { ttlMs: ms, refreshBelowMs: ms / 2 };
+      const ttlMs = Math.min(MIN_PERMIT_MARKER_MS + systemClock.mono() - since, MAX_PERMIT_MARKER_MS);
+      return { ttlMs, refreshBelowMs: ttlMs / 2 };
     }
-    return isWantedAlone === true
-      ? { ...word, refreshBelowMs: Math.min(word.refreshBelowMs, STALE_WRITER_MARKER_MS) }
-      : word;
+    return isWriterWaiting === true
+      ? { ...marker, refreshBelowMs: Math.min(marker.refreshBelowMs, STALE_WRITER_MARKER_MS) }
+      : marker;
   };
 
   return {
-    poll: (word) =>
-      operate(async (table) => {
-        const seen = await table.readSnapshot(key, 'seeker');
-        if (seen === undefined) return undefined;
-        const remainingMs = blockedForMs(seen, SharedHolderList.fromRow(seen), permits, remainingYieldMs(since));
+    poll: (marker) =>
+      run(async (table) => {
+        const snapshot = await table.readSnapshot(key, 'seeker');
+        if (snapshot === undefined) return undefined;
+        const remainingMs = blockedForMs(
+          snapshot,
+          SharedHolderList.fromRow(snapshot),
+          permits,
+          remainingYieldMs(since),
+        );
         if (remainingMs <= 0) return undefined;
-        // Who wants the key alone is told of the last release. What it does then has to be looked for.
-        const outlook = { ...seen, remainingMs, mustPoll: seen.remainingMs <= 0 };
-        const isClosed = seen.isShared === true && seen.isWriterWaiting === true;
-        // A key without an owner is merely kept.
-        if (outlook.mustPoll || isClosed || seen.owner === '') return outlook;
-        const { ttlMs: ms, refreshBelowMs: enoughMs } = wordIn(seen, word);
-        const isSaid = seen.wantedMs >= enoughMs;
-        if (!isSaid && !(await table.waitShared(key, seen, ms))) return undefined;
-        // Nobody is told any more when that word has ended.
-        return { ...outlook, remainingMs: Math.min(remainingMs, isSaid ? seen.wantedMs : ms) };
+        // The key is free but reserved for a writer. No notification will announce what that writer does, so this
+        // waiter must poll.
+        const result = { ...snapshot, remainingMs, mustPoll: snapshot.remainingMs <= 0 };
+        const isBehindWriter = snapshot.isShared === true && snapshot.isWriterWaiting === true;
+        // No marker is written for a free key, behind a writer that waits for shared holders, or for a key that only
+        // `minHold` keeps.
+        if (result.mustPoll || isBehindWriter || snapshot.owner === '') return result;
+        const { ttlMs, refreshBelowMs } = chooseMarker(snapshot, marker);
+        const isMarkerFresh = snapshot.wantedMs >= refreshBelowMs;
+        if (!isMarkerFresh && !(await table.waitShared(key, snapshot, ttlMs))) return undefined;
+        // Poll again by the time the marker expires, because a release sends no notification after that.
+        return { ...result, remainingMs: Math.min(remainingMs, isMarkerFresh ? snapshot.wantedMs : ttlMs) };
       }),
   };
 }

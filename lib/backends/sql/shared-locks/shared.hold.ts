@@ -5,13 +5,13 @@ import type { RunOperation, SentAt } from '../table/lock-table.js';
 import type { FairnessDelay } from '../waiting/fairness-delay.js';
 import { RowChange, type SharedRowUpdater } from './shared-row-updater.js';
 
-/** What one process is granted of a key that others hold, too. */
+/** The grant of a read lock or a permit. */
 export interface SharedGrant extends Pick<Hold, 'first' | 'count' | 'permits'> {
   readonly sent: SentAt;
   readonly remainingMs: number;
 }
 
-/** A share of a key, or a permit: one name among the owners of its row. */
+/** A held read lock or permit: one entry in the holder list of the key's row. */
 export class SharedHold implements Hold {
   readonly first: bigint;
   readonly count: number;
@@ -22,17 +22,17 @@ export class SharedHold implements Hold {
 
   constructor(
     private readonly request: Pick<AcquireRequest, 'key' | 'owner' | 'leaseMs' | 'permits'>,
-    share: SharedGrant,
-    private readonly operate: RunOperation,
-    private readonly rows: SharedRowUpdater,
-    private readonly standBack: FairnessDelay,
+    grant: SharedGrant,
+    private readonly run: RunOperation,
+    private readonly updater: SharedRowUpdater,
+    private readonly fairnessDelay: FairnessDelay,
   ) {
-    this.first = share.first;
-    this.count = share.count;
-    this.permits = share.permits;
-    // What remains, not what was asked for: a repeated request finds a lease that has been running for a while.
-    this.deadline = deadlineOf(share.sent, Math.min(share.remainingMs, request.leaseMs));
-    this.#grantedAt = share.sent;
+    this.first = grant.first;
+    this.count = grant.count;
+    this.permits = grant.permits;
+    // Use the remaining time if it is shorter than the requested lease: a retry may find a lease that started earlier.
+    this.deadline = deadlineOf(grant.sent, Math.min(grant.remainingMs, request.leaseMs));
+    this.#grantedAt = grant.sent;
     if (request.permits === undefined) this.admits = () => this.#admits();
   }
 
@@ -44,45 +44,45 @@ export class SharedHold implements Hold {
       draft.isDurable = true;
       return deadlineOf(draft.snapshot.sent, leaseMs);
     });
-    return await this.operate((table) => this.rows.update(table, key, change), renewTimeoutMs(leaseMs));
+    return await this.run((table) => this.updater.update(table, key, change), renewTimeoutMs(leaseMs));
   }
 
   async release({ keepMs = 0 }: ReleaseRequest): Promise<boolean> {
     const { key, owner } = this.request;
     const sent = systemClock.mono();
     const change = createReleaseChange(owner, keepMs);
-    return await this.operate(async (table, mayBeDone) => {
-      const left = await this.rows.update(table, key, change);
-      // Who gives a permit back and asks again at once would be quicker than those who wait for it.
-      if (left?.hasPermitWaiters === true) {
-        this.standBack.start(key, left.last, sent - this.#grantedAt, systemClock.mono() - sent);
+    return await this.run(async (table, mayBeDone) => {
+      const released = await this.updater.update(table, key, change);
+      // Without the delay, this process could take the permit back before the waiters react.
+      if (released?.hasPermitWaiters === true) {
+        this.fairnessDelay.start(key, released.last, sent - this.#grantedAt, systemClock.mono() - sent);
       }
-      return left !== undefined || mayBeDone;
+      return released !== undefined || mayBeDone;
     });
   }
 
   async #admits(): Promise<boolean> {
-    const row = await this.operate((table) => table.readStatus(this.request.key));
+    const row = await this.run((table) => table.readStatus(this.request.key));
     return row !== undefined && row.isWriterWaiting !== true;
   }
 }
 
-/** Takes `owner` out of those who hold a key. `undefined`: it was not among them. */
+/** Creates the change that removes `owner` from the holders. Its result is `undefined` if `owner` was not a holder. */
 export function createReleaseChange(owner: string, keepMs = 0): RowChange<SharedReleaseResult | undefined> {
   return new RowChange('holder', (draft) => {
-    const { holders: sharers, snapshot: seen } = draft;
-    if (sharers.remainingMs(owner) === undefined) return undefined;
-    draft.holders = sharers.withRelease(owner, keepMs);
-    const isWantedAlone = seen.isWriterWaiting === true;
-    // Who waits for the key alone has to wait for all of them.
-    draft.shouldNotify ||= !isWantedAlone || draft.holders.isReleased;
-    return { last: seen.last, hasPermitWaiters: seen.wantedMs > 0 && !isWantedAlone };
+    const { holders, snapshot } = draft;
+    if (holders.remainingMs(owner) === undefined) return undefined;
+    draft.holders = holders.withRelease(owner, keepMs);
+    const isWriterWaiting = snapshot.isWriterWaiting === true;
+    // A waiting writer cannot proceed until the last holder has left, so earlier releases do not notify.
+    draft.shouldNotify ||= !isWriterWaiting || draft.holders.isReleased;
+    return { last: snapshot.last, hasPermitWaiters: snapshot.wantedMs > 0 && !isWriterWaiting };
   });
 }
 
 interface SharedReleaseResult {
   /** The last token that was granted. */
   readonly last: bigint;
-  /** Whether somebody waited for a place. */
+  /** Whether the row had a wait marker that was not a writer's. */
   readonly hasPermitWaiters: boolean;
 }

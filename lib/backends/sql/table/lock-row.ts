@@ -1,79 +1,113 @@
-/* The row protocol of the lock table. It is frozen: docs/storage-formats.md specifies it, with the invariants between these constants. */
+/*
+ * The row protocol of the lock table. It is frozen: docs/storage-formats.md specifies it, with the invariants between
+ * these constants.
+ *
+ * Wait markers. A waiter that has no queue entry writes an expiry time to `wanted_until`, and refreshes it while it
+ * waits. A release that finds a live marker notifies the waiters, where the engine can, and starts the fairness delay.
+ * All waiters of a key share this one value. It is odd for a writer (an exclusive waiter), and even for a reader or a
+ * permit waiter.
+ *
+ * - A marker only affects fairness and latency, never mutual exclusion.
+ * - Every marker expires, so a crashed waiter delays other processes only for a limited time.
+ * - A writer's marker keeps new shared holders out. A reader or permit waiter never overwrites it while the writer
+ *   keeps it fresh.
+ */
 
-/** Ends each name in a row with a queue. */
+/** Terminates each name in an `owner` column that has a queue. */
 export const ENTRY_END = '|';
 /**
- * The length of the provisional grant that a release makes to the first waiter in the queue. The waiter confirms it with `acquire`
- * before it starts work. It is longer than the timeout of one statement, and limits how long a dead waiter blocks the queue.
+ * The length of the provisional grant that a release makes to the first waiter in the queue. The waiter confirms it
+ * with `acquire` before it starts work. It is longer than the timeout of one statement, and limits how long a dead
+ * waiter blocks the queue.
  */
 export const PROVISIONAL_GRANT_MS = 2_500;
-/** How many tokens one grant can carry. A block this long still lies within a few ms of the clock that tokens are minted from. */
+/**
+ * The most tokens in one grant. Tokens derive from the clock in µs, so a full grant runs only a few ms ahead of the
+ * clock.
+ */
 export const MAX_TURNS = 4096;
 
-/** A row idle for so long is forgotten: its last token lies so far behind the clock that the next is larger. */
+/**
+ * A row that has been idle for this long can be deleted. Its last token is so far behind the clock that the next token
+ * will be larger.
+ */
 export const PURGE_IDLE_MS = 24 * 60 * 60 * 1000;
-/** Rows that one purge looks at. */
+/** The number of rows that one purge statement scans. */
 export const PURGE_SLICE_ROWS = 200;
 /**
- * How long a word of waiting outlives the release that answered it: the others who waited need a moment to leave theirs
- * again, and a release in between would pass them over. Longer, and who waits no more would slow the last holder down.
+ * The grace period: how long a wait marker stays live after the released key is taken again. The remaining waiters need
+ * a moment to write the marker again, and a release in that gap would miss them. A longer period would delay the last
+ * holder for waiters that have gone.
  */
 export const MARKER_GRACE_MS = 10;
 
-/** With it begins the owner of a row that several hold together. Processes that know nothing of that find the key taken. */
+/**
+ * Starts the `owner` column of a row with shared holders. Older versions, which have no shared locks, see the key as
+ * held.
+ */
 export const SHARED_PREFIX = '~';
 /**
- * Who waits for a shared key alone keeps others out by its word. So a word in such a row is a short one, for those who die; who lives
- * leaves it again in time.
+ * The marker of a writer that waits for shared holders. It blocks new readers, so its TTL is short in case the writer
+ * crashes. A live writer refreshes it in time.
  */
 export const WRITER_MARKER = { ttlMs: 2_000, refreshBelowMs: 1_500 };
-/** Who waits for a place among those who share a key leaves a word that is shorter still: those of version 0.1.0 are longer. */
+/**
+ * The longest TTL of a permit waiter's marker in a shared row. The markers of format 1 writers are longer, which tells
+ * them apart.
+ */
 export const MAX_PERMIT_MARKER_MS = 1_200;
-/** A waiting writer renews its word before less than this is left of it. So one with less is that of a writer who has gone. */
+/**
+ * A live writer refreshes its marker before the TTL falls below this, so a marker with less left belongs to a writer
+ * that has gone.
+ */
 export const STALE_WRITER_MARKER_MS = 1_250;
-/** Less of a word than this is only an echo. */
+/** A marker with no more than this left is only a grace period, and does not count as a waiting writer. */
 export const MIN_WRITER_MARKER_MS = 2 * MARKER_GRACE_MS;
 
-/** SQL: whether several hold the key, or did so last. */
+/** SQL: whether the current or most recent hold of the key is shared. */
 export function isSharedSql(owner: string): string {
   return `coalesce(${owner}, '') LIKE '${SHARED_PREFIX}%'`;
 }
 
 /**
- * SQL: whether a writer waits. Version 0.1.0 has only writers. Their words are odd or even, but in a shared row they last longer than
- * any other even one.
+ * SQL: whether a writer is waiting. Format 1 has only writers, and writes both odd and even markers. In a shared row,
+ * its even markers are recognised by a TTL that is longer than any permit waiter's.
  */
 export function isWriterWaitingSql(now: string, row = ''): string {
   const until = `${row}wanted_until`;
-  const isOld = `${isSharedSql(`${row}owner`)} AND ${until} > ${now} + ${String(MAX_PERMIT_MARKER_MS)}`;
-  return `(${until} > ${now} + ${String(MIN_WRITER_MARKER_MS)} AND (${until} % 2 = 1 OR ${isOld}))`;
+  const isFormat1Writer = `${isSharedSql(`${row}owner`)} AND ${until} > ${now} + ${String(MAX_PERMIT_MARKER_MS)}`;
+  return `(${until} > ${now} + ${String(MIN_WRITER_MARKER_MS)} AND (${until} % 2 = 1 OR ${isFormat1Writer}))`;
 }
 
 /**
- * SQL: whether a reader has to wait although the key is free, because a writer goes first.
+ * SQL: whether a reader has to leave a free key to a waiting writer.
  *
- * @param givesWay whether that is so also after another writer, and not only after readers
+ * @param yieldsToWriters SQL: whether this also applies after an exclusive hold. It always applies after a shared hold
  */
-export function isReservedForWriterSql(now: string, row: string, givesWay: string): string {
-  return `(${isWriterWaitingSql(now, row)} AND (${isSharedSql(`${row}owner`)} OR ${givesWay}))`;
+export function isReservedForWriterSql(now: string, row: string, yieldsToWriters: string): string {
+  return `(${isWriterWaitingSql(now, row)} AND (${isSharedSql(`${row}owner`)} OR ${yieldsToWriters}))`;
 }
 
-/** SQL: the word of a writer. */
+/** SQL: the value of a writer's marker, which is odd. */
 export function writerMarkerSql(until: string): string {
   return `((${until}) | 1)`;
 }
 
 /**
- * SQL: the word of a reader, or of who wants a permit. One that counts for more may have come meanwhile, and stays.
+ * SQL: the value of a reader's or permit waiter's marker, which is even. It keeps a live writer's marker or a later
+ * expiry, because either may have been written since the row was read.
  *
- * @param greatest the function that returns the greatest of its arguments
+ * @param greatest the engine's name for the function that returns the largest of its arguments
  */
 export function sharedMarkerSql(until: string, now: string, greatest = 'greatest'): string {
-  const isOfLiving = `wanted_until % 2 = 1 AND wanted_until > ${now} + ${String(STALE_WRITER_MARKER_MS)}`;
-  return `CASE WHEN ${isOfLiving} THEN wanted_until ELSE ${greatest}(wanted_until, (${until}) & -2) END`;
+  const isLiveWriter = `wanted_until % 2 = 1 AND wanted_until > ${now} + ${String(STALE_WRITER_MARKER_MS)}`;
+  return `CASE WHEN ${isLiveWriter} THEN wanted_until ELSE ${greatest}(wanted_until, (${until}) & -2) END`;
 }
 
-/** SQL: the owner of a row that somebody has left. If nobody holds it any more, that it was shared matters only to who waits. */
+/**
+ * SQL: the new `owner` column after a compare-and-swap. An empty holder list becomes NULL, unless a wait marker is
+ * live: only waiters need to know that the key was shared.
+ */
 export function ownerAfterSwapSql(owner: string, now: string): string {
   return `nullif(${owner}, CASE WHEN wanted_until <= ${now} THEN '${SHARED_PREFIX}' END)`;
 }

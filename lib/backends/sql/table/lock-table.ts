@@ -1,6 +1,6 @@
 /*
- * What SqlBackend needs of an engine. The policy (attempts, deadlines, waiting, standing back) is written once above
- * this line; SQL texts, the clock expression, how rows come back and how waiters are woken stand below it, per engine.
+ * The interface between SqlBackend and a SQL engine. SqlBackend implements retries, deadlines, waiting and fairness
+ * once for all engines. Each engine provides its SQL, its clock expression, result parsing and wake-up notifications.
  */
 
 import type { MarkStore } from '../../../core/contract/marks.js';
@@ -18,29 +18,31 @@ export type RunOperation = <T>(operation: Operation<T>, timeoutMs?: number) => P
 
 /** One SQL engine. */
 export interface Dialect {
-  /** Short name for errors and telemetry: `sqlite`. */
+  /** A short name for errors and telemetry, such as `sqlite`. */
   readonly name: string;
-  /** Whether a release grants the key to who has waited longest. */
+  /** Whether the engine keeps a queue of waiters in the row (see `queue.ts`). */
   readonly hasQueue?: boolean;
-  /** Connects, and makes the table where that is the engine's custom. */
+  /** Connects, and creates the lock table if the engine or its settings call for that. */
   open(): Promise<LockTable>;
-  /** What an error of {@link open} or of a {@link LockTable} means. */
+  /** Classifies an error thrown by {@link open} or by a {@link LockTable} method. */
   diagnose(error: unknown): Diagnosis;
 }
 
 /**
- * The lock table behind an open connection. Every method is one attempt and fails with the driver's own errors.
- * "Live" and "now" are judged by the database's clock.
+ * The lock table on an open connection. Every method makes one attempt and throws the driver's own errors. Expiry is
+ * always judged by the database's clock.
  */
 export interface LockTable extends SharedLockTable {
   /** The marks table, on the same connection. */
   readonly marks: MarkStore & Pick<LockTable, 'purge'>;
   /**
-   * Grants the key unless a live row of another owner stands there: then that row, if it could still be seen. The same
-   * owner gets the same block again, because the first reply may have been lost. A provisional grant is extended to the full lease.
+   * Grants the key unless another owner holds it. A retry by the same owner gets the same tokens, because the first
+   * reply may have been lost. A provisional grant is extended to the full lease.
    *
-   * @param joinsQueue if the key is held, the statement that refuses the owner also adds it to the queue, provided there is room.
-   *   With two statements, a process that takes the key in a loop could be between two holds every time the second one runs
+   * @param joinsQueue if the key is held, the statement that refuses the owner also adds it to the queue, provided
+   * there is room. With two statements, a process that takes the key in a loop could be between two holds every time
+   * the second one runs
+   * @returns the grant, or the blocking row; `undefined` if the key was not granted and the row could not be read
    */
   acquire(
     key: string,
@@ -50,93 +52,115 @@ export interface LockTable extends SharedLockTable {
     joinsQueue?: boolean,
   ): Awaitable<Grant | RowStatus | undefined>;
   /**
-   * The live row, if it is still the owner's, lives for `leaseMs` from now, or longer if it did so before.
+   * Extends the owner's unexpired lease to at least `leaseMs` from now.
    *
-   * @returns when that was sent; `undefined`: it was not the owner's any more
+   * @returns when the statement was sent; `undefined` if the owner no longer holds the key
    */
   renew(key: string, owner: string, leaseMs: number): Awaitable<SentAt | undefined>;
-  /** Gives back the owner's live row, and tells the waiters if there are any. `undefined`: it was not the owner's. */
-  release(key: string, owner: string, how: ReleaseParams): Awaitable<ReleaseResult | undefined>;
-  /** `undefined`: nobody ever had the key, or it was forgotten. */
+  /**
+   * Releases the owner's unexpired lease, and notifies any waiters. Returns `undefined` if the owner did not hold the
+   * key.
+   */
+  release(key: string, owner: string, params: ReleaseParams): Awaitable<ReleaseResult | undefined>;
+  /** Returns `undefined` if the key has no row, because it was never locked or was purged. */
   readStatus(key: string): Awaitable<RowStatus | undefined>;
   /**
-   * Records that a process is waiting for the key. It writes nothing if the wait marker is still fresh, or if `owner` is in the queue.
+   * Records that a process is waiting for the key. It writes nothing if the wait marker is still fresh, or if `owner`
+   * is in the queue.
    *
    * @param owner given if the waiter may use the queue
-   * @returns the row that blocks the waiter; `undefined` if it should call `acquire` now, because the key is free, has been handed to
+   * @returns the row that blocks the waiter; `undefined` if it should call `acquire` now, because the key is free, has
+   * been handed to
    *   `owner`, or has room for `owner` in its queue
    */
-  waitExclusive(key: string, word: WaitMarker, owner?: string): Awaitable<RowStatus | undefined>;
-  /** Only with a queue: takes the owner out of it. `false`: it was not there, but may have been granted the key. */
+  waitExclusive(key: string, marker: WaitMarker, owner?: string): Awaitable<RowStatus | undefined>;
+  /**
+   * Removes the owner from the queue, on engines that have one. After `false`, the owner was not queued, but may hold a
+   * grant.
+   */
   dequeue?(key: string, owner: string): Awaitable<boolean>;
-  /** Calls `wake` when a release of the key is told, from now on; also for nothing at times. */
+  /** Subscribes `wake` to the key's wake-up notifications. Spurious calls are possible. */
   listen(key: string, wake: WakeCallback): Listener;
-  /** Forgets idle rows in a bounded slice of the table behind the key `after`; returns where the next slice begins. */
+  /**
+   * Deletes the idle rows in one slice after the key `after`. Returns the slice's last key, or `undefined` at the end
+   * of the table.
+   */
   purge(after: string): Awaitable<string | undefined>;
-  /** Settles when the table can be used. */
+  /** Checks that the table can be queried. */
   ping(): Awaitable<void>;
   /** Closes the connection and wakes every listener. */
   close(): Awaitable<void>;
 }
 
 /**
- * The same table for keys that several hold at once. Its row has one owner: a text that names all of them (`shared-locks/sharers.ts`).
- * Whoever comes, renews or leaves reads that text, and puts another in its place, if it still stands there.
+ * The operations for shared locks. The `owner` column lists all holders (see `shared-locks/shared-holder-list.ts`). To
+ * join, renew or release, a process reads the list and replaces it with a compare-and-swap.
  */
 interface SharedLockTable {
   /**
-   * As `acquire`, for the first of those who share the key. It is not granted if it was shared last, and somebody waits for it alone.
+   * Like `acquire`, for the first shared holder. A free key is refused if its last hold was shared and a writer is
+   * waiting.
    *
-   * @param givesWay whether a waiting writer goes first also after another writer, and not only after readers
-   * @returns where it is not granted, how it stands, if that could still be seen
+   * @param yieldsToWriters whether a waiting writer also goes first after an exclusive hold
+   * @returns the grant, or a snapshot of the blocking row; `undefined` if the key was not granted and the row could not
+   * be read
    */
   acquireShared(
     key: string,
     owner: string,
     turns: number,
     leaseMs: number,
-    givesWay: boolean,
+    yieldsToWriters: boolean,
   ): Awaitable<Grant | RowSnapshot | undefined>;
-  /** `undefined`: as for `look`. */
-  readSnapshot(key: string, lane: Priority): Awaitable<RowSnapshot | undefined>;
-  /** Puts `next` in the place of what was seen. `false`: something else stands there by now. */
-  swapHolders(key: string, seen: RowSnapshot, next: HolderUpdate, lane: Priority): Awaitable<boolean>;
-  /** Leaves word that somebody waits, as long as the key is held by the one who was seen. `false`: it is not any more. */
-  waitShared(key: string, seen: HolderColumns, ms: number): Awaitable<boolean>;
-  /** Who waited for a shared key alone waits no more: ends the word that it has left in so many ms, and tells all who wait. */
+  /** Returns `undefined` if the key has no row. */
+  readSnapshot(key: string, priority: Priority): Awaitable<RowSnapshot | undefined>;
+  /** Replaces the holders with `next`. Returns `false` if they have changed since `snapshot` was read. */
+  swapHolders(key: string, snapshot: RowSnapshot, next: HolderUpdate, priority: Priority): Awaitable<boolean>;
+  /**
+   * Writes a reader's or permit waiter's marker. Returns `false` if it wrote nothing, because the holders have changed
+   * or expired since `snapshot` was read.
+   */
+  waitShared(key: string, snapshot: HolderColumns, ttlMs: number): Awaitable<boolean>;
+  /** For a writer that stops waiting for shared holders: shortens its marker to `graceMs`, and notifies the waiters. */
   expireWriterMarker(key: string, graceMs: number): Awaitable<void>;
 }
 
-/** Who holds a key, and until when. */
+/** The `owner` and `expires_at` columns of a row. */
 export interface HolderColumns {
-  /** One owner, or the text that names several. Empty: nobody, or a key that is merely kept. */
+  /**
+   * The exclusive holder with its queue, or the list of shared holders. Empty after a release, even if `minHold` keeps
+   * the key.
+   */
   readonly owner: string;
   /** By the database's clock, in ms since the epoch. */
   readonly expiresAt: number;
 }
 
-/** Who is to hold a key next, together with others. */
+/** The new shared holders of a key, and how to write them. */
 export interface HolderUpdate extends HolderColumns {
-  /** How many tokens those who join may use; 0: nobody joins. */
+  /** The number of tokens that joining holders may use; 0 if no holder joins. */
   readonly turns: number;
-  /** Whether it has to outlast a crash of the server. */
+  /** Whether the write must survive a server crash. */
   readonly isDurable: boolean;
-  /** Whether those who have left word are told. */
+  /** Whether to notify the waiters, if the row has a live wait marker. */
   readonly isTold: boolean;
 }
 
-/** A row in every detail. */
+/** The full state of a row when it was read. */
 export interface RowSnapshot extends HolderColumns, RowStatus {
   readonly sent: SentAt;
-  /** Of the block that was granted last. */
+  /** The first token of the latest grant. */
   readonly firstToken: bigint;
-  /** Where a text that names several does not stand in this row: whether there is a place for it already. */
+  /**
+   * MySQL only: whether the marks table already has the row that stores this key's holder list when it is too long for
+   * `owner`.
+   */
   readonly hasOverflowRow?: boolean;
 }
 
 /**
- * Monotonic ms just before a statement was written: after there was a connection for it, which may take longer to open than
- * a short lease lasts.
+ * The monotonic time in ms just before a statement was sent. It is taken after a connection is available, because
+ * connecting can take longer than a short lease.
  */
 export type SentAt = number;
 
@@ -144,29 +168,29 @@ export interface Grant {
   readonly sent: SentAt;
   readonly first: bigint;
   readonly last: bigint;
-  /** How long the lease runs, in ms: less than was asked for when an earlier request had been granted already. */
+  /** The remaining lease in ms. It can be less than requested if an earlier attempt had already been granted. */
   readonly remainingMs: number;
 }
 
-export function isGrant(answer: Grant | RowStatus | undefined): answer is Grant {
-  return answer !== undefined && 'first' in answer;
+export function isGrant(result: Grant | RowStatus | undefined): result is Grant {
+  return result !== undefined && 'first' in result;
 }
 
 export interface ReleaseParams {
-  /** The first token of the block, if the owner knows it. */
+  /** The first token of the grant, if the owner knows it. */
   readonly first?: bigint | undefined;
-  /** How many tokens of the block were used; the others are given back. */
+  /** How many tokens of the grant were used. The rest can be granted again. */
   readonly used: number;
-  /** Keep the key away from everybody for so many ms more. */
+  /** Keeps the key unavailable for this many ms after the release (`minHold`). */
   readonly keepMs: number;
-  /** Who gets the last place in the queue, if there is one. */
+  /** The owner of this process's next acquisition. A handoff appends it to the queue. */
   readonly again?: string | undefined;
 }
 
 export interface ReleaseResult {
-  /** Whether the key is free now, and another process has left word that it waits. */
+  /** Whether the row has a live wait marker, and the key was not handed off. */
   readonly hasWaiters: boolean;
-  /** Whether the next one in the queue has the key now. */
+  /** Whether the key was handed to the first waiter in the queue. */
   readonly isHandedOff?: boolean;
 }
 
@@ -177,31 +201,30 @@ export interface ReleaseResult {
  */
 export type WakeCallback = (grantee?: string) => void;
 
-/** That somebody waits. */
+/** How to write the wait marker, which records that a process is waiting for a key (see `lock-row.ts`). */
 export interface WaitMarker {
-  /** How long it is to hold. */
   readonly ttlMs: number;
-  /** Where one still holds for so long, none is left. */
+  /** The write is skipped while the row's marker has at least this many ms left. */
   readonly refreshBelowMs: number;
 }
 
 export interface RowStatus {
-  /** ≤ 0: free. */
+  /** The remaining lease in ms. Zero or less means that the key is free. */
   readonly remainingMs: number;
-  /** How long the word of waiting still holds; ≤ 0: nobody waits. */
+  /** The remaining TTL of the wait marker (`wanted_until`) in ms. Zero or less means that there is no live marker. */
   readonly wantedMs: number;
-  /** The last token of the block that was granted last, or the last that was used of it. */
+  /** The last token of the latest grant. After an exclusive release, the last token that was used. */
   readonly last: bigint;
-  /** Whether several hold the key, or did so last. */
+  /** Whether the current or most recent hold is shared. */
   readonly isShared?: boolean;
-  /** Whether a writer waits, who wants it alone. */
+  /** Whether the wait marker belongs to a writer (an exclusive waiter). */
   readonly isWriterWaiting?: boolean;
-  /** Of one who waits in a queue: how many are before him. */
+  /** For a waiter that uses the queue: the number of waiters ahead of it. */
   readonly waitersAhead?: number;
 }
 
 export interface Listener {
-  /** Whether tellings arrive at present; where not, the waiter has to look by itself. */
+  /** Whether notifications are currently being delivered. If not, the waiter has to poll. */
   readonly isListening: boolean;
   close(): void;
 }

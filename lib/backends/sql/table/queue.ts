@@ -1,14 +1,35 @@
+/*
+ * The queue of exclusive waiters on PostgreSQL, MySQL and MariaDB.
+ *
+ * The `owner` column lists the holder and then the waiters in arrival order: `holder|first|second|`. The statement that
+ * refuses a waiter also appends its name. A release removes the holder's name, which hands the key to the first waiter
+ * as a provisional grant. That waiter confirms the grant with `acquire` before it starts work.
+ *
+ * Invariants:
+ * - Only the first name holds the key. A handoff is one statement, so no other process can take the key in between.
+ * - A crashed waiter blocks the queue for at most PROVISIONAL_GRANT_MS. A waiter that then takes the expired key drops
+ *   the entries ahead of its own.
+ * - Waiters that are not in the queue (it is full, their lease is short, or they want a shared lock) write a wait
+ *   marker instead. A release that finds such a marker erases the queue and frees the key, so those waiters are not
+ *   starved.
+ *
+ * The statements are in each engine's folder. docs/storage-formats.md describes the stored data.
+ */
+
 import { ENTRY_END } from './lock-row.js';
 
-/** Whether this owner of a row has room behind it for those who wait. */
+/** Whether this `owner` column is in the queue format. The queue may be empty or full. */
 export function hasQueue(owner: string): boolean {
   return owner.endsWith(ENTRY_END);
 }
 
-/** How many wait before this one, who is the last if its name is not there yet; −1: the key was granted to it. */
+/**
+ * Counts the waiters ahead of `name` in an `owner` column. A name that is not queued counts as last. Returns -1 for the
+ * holder.
+ */
 export function countWaitersAhead(name: string, owner: string): number {
-  // Behind the last end there is nobody.
+  // The final terminator leaves an empty last element.
   const names = owner.split(ENTRY_END).slice(0, -1);
-  const place = names.indexOf(name);
-  return (place < 0 ? names.length : place) - 1;
+  const index = names.indexOf(name);
+  return (index < 0 ? names.length : index) - 1;
 }

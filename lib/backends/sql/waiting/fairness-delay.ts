@@ -4,52 +4,68 @@ import { jittered, sleep } from '../../../core/util/retry.js';
 import { basePollIntervalMs } from './poll-schedule.js';
 import { ExpiringMap } from '../../../core/util/expiring-map.js';
 
-const LONGEST_MS = 5;
-/** A waiter hears, looks and asks: so many times the way to the store and back, which the release has just taken. */
+/** The fixed part of the delay. */
+const BASE_DELAY_MS = 5;
+/**
+ * The round trips that a waiter needs to be notified, read the row and acquire. The duration of the release estimates
+ * one round trip.
+ */
 const ROUND_TRIPS = 4;
-const LOOK_EVERY_MS = 1;
-/** So long it is not worth asking for a key that somebody else was just granted. */
-const JUST_MS = 5;
+const POLL_INTERVAL_MS = 1;
+/** For this long after a handoff, an attempt to acquire the key would almost certainly be refused. */
+const JUST_QUEUED_MS = 5;
 
-interface Returned {
+interface Delay {
   readonly last: bigint;
   readonly until: number;
 }
 
 /**
- * Who has just released a key is quickest to ask again: it would win its own key back and starve the other processes. So
- * after giving back a key that others want, this process lets one of them have it first.
+ * Stops a process from immediately taking back a key that other processes are waiting for.
+ *
+ * The process that has just released a key is the first to know that it is free, so it would win every race and starve
+ * the others. When a release finds a wait marker, this process therefore delays its next attempt on that key. It polls
+ * the row, and continues as soon as the last token has grown, which proves that another process got the key.
+ *
+ * The delay is bounded by the time that a waiter needs to react: a few round trips plus one poll interval. It applies
+ * once per release, so a crashed waiter cannot block the key. A handoff through the queue needs no delay.
  */
 export class FairnessDelay {
-  readonly #returned = new ExpiringMap<Returned>();
+  readonly #delays = new ExpiringMap<Delay>();
   readonly #justQueued = new ExpiringMap<true>();
 
-  /** After `heldMs` the key went back with `last` as its last token, which took `tookMs`, and another process waits for it. */
-  start(key: string, last: bigint, heldMs: number, tookMs: number): void {
-    // At most what a slow store would deserve: one that was silent for a second says nothing of the next round trip.
-    const longest = LONGEST_MS + Math.min(ROUND_TRIPS * tookMs, 10 * LONGEST_MS);
-    const until = systemClock.mono() + jittered(longest) + jittered(basePollIntervalMs(heldMs));
-    this.#returned.set(key, { last, until }, until);
+  /**
+   * Starts the delay after a release that found a wait marker.
+   *
+   * @param last the last token of the released hold
+   * @param heldMs how long the key was held, which determines how often the waiters poll
+   * @param releaseMs how long the release took
+   */
+  start(key: string, last: bigint, heldMs: number, releaseMs: number): void {
+    // The round-trip part is capped, because one very slow reply says little about the next.
+    const reactionMs = BASE_DELAY_MS + Math.min(ROUND_TRIPS * releaseMs, 10 * BASE_DELAY_MS);
+    const until = systemClock.mono() + jittered(reactionMs) + jittered(basePollIntervalMs(heldMs));
+    this.#delays.set(key, { last, until }, until);
   }
 
   has(key: string): boolean {
-    return this.#returned.has(key);
+    return this.#delays.has(key);
   }
 
-  /** Settles when somebody has had the key since, or has had time enough, or nobody cares any more. */
-  async wait(key: string, look: () => Awaitable<RowStatus | undefined>, signal: AbortSignal): Promise<void> {
-    const returned = this.#returned.take(key);
-    if (returned === undefined) return;
-    while (systemClock.mono() < returned.until && !signal.aborted) {
-      await sleep(LOOK_EVERY_MS, { keepAlive: true });
-      const row = await look();
-      if (row === undefined || row.last > returned.last) return;
+  /** Resolves when another process has acquired the key, the delay has passed, or the signal aborts. */
+  async wait(key: string, readStatus: () => Awaitable<RowStatus | undefined>, signal: AbortSignal): Promise<void> {
+    const delay = this.#delays.take(key);
+    if (delay === undefined) return;
+    while (systemClock.mono() < delay.until && !signal.aborted) {
+      await sleep(POLL_INTERVAL_MS, { keepAlive: true });
+      const row = await readStatus();
+      if (row === undefined || row.last > delay.last) return;
     }
   }
 
   /** Records that a release has handed the key to another process, and has added `owner` to the end of the queue. */
   recordQueued(owner: string): void {
-    this.#justQueued.set(owner, true, systemClock.mono() + JUST_MS);
+    this.#justQueued.set(owner, true, systemClock.mono() + JUST_QUEUED_MS);
   }
 
   /** Whether `owner` can skip its first attempt, which would be refused. Returns `true` at most once. */

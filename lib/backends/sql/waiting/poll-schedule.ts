@@ -1,64 +1,77 @@
 import { WRITER_MARKER } from '../table/lock-row.js';
 import type { RowStatus, WaitMarker } from '../table/lock-table.js';
 
-/** How long a word of waiting holds at least. One of a waiter that died is answered for nothing once. */
+/**
+ * The base TTL of a wait marker. The marker of a crashed waiter causes one unnecessary notification and fairness delay.
+ */
 export const MARKER_TTL_MS = 5_000;
-/** The longer something takes, the less often it is looked at, which makes it an eighth longer. */
-const SHARE = 1 / 8;
-/** For who has waited longest: he looks more often than the others, and so has the next turn. */
-const SHORTEST_MS = 1;
-const LONGEST_MS = 50;
-const OTHERS_SHORTEST = 4;
-const OTHERS_LONGEST_MS = 100;
-/** Who wants a key that is held for minutes, as leaders hold theirs, can wait for a hundredth of that, and no more than this. */
-const PATIENCE = 1 / 100;
-const MOST_PATIENT_MS = 1_000;
-/** Every word is a write to a row that its holder needs: within so many ms none is left anew. */
-const FRESH_MS = 10;
+/** The poll interval is this fraction of the elapsed time, so polling lengthens a wait by at most about an eighth. */
+const INTERVAL_RATIO = 1 / 8;
+/** The range of the oldest waiter's interval. It polls more often than the others, so it usually gets the key next. */
+const MIN_INTERVAL_MS = 1;
+const MAX_INTERVAL_MS = 50;
+/** The other waiters' interval is at least this multiple of the oldest waiter's, up to their own limit. */
+const OTHERS_FACTOR = 4;
+const OTHERS_MAX_INTERVAL_MS = 100;
+/**
+ * For a key that is held for a long time, such as a leader's, the limit of the interval grows to this fraction of the
+ * hold time.
+ */
+const LONG_HOLD_RATIO = 1 / 100;
+const LONG_HOLD_MAX_INTERVAL_MS = 1_000;
+/** Writing a marker competes with the holder for the row, so a marker younger than this is never rewritten. */
+const MIN_REFRESH_MS = 10;
 
 /**
- * How one waiter looks at a key whose release nobody tells. Its word holds the longer the longer it has waited: whoever finds
- * one that outlasts his own would knows that somebody has waited longer. Were it not for that, who has just come would look
- * most often, and two processes could pass a key to and fro for seconds while others wait. Times are monotonic ms.
+ * The poll intervals and wait markers of one waiter that cannot rely on notifications. Times are monotonic ms.
+ *
+ * A marker's TTL grows with the time waited. A waiter that finds a longer TTL than its own is not the oldest, so it
+ * polls less often. Without this rule the newest waiter would poll most often, and two processes could pass a key back
+ * and forth for seconds while the others starve.
  */
 export class PollSchedule {
   #hold = { last: -1n, seenAt: 0 };
 
   constructor(private readonly since: number) {}
 
-  /** What to leave in the row at this time. */
+  /** The wait marker to write at time `now`. */
   marker(now: number): WaitMarker {
     const waitedMs = now - this.since;
     const ms = MARKER_TTL_MS + waitedMs;
-    // It runs out while its writer's wait goes on: it is left anew before those of half the age could outlast it.
-    return { ttlMs: ms, refreshBelowMs: ms - FRESH_MS - waitedMs / 2 };
+    // The stored TTL counts down. Refresh it before a waiter that has waited half as long could write a longer one.
+    return { ttlMs: ms, refreshBelowMs: ms - MIN_REFRESH_MS - waitedMs / 2 };
   }
 
-  /** How many ms to let pass before the next look at a key that was found like this. */
-  nextDelayMs({ last, wantedMs, waitersAhead: ahead }: RowStatus, word: WaitMarker, now: number): number {
+  /** The delay before the next poll, given the row that this poll found. */
+  nextDelayMs({ last, wantedMs, waitersAhead }: RowStatus, marker: WaitMarker, now: number): number {
     if (last !== this.#hold.last) this.#hold = { last, seenAt: now };
-    const first = basePollIntervalMs(now - this.#hold.seenAt);
-    if (ahead !== undefined) return Math.min(Math.max(1, ahead) * first, Math.max(OTHERS_LONGEST_MS, 2 * first));
-    if (wantedMs <= word.ttlMs) return first;
-    return between(OTHERS_SHORTEST * first, (now - this.since) * SHARE, Math.max(OTHERS_LONGEST_MS, 2 * first));
+    const baseMs = basePollIntervalMs(now - this.#hold.seenAt);
+    if (waitersAhead !== undefined)
+      return Math.min(Math.max(1, waitersAhead) * baseMs, Math.max(OTHERS_MAX_INTERVAL_MS, 2 * baseMs));
+    if (wantedMs <= marker.ttlMs) return baseMs;
+    return clamp(
+      OTHERS_FACTOR * baseMs,
+      (now - this.since) * INTERVAL_RATIO,
+      Math.max(OTHERS_MAX_INTERVAL_MS, 2 * baseMs),
+    );
   }
 }
 
-/** What is left of a word in that row. */
-export function capMarkerForRow({ isShared }: RowStatus, word: WaitMarker): WaitMarker {
-  if (isShared !== true) return word;
+/** Shortens a writer's marker if the row is shared, because it blocks new readers there. */
+export function capMarkerForRow({ isShared }: RowStatus, marker: WaitMarker): WaitMarker {
+  if (isShared !== true) return marker;
   return {
-    ttlMs: Math.min(word.ttlMs, WRITER_MARKER.ttlMs),
-    refreshBelowMs: Math.min(word.refreshBelowMs, WRITER_MARKER.refreshBelowMs),
+    ttlMs: Math.min(marker.ttlMs, WRITER_MARKER.ttlMs),
+    refreshBelowMs: Math.min(marker.refreshBelowMs, WRITER_MARKER.refreshBelowMs),
   };
 }
 
-/** How often a key that has been held for so long is looked at by who has waited longest, in ms. */
+/** The poll interval of the oldest waiter, for a key that has been held for `heldMs`. */
 export function basePollIntervalMs(heldMs: number): number {
-  const longest = Math.max(LONGEST_MS, Math.min(heldMs * PATIENCE, MOST_PATIENT_MS));
-  return between(SHORTEST_MS, heldMs * SHARE, longest);
+  const maxMs = Math.max(MAX_INTERVAL_MS, Math.min(heldMs * LONG_HOLD_RATIO, LONG_HOLD_MAX_INTERVAL_MS));
+  return clamp(MIN_INTERVAL_MS, heldMs * INTERVAL_RATIO, maxMs);
 }
 
-function between(shortest: number, ms: number, longest: number): number {
-  return Math.min(Math.max(ms, shortest), longest);
+function clamp(minMs: number, ms: number, maxMs: number): number {
+  return Math.min(Math.max(ms, minMs), maxMs);
 }

@@ -3,64 +3,75 @@ import { jittered, sleep } from '../../../core/util/retry.js';
 import type { LockTable, RunOperation, RowStatus, WaitMarker } from '../table/lock-table.js';
 import { PollSchedule, MARKER_TTL_MS } from './poll-schedule.js';
 
-/** A telling can get lost, and a holder can die: so often a waiter looks by itself. */
+/**
+ * The poll interval of a waiter that receives notifications. It still polls, because a notification can be lost or the
+ * holder can crash.
+ */
 export const FALLBACK_POLL_MS = 1_000;
-/** Whoever is told needs to leave no more than that somebody waits. */
-const TOLD: WaitMarker = { ttlMs: MARKER_TTL_MS, refreshBelowMs: MARKER_TTL_MS / 2 };
-/** Who waits for the key alone begins to wait anew now and then, and needs a moment to leave word again. */
-const GIVEN_UP_AFTER_MS = 240;
+/**
+ * A waiter that receives notifications only records that it is waiting, so its marker does not grow with the time
+ * waited.
+ */
+const LISTENER_MARKER: WaitMarker = { ttlMs: MARKER_TTL_MS, refreshBelowMs: MARKER_TTL_MS / 2 };
+/**
+ * The TTL left on a withdrawn marker. A writer restarts its wait from time to time, and needs a moment to write the
+ * marker again.
+ */
+const WITHDRAWN_MARKER_MS = 240;
 
-/** One way to want a key. */
+/** The part of waiting that differs between exclusive and shared locks. */
 export interface WaitStrategy {
   /**
-   * Looks at the key, and sees to it that a release is told.
+   * Reads the row and, if necessary, writes a wait marker so that the release notifies this waiter.
    *
-   * @returns `undefined`: it may be had
+   * @returns the blocking row; `undefined` if the waiter should try to acquire now
    */
-  poll(word: WaitMarker): Promise<PollResult | undefined>;
+  poll(marker: WaitMarker): Promise<PollResult | undefined>;
   /** The waiter's name in the queue. A handoff to any other owner does not wake it. */
   readonly owner?: string | undefined;
-  /** The waiting is over, and has brought nothing. */
+  /** Cleans up after an aborted wait. */
   cancel?(): Promise<void>;
 }
 
 export interface PollResult extends RowStatus {
-  /** Nobody tells what comes next: it has to be looked for. */
+  /** Whether the next change of the row comes without a notification. */
   readonly mustPoll?: boolean;
 }
 
-/** For who wants the key alone. */
-export function createExclusiveWait(key: string, operate: RunOperation, owner: string | undefined): WaitStrategy {
+/** Creates the wait strategy for an exclusive lock. */
+export function createExclusiveWait(key: string, run: RunOperation, owner: string | undefined): WaitStrategy {
   let isShared = false;
   return {
     owner,
-    poll: async (word) => {
-      const row = await operate((table) => table.waitExclusive(key, word, owner));
+    poll: async (marker) => {
+      const row = await run((table) => table.waitExclusive(key, marker, owner));
       // A key that has just become free may have been shared.
       isShared = row?.isShared !== false;
       return row;
     },
     cancel: async () => {
-      if (isShared) await operate((table) => withdrawWriterMarker(table, key));
+      if (isShared) await run((table) => withdrawWriterMarker(table, key));
     },
   };
 }
 
-/** For who waits no more for the key alone: readers wait behind its word. */
+/** Lets the marker of a writer that has stopped waiting expire soon, because it blocks new readers. */
 export async function withdrawWriterMarker(table: LockTable, key: string): Promise<void> {
-  await table.expireWriterMarker(key, GIVEN_UP_AFTER_MS);
+  await table.expireWriterMarker(key, WITHDRAWN_MARKER_MS);
 }
 
 /**
- * Settles when a release is told, when nobody holds the key, or when the signal aborts. Listens first, then leaves word: a
- * release before the word is seen by it, and one after it finds the word and tells.
+ * Resolves when a notification arrives, the key may be available, or the signal aborts.
+ *
+ * It subscribes before it writes the wait marker, so no release is missed: the poll sees an earlier release, and a
+ * later release finds the marker and notifies.
  */
 export async function waitUntilFree(
   table: LockTable,
   key: string,
   signal: AbortSignal,
   since: number,
-  waiting: WaitStrategy,
+  strategy: WaitStrategy,
 ): Promise<void> {
   const woken = new AbortController();
   const wake = (): void => {
@@ -68,18 +79,18 @@ export async function waitUntilFree(
     woken.abort(null);
   };
   const listener = table.listen(key, (grantee) => {
-    if (grantee === undefined || waiting.owner === undefined || grantee === waiting.owner) wake();
+    if (grantee === undefined || strategy.owner === undefined || grantee === strategy.owner) wake();
   });
-  const polling = new PollSchedule(since);
+  const schedule = new PollSchedule(since);
   signal.addEventListener('abort', wake);
   try {
     while (!signal.aborted) {
-      const word = listener.isListening ? TOLD : polling.marker(systemClock.mono());
-      const row = await waiting.poll(word);
+      const marker = listener.isListening ? LISTENER_MARKER : schedule.marker(systemClock.mono());
+      const row = await strategy.poll(marker);
       if (row === undefined) break;
-      const isTold = listener.isListening && row.mustPoll !== true;
-      const pace = isTold ? FALLBACK_POLL_MS : polling.nextDelayMs(row, word, systemClock.mono());
-      await sleep(Math.min(row.remainingMs, jittered(pace)), { signal: woken.signal });
+      const expectsNotification = listener.isListening && row.mustPoll !== true;
+      const delayMs = expectsNotification ? FALLBACK_POLL_MS : schedule.nextDelayMs(row, marker, systemClock.mono());
+      await sleep(Math.min(row.remainingMs, jittered(delayMs)), { signal: woken.signal });
       // After a notification, the next `acquire` finds out whether the key is still free.
       if (woken.signal.aborted) break;
     }
@@ -87,5 +98,5 @@ export async function waitUntilFree(
     signal.removeEventListener('abort', wake);
     listener.close();
   }
-  if (signal.aborted) await waiting.cancel?.();
+  if (signal.aborted) await strategy.cancel?.();
 }

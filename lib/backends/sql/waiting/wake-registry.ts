@@ -1,33 +1,33 @@
-/** Who is to be woken, by the name under which a telling comes. */
+/** The wake-up callbacks of this process's waiters, by notification name. */
 export class WakeRegistry<Detail = never> {
-  readonly #waiting = new Map<string, Set<(detail?: Detail) => void>>();
+  readonly #callbacks = new Map<string, Set<(detail?: Detail) => void>>();
 
   get isEmpty(): boolean {
-    return this.#waiting.size === 0;
+    return this.#callbacks.size === 0;
   }
 
-  /** @returns takes it out again */
+  /** @returns a function that removes the callback */
   add(name: string, wake: (detail?: Detail) => void): () => void {
-    const wakes = this.#waiting.get(name) ?? new Set();
-    this.#waiting.set(name, wakes.add(wake));
+    const callbacks = this.#callbacks.get(name) ?? new Set();
+    this.#callbacks.set(name, callbacks.add(wake));
     return () => {
-      wakes.delete(wake);
-      if (wakes.size === 0 && this.#waiting.get(name) === wakes) this.#waiting.delete(name);
+      callbacks.delete(wake);
+      if (callbacks.size === 0 && this.#callbacks.get(name) === callbacks) this.#callbacks.delete(name);
     };
   }
 
   wake(name: string, detail?: Detail): void {
-    for (const wake of [...(this.#waiting.get(name) ?? [])]) wake(detail);
+    for (const wake of [...(this.#callbacks.get(name) ?? [])]) wake(detail);
   }
 
   wakeAll(): void {
-    for (const name of [...this.#waiting.keys()]) this.wake(name);
+    for (const name of [...this.#callbacks.keys()]) this.wake(name);
   }
 }
 
 /**
- * What stands for a key where tellings are seen by others (FNV-1a over UTF-16 units, 32 bits in hex). It only spreads
- * keys: two of the same hash wake each other for nothing.
+ * The hash that replaces a key in notifications, which other users can see: 32-bit FNV-1a over UTF-16 code units, in
+ * hex. A collision only causes a spurious wake-up.
  */
 export function keyHash(key: string): string {
   let hash = 0x811c9dc5;

@@ -1,0 +1,54 @@
+import { DEFAULT_TABLE } from './table-name.js';
+
+/** Ends the name of the marks table. */
+export const MARK_TABLE_SUFFIX = '_marks';
+
+const TABLES = {
+  lock: {
+    purpose: 'Every lock needs it.',
+    sources: 'the TypeORM migration CreateLocks1767225600000 or the SQL from lockTableDdl()',
+  },
+  marks: {
+    purpose: 'It is needed by `once`, by the store for @nestjs/locks, and by shared locks on MySQL and MariaDB.',
+    sources: 'the TypeORM migration CreateMarks1767225600002 or the SQL from markTableDdl()',
+  },
+};
+
+/**
+ * Where the engines name the table in their error. Servers translate the text, so the first two only rely on the
+ * quotes.
+ */
+const NAME_PATTERNS = [
+  // PostgreSQL: relation "schema.table" does not exist
+  /["«»]\s?([\w.]+)\s?["«»]/,
+  // MySQL: Table 'database.table' doesn't exist
+  /\.(\w+)'/,
+  // SQLite: no such table: table
+  /no such table: (?:main\.)?(\w+)/,
+];
+
+interface MissingTable {
+  /** Default: the marks table if the name ends with its suffix, otherwise the lock table. */
+  readonly table?: keyof typeof TABLES;
+  /** Whether the option `createTable` would create the table. */
+  readonly hasCreateOption: boolean;
+}
+
+/**
+ * Builds the error message for a missing lock or marks table: its name, what needs it, and how to create it.
+ *
+ * @param driverMessage the driver's error message, which contains the name that the database looked for
+ */
+export function describeMissingTable(driverMessage: unknown, { table, hasCreateOption }: MissingTable): string {
+  const name = NAME_PATTERNS.map((pattern) => pattern.exec(String(driverMessage))?.[1]).find(Boolean);
+  const kind = table ?? (name?.endsWith(MARK_TABLE_SUFFIX) === true ? 'marks' : 'lock');
+  const { purpose, sources } = TABLES[kind];
+  const subject = name === undefined ? `The ${kind} table` : `The ${kind} table \`${name}\``;
+  const fix = hasCreateOption
+    ? `Set \`createTable: true\`, or create it with ${sources}.`
+    : `Create it with ${sources}.`;
+  const defaultName = kind === 'marks' ? DEFAULT_TABLE + MARK_TABLE_SUFFIX : DEFAULT_TABLE;
+  const isCustom = name !== undefined && name.split('.').at(-1) !== defaultName;
+  const note = isCustom ? ' Set your `table` option in a subclass of the migration, or pass it to the function.' : '';
+  return `${subject} does not exist. ${purpose} ${fix}${note}`;
+}
