@@ -22,15 +22,15 @@ const FAULTS = {
   ...generalFaults,
 };
 
-const CHANCES = 3;
+const ATTEMPTS = 3;
 
-/** The suite's rules for a store with a fault, by name. */
-function rulesFor(fault: Fault): Map<string, () => Promise<void>> {
+/** Returns the suite's tests for a faulty backend, by rule title. */
+function collectRules(fault: Fault): Map<string, () => Promise<void>> {
   const rules = new Map<string, () => Promise<void>>();
   const make = () => {
-    const sound = new MemoryBackend();
-    const open: () => LockBackend = fault(sound);
-    const residue = () => Promise.resolve(sound.size);
+    const backend = new MemoryBackend();
+    const open: () => LockBackend = fault(backend);
+    const residue = () => Promise.resolve(backend.size);
     return Promise.resolve({ open, close: () => Promise.resolve(), leaseMs: 200, residue });
   };
   describeLockBackend('under test', make, {
@@ -42,9 +42,9 @@ function rulesFor(fault: Fault): Map<string, () => Promise<void>> {
   return rules;
 }
 
-/** A machine that stands still at the wrong moment hides a fault of a few ms: it gets further chances to show. */
-async function isNoticed(check: () => Promise<void>): Promise<boolean> {
-  for (let chance = 1; chance <= CHANCES; chance += 1) {
+/** Retries the check, because a badly timed pause of the machine can hide a fault of a few ms. */
+async function detectsFault(check: () => Promise<void>): Promise<boolean> {
+  for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
     try {
       await check();
     } catch {
@@ -65,31 +65,31 @@ describeLockBackend('memory, with a queue', () => {
   });
 });
 
-describeLockBackend('memory, with places', () => {
+describeLockBackend('memory, with queue entries', () => {
   const memory = new MemoryBackend();
-  const places = new HandoffBackend(memory);
+  const handoff = new HandoffBackend(memory);
   return Promise.resolve({
-    open: () => places,
+    open: () => handoff,
     close: () => Promise.resolve(),
     leaseMs: 300,
     residue: () => Promise.resolve(memory.size),
   });
 });
 
-describe('the backend suite', () => {
-  it.concurrent.each(Object.entries(FAULTS))('notices that %s', async (_name, { fault, rules }) => {
-    const suite = rulesFor(fault);
-    const kept = rules.map(async (rule) => {
+describe('the conformance suite', () => {
+  it.concurrent.each(Object.entries(FAULTS))('detects that %s', async (_name, { fault, rules }) => {
+    const suite = collectRules(fault);
+    const undetected = rules.map(async (rule) => {
       const check = suite.get(rule);
       if (check === undefined) return `${rule} (no such rule)`;
-      return (await isNoticed(check)) ? undefined : rule;
+      return (await detectsFault(check)) ? undefined : rule;
     });
-    expect((await Promise.all(kept)).filter((rule) => rule !== undefined)).toEqual([]);
+    expect((await Promise.all(undetected)).filter((rule) => rule !== undefined)).toEqual([]);
   });
 
-  it('has no rule without a fault that breaks it', () => {
-    const broken = new Set(Object.values(FAULTS).flatMap(({ rules }) => rules));
-    const all = rulesFor((sound) => () => sound).keys();
-    expect([...all].filter((rule) => !broken.has(rule))).toEqual([]);
+  it('has at least one fault for every rule', () => {
+    const covered = new Set(Object.values(FAULTS).flatMap(({ rules }) => rules));
+    const all = collectRules((backend) => () => backend).keys();
+    expect([...all].filter((rule) => !covered.has(rule))).toEqual([]);
   });
 });

@@ -1,7 +1,7 @@
 import { BlockList, isIP } from 'node:net';
 import type { Server } from './client/raw-client.js';
 
-const PRIVATE = new BlockList();
+const PRIVATE_ADDRESSES = new BlockList();
 for (const [network, prefix] of [
   ['127.0.0.0', 8],
   ['10.0.0.0', 8],
@@ -10,20 +10,23 @@ for (const [network, prefix] of [
   ['169.254.0.0', 16],
   ['100.64.0.0', 10],
 ] as const) {
-  PRIVATE.addSubnet(network, prefix, 'ipv4');
+  PRIVATE_ADDRESSES.addSubnet(network, prefix, 'ipv4');
 }
-PRIVATE.addAddress('::1', 'ipv6');
-PRIVATE.addSubnet('fc00::', 7, 'ipv6');
-PRIVATE.addSubnet('fe80::', 10, 'ipv6');
+PRIVATE_ADDRESSES.addAddress('::1', 'ipv6');
+PRIVATE_ADDRESSES.addSubnet('fc00::', 7, 'ipv6');
+PRIVATE_ADDRESSES.addSubnet('fe80::', 10, 'ipv6');
 
-/** Names that resolve inside of a network only: of one word, or below a domain that the world does not know. */
+/** Matches host names that only resolve inside a private network: single labels, and names in a non-public domain. */
 const PRIVATE_NAME = /^[^.]+$|\.(localhost|local|internal|lan|home\.arpa|svc|cluster)$/i;
 
-/** Servers that are reached over a public network, as far as their names tell: the client has no TLS. */
+/**
+ * Returns the servers whose name or address suggests a public network. These get a warning, because the client has no
+ * TLS.
+ */
 export function findPublicServers(servers: readonly Server[]): readonly Server[] {
   return servers.filter(({ host }) => {
     const family = isIP(host);
     if (family === 0) return !PRIVATE_NAME.test(host);
-    return !PRIVATE.check(host, family === 4 ? 'ipv4' : 'ipv6');
+    return !PRIVATE_ADDRESSES.check(host, family === 4 ? 'ipv4' : 'ipv6');
   });
 }

@@ -8,7 +8,7 @@ import { SessionManager } from './session/session-manager.js';
 import { MAX_TURNS } from './recipe/zookeeper.hold.js';
 import { ZookeeperMarks } from './zookeeper.marks.js';
 
-/** Locks of a ZooKeeper ensemble, by Curator's recipe and with Curator's names, in one session of this process. */
+/** The ZooKeeper backend. It uses Curator's lock recipe and znode names, and holds all its locks in one session. */
 export class ZookeeperBackend implements LockBackend {
   readonly name = 'zookeeper';
   readonly waits = true;
@@ -17,8 +17,8 @@ export class ZookeeperBackend implements LockBackend {
   readonly maxTurns = MAX_TURNS;
   readonly marks: ZookeeperMarks;
   readonly #sessions: SessionManager;
-  /** By owner: who asks again is told the same. */
-  readonly #places = new YoungMap<string, Acquisition>();
+  /** The active acquisitions by owner, so that a retried request gets the same result. */
+  readonly #acquisitions = new YoungMap<string, Acquisition>();
 
   constructor(
     settings: SessionSettings,
@@ -30,19 +30,19 @@ export class ZookeeperBackend implements LockBackend {
 
   acquire(request: AcquireRequest): Promise<Hold | Busy> {
     const { key, owner } = request;
-    const known = this.#places.get(owner);
-    if (known) return known.result;
-    const place = new Acquisition(this.#sessions, this.#parentOf(key), request, () => {
-      if (this.#places.get(owner) === place) this.#places.delete(owner);
+    const existing = this.#acquisitions.get(owner);
+    if (existing) return existing.result;
+    const acquisition = new Acquisition(this.#sessions, this.#getParent(key), request, () => {
+      if (this.#acquisitions.get(owner) === acquisition) this.#acquisitions.delete(owner);
     });
-    this.#places.set(owner, place);
-    return place.result;
+    this.#acquisitions.set(owner, acquisition);
+    return acquisition.result;
   }
 
   async abandon(key: string, owner: string): Promise<void> {
-    const place = this.#places.get(owner);
-    if (place) await place.abandon();
-    else await this.#parentOf(key).removeOwnerNodes(this.#sessions.current, owner);
+    const acquisition = this.#acquisitions.get(owner);
+    if (acquisition) await acquisition.abandon();
+    else await this.#getParent(key).removeOwnerNodes(this.#sessions.current, owner);
   }
 
   async ping(): Promise<void> {
@@ -50,12 +50,12 @@ export class ZookeeperBackend implements LockBackend {
   }
 
   async close(): Promise<void> {
-    // What was given back in this tick is still on its way.
+    // Let the releases that started in this tick send their requests first.
     await setImmediate();
     await this.#sessions.close();
   }
 
-  #parentOf(key: string): LockParent {
+  #getParent(key: string): LockParent {
     return new LockParent(this.layout.pathOf(key), this.layout);
   }
 }

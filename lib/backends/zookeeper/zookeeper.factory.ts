@@ -3,11 +3,11 @@ import type { LockBackend } from '../../core/contract/backend.js';
 import { openZookeeper, type ZookeeperLockOptions } from './zookeeper.options.js';
 
 /**
- * Locks in ZooKeeper ≥ 3.5, in one session of this process, shared with Apache Curator's InterProcessMutex on the same
- * path. Needs `node-zookeeper-client`.
+ * Creates a lock backend for ZooKeeper 3.5 or later. All its locks share one session. They are compatible with Apache
+ * Curator's InterProcessMutex on the same path. Requires the package `node-zookeeper-client`.
  *
- * @throws LockOptionsError naming the option that is missing, unknown or out of bounds
- * @throws LockBackendError for another version of the package than 1.1.3
+ * @throws LockOptionsError if an option is missing, unknown or invalid
+ * @throws LockBackendError if the installed version of `node-zookeeper-client` is not 1.1.3
  */
 export function zookeeper(options: ZookeeperLockOptions): LockBackend {
   return openZookeeper(options, client.createClient);

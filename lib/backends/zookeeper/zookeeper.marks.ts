@@ -8,102 +8,120 @@ import { isConnectionLoss, isKeeperError, KeeperError } from './client/keeper-er
 import type { SessionManager } from './session/session-manager.js';
 import { toLockError } from './client/zookeeper.errors.js';
 
-/** Holds the marks of the locks beside it, under a name that no key can have. */
-const FOLDER = '%marks';
+/**
+ * The parent of the mark znodes, a sibling of the lock parents. No key can collide with this name, because `%` is
+ * encoded in keys.
+ */
+const MARKS_NODE = '%marks';
 
-/** What is written in a node: for how many ms it is to be kept, if not for ever, a space, and the text. */
-const FORM = /^(\d*) (.*)$/;
+/** The data of a mark znode: the TTL in ms (empty if the mark never expires), a space, and the text. */
+const DATA_PATTERN = /^(\d*) (.*)$/;
 
 interface MarkNode {
-  readonly folder: string;
+  readonly parentPath: string;
   readonly path: string;
 }
 
 interface FoundMark extends ReadMark {
-  /** Of the node; none where there is no node. */
+  /** The znode's data version, or `undefined` if the znode does not exist. */
   readonly version?: number;
 }
 
 /**
- * A node beside each lock's own, so that nobody takes it for a waiter. It is never removed: a new node would begin with
- * version 0 again, and somebody who has read the old one could replace what he has not read.
+ * Stores each mark in a persistent znode, and uses the znode's version for compare-and-set. The znode is outside the
+ * lock's queue, where it would count as a waiter.
+ *
+ * A mark znode is never deleted. A recreated znode would restart at version 0, so a client that had read the old znode
+ * could overwrite a mark that it has never seen.
  */
 export class ZookeeperMarks implements MarkStore {
   readonly #sessions: SessionManager;
   readonly #pathOf: (key: string) => string;
 
-  /** @param pathOf where the lock of a key stands */
+  /** @param pathOf returns the path of a key's lock */
   constructor(sessions: SessionManager, pathOf: (key: string) => string) {
     this.#sessions = sessions;
     this.#pathOf = pathOf;
   }
 
   async read(key: string): Promise<ReadMark> {
-    const { text, now } = await this.#answered(key, look);
+    const { text, now } = await this.#withRetry(key, readMark);
     return { text, now };
   }
 
   replace(key: string, expected: string | undefined, text: string, keepMs?: number): Promise<boolean> {
     const data = `${keepMs === undefined ? '' : String(Math.ceil(keepMs))} ${text}`;
-    return this.#answered(key, async (connection, node) => {
-      // Most keys have none yet: then this is one round trip.
-      if (expected === undefined && (await put(connection, node, data))) return true;
+    return this.#withRetry(key, async (connection, node) => {
+      // Most keys have no mark yet, so try to create the znode first, which takes one round trip.
+      if (expected === undefined && (await tryWriteMark(connection, node, data))) return true;
       for (;;) {
-        const found = await look(connection, node);
+        const found = await readMark(connection, node);
         if (found.text !== expected) return found.text === text;
-        if (await put(connection, node, data, found.version)) return true;
+        if (await tryWriteMark(connection, node, data, found.version)) return true;
       }
     });
   }
 
-  /** Repeats what was cut off. Unlike a lock, a mark does not end with the session: it may have been put all the same. */
-  async #answered<T>(key: string, ask: (connection: Connection, node: MarkNode) => Promise<T>): Promise<T> {
-    const node = nodeBeside(this.#pathOf(key));
-    const until = systemClock.mono() + OPERATION_TIMEOUT_MS;
+  /**
+   * Retries an operation after a connection loss or session expiry. A mark outlives the session, so if the retries
+   * fail, the outcome is reported as unknown.
+   */
+  async #withRetry<T>(key: string, operation: (connection: Connection, node: MarkNode) => Promise<T>): Promise<T> {
+    const node = getMarkNode(this.#pathOf(key));
+    const deadline = systemClock.mono() + OPERATION_TIMEOUT_MS;
     let session = this.#sessions.current;
-    let lost: KeeperError | undefined;
+    let lostReplyError: KeeperError | undefined;
     for (;;) {
       try {
-        return await ask(await session.getConnection(), node);
+        return await operation(await session.getConnection(), node);
       } catch (error) {
         if (isConnectionLoss(error) || isKeeperError(error, 'sessionExpired'))
-          lost = new KeeperError(CODES.connectionLoss, 'The connection was cut before the answer came.', error);
+          lostReplyError = new KeeperError(
+            CODES.connectionLoss,
+            'The connection was lost before the reply arrived.',
+            error,
+          );
         const successor = this.#sessions.getSuccessor(session);
-        if ((!successor && !isConnectionLoss(error)) || systemClock.mono() > until)
-          throw toLockError(lost ?? error, key);
+        if ((!successor && !isConnectionLoss(error)) || systemClock.mono() > deadline)
+          throw toLockError(lostReplyError ?? error, key);
         session = successor ?? session;
       }
     }
   }
 }
 
-function nodeBeside(lock: string): MarkNode {
-  const at = lock.lastIndexOf('/');
-  const folder = `${lock.slice(0, at)}/${FOLDER}`;
-  return { folder, path: folder + lock.slice(at) };
+function getMarkNode(lockPath: string): MarkNode {
+  const lastSlash = lockPath.lastIndexOf('/');
+  const parentPath = `${lockPath.slice(0, lastSlash)}/${MARKS_NODE}`;
+  return { parentPath, path: parentPath + lockPath.slice(lastSlash) };
 }
 
 /**
- * The write comes first. It tells the time, and the server that is asked has heard by then of all that was written
- * before, by whichever server.
+ * Reads a mark, preceded by a write to its parent znode. The write returns the ensemble's current time. It also ensures
+ * that the connected server has applied all earlier writes, so the read is not stale.
  */
-async function look(connection: Connection, { folder, path }: MarkNode): Promise<FoundMark> {
-  const looking = Promise.all([connection.touch(folder), connection.read(path)]);
+async function readMark(connection: Connection, { parentPath, path }: MarkNode): Promise<FoundMark> {
+  const replies = Promise.all([connection.touch(parentPath), connection.read(path)]);
   try {
-    const [{ mtime: now }, written] = await looking;
-    if (!written) return { text: undefined, now };
-    const [, keepMs, text] = FORM.exec(written.text) ?? [];
-    const isOver = Boolean(keepMs) && written.mtime + Number(keepMs) <= now;
-    return { text: isOver ? undefined : text, now, version: written.version };
+    const [{ mtime: now }, stored] = await replies;
+    if (!stored) return { text: undefined, now };
+    const [, keepMs, text] = DATA_PATTERN.exec(stored.text) ?? [];
+    const isExpired = Boolean(keepMs) && stored.mtime + Number(keepMs) <= now;
+    return { text: isExpired ? undefined : text, now, version: stored.version };
   } catch (error) {
     if (!isKeeperError(error, 'noNode')) throw error;
-    await ensurePath(connection, folder);
-    return await look(connection, { folder, path });
+    await ensurePath(connection, parentPath);
+    return await readMark(connection, { parentPath, path });
   }
 }
 
-/** @returns `false`: somebody was quicker, or the folder is missing */
-async function put(connection: Connection, { path }: MarkNode, data: string, version?: number): Promise<boolean> {
+/** @returns `false` if another client wrote the mark first, or the parent znode is missing */
+async function tryWriteMark(
+  connection: Connection,
+  { path }: MarkNode,
+  data: string,
+  version?: number,
+): Promise<boolean> {
   try {
     await connection.put(path, data, version);
     return true;

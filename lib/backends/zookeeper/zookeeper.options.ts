@@ -13,120 +13,143 @@ import { ZookeeperBackend } from './zookeeper.backend.js';
 import { validatePath, parseZookeeperUrl } from './zookeeper.url.js';
 
 export interface ZookeeperLockOptions {
-  /** `zookeeper://user:password@host:2181,host:2181/chroot?session=10s`. */
+  /**
+   * The ensemble's URL: `zookeeper://user:password@host:2181,host:2181/chroot?session=10s`. Percent-encode the user
+   * name and password.
+   */
   readonly url: string;
   /**
-   * How long the servers wait for a silent process before they give its locks to others; default 10 s. They bound it, and
-   * what they have made of it counts, and is warned of. In production not below 2 s.
+   * The session timeout: how long the servers wait for an unresponsive process before they release its locks. Overrides
+   * `session` in the URL. Defaults to 10 s, and must be at least 2 s in production.
+   *
+   * The servers may negotiate a different timeout within their own limits. That value then applies, and a warning is
+   * emitted.
    */
   readonly session?: ConfiguredDuration | undefined;
-  /** Path, below the URL's, of the node under which locks stand; default `/locks`. */
+  /** The parent znode of all locks, relative to the URL's chroot. Defaults to `/locks`. */
   readonly root?: string | undefined;
   /**
-   * The exact path of a key's lock, below the URL's, instead of one below `root`: to share locks with another client.
-   * Distinct for distinct keys, and none below another.
+   * Returns the exact path of a key's lock, relative to the URL's chroot, in place of the default path under `root`.
+   * Use it to share locks with another client, such as Curator. Different keys must have different paths, and no path
+   * may be nested in another.
    */
   readonly pathOf?: ((key: string) => string) | undefined;
   /**
-   * With which lock of Apache Curator keys are shared: `'mutex'`, its InterProcessMutex (default), or `'read-write-lock'`, its
-   * InterProcessReadWriteLock, which needs a `root` or `pathOf` of its own. The two do not see each other on one path.
+   * The Apache Curator recipe that the locks are compatible with: `'mutex'` (default) for InterProcessMutex, or
+   * `'read-write-lock'` for InterProcessReadWriteLock. The two recipes do not exclude each other on the same path, so
+   * `'read-write-lock'` needs its own `root` or `pathOf`.
    */
   readonly recipe?: 'mutex' | 'read-write-lock' | undefined;
   /**
-   * Who may touch the nodes: `'creator'`, who has the same credentials (default where the URL has some), or `'open'`,
-   * everybody.
+   * The ACL of new znodes. `'creator'` allows only clients with the same credentials, and `'open'` allows all clients.
+   * Defaults to `'creator'` if the URL has credentials, and to `'open'` otherwise.
    */
   readonly access?: 'creator' | 'open' | undefined;
   /**
-   * Whether the server removes the nodes of keys that nobody uses; default `true`, and `false` once a server has said that
-   * it cannot (ZooKeeper below 3.5.3): then whoever leaves last does.
+   * Whether to use container znodes, which the server deletes when a key is unused. With `false`, the last client to
+   * leave a key's queue deletes the key's znode. Defaults to `true`, and falls back to `false` if the server does not
+   * support containers (ZooKeeper before 3.5.3).
    */
   readonly containers?: boolean | undefined;
-  /** Told what is unlike what was configured; default `process.emitWarning`. */
+  /**
+   * Receives warnings, such as a changed session timeout or an unencrypted public connection. Defaults to
+   * `process.emitWarning`.
+   */
   readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 const OPTIONS = ['url', 'session', 'root', 'pathOf', 'recipe', 'access', 'containers', 'onWarning'];
 
 const DEFAULT_SESSION = '10s';
-const SHORTEST_SESSION_MS = 400;
-const SHORTEST_IN_PRODUCTION_MS = 2_000;
-const LONGEST_SESSION_MS = 10 * 60_000;
+const MIN_SESSION_MS = 400;
+const MIN_PRODUCTION_SESSION_MS = 2_000;
+const MAX_SESSION_MS = 10 * 60_000;
 
-/** The server numbers up to 2^31 − 1. Those who have come until the queue begins anew are let in before that. */
-const HIGHEST_SEQUENCE = 2 ** 31 - 1 - 1_000_000;
+/**
+ * The server's sequence counter overflows after 2^31 − 1. The margin leaves room for requests that arrive while the
+ * queue is being reset.
+ */
+const MAX_SEQUENCE = 2 ** 31 - 1 - 1_000_000;
 
-/** Does what `zookeeper()` promises. */
+/** Implements `zookeeper()` with an injected client factory. */
 export function openZookeeper(
   options: ZookeeperLockOptions,
   createClient: CreateClient,
-  highestSequence = HIGHEST_SEQUENCE,
+  maxSequence = MAX_SEQUENCE,
 ): LockBackend {
-  // Exactly: what our connections are made of is not in its public interface.
+  // The version must match exactly, because this backend depends on the client's internals.
   checkDriverVersion('node-zookeeper-client', { exact: '1.1.3' }, 'zookeeper');
   assertKnownOptions(options, OPTIONS);
   const { url, root = '/locks', pathOf, containers = true, onWarning = (text) => warn('ZOOKEEPER', text) } = options;
   if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string.');
   if (typeof root !== 'string') throw new LockOptionsError('root', 'must be a string.');
   if (pathOf !== undefined && typeof pathOf !== 'function')
-    throw new LockOptionsError('pathOf', 'must be a function from a key to a path.');
+    throw new LockOptionsError('pathOf', 'must be a function that returns the znode path for a key.');
   if (typeof containers !== 'boolean') throw new LockOptionsError('containers', 'must be true or false.');
   if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
   const { servers, chroot, credentials, session } = parseZookeeperUrl(url);
-  const open = findPublicServers(servers);
-  if (open.length > 0) {
+  const publicServers = findPublicServers(servers);
+  if (publicServers.length > 0) {
     onWarning(
-      `Nothing is encrypted on the way to ${open.map(({ host }) => host).join(', ')}: the client has no TLS. ` +
-        'Reach ZooKeeper by a private network or a tunnel.',
+      `The ZooKeeper connection to ${publicServers.map(({ host }) => host).join(', ')} is not encrypted, ` +
+        'because the client has no TLS support. Connect through a private network or a tunnel.',
     );
   }
-  const names = RECIPES[recipeOf(options)];
-  const home = below(chroot, validatePath('root', root));
+  const names = RECIPES[parseRecipe(options)];
+  const rootPath = joinPaths(chroot, validatePath('root', root));
   const settings = {
     createClient,
     servers,
-    sessionMs: sessionOf(options.session ?? session),
+    sessionMs: parseSessionTimeout(options.session ?? session),
     credentials,
-    acl: isOpen(options, credentials) ? OPEN_ACL : CREATOR_ACL,
-    root: home,
+    acl: usesOpenAcl(options, credentials) ? OPEN_ACL : CREATOR_ACL,
+    root: rootPath,
     onWarning,
   };
-  const nameOf = pathOf
-    ? (key: string) => below(chroot, checkedLockPath(pathOf(key)))
-    : (key: string) => below(home, `/${encodePathSegment(key)}`);
-  return new ZookeeperBackend(settings, { pathOf: nameOf, names, containers, maxSequence: highestSequence });
+  const getLockPath = pathOf
+    ? (key: string) => joinPaths(chroot, validateLockPath(pathOf(key)))
+    : (key: string) => joinPaths(rootPath, `/${encodePathSegment(key)}`);
+  return new ZookeeperBackend(settings, { pathOf: getLockPath, names, containers, maxSequence });
 }
 
-function sessionOf(session: ConfiguredDuration | undefined): number {
-  const min = process.env['NODE_ENV'] === 'production' ? SHORTEST_IN_PRODUCTION_MS : SHORTEST_SESSION_MS;
-  return Math.ceil(parseDuration('session', session ?? DEFAULT_SESSION, { min, max: LONGEST_SESSION_MS }));
+function parseSessionTimeout(session: ConfiguredDuration | undefined): number {
+  const min = process.env['NODE_ENV'] === 'production' ? MIN_PRODUCTION_SESSION_MS : MIN_SESSION_MS;
+  return Math.ceil(parseDuration('session', session ?? DEFAULT_SESSION, { min, max: MAX_SESSION_MS }));
 }
 
-function recipeOf({ recipe = 'mutex', root, pathOf }: ZookeeperLockOptions): Recipe {
+function parseRecipe({ recipe = 'mutex', root, pathOf }: ZookeeperLockOptions): Recipe {
   if (!Object.keys(RECIPES).includes(recipe))
     throw new LockOptionsError('recipe', "must be 'mutex' or 'read-write-lock'.");
   if (recipe === 'mutex' || root !== undefined || pathOf !== undefined) return recipe;
   throw new LockOptionsError(
     'recipe',
-    "'read-write-lock' needs a `root` or `pathOf` of its own: locks of 'mutex' on the same path do not keep it out.",
+    "is 'read-write-lock', which does not exclude 'mutex' locks on the same path. " +
+      "Set `root` or `pathOf` to a path that no 'mutex' lock uses.",
   );
 }
 
-function isOpen({ access }: ZookeeperLockOptions, credentials: string | undefined): boolean {
+function usesOpenAcl({ access }: ZookeeperLockOptions, credentials: string | undefined): boolean {
   if (access !== undefined && !['creator', 'open'].includes(access))
     throw new LockOptionsError('access', "must be 'creator' or 'open'.");
   if (access === 'creator' && credentials === undefined)
-    throw new LockOptionsError('access', "'creator' needs credentials in the URL: nobody would be the creator.");
+    throw new LockOptionsError(
+      'access',
+      "is 'creator', but the URL has no credentials. Add user:password@ to the URL, or use 'open'.",
+    );
   return (access ?? (credentials === undefined ? 'open' : 'creator')) === 'open';
 }
 
-/** @throws LockOptionsError */
-function checkedLockPath(path: string): string {
-  if (path === '/') throw new LockOptionsError('pathOf', 'must name a node below the root, as /locks/order-7.');
+/** @throws LockOptionsError if `pathOf` returned a path that cannot be used for a lock */
+function validateLockPath(path: string): string {
+  if (path === '/')
+    throw new LockOptionsError(
+      'pathOf',
+      "returned '/', which cannot be used for a lock. Return a path such as /locks/order-7.",
+    );
   return validatePath('pathOf', path);
 }
 
-function below(parent: string, path: string): string {
+function joinPaths(parent: string, path: string): string {
   if (path === '/') return parent;
   return `${parent === '/' ? '' : parent}${path}`;
 }

@@ -2,61 +2,76 @@ import { LockOptionsError } from '../../core/contract/errors.js';
 import { decodeUrlPart, parseHostAndPort } from '../../core/backend/url-parts.js';
 import type { Server } from './client/raw-client.js';
 
-const FORM =
+const URL_PATTERN =
   /^zookeeper:\/\/(?:(?<user>[^:@/]*):(?<password>[^@/]*)@)?(?<hosts>[^/?#@]+)(?<chroot>\/[^?#]*)?(?:\?(?<query>[^#]*))?$/i;
 const DEFAULT_PORT = 2181;
 
-const URL_FORM = 'zookeeper://user:password@host:2181,host:2181/chroot?session=10s';
+const URL_FORMAT = 'zookeeper://user:password@host:2181,host:2181/chroot?session=10s';
+/**
+ * A raw `@` or `/` in a password shifts the rest of the password into the host list or the chroot, so those errors need
+ * this hint too.
+ */
+const ENCODING_HINT = 'Percent-encode special characters in the user name and password: write @ as %40 and / as %2F.';
+const PATH_RULE = 'printable ASCII characters without spaces, and no empty, "." or ".." segments';
 
-/** What a URL says. */
+/** The parts of a ZooKeeper URL. */
 export interface ZookeeperTarget {
   readonly servers: readonly Server[];
-  /** Path below which everything stands; empty: the ensemble's root. */
+  /** The prefix of all znode paths. Empty for the ensemble's root. */
   readonly chroot: string;
   readonly credentials?: string;
   readonly session?: string;
 }
 
 /**
- * Reads a URL; opens nothing.
+ * Parses a ZooKeeper URL without connecting.
  *
- * @throws LockOptionsError, which never contains the URL: it may carry a password
+ * @throws LockOptionsError if the URL is invalid. The error never contains the URL, which may include a password.
  */
 export function parseZookeeperUrl(url: string): ZookeeperTarget {
-  const { user, password, hosts, chroot = '', query = '' } = FORM.exec(url)?.groups ?? {};
-  // With an @ the query is the rest of a password in which a ? was not encoded: nothing of it is to be repeated.
+  const { user, password, hosts, chroot = '', query = '' } = URL_PATTERN.exec(url)?.groups ?? {};
+  // An @ in the query suggests that the query is the rest of a password with a raw `?`, so the error must not quote any
+  // of it.
   if (hosts === undefined || /@|%40/.test(query))
-    throw refusal('cannot be read; special characters in user and password are percent-encoded');
+    throw invalidUrlError(`is not a valid ZooKeeper URL. ${ENCODING_HINT}`);
   const parameters = new URLSearchParams(query);
   const session = parameters.get('session');
   const unknown = [...parameters.keys()].find((name) => name !== 'session');
   if (unknown !== undefined)
-    throw refusal(`has ${JSON.stringify(unknown.slice(0, 50))} in its query; known is session`);
+    throw invalidUrlError(
+      `has the unknown query parameter ${JSON.stringify(unknown.slice(0, 50))}. Only "session" is supported.`,
+    );
   return {
-    servers: hosts.split(',').map(serverOf),
-    chroot: validatePath('url', chroot.replace(/\/+$/, '') || '/').replace(/^\/$/, ''),
+    servers: hosts.split(',').map(parseServer),
+    chroot: parseChroot(chroot),
     ...(user ? { credentials: `${decodeUrlPart(user)}:${decodeUrlPart(password ?? '')}` } : {}),
     ...(session === null ? {} : { session }),
   };
 }
 
-/** @throws LockOptionsError when ZooKeeper would not take it */
+/** @throws LockOptionsError if `path` is not an absolute znode path of printable ASCII characters */
 export function validatePath(option: string, path: string): string {
-  const parts = path.split('/').slice(1);
-  const isFit = path === '/' || (path.startsWith('/') && parts.every((part) => /^(?!\.\.?$)[!-~]+$/.test(part)));
-  if (isFit) return path;
-  throw new LockOptionsError(
-    option,
-    'must name an absolute path of ZooKeeper, as /locks: of printable ASCII, without empty, . and .. parts.',
-  );
+  if (isValidPath(path)) return path;
+  throw new LockOptionsError(option, `must specify an absolute znode path such as /locks, with only ${PATH_RULE}.`);
 }
 
-function serverOf(text: string): Server {
+function isValidPath(path: string): boolean {
+  const segments = path.split('/').slice(1);
+  return path === '/' || (path.startsWith('/') && segments.every((segment) => /^(?!\.\.?$)[!-~]+$/.test(segment)));
+}
+
+function parseChroot(text: string): string {
+  const chroot = text.replace(/\/+$/, '');
+  if (chroot === '' || isValidPath(chroot)) return chroot;
+  throw invalidUrlError(`has an invalid chroot. Use only ${PATH_RULE}. ${ENCODING_HINT}`);
+}
+
+function parseServer(text: string): Server {
   const server = parseHostAndPort(text, DEFAULT_PORT);
-  if (!server) throw refusal('has a host that cannot be read');
+  if (!server) throw invalidUrlError(`has an invalid host or port. ${ENCODING_HINT}`);
   return server;
 }
 
-function refusal(what: string): LockOptionsError {
-  return new LockOptionsError('url', `${what}. The form is ${URL_FORM}.`);
+function invalidUrlError(problem: string): LockOptionsError {
+  return new LockOptionsError('url', `${problem} The expected format is ${URL_FORMAT}.`);
 }

@@ -1,22 +1,34 @@
 import type { LockBackend } from '../../core/contract/backend.js';
 
-/** What a spec lends the suite, afresh for each test: a store, and what the suite cannot know about it. */
+/** Connects the conformance suite to the backend under test. The suite requests a new fixture for each test. */
 export interface BackendFixture {
-  /** Another client of the same store, as another process would have; the suite closes it. */
+  /** Creates another client of the same backend, as a separate process would. The suite closes the client. */
   open(): LockBackend;
-  /** Ends the store, after every client of it was closed. */
+  /** Tears down the fixture. Called after all of its clients have been closed. */
   close(): Promise<void>;
-  /** Shortest lease that is sensible on this store, in ms; default 300. Many tests last as long as it. */
+  /**
+   * The shortest lease that is practical on this backend, in ms. Defaults to 300. Many tests wait for a lease to
+   * expire.
+   */
   readonly leaseMs?: number | undefined;
-  /** Counts what the store keeps for keys that nobody holds any more, beyond what it keeps on purpose. */
+  /**
+   * Counts the leftover entries of keys that are no longer held, excluding data that the backend keeps on purpose. The
+   * suite expects 0.
+   */
   residue?(): Promise<number>;
-  /** Runs the store's own cleaning, as if every free key had been idle for long. */
+  /** Runs the backend's own cleanup, as if every free key had been idle for a long time. */
   purge?(): Promise<void>;
   /**
-   * Stores with sessions, whose holds live on as long as their client is heard of: cuts a client of `open()` off, in both
-   * directions and without a sign. Returns what ends that. Without it, holds that nobody renews end by themselves.
+   * For session-based backends, whose holds last as long as the client stays connected. Simulates a network partition
+   * of a client from `open()`: silently drops its traffic in both directions. Returns a function that ends the
+   * partition.
+   *
+   * Omit it if holds expire when they are not renewed.
    */
   readonly silence?: ((client: LockBackend) => () => Promise<void>) | undefined;
-  /** The store numbers its grants by itself: its tokens have nothing to do with its clock. */
+  /**
+   * Set to `true` if the backend's fencing tokens come from its own counter and not from its clock. Skips the test that
+   * compares tokens with elapsed time.
+   */
   readonly ownNumbers?: boolean | undefined;
 }

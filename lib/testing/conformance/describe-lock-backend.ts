@@ -11,35 +11,37 @@ import { sharedRules } from './shared-rules.js';
 import { generalRules } from './general-rules.js';
 import { tokenRules } from './token-rules.js';
 
-/** `describe` and `it` of jest, vitest or node:test. */
+/** The `describe` and `it` functions of Jest, Vitest or node:test. */
 export interface SuiteRunner {
   describe(name: string, body: () => void): unknown;
   it(name: string, body: () => Promise<void>): unknown;
 }
 
-// Globals of jest and vitest; only touched when no runner is given.
+// Globals of Jest and Vitest. They are only accessed if no runner is passed.
 declare const describe: SuiteRunner['describe'];
 declare const it: SuiteRunner['it'];
 
-const SUBJECTS: Readonly<Record<string, Rules>> = {
+const RULE_GROUPS: Readonly<Record<string, Rules>> = {
   grants: grantRules,
   tokens: tokenRules,
   leases: leaseRules,
   releases: releaseRules,
   freed: freedRules,
   queue: queueRules,
-  places: queueEntryRules,
+  'queue entries': queueEntryRules,
   shared: sharedRules,
   marks: markRules,
-  store: generalRules,
+  general: generalRules,
 };
 
 /**
- * Checks that a store keeps every rule of the seam (`LockBackend`): on the real store, in real time, with two clients. Each
- * test is done within 5 s on a store that answers within a few ms.
+ * Registers the conformance suite, which checks that a backend follows every rule of the `LockBackend` contract. The
+ * tests run against the real backend, in real time, with two clients. Each test takes less than 5 s if the backend
+ * replies within a few ms. Tests of optional features pass on a backend that lacks the feature.
  *
- * @param make lends a fixture for one test
- * @param runner default: the global `describe` and `it`
+ * @param name the backend's name in the test output
+ * @param make creates the fixture for one test
+ * @param runner defaults to the global `describe` and `it`
  */
 export function describeLockBackend(
   name: string,
@@ -47,16 +49,16 @@ export function describeLockBackend(
   runner: SuiteRunner = { describe, it },
 ): void {
   runner.describe(`lock backend ${name}`, () => {
-    for (const [subject, rules] of Object.entries(SUBJECTS)) {
-      runner.describe(subject, () => {
+    for (const [group, rules] of Object.entries(RULE_GROUPS)) {
+      runner.describe(group, () => {
         for (const [rule, check] of Object.entries(rules)) {
           runner.it(rule, async () => {
-            const scene = new RuleContext(await make());
+            const context = new RuleContext(await make());
             try {
-              await scene.connect();
-              await check(scene);
+              await context.connect();
+              await check(context);
             } finally {
-              await scene.close();
+              await context.close();
             }
           });
         }

@@ -1,6 +1,6 @@
-/** Keys that some store, collation, encoding or language takes for another key, or for no key at all. */
+/** Keys that a backend, collation, encoding or language might confuse with another key, or fail to treat as a key. */
 export const EDGE_CASE_KEYS: readonly string[] = [
-  // Letters a collation may fold: case, accents, width, ligatures, composed or not.
+  // Letters that a collation may treat as equal: case, accents, width, ligatures and Unicode normalisation.
   ...[
     'order',
     'Order',
@@ -17,7 +17,7 @@ export const EDGE_CASE_KEYS: readonly string[] = [
     'I',
     'İ',
   ],
-  // Blanks a column may trim or pad, and characters nobody sees.
+  // Whitespace that a column may trim or pad, and invisible characters.
   ...[
     'a',
     'a ',
@@ -33,9 +33,9 @@ export const EDGE_CASE_KEYS: readonly string[] = [
     '\u202ea',
     'a\u0301\u0301',
   ],
-  // Beyond two bytes in UTF-16, joined and bare.
+  // Surrogate pairs, with and without joiners, and the replacement character.
   ...['👩', '👩\u200d👩\u200d👧', '👩👩👧', '💩', '\ufffd', '\u{10ffff}'],
-  // What a column without a type takes for a number.
+  // Strings that an untyped column may convert to a number or another value.
   ...['1', '01', '1.0', '1e0', '+1', '-1', '0', '-0', 'NaN', 'null', 'NULL', 'undefined', 'true', '9007199254740993'],
   // Paths.
   ...['.', '..', '/', '//', 'p/q', 'p//q', 'p/../q', 'q', 'p%2Fq', 'p%2fq', '%', '%2e%2e', '~', 'C:\\p'],
@@ -44,8 +44,8 @@ export const EDGE_CASE_KEYS: readonly string[] = [
   // SQL, Lua, shell, RESP, templates.
   ...["'", "''", '"', '`', "'; DROP TABLE locks; --", "' OR '1'='1", '$1', ':name', '?1', '@p', '/*', '--', '#', ';'],
   ...["redis.call('flushall')", ']]', '$(id)', '`id`', '*3', '$3', '<id>', '${id}', '{{id}}'],
-  // Names of JavaScript's own.
+  // Built-in JavaScript property and event names.
   ...['__proto__', 'constructor', 'toString', 'hasOwnProperty', 'error', 'length'],
-  // At the limit of 512 bytes, different only at its end.
+  // Keys at the limit of 512 bytes, some of which differ only at the end.
   ...['x'.repeat(512), `${'x'.repeat(511)}y`, 'x'.repeat(511), '€'.repeat(170), '💩'.repeat(128)],
 ];

@@ -4,82 +4,94 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LockBackend } from '../../core/contract/backend.js';
 import { type Rules, type RuleContext, expectSoon } from './rule-context.js';
 
-/** The rules of `freed`, for the stores that have it. */
+/** The rules for backends that implement `freed`, the wake-up notification. */
 export const freedRules: Rules = {
-  'a release wakes who waits, in every client': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA);
-    const woken = [scene.clientA, scene.clientB, scene.clientB].map((client) => wait(scene, client));
+  'a release wakes the waiters of every client': async (context) => {
+    const hold = await context.expectGrant(context.clientA);
+    const woken = [context.clientA, context.clientB, context.clientB].map((client) => waitUntilFreed(context, client));
     await sleep(50);
     await hold.release({ used: 1 });
-    await expectSoon('waking everybody', Promise.all(woken));
+    await expectSoon('a wake-up of every waiter', Promise.all(woken));
   },
 
-  'a release right after the call wakes too': async (scene) => {
+  'a release immediately after the call to `freed` wakes the waiter': async (context) => {
     for (let round = 0; round < 20; round++) {
-      const hold = await scene.expectGrant(scene.clientA);
-      const woken = wait(scene, scene.clientB);
+      const hold = await context.expectGrant(context.clientA);
+      const woken = waitUntilFreed(context, context.clientB);
       await hold.release({ used: 1 });
-      await expectSoon('waking', woken);
+      await expectSoon('a wake-up after the release', woken);
     }
   },
 
-  'a release that keeps the key, or is not the first, wakes too': async (scene) => {
-    const first = await scene.expectGrant(scene.clientA);
-    const kept = wait(scene, scene.clientB);
+  'a release with `keepMs` wakes the waiter, and so does a later release': async (context) => {
+    const first = await context.expectGrant(context.clientA);
+    const woken = waitUntilFreed(context, context.clientB);
     await first.release({ used: 1, keepMs: 30 });
-    await expectSoon('waking', kept);
-    const { hold } = await scene.pollUntilGranted(scene.clientA);
-    const again = wait(scene, scene.clientB);
+    await expectSoon('a wake-up after the release', woken);
+    const { hold } = await context.pollUntilGranted(context.clientA);
+    const wokenAgain = waitUntilFreed(context, context.clientB);
     await hold.release({ used: 1 });
-    await expectSoon('waking again', again);
+    await expectSoon('a wake-up after the second release', wokenAgain);
   },
 
-  'a key that is free already wakes at once': async (scene) => {
-    await expectSoon('waking for a fresh key', wait(scene, scene.clientB));
-    const hold = await scene.expectGrant(scene.clientA);
+  'resolves immediately if the key is already free': async (context) => {
+    await expectSoon('a wake-up for an unused key', waitUntilFreed(context, context.clientB));
+    const hold = await context.expectGrant(context.clientA);
     await hold.release({ used: 1 });
-    await expectSoon('waking for a released key', wait(scene, scene.clientB));
+    await expectSoon('a wake-up for a released key', waitUntilFreed(context, context.clientB));
   },
 
-  'who waits for a held key sleeps': async (scene) => {
-    await scene.expectGrant(scene.clientA);
-    const patience = AbortSignal.timeout(200);
+  'does not keep waking a waiter while the key is held': async (context) => {
+    await context.expectGrant(context.clientA);
+    const cancellation = AbortSignal.timeout(200);
     let woken = 0;
-    for (; woken < 20 && !patience.aborted && scene.clientB.freed !== undefined; woken++) {
-      await expectSoon('the end of its signal', settled(wait(scene, scene.clientB, patience)));
+    for (; woken < 20 && !cancellation.aborted && context.clientB.freed !== undefined; woken++) {
+      await expectSoon(
+        'freed() to settle after its signal aborted',
+        ignoreRejection(waitUntilFreed(context, context.clientB, cancellation)),
+      );
     }
-    assert.ok(woken < 20, `woken ${String(woken)} times within 200 ms for nothing`);
+    assert.ok(woken < 20, `freed() resolved ${String(woken)} times within 200 ms although the key was held`);
   },
 
-  'ends when its signal aborts, and leaves no listener': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA);
-    const patience = new AbortController();
-    const waits = [scene.clientB, scene.clientB].map((client) => settled(wait(scene, client, patience.signal)));
+  'settles when its signal aborts, and removes its abort listener': async (context) => {
+    const hold = await context.expectGrant(context.clientA);
+    const cancellation = new AbortController();
+    const waits = [context.clientB, context.clientB].map((client) =>
+      ignoreRejection(waitUntilFreed(context, client, cancellation.signal)),
+    );
     await sleep(20);
-    patience.abort();
-    await expectSoon('the end of its signal', Promise.all(waits));
-    assert.equal(getEventListeners(patience.signal, 'abort').length, 0);
-    await expectSoon('an aborted signal', settled(wait(scene, scene.clientB, patience.signal)));
+    cancellation.abort();
+    await expectSoon('freed() to settle after its signal aborted', Promise.all(waits));
+    assert.equal(getEventListeners(cancellation.signal, 'abort').length, 0);
+    await expectSoon(
+      'freed() to settle with an already aborted signal',
+      ignoreRejection(waitUntilFreed(context, context.clientB, cancellation.signal)),
+    );
     await hold.release({ used: 1 });
-    if (scene.fixture.residue !== undefined) assert.equal(await scene.fixture.residue(), 0);
+    if (context.fixture.residue !== undefined) assert.equal(await context.fixture.residue(), 0);
   },
 
-  'leaves no listener on its signal when it wakes': async (scene) => {
+  'removes its abort listener after a wake-up': async (context) => {
     const { signal } = new AbortController();
-    const hold = await scene.expectGrant(scene.clientA);
-    const woken = wait(scene, scene.clientB, signal);
+    const hold = await context.expectGrant(context.clientA);
+    const woken = waitUntilFreed(context, context.clientB, signal);
     await hold.release({ used: 1 });
-    await expectSoon('waking', woken);
-    await expectSoon('waking for a free key', wait(scene, scene.clientB, signal));
+    await expectSoon('a wake-up after the release', woken);
+    await expectSoon('a wake-up for a free key', waitUntilFreed(context, context.clientB, signal));
     assert.equal(getEventListeners(signal, 'abort').length, 0);
   },
 };
 
-function wait(scene: RuleContext, client: LockBackend, signal = new AbortController().signal): Promise<void> {
-  return client.freed?.(scene.key, signal) ?? Promise.resolve();
+function waitUntilFreed(
+  context: RuleContext,
+  client: LockBackend,
+  signal = new AbortController().signal,
+): Promise<void> {
+  return client.freed?.(context.key, signal) ?? Promise.resolve();
 }
 
-/** An aborted wait may end either way. */
-function settled(promise: Promise<void>): Promise<void> {
+/** An aborted wait may either resolve or reject. */
+function ignoreRejection(promise: Promise<void>): Promise<void> {
   return promise.catch(() => undefined);
 }

@@ -4,62 +4,62 @@ import { EDGE_CASE_KEYS } from './edge-case-keys.js';
 import { type Rules, type RuleContext, expectSoon } from './rule-context.js';
 
 export const generalRules: Rules = {
-  'answers a ping': async (scene) => {
-    await scene.clientA.ping();
-    await scene.clientB.ping();
+  'responds to a ping': async (context) => {
+    await context.clientA.ping();
+    await context.clientB.ping();
   },
 
-  'works again after it was closed, and again closed': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA);
+  'can be closed twice and then used again': async (context) => {
+    const hold = await context.expectGrant(context.clientA);
     await hold.release({ used: 1 });
-    await scene.clientA.close?.();
-    await scene.clientA.close?.();
-    await scene.clientA.ping();
-    await scene.expectGrant(scene.clientA);
-    await scene.expectBusy(scene.clientB);
+    await context.clientA.close?.();
+    await context.clientA.close?.();
+    await context.clientA.ping();
+    await context.expectGrant(context.clientA);
+    await context.expectBusy(context.clientB);
   },
 
-  'a client that closes leaves the others at work': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientB);
-    await scene.clientA.ping();
-    await scene.clientA.close?.();
+  'closing a client does not affect the holds of other clients': async (context) => {
+    const hold = await context.expectGrant(context.clientB);
+    await context.clientA.ping();
+    await context.clientA.close?.();
     if (hold.renew !== undefined) assert.notEqual(await hold.renew(10_000), false);
     assert.equal(await hold.release({ used: 1 }), true);
   },
 
-  'keeps hostile keys apart': async (scene) => {
+  'treats edge-case keys as distinct': async (context) => {
     const holds = new Map<string, Hold>();
     for (const key of EDGE_CASE_KEYS) {
-      holds.set(key, await scene.expectGrant(scene.clientA, { key }));
+      holds.set(key, await context.expectGrant(context.clientA, { key }));
     }
-    for (const key of EDGE_CASE_KEYS) await scene.expectBusy(scene.clientB, { key });
+    for (const key of EDGE_CASE_KEYS) await context.expectBusy(context.clientB, { key });
     for (const hold of holds.values()) assert.equal(await hold.release({ used: 1 }), true);
     for (const key of EDGE_CASE_KEYS) {
-      const hold = await scene.expectGrant(scene.clientB, { key });
+      const hold = await context.expectGrant(context.clientB, { key });
       await hold.release({ used: 1 });
     }
   },
 
-  'wakes for hostile keys': async (scene) => {
+  'wakes the waiters of edge-case keys': async (context) => {
     for (const key of EDGE_CASE_KEYS) {
-      const hold = await scene.expectGrant(scene.clientA, { key });
-      const woken = scene.clientB.freed?.(key, new AbortController().signal);
+      const hold = await context.expectGrant(context.clientA, { key });
+      const woken = context.clientB.freed?.(key, new AbortController().signal);
       await hold.release({ used: 1 });
-      if (woken !== undefined) await expectSoon(`waking for ${JSON.stringify(key)}`, woken);
+      if (woken !== undefined) await expectSoon(`a wake-up for the key ${JSON.stringify(key)}`, woken);
     }
   },
 
-  'keeps nothing of 1,000 keys that were released': async (scene) => {
-    // Few at a time: it is not about how much a store can take.
-    for (let batch = 0; batch < 100; batch++) await Promise.all(cycles(scene, batch));
-    if (scene.fixture.residue !== undefined) assert.equal(await scene.fixture.residue(), 0);
+  'leaves no data behind after releasing 1,000 keys': async (context) => {
+    // Use small batches, because this is not a load test.
+    for (let batch = 0; batch < 100; batch++) await Promise.all(acquireAndReleaseBatch(context, batch));
+    if (context.fixture.residue !== undefined) assert.equal(await context.fixture.residue(), 0);
   },
 };
 
-function cycles(scene: RuleContext, batch: number): Promise<unknown>[] {
+function acquireAndReleaseBatch(context: RuleContext, batch: number): Promise<unknown>[] {
   return Array.from({ length: 10 }, async (_, i) => {
-    const hold = await scene.expectGrant(i % 2 === 0 ? scene.clientA : scene.clientB, {
-      key: `${scene.key}:${String(batch)}:${String(i)}`,
+    const hold = await context.expectGrant(i % 2 === 0 ? context.clientA : context.clientB, {
+      key: `${context.key}:${String(batch)}:${String(i)}`,
     });
     assert.equal(await hold.release({ used: 1 }), true);
   });

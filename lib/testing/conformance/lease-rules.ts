@@ -2,95 +2,95 @@ import assert from 'node:assert/strict';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { blockEventLoop, ROUNDING_MS, type Rules, expectSoon } from './rule-context.js';
 
-/** Much longer than a round trip, shorter than half a lease. */
-const LATE_MS = 60;
+/** How long a reply is left unread: much longer than a round trip, but shorter than half a lease. */
+const REPLY_DELAY_MS = 60;
 
 export const leaseRules: Rules = {
-  'an expired key is free for others, and lost for its holder': async (scene) => {
-    const lost = await scene.createExpiredHold(scene.clientA);
-    const next = await scene.expectGrant(scene.clientB);
-    if (lost.renew !== undefined) assert.equal(await lost.renew(scene.leaseMs), false);
+  'an expired key is free for others, and its former holder cannot renew or release it': async (context) => {
+    const lost = await context.createExpiredHold(context.clientA);
+    const next = await context.expectGrant(context.clientB);
+    if (lost.renew !== undefined) assert.equal(await lost.renew(context.leaseMs), false);
     assert.equal(await lost.release({ used: 1 }), false);
-    await scene.expectBusy(scene.clientA);
+    await context.expectBusy(context.clientA);
     assert.equal(await next.release({ used: 1 }), true);
   },
 
-  'an expired hold is not renewed, though nobody took the key': async (scene) => {
-    const lost = await scene.createExpiredHold(scene.clientA);
+  'an expired hold cannot be renewed, even if the key is still free': async (context) => {
+    const lost = await context.createExpiredHold(context.clientA);
     if (lost.renew === undefined) return;
-    assert.equal(await lost.renew(scene.leaseMs), false);
-    await scene.expectGrant(scene.clientB);
+    assert.equal(await lost.renew(context.leaseMs), false);
+    await context.expectGrant(context.clientB);
   },
 
-  'an expired hold is not released, though nobody took the key': async (scene) => {
-    const lost = await scene.createExpiredHold(scene.clientA);
+  'an expired hold cannot be released, even if the key is still free': async (context) => {
+    const lost = await context.createExpiredHold(context.clientA);
     assert.equal(await lost.release({ used: 1, keepMs: 10_000 }), false);
-    await scene.expectGrant(scene.clientB);
+    await context.expectGrant(context.clientB);
   },
 
-  'the deadline leaves more than half the lease': async (scene) => {
-    const sent = performance.now();
-    const hold = await scene.expectGrant(scene.clientA, { leaseMs: scene.leaseMs });
-    // A session has a length of its own.
-    const lengthMs = hold.renew ? scene.leaseMs : (hold.grantedMs ?? scene.leaseMs);
-    assert.ok(hold.deadline > sent + lengthMs / 2);
+  'the deadline of a new hold is more than half a lease away': async (context) => {
+    const sentAt = performance.now();
+    const hold = await context.expectGrant(context.clientA, { leaseMs: context.leaseMs });
+    // A session-based backend grants the length of its session, not the requested lease.
+    const lengthMs = hold.renew ? context.leaseMs : (hold.grantedMs ?? context.leaseMs);
+    assert.ok(hold.deadline > sentAt + lengthMs / 2);
   },
 
-  'the deadline comes before the end at the store, also when the answer is late': async (scene) => {
-    await scene.clientA.ping();
-    const asked = scene.expectGrant(scene.clientA, { leaseMs: scene.leaseMs });
+  'the deadline is before the expiry in the backend, even if the reply is late': async (context) => {
+    await context.clientA.ping();
+    const pending = context.expectGrant(context.clientA, { leaseMs: context.leaseMs });
     await setImmediate();
-    blockEventLoop(LATE_MS);
-    const { deadline } = await asked;
-    scene.silence(scene.clientA);
-    const { at } = await scene.pollUntilGranted(scene.clientB);
-    assert.ok(deadline < at, `${(deadline - at).toFixed(1)} ms too late`);
+    blockEventLoop(REPLY_DELAY_MS);
+    const { deadline } = await pending;
+    context.silence(context.clientA);
+    const { at } = await context.pollUntilGranted(context.clientB);
+    assert.ok(deadline < at, `the deadline is ${(deadline - at).toFixed(1)} ms after the next grant`);
   },
 
-  'the deadline of a repeated request comes before the end at the store': async (scene) => {
-    const wish = { owner: `suite-${scene.key}`, leaseMs: scene.leaseMs };
-    await scene.expectGrant(scene.clientA, wish);
-    await sleep(scene.leaseMs / 3);
-    const { deadline } = await scene.expectGrant(scene.clientA, wish);
-    scene.silence(scene.clientA);
-    const { at } = await scene.pollUntilGranted(scene.clientB);
-    assert.ok(deadline < at, `${(deadline - at).toFixed(1)} ms too late`);
+  'the deadline of a retried request is before the expiry in the backend': async (context) => {
+    const request = { owner: `suite-${context.key}`, leaseMs: context.leaseMs };
+    await context.expectGrant(context.clientA, request);
+    await sleep(context.leaseMs / 3);
+    const { deadline } = await context.expectGrant(context.clientA, request);
+    context.silence(context.clientA);
+    const { at } = await context.pollUntilGranted(context.clientB);
+    assert.ok(deadline < at, `the deadline is ${(deadline - at).toFixed(1)} ms after the next grant`);
   },
 
-  'a renewal moves the end at the store and tells the new deadline': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA, { leaseMs: scene.leaseMs });
-    const answered = performance.now();
+  'a renewal extends the lease in the backend and returns the new deadline': async (context) => {
+    const hold = await context.expectGrant(context.clientA, { leaseMs: context.leaseMs });
+    const grantedAt = performance.now();
     const { deadline } = hold;
     if (hold.renew === undefined) return;
-    const asked = hold.renew(5 * scene.leaseMs);
+    const pending = hold.renew(5 * context.leaseMs);
     await setImmediate();
-    blockEventLoop(LATE_MS);
-    const renewed = await asked;
+    blockEventLoop(REPLY_DELAY_MS);
+    const renewed = await pending;
     assert.ok(renewed !== false && renewed > deadline);
-    await sleep(answered + scene.leaseMs + 2 * ROUNDING_MS - performance.now());
-    await scene.expectBusy(scene.clientB);
-    const { at } = await scene.pollUntilGranted(scene.clientB, 5 * scene.leaseMs);
-    assert.ok(renewed < at, `${(renewed - at).toFixed(1)} ms too late`);
+    await sleep(grantedAt + context.leaseMs + 2 * ROUNDING_MS - performance.now());
+    await context.expectBusy(context.clientB);
+    const { at } = await context.pollUntilGranted(context.clientB, 5 * context.leaseMs);
+    assert.ok(renewed < at, `the renewed deadline is ${(renewed - at).toFixed(1)} ms after the next grant`);
   },
 
-  'renewals keep the key as long as they come': async (scene) => {
-    // Long enough that a machine which stands still for a moment does not end it.
-    const leaseMs = 5 * scene.leaseMs;
-    const hold = await scene.expectGrant(scene.clientA, { leaseMs });
+  'regular renewals keep the key held beyond the original lease': async (context) => {
+    // Long enough to survive a brief pause of the machine.
+    const leaseMs = 5 * context.leaseMs;
+    const hold = await context.expectGrant(context.clientA, { leaseMs });
     if (hold.renew === undefined) return;
     for (let renewal = 0; renewal < 6; renewal++) {
-      await sleep(scene.leaseMs);
+      await sleep(context.leaseMs);
       assert.notEqual(await expectSoon('a renewal', hold.renew(leaseMs)), false);
-      await scene.expectBusy(scene.clientB);
+      await context.expectBusy(context.clientB);
     }
     assert.equal(await hold.release({ used: 1 }), true);
   },
 
-  'a released hold is not renewed': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA);
+  'a released hold cannot be renewed': async (context) => {
+    const hold = await context.expectGrant(context.clientA);
     await hold.release({ used: 1 });
     if (hold.renew !== undefined) assert.equal(await hold.renew(60_000), false);
-    const next = await scene.expectGrant(scene.clientB);
+    const next = await context.expectGrant(context.clientB);
     if (hold.renew !== undefined) assert.equal(await hold.renew(60_000), false);
     assert.equal(await next.release({ used: 1 }), true);
   },

@@ -4,103 +4,107 @@ import { type MarkStore, MAX_MARK_LENGTH } from '../../core/contract/marks.js';
 import { EDGE_CASE_KEYS } from './edge-case-keys.js';
 import { ROUNDING_MS, type Rules, type RuleContext } from './rule-context.js';
 
-type Check = (scene: RuleContext, one: MarkStore, two: MarkStore) => Promise<void>;
+type Check = (context: RuleContext, marksA: MarkStore, marksB: MarkStore) => Promise<void>;
 
-/** Only of a store that has marks. */
-function ofMarks(check: Check): Rules[string] {
-  return async (scene) => {
-    const { clientA: one, clientB: two } = scene;
-    if (one.marks && two.marks) await check(scene, one.marks, two.marks);
+/** Wraps a check so that it only runs on a backend that supports marks. */
+function withMarks(check: Check): Rules[string] {
+  return async (context) => {
+    const { clientA, clientB } = context;
+    if (clientA.marks && clientB.marks) await check(context, clientA.marks, clientB.marks);
   };
 }
 
-/** How far the clocks of a test and of its store may be apart, in ms. */
-const CLOCKS_APART_MS = 60_000;
+/** The allowed difference between the clocks of the test and the backend. */
+const MAX_CLOCK_SKEW_MS = 60_000;
 
 export const markRules: Rules = {
-  'a key has no mark at first, and the store tells its time': ofMarks(async ({ key }, one) => {
-    const before = await one.read(key);
+  'reading a new key returns no mark and the current time of the backend': withMarks(async ({ key }, marksA) => {
+    const before = await marksA.read(key);
     assert.equal(before.text, undefined);
-    assert.ok(Math.abs(before.now - Date.now()) < CLOCKS_APART_MS, `it tells ${String(before.now)}`);
+    assert.ok(
+      Math.abs(before.now - Date.now()) < MAX_CLOCK_SKEW_MS,
+      `read() returned now = ${String(before.now)}, which is not the current time in ms since the epoch`,
+    );
     await sleep(2 * ROUNDING_MS);
-    assert.ok((await one.read(key)).now > before.now, 'its time stands still');
+    assert.ok((await marksA.read(key)).now > before.now, 'the time that read() returns does not advance');
   }),
 
-  'puts a mark only where the expected one stands': ofMarks(async ({ key }, one, two) => {
-    assert.equal(await one.replace(key, 'a', 'b'), false);
-    assert.equal((await two.read(key)).text, undefined);
-    assert.equal(await one.replace(key, undefined, 'a'), true);
-    assert.equal(await two.replace(key, undefined, 'b'), false);
-    assert.equal(await two.replace(key, 'x', 'b'), false);
-    assert.equal((await two.read(key)).text, 'a');
-    assert.equal(await two.replace(key, 'a', 'b'), true);
-    assert.equal((await one.read(key)).text, 'b');
+  'replaces a mark only if it has the expected text': withMarks(async ({ key }, marksA, marksB) => {
+    assert.equal(await marksA.replace(key, 'a', 'b'), false);
+    assert.equal((await marksB.read(key)).text, undefined);
+    assert.equal(await marksA.replace(key, undefined, 'a'), true);
+    assert.equal(await marksB.replace(key, undefined, 'b'), false);
+    assert.equal(await marksB.replace(key, 'x', 'b'), false);
+    assert.equal((await marksB.read(key)).text, 'a');
+    assert.equal(await marksB.replace(key, 'a', 'b'), true);
+    assert.equal((await marksA.read(key)).text, 'b');
   }),
 
-  'answers a repeated call as the first one': ofMarks(async ({ key }, one, two) => {
+  'a retried `replace` returns the same result': withMarks(async ({ key }, marksA, marksB) => {
     for (const [expected, text] of [[undefined, 'a'] as const, ['a', 'b'] as const]) {
-      assert.equal(await one.replace(key, expected, text), true);
-      assert.equal(await one.replace(key, expected, text), true);
+      assert.equal(await marksA.replace(key, expected, text), true);
+      assert.equal(await marksA.replace(key, expected, text), true);
     }
-    assert.equal(await two.replace(key, 'b', 'c'), true);
-    assert.equal(await one.replace(key, 'a', 'b'), false);
+    assert.equal(await marksB.replace(key, 'b', 'c'), true);
+    assert.equal(await marksA.replace(key, 'a', 'b'), false);
   }),
 
-  'of many who put a mark at once, one does': ofMarks(async ({ key }, one, two) => {
+  'exactly one of many concurrent `replace` calls succeeds': withMarks(async ({ key }, marksA, marksB) => {
     let expected: string | undefined;
     for (const round of ['first', 'second']) {
       const texts = Array.from({ length: 16 }, (_, i) => `${round} ${String(i)}`);
-      const puts = texts.map((text, i) => (i % 2 === 0 ? one : two).replace(key, expected, text));
-      const put = (await Promise.all(puts)).flatMap((done, i) => (done ? texts[i] : []));
-      assert.equal(put.length, 1);
-      expected = (await one.read(key)).text;
-      assert.equal(expected, put[0]);
+      const writes = texts.map((text, i) => (i % 2 === 0 ? marksA : marksB).replace(key, expected, text));
+      const winners = (await Promise.all(writes)).flatMap((done, i) => (done ? texts[i] : []));
+      assert.equal(winners.length, 1);
+      expected = (await marksA.read(key)).text;
+      assert.equal(expected, winners[0]);
     }
   }),
 
-  'keeps the longest text as it is': ofMarks(async ({ key }, one, two) => {
+  'stores a text of the maximum length unchanged': withMarks(async ({ key }, marksA, marksB) => {
     const ascii = Array.from({ length: 95 }, (_, i) => String.fromCharCode(32 + i)).join('');
     const text = ascii.repeat(11).slice(0, MAX_MARK_LENGTH);
-    assert.equal(await one.replace(key, undefined, text), true);
-    assert.equal((await two.read(key)).text, text);
-    assert.equal(await two.replace(key, text.toLowerCase(), 'a'), false);
-    assert.equal(await two.replace(key, text, 'a'), true);
+    assert.equal(await marksA.replace(key, undefined, text), true);
+    assert.equal((await marksB.read(key)).text, text);
+    assert.equal(await marksB.replace(key, text.toLowerCase(), 'a'), false);
+    assert.equal(await marksB.replace(key, text, 'a'), true);
   }),
 
-  'a lock and the mark of its key do not touch each other': ofMarks(async (scene, one, two) => {
-    const { key } = scene;
-    const hold = await scene.expectGrant(scene.clientA);
-    assert.equal(await two.replace(key, undefined, 'a'), true);
-    await scene.expectBusy(scene.clientB);
+  'the lock and the mark of a key are independent': withMarks(async (context, marksA, marksB) => {
+    const { key } = context;
+    const hold = await context.expectGrant(context.clientA);
+    assert.equal(await marksB.replace(key, undefined, 'a'), true);
+    await context.expectBusy(context.clientB);
     assert.equal(await hold.release({ used: 1 }), true);
-    assert.equal((await two.read(key)).text, 'a');
-    await (await scene.expectGrant(scene.clientB)).release({ used: 1 });
-    assert.equal(await one.replace(key, 'a', 'b'), true);
+    assert.equal((await marksB.read(key)).text, 'a');
+    await (await context.expectGrant(context.clientB)).release({ used: 1 });
+    assert.equal(await marksA.replace(key, 'a', 'b'), true);
   }),
 
-  'forgets a mark after the time that it is to be kept': ofMarks(async (scene, one, two) => {
-    const { key, leaseMs } = scene;
-    assert.equal(await one.replace(key, undefined, 'a', leaseMs), true);
-    assert.equal(await one.replace(`${key}:kept`, undefined, 'a', 60_000), true);
-    assert.equal((await two.read(key)).text, 'a');
+  'a mark expires after `keepMs`': withMarks(async (context, marksA, marksB) => {
+    const { key, leaseMs } = context;
+    assert.equal(await marksA.replace(key, undefined, 'a', leaseMs), true);
+    assert.equal(await marksA.replace(`${key}:kept`, undefined, 'a', 60_000), true);
+    assert.equal((await marksB.read(key)).text, 'a');
     await sleep(leaseMs + 2 * ROUNDING_MS);
-    assert.equal((await two.read(key)).text, undefined);
-    assert.equal(await two.replace(key, 'a', 'b'), false);
-    assert.equal(await two.replace(key, undefined, 'b'), true);
-    assert.equal((await one.read(`${key}:kept`)).text, 'a');
+    assert.equal((await marksB.read(key)).text, undefined);
+    assert.equal(await marksB.replace(key, 'a', 'b'), false);
+    assert.equal(await marksB.replace(key, undefined, 'b'), true);
+    assert.equal((await marksA.read(`${key}:kept`)).text, 'a');
     await sleep(leaseMs + 2 * ROUNDING_MS);
-    assert.equal((await one.read(key)).text, 'b');
+    assert.equal((await marksA.read(key)).text, 'b');
   }),
 
-  'keeps the marks of hostile keys apart': ofMarks(async (_scene, one, two) => {
-    for (const [i, key] of EDGE_CASE_KEYS.entries()) assert.equal(await one.replace(key, undefined, String(i)), true);
-    for (const [i, key] of EDGE_CASE_KEYS.entries()) assert.equal((await two.read(key)).text, String(i));
+  'keeps separate marks for edge-case keys': withMarks(async (_context, marksA, marksB) => {
+    for (const [i, key] of EDGE_CASE_KEYS.entries())
+      assert.equal(await marksA.replace(key, undefined, String(i)), true);
+    for (const [i, key] of EDGE_CASE_KEYS.entries()) assert.equal((await marksB.read(key)).text, String(i));
   }),
 
-  'marks outlive the connection': ofMarks(async ({ key, clientA: client }, one, two) => {
-    assert.equal(await one.replace(key, undefined, 'a'), true);
+  'marks outlive the connection': withMarks(async ({ key, clientA: client }, marksA, marksB) => {
+    assert.equal(await marksA.replace(key, undefined, 'a'), true);
     await client.close?.();
-    assert.equal((await one.read(key)).text, 'a');
-    assert.equal((await two.read(key)).text, 'a');
+    assert.equal((await marksA.read(key)).text, 'a');
+    assert.equal((await marksB.read(key)).text, 'a');
   }),
 };

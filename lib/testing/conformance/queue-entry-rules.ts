@@ -4,76 +4,81 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type AcquireRequest, type Hold, isBusy } from '../../core/contract/backend.js';
 import { LONG_LEASE_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './rule-context.js';
 
-/** How long it may take until who waits has its place: a busy machine needs longer. */
-const PATIENCE_MS = [20, 100, 500, 1_000];
+/** How long each attempt gives a waiter to join the queue. Later attempts wait longer, for busy machines. */
+const JOIN_DELAYS_MS = [20, 100, 500, 1_000];
 
 const RULES: Rules = {
-  'who waits is granted the key before who has just had it': async (scene) => {
-    const { next, last } = await twoWait(scene);
+  'a waiter gets the key before the previous holder gets it again': async (context) => {
+    const { next, last } = await setUpHandoff(context);
     await next.release({ used: 1 });
-    const again = await scene.expectGrant(scene.clientA, { owner: last });
+    const again = await context.expectGrant(context.clientA, { owner: last });
     assert.ok(again.first >= tokenAfter(next, 1));
     assert.equal(await again.release({ used: 1 }), true);
-    await scene.expectGrant(scene.clientB);
+    await context.expectGrant(context.clientB);
   },
 
-  'abandon takes back a place, and what was granted to it': async (scene) => {
-    const { next, last } = await twoWait(scene);
-    await scene.clientA.abandon(scene.key, last);
+  'abandon removes a queue entry, and releases a key that was handed off to it': async (context) => {
+    const { next, last } = await setUpHandoff(context);
+    await context.clientA.abandon(context.key, last);
     await next.release({ used: 1 });
-    const { next: passedOn, last: granted } = await twoWait(scene);
-    await passedOn.release({ used: 1 });
-    await scene.clientA.abandon(scene.key, granted);
-    await scene.expectGrant(scene.clientB);
+    const { next: handedOff, last: grantedOwner } = await setUpHandoff(context);
+    await handedOff.release({ used: 1 });
+    await context.clientA.abandon(context.key, grantedOwner);
+    await context.expectGrant(context.clientB);
   },
 
-  'who waits in a place is granted a lease that can be renewed to its full length': async (scene) => {
-    const { next } = await twoWait(scene);
+  'a hold from a handoff can be renewed to the full lease': async (context) => {
+    const { next } = await setUpHandoff(context);
     if (next.renew === undefined) return;
     assert.notEqual(await next.renew(LONG_LEASE_MS), false);
-    const { remainingMs } = await scene.expectBusy(scene.clientA);
+    const { remainingMs } = await context.expectBusy(context.clientA);
     if (remainingMs !== undefined) assert.ok(remainingMs > LONG_LEASE_MS / 2);
   },
 };
 
-/** The rules of places in a queue, for the stores that keep them although core does the waiting. */
+/** The rules for backends that keep queue entries (`keepsPlaces`) while the library's acquire loop does the waiting. */
 export const queueEntryRules: Rules = Object.fromEntries(
   Object.entries(RULES).map(([rule, check]) => [
     rule,
-    async (scene: RuleContext) => {
-      if (scene.clientA.keepsPlaces?.(LONG_LEASE_MS) === true) await check(scene);
+    async (context: RuleContext) => {
+      if (context.clientA.keepsPlaces?.(LONG_LEASE_MS) === true) await check(context);
     },
   ]),
 );
 
-/** @returns the hold of one who has waited, and the owner who has the place behind it */
-async function twoWait(scene: RuleContext): Promise<{ readonly next: Hold; readonly last: string }> {
-  for (const ms of PATIENCE_MS) {
-    const patience = new AbortController();
-    const signal = AbortSignal.any([scene.endSignal, patience.signal]);
+/**
+ * Sets up a handoff: client B waits for the key, then client A releases it and rejoins the queue.
+ *
+ * @returns `next`, the hold that client B receives, and `last`, the owner that client A has queued behind it
+ */
+async function setUpHandoff(context: RuleContext): Promise<{ readonly next: Hold; readonly last: string }> {
+  for (const delayMs of JOIN_DELAYS_MS) {
+    const cancellation = new AbortController();
+    const signal = AbortSignal.any([context.endSignal, cancellation.signal]);
     const request: AcquireRequest = {
-      ...{ key: scene.key, owner: randomUUID(), leaseMs: LONG_LEASE_MS, turns: 1, mode: 'exclusive', mayWait: true },
+      ...{ key: context.key, owner: randomUUID(), leaseMs: LONG_LEASE_MS, turns: 1, mode: 'exclusive', mayWait: true },
       joinsQueue: true,
       signal,
     };
-    const hold = await scene.expectGrant(scene.clientA);
-    assert.ok(isBusy(await scene.clientB.acquire(request)), 'the backend granted a key that is held');
-    const woken = scene.clientB.freed?.(scene.key, signal, performance.now(), request) ?? Promise.resolve();
-    await sleep(ms);
+    const hold = await context.expectGrant(context.clientA);
+    assert.ok(isBusy(await context.clientB.acquire(request)), 'the backend granted a key that is held');
+    const woken = context.clientB.freed?.(context.key, signal, performance.now(), request) ?? Promise.resolve();
+    await sleep(delayMs);
     const last = randomUUID();
     await hold.release({ used: 1, again: last });
-    const answer = await scene.acquire(scene.clientA, { owner: last });
-    if (isBusy(answer)) {
-      await expectSoon('waking who waits', woken);
-      const next = await scene.clientB.acquire(request);
-      if (isBusy(next)) assert.fail('the store answers busy to who is next');
+    const result = await context.acquire(context.clientA, { owner: last });
+    if (isBusy(result)) {
+      await expectSoon('a wake-up of the waiter', woken);
+      const next = await context.clientB.acquire(request);
+      if (isBusy(next)) assert.fail('the backend returned busy to the first waiter in the queue');
       return { next, last };
     }
-    // It came too late. It may have a place by now, behind the present holder.
-    patience.abort();
-    await expectSoon('the end of its signal', woken);
-    await scene.clientB.abandon(scene.key, request.owner);
-    await answer.release({ used: 1 });
+    // The waiter was not yet in the queue at the release. It may have joined since, so remove its entry before the next
+    // attempt.
+    cancellation.abort();
+    await expectSoon('freed() to settle after its signal aborted', woken);
+    await context.clientB.abandon(context.key, request.owner);
+    await result.release({ used: 1 });
   }
-  assert.fail('who waits gets no place');
+  assert.fail('the previous holder always got the key back, so the waiter never received a queue entry');
 }

@@ -6,203 +6,211 @@ import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } f
 import { LONG_LEASE_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './rule-context.js';
 
 const RULES: Rules = {
-  'a release grants the key to who waits': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA);
-    const waiting = await queued(scene, scene.clientB);
+  'a release grants the key to a waiter': async (context) => {
+    const hold = await context.expectGrant(context.clientA);
+    const waiting = await enqueue(context, context.clientB);
     await hold.release({ used: 1 });
-    const next = await granted(waiting);
+    const next = await expectWaiterGrant(waiting);
     assert.ok(next.first >= tokenAfter(hold, 1));
-    await scene.expectBusy(scene.clientA);
+    await context.expectBusy(context.clientA);
     assert.equal(await next.release({ used: 1 }), true);
   },
 
-  'tells the request when it has its place': async (scene) => {
-    const places = new EventEmitter();
-    let told = 0;
-    places.on('told', () => told++);
-    const onQueued = (): void => void places.emit('told');
-    const hold = await scene.expectGrant(scene.clientA, { mayWait: true, onQueued });
-    assert.equal(told, 0, 'told of a place though the key was free');
-    const place = once(places, 'told');
-    const waiting = ask(scene, scene.clientB, { leaseMs: 5 * scene.leaseMs, onQueued });
-    await expectSoon('word of its place', place);
-    const behind = await queued(scene, scene.clientA);
-    // Long enough for the store to look again, which is no news.
-    await sleep(2 * scene.leaseMs);
+  'calls `onQueued` once, when the request has joined the queue': async (context) => {
+    const events = new EventEmitter();
+    let calls = 0;
+    events.on('queued', () => calls++);
+    const onQueued = (): void => void events.emit('queued');
+    const hold = await context.expectGrant(context.clientA, { mayWait: true, onQueued });
+    assert.equal(calls, 0, 'onQueued was called although the key was free');
+    const joined = once(events, 'queued');
+    const waiting = startAcquire(context, context.clientB, { leaseMs: 5 * context.leaseMs, onQueued });
+    await expectSoon('a call to onQueued', joined);
+    const behind = await enqueue(context, context.clientA);
+    // Long enough for the backend to check the key again, which must not call `onQueued` a second time.
+    await sleep(2 * context.leaseMs);
     await hold.release({ used: 1 });
-    const next = await granted(waiting);
-    assert.equal(told, 1, `told of its place ${String(told)} times`);
+    const next = await expectWaiterGrant(waiting);
+    assert.equal(calls, 1, `onQueued was called ${String(calls)} times instead of once`);
     await next.release({ used: 1 });
-    await granted(behind);
+    await expectWaiterGrant(behind);
   },
 
-  'the key goes round in the order of asking, over all clients': async (scene) => {
+  'grants the key in request order across all clients': async (context) => {
     const order: number[] = [];
-    const hold = await scene.expectGrant(scene.clientA);
+    const hold = await context.expectGrant(context.clientA);
     const waiting: Promise<void>[] = [];
     for (let i = 0; i < 6; i++) {
-      const asked = await queued(scene, i % 3 === 0 ? scene.clientA : scene.clientB);
+      const pending = await enqueue(context, i % 3 === 0 ? context.clientA : context.clientB);
       const turn = async (): Promise<void> => {
-        const mine = await granted(asked);
+        const mine = await expectWaiterGrant(pending);
         order.push(i);
         await mine.release({ used: 1 });
       };
       waiting.push(turn());
     }
     await hold.release({ used: 1 });
-    await expectSoon('everybody’s turn', Promise.all(waiting));
+    await expectSoon('every waiter to get the key', Promise.all(waiting));
     assert.deepEqual(order, [0, 1, 2, 3, 4, 5]);
   },
 
-  'who releases and asks again stands behind who waited': async (scene) => {
-    let hold = await scene.expectGrant(scene.clientA);
+  'a holder that releases and acquires again queues behind existing waiters': async (context) => {
+    let hold = await context.expectGrant(context.clientA);
     for (let round = 0; round < 10; round++) {
-      const [mine, theirs] = round % 2 === 0 ? [scene.clientA, scene.clientB] : [scene.clientB, scene.clientA];
-      const waiting = await queued(scene, theirs);
+      const [mine, theirs] = round % 2 === 0 ? [context.clientA, context.clientB] : [context.clientB, context.clientA];
+      const waiting = await enqueue(context, theirs);
       const released = hold.release({ used: 1 });
-      const again = ask(scene, mine);
+      const again = startAcquire(context, mine);
       await released;
-      hold = await granted(waiting);
-      await giveUp(again);
+      hold = await expectWaiterGrant(waiting);
+      await cancel(again);
     }
     await hold.release({ used: 1 });
   },
 
-  'who gives up is passed over': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA);
-    const impatient = await queued(scene, scene.clientB);
-    const patient = await queued(scene, scene.clientB);
-    await giveUp(impatient);
-    const early = await Promise.race([patient.answer, sleep(50)]);
-    assert.equal(early, undefined, 'granted because the one before gave up, while the key was held');
+  'a cancelled waiter is skipped, and its successor still waits for the release': async (context) => {
+    const hold = await context.expectGrant(context.clientA);
+    const cancelled = await enqueue(context, context.clientB);
+    const successor = await enqueue(context, context.clientB);
+    await cancel(cancelled);
+    const early = await Promise.race([successor.result, sleep(50)]);
+    assert.equal(early, undefined, 'a waiter got a held key when its predecessor was cancelled');
     await hold.release({ used: 1 });
-    await granted(patient);
+    await expectWaiterGrant(successor);
   },
 
-  'a grant that crosses with giving up goes to the next': async (scene) => {
+  'the next waiter gets the key when a grant races with a cancellation': async (context) => {
     for (let round = 0; round < 20; round++) {
-      const hold = await scene.expectGrant(scene.clientA);
-      const impatient = await queued(scene, scene.clientB);
-      const patient = await queued(scene, scene.clientA);
+      const hold = await context.expectGrant(context.clientA);
+      const cancelled = await enqueue(context, context.clientB);
+      const successor = await enqueue(context, context.clientA);
       const released = hold.release({ used: 1 });
-      impatient.stop();
-      const answer = await expectSoon('an answer', impatient.answer);
-      if (!isBusy(answer)) await answer.release({ used: 0 });
+      cancelled.stop();
+      const result = await expectSoon('acquire() to return', cancelled.result);
+      if (!isBusy(result)) await result.release({ used: 0 });
       await released;
-      const next = await granted(patient);
+      const next = await expectWaiterGrant(successor);
       await next.release({ used: 1 });
     }
   },
 
-  'abandon takes back a place in the queue': async (scene) => {
+  'abandon removes a waiter from the queue': async (context) => {
     const owner = randomUUID();
-    const hold = await scene.expectGrant(scene.clientA);
-    const lostInterest = await queued(scene, scene.clientB, { owner });
-    const patient = await queued(scene, scene.clientB);
-    await scene.clientA.abandon(scene.key, owner);
+    const hold = await context.expectGrant(context.clientA);
+    const abandoned = await enqueue(context, context.clientB, { owner });
+    const successor = await enqueue(context, context.clientB);
+    await context.clientA.abandon(context.key, owner);
     await hold.release({ used: 1 });
-    await granted(patient);
-    lostInterest.stop();
-    await lostInterest.answer.catch(() => undefined);
+    await expectWaiterGrant(successor);
+    abandoned.stop();
+    await abandoned.result.catch(() => undefined);
   },
 
-  'an expired key goes to who waits, and not before its end': async (scene) => {
-    const asked = performance.now();
-    const hold = await scene.expectGrant(scene.clientA, { leaseMs: scene.leaseMs });
-    const waiting = await queued(scene, scene.clientB);
-    scene.silence(scene.clientA);
-    const next = await granted(waiting, scene.leaseMs);
-    // A session ends as long after its last sign of life as the store sees fit.
-    const end = hold.renew ? asked + scene.leaseMs - 5 : hold.deadline;
-    assert.ok(performance.now() >= end, 'granted while the lease still ran');
+  'a waiter gets the key when the lease expires, and not earlier': async (context) => {
+    const sentAt = performance.now();
+    const hold = await context.expectGrant(context.clientA, { leaseMs: context.leaseMs });
+    const waiting = await enqueue(context, context.clientB);
+    context.silence(context.clientA);
+    const next = await expectWaiterGrant(waiting, context.leaseMs);
+    // A session-based backend has its own timeout, so compare with the hold's deadline there.
+    const end = hold.renew ? sentAt + context.leaseMs - 5 : hold.deadline;
+    assert.ok(performance.now() >= end, 'the key was granted before the previous lease had expired');
     assert.equal(await next.release({ used: 1 }), true);
   },
 
-  'a key that was kept goes to who waits when it is free': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA);
-    const waiting = await queued(scene, scene.clientB);
+  'a waiter gets the key when `keepMs` has elapsed, and not earlier': async (context) => {
+    const hold = await context.expectGrant(context.clientA);
+    const waiting = await enqueue(context, context.clientB);
     const released = performance.now();
     await hold.release({ used: 1, keepMs: 100 });
-    await granted(waiting);
-    assert.ok(performance.now() >= released + 100 - 5, 'granted while the key was kept');
+    await expectWaiterGrant(waiting);
+    assert.ok(performance.now() >= released + 100 - 5, 'the key was granted before keepMs had elapsed');
   },
 
-  'a grant after waiting ends for its holder before it ends at the store': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA);
-    const waiting = await queued(scene, scene.clientB, { leaseMs: scene.leaseMs });
-    await sleep(scene.leaseMs / 2);
+  'the deadline of a grant after waiting is before the expiry in the backend': async (context) => {
+    const hold = await context.expectGrant(context.clientA);
+    const waiting = await enqueue(context, context.clientB, { leaseMs: context.leaseMs });
+    await sleep(context.leaseMs / 2);
     await hold.release({ used: 1 });
-    const { deadline } = await granted(waiting);
-    scene.silence(scene.clientB);
-    const { at } = await scene.pollUntilGranted(scene.clientA);
-    assert.ok(deadline < at, `${(deadline - at).toFixed(1)} ms too late`);
+    const { deadline } = await expectWaiterGrant(waiting);
+    context.silence(context.clientB);
+    const { at } = await context.pollUntilGranted(context.clientA);
+    assert.ok(deadline < at, `the deadline is ${(deadline - at).toFixed(1)} ms after the next grant`);
   },
 
-  'a grant after waiting can be renewed to its full length': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA);
-    const waiting = await queued(scene, scene.clientB, { leaseMs: scene.leaseMs });
+  'a grant after waiting can be renewed to a longer lease': async (context) => {
+    const hold = await context.expectGrant(context.clientA);
+    const waiting = await enqueue(context, context.clientB, { leaseMs: context.leaseMs });
     await hold.release({ used: 1 });
-    const next = await granted(waiting);
+    const next = await expectWaiterGrant(waiting);
     if (next.renew === undefined) return;
     assert.notEqual(await next.renew(LONG_LEASE_MS), false);
-    await sleep(2 * scene.leaseMs);
-    await scene.expectBusy(scene.clientA);
+    await sleep(2 * context.leaseMs);
+    await context.expectBusy(context.clientA);
   },
 
-  'a waiter outlives many leases': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA);
-    const waiting = await queued(scene, scene.clientB, { leaseMs: scene.leaseMs });
-    await sleep(3 * scene.leaseMs);
+  'a waiter stays in the queue for longer than its own lease': async (context) => {
+    const hold = await context.expectGrant(context.clientA);
+    const waiting = await enqueue(context, context.clientB, { leaseMs: context.leaseMs });
+    await sleep(3 * context.leaseMs);
     await hold.release({ used: 1 });
-    await granted(waiting);
+    await expectWaiterGrant(waiting);
   },
 };
 
-/** The rules of waiting, for the stores that queue: nothing to show on the others, where core does the waiting. */
+/** The rules for backends whose `acquire` waits in the backend's own queue (`waits`). */
 export const queueRules: Rules = Object.fromEntries(
   Object.entries(RULES).map(([rule, check]) => [
     rule,
-    async (scene: RuleContext) => {
-      if (scene.clientA.waits) await check(scene);
+    async (context: RuleContext) => {
+      if (context.clientA.waits) await check(context);
     },
   ]),
 );
 
-interface Asked {
-  readonly answer: Promise<Hold | Busy>;
+interface PendingAcquire {
+  readonly result: Promise<Hold | Busy>;
   stop(): void;
 }
 
-function ask(scene: RuleContext, client: LockBackend, wish: Partial<AcquireRequest> = {}): Asked {
-  const patience = new AbortController();
-  const answer = scene.acquire(client, { mayWait: true, signal: patience.signal, ...wish });
-  // Told where it is awaited.
-  answer.catch(() => undefined);
+function startAcquire(
+  context: RuleContext,
+  client: LockBackend,
+  overrides: Partial<AcquireRequest> = {},
+): PendingAcquire {
+  const cancellation = new AbortController();
+  const result = context.acquire(client, { mayWait: true, signal: cancellation.signal, ...overrides });
+  // Avoid an unhandled rejection. The error surfaces where the promise is awaited.
+  result.catch(() => undefined);
   return {
-    answer,
+    result,
     stop: () => {
-      patience.abort();
+      cancellation.abort();
     },
   };
 }
 
-/** Asks for a key that is held, and waits for a place behind all who asked before. */
-async function queued(scene: RuleContext, client: LockBackend, wish?: Partial<AcquireRequest>): Promise<Asked> {
+/** Requests a key that is held, and resolves when the request has joined the queue behind all earlier requests. */
+async function enqueue(
+  context: RuleContext,
+  client: LockBackend,
+  overrides?: Partial<AcquireRequest>,
+): Promise<PendingAcquire> {
   let onQueued!: () => void;
-  const place = new Promise<void>((resolve) => (onQueued = resolve));
-  const asked = ask(scene, client, { onQueued, ...wish });
-  await expectSoon('word of its place', Promise.race([place, asked.answer]));
-  return asked;
+  const joined = new Promise<void>((resolve) => (onQueued = resolve));
+  const pending = startAcquire(context, client, { onQueued, ...overrides });
+  await expectSoon('a call to onQueued', Promise.race([joined, pending.result]));
+  return pending;
 }
 
-async function granted({ answer }: Asked, extraMs = 0): Promise<Hold> {
-  if (extraMs > 0) await Promise.race([answer, sleep(extraMs)]);
-  const hold = await expectSoon('a grant', answer);
-  if (isBusy(hold)) assert.fail('the store answers busy to who waits');
+async function expectWaiterGrant({ result }: PendingAcquire, extraMs = 0): Promise<Hold> {
+  if (extraMs > 0) await Promise.race([result, sleep(extraMs)]);
+  const hold = await expectSoon('the grant to a waiter', result);
+  if (isBusy(hold)) assert.fail('the backend returned busy to a waiter instead of granting the key');
   return hold;
 }
 
-async function giveUp(asked: Asked): Promise<void> {
-  asked.stop();
-  assert.ok(isBusy(await expectSoon('the end of waiting', asked.answer)));
+async function cancel(pending: PendingAcquire): Promise<void> {
+  pending.stop();
+  assert.ok(isBusy(await expectSoon('acquire() to return after its signal aborted', pending.result)));
 }

@@ -3,94 +3,94 @@ import { randomUUID } from 'node:crypto';
 import { ROUNDING_MS, type Rules } from './rule-context.js';
 
 export const releaseRules: Rules = {
-  'a release frees the key at once': async (scene) => {
+  'a release frees the key immediately': async (context) => {
     for (const [from, to] of [
-      [scene.clientA, scene.clientB],
-      [scene.clientB, scene.clientB],
+      [context.clientA, context.clientB],
+      [context.clientB, context.clientB],
     ] as const) {
-      const hold = await scene.expectGrant(from);
+      const hold = await context.expectGrant(from);
       assert.equal(await hold.release({ used: 1 }), true);
-      const next = await scene.expectGrant(to);
+      const next = await context.expectGrant(to);
       assert.equal(await next.release({ used: 1, keepMs: 0 }), true);
     }
   },
 
-  'a second release changes nothing': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA);
+  'a second release changes nothing': async (context) => {
+    const hold = await context.expectGrant(context.clientA);
     await hold.release({ used: 1 });
     await hold.release({ used: 1 });
-    const next = await scene.expectGrant(scene.clientB);
+    const next = await context.expectGrant(context.clientB);
     assert.equal(await hold.release({ used: 1 }), false);
     assert.equal(await hold.release({ used: 1, keepMs: 60_000 }), false);
-    await scene.expectBusy(scene.clientA);
+    await context.expectBusy(context.clientA);
     assert.equal(await next.release({ used: 1 }), true);
-    await scene.expectGrant(scene.clientA);
+    await context.expectGrant(context.clientA);
   },
 
-  'an owner may take the key again after its release': async (scene) => {
+  'an owner can acquire the key again after releasing it': async (context) => {
     const owner = randomUUID();
-    const first = await scene.expectGrant(scene.clientA, { owner });
+    const first = await context.expectGrant(context.clientA, { owner });
     await first.release({ used: 1 });
-    const second = await scene.expectGrant(scene.clientA, { owner });
+    const second = await context.expectGrant(context.clientA, { owner });
     assert.ok(second.first > first.first);
     assert.equal(await second.release({ used: 1 }), true);
   },
 
-  '`keepMs` keeps the key from everybody, then it is free': async (scene) => {
+  '`keepMs` blocks the key for every owner, then frees it': async (context) => {
     const owner = randomUUID();
-    const hold = await scene.expectGrant(scene.clientA, { owner });
-    const sent = performance.now();
-    assert.equal(await hold.release({ used: 1, keepMs: scene.leaseMs }), true);
-    const { remainingMs } = await scene.expectBusy(scene.clientB);
-    if (remainingMs !== undefined) assert.ok(remainingMs <= scene.leaseMs + ROUNDING_MS);
-    await scene.expectBusy(scene.clientA);
-    await scene.expectBusy(scene.clientA, { owner });
-    const { at } = await scene.pollUntilGranted(scene.clientB);
-    assert.ok(at >= sent + scene.leaseMs - ROUNDING_MS, 'the key was not kept long enough');
+    const hold = await context.expectGrant(context.clientA, { owner });
+    const sentAt = performance.now();
+    assert.equal(await hold.release({ used: 1, keepMs: context.leaseMs }), true);
+    const { remainingMs } = await context.expectBusy(context.clientB);
+    if (remainingMs !== undefined) assert.ok(remainingMs <= context.leaseMs + ROUNDING_MS);
+    await context.expectBusy(context.clientA);
+    await context.expectBusy(context.clientA, { owner });
+    const { at } = await context.pollUntilGranted(context.clientB);
+    assert.ok(at >= sentAt + context.leaseMs - ROUNDING_MS, 'the key was granted before keepMs had elapsed');
   },
 
-  '`keepMs` may outlast the lease': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA, { leaseMs: scene.leaseMs });
-    const sent = performance.now();
-    assert.equal(await hold.release({ used: 1, keepMs: 2 * scene.leaseMs }), true);
-    const { at } = await scene.pollUntilGranted(scene.clientB, 2 * scene.leaseMs);
-    assert.ok(at >= sent + 2 * scene.leaseMs - ROUNDING_MS, 'the key was not kept long enough');
+  '`keepMs` may be longer than the lease': async (context) => {
+    const hold = await context.expectGrant(context.clientA, { leaseMs: context.leaseMs });
+    const sentAt = performance.now();
+    assert.equal(await hold.release({ used: 1, keepMs: 2 * context.leaseMs }), true);
+    const { at } = await context.pollUntilGranted(context.clientB, 2 * context.leaseMs);
+    assert.ok(at >= sentAt + 2 * context.leaseMs - ROUNDING_MS, 'the key was granted before keepMs had elapsed');
   },
 
-  'a kept key is nobody’s to renew, release or abandon': async (scene) => {
+  'a key that is blocked by `keepMs` cannot be renewed, released or abandoned': async (context) => {
     const owner = randomUUID();
-    const hold = await scene.expectGrant(scene.clientA, { owner });
+    const hold = await context.expectGrant(context.clientA, { owner });
     await hold.release({ used: 1, keepMs: 60_000 });
-    if (hold.renew !== undefined) assert.equal(await hold.renew(scene.leaseMs), false);
+    if (hold.renew !== undefined) assert.equal(await hold.renew(context.leaseMs), false);
     await hold.release({ used: 1 });
-    await scene.clientA.abandon(scene.key, owner);
-    await scene.expectBusy(scene.clientB);
+    await context.clientA.abandon(context.key, owner);
+    await context.expectBusy(context.clientB);
   },
 
-  'abandon takes back what the owner holds': async (scene) => {
+  'abandon releases the hold of the given owner': async (context) => {
     const owner = randomUUID();
-    const hold = await scene.expectGrant(scene.clientA, { owner });
-    await scene.clientA.abandon(scene.key, owner);
-    await scene.expectGrant(scene.clientB);
-    if (hold.renew !== undefined) assert.equal(await hold.renew(scene.leaseMs), false);
+    const hold = await context.expectGrant(context.clientA, { owner });
+    await context.clientA.abandon(context.key, owner);
+    await context.expectGrant(context.clientB);
+    if (hold.renew !== undefined) assert.equal(await hold.renew(context.leaseMs), false);
     assert.equal(await hold.release({ used: 1 }), false);
-    await scene.expectBusy(scene.clientA);
+    await context.expectBusy(context.clientA);
   },
 
-  'abandon of nothing succeeds': async (scene) => {
+  'abandon succeeds if the owner holds nothing': async (context) => {
     const owner = randomUUID();
-    await scene.clientA.abandon(scene.key, owner);
-    const hold = await scene.expectGrant(scene.clientA, { owner });
+    await context.clientA.abandon(context.key, owner);
+    const hold = await context.expectGrant(context.clientA, { owner });
     await hold.release({ used: 1 });
-    await scene.clientA.abandon(scene.key, owner);
-    await scene.expectGrant(scene.clientB);
+    await context.clientA.abandon(context.key, owner);
+    await context.expectGrant(context.clientB);
   },
 
-  'abandon leaves other owners alone': async (scene) => {
-    const hold = await scene.expectGrant(scene.clientA);
-    await scene.clientA.abandon(scene.key, randomUUID());
-    await scene.clientB.abandon(scene.key, randomUUID());
-    await scene.expectBusy(scene.clientB);
+  'abandon does not affect other owners': async (context) => {
+    const hold = await context.expectGrant(context.clientA);
+    await context.clientA.abandon(context.key, randomUUID());
+    await context.clientB.abandon(context.key, randomUUID());
+    await context.expectBusy(context.clientB);
     assert.equal(await hold.release({ used: 1 }), true);
   },
 };

@@ -5,30 +5,30 @@ import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } f
 import { LockBackendError } from '../../core/contract/errors.js';
 import type { BackendFixture } from './backend-fixture.js';
 
-/** Name of a rule → what shows that it is kept. */
-export type Rules = Readonly<Record<string, (scene: RuleContext) => Promise<void>>>;
+/** Maps the title of each rule to the test that checks it. */
+export type Rules = Readonly<Record<string, (context: RuleContext) => Promise<void>>>;
 
-type Wish = Partial<AcquireRequest>;
+type RequestOverrides = Partial<AcquireRequest>;
 
-/** Outlasts every test. */
+/** A lease that outlasts every test. */
 export const LONG_LEASE_MS = 60_000;
 
-/** Bound on everything that ought to happen soon. */
-const SOON_MS = 2_000;
+/** The timeout for anything that should happen promptly. */
+const TIMEOUT_MS = 2_000;
 
-const CONNECT_TRIES = 3;
+const CONNECT_ATTEMPTS = 3;
 
-/** What a store that counts whole ms may be off by, at both ends. */
+/** The tolerance for a backend that rounds the start and end of a lease to whole milliseconds. */
 export const ROUNDING_MS = 5;
 
-/** One test's stage: two clients of one store and a key nobody else uses. */
+/** The context of one conformance test: two clients of the same backend, and a key that no other test uses. */
 export class RuleContext {
   readonly clientA: LockBackend;
   readonly clientB: LockBackend;
   readonly key = `suite:${randomUUID()}`;
   readonly leaseMs: number;
-  readonly #silenced = new Set<() => Promise<void>>();
-  readonly #over = new AbortController();
+  readonly #partitions = new Set<() => Promise<void>>();
+  readonly #endController = new AbortController();
 
   constructor(readonly fixture: BackendFixture) {
     this.clientA = fixture.open();
@@ -36,20 +36,20 @@ export class RuleContext {
     this.leaseMs = fixture.leaseMs ?? 300;
   }
 
-  /** Aborts when the test ends, also when it fails: whoever still waits gives up then. */
+  /** Aborts when the test ends, even if it fails, so that the remaining waiters stop. */
   get endSignal(): AbortSignal {
-    return this.#over.signal;
+    return this.#endController.signal;
   }
 
-  /** So that no test counts the time in which a client connects. */
+  /** Connects both clients in advance, so that connection time does not affect the timing of a test. */
   async connect(): Promise<void> {
-    for (const client of [this.clientA, this.clientB]) await reached(client);
+    for (const client of [this.clientA, this.clientB]) await pingWithRetry(client);
   }
 
-  /** One attempt, with a new owner unless told; on stores that queue too. */
-  acquire(client: LockBackend, wish: Wish = {}): Promise<Hold | Busy> {
+  /** Sends an acquire request. By default it has a new owner and does not wait, even on a backend with a queue. */
+  acquire(client: LockBackend, overrides: RequestOverrides = {}): Promise<Hold | Busy> {
     const { signal } = new AbortController();
-    const usual = {
+    const defaults = {
       key: this.key,
       owner: randomUUID(),
       leaseMs: LONG_LEASE_MS,
@@ -58,92 +58,98 @@ export class RuleContext {
       mayWait: false,
       signal,
     };
-    return client.acquire({ ...usual, ...wish });
+    return client.acquire({ ...defaults, ...overrides });
   }
 
-  async expectGrant(client: LockBackend, wish?: Wish): Promise<Hold> {
-    const answer = await this.acquire(client, wish);
-    if (isBusy(answer)) assert.fail('the store answers busy though the key is free');
-    return answer;
+  async expectGrant(client: LockBackend, overrides?: RequestOverrides): Promise<Hold> {
+    const result = await this.acquire(client, overrides);
+    if (isBusy(result)) assert.fail('the backend returned busy although the key is available');
+    return result;
   }
 
-  async expectBusy(client: LockBackend, wish?: Wish): Promise<Busy> {
-    const answer = await this.acquire(client, wish);
-    if (!isBusy(answer)) assert.fail('the store grants the key though it is taken');
-    return answer;
+  async expectBusy(client: LockBackend, overrides?: RequestOverrides): Promise<Busy> {
+    const result = await this.acquire(client, overrides);
+    if (!isBusy(result)) assert.fail('the backend granted the key although it is not available');
+    return result;
   }
 
-  /** Asks again and again until the key is granted; `at` is monotonic time just after. */
-  async pollUntilGranted(client: LockBackend, endsInMs = this.leaseMs): Promise<{ hold: Hold; at: number }> {
-    const boundMs = endsInMs + SOON_MS;
-    const until = performance.now() + boundMs;
+  /** Polls until the key is granted. `at` is the monotonic time just after the grant. */
+  async pollUntilGranted(client: LockBackend, expiresInMs = this.leaseMs): Promise<{ hold: Hold; at: number }> {
+    const timeoutMs = expiresInMs + TIMEOUT_MS;
+    const until = performance.now() + timeoutMs;
     do {
-      const answer = await this.acquire(client);
-      if (!isBusy(answer)) return { hold: answer, at: performance.now() };
+      const result = await this.acquire(client);
+      if (!isBusy(result)) return { hold: result, at: performance.now() };
       await sleep(3);
     } while (performance.now() < until);
-    assert.fail(`the key did not become free within ${String(boundMs)} ms`);
+    assert.fail(`the key did not become free within ${String(timeoutMs)} ms`);
   }
 
-  /** A hold that nobody renewed: its lease is over when this returns, and nobody has looked at the key since. */
-  async createExpiredHold(client: LockBackend, wish?: Wish): Promise<Hold> {
-    const hold = await this.expectGrant(client, { leaseMs: this.leaseMs, ...wish });
+  /** Returns a hold whose lease has expired without a renewal. No client has accessed the key since the grant. */
+  async createExpiredHold(client: LockBackend, overrides?: RequestOverrides): Promise<Hold> {
+    const hold = await this.expectGrant(client, { leaseMs: this.leaseMs, ...overrides });
     const heal = this.silence(client);
     await sleep(this.leaseMs + 2 * ROUNDING_MS);
     await heal();
     return hold;
   }
 
-  /** From now on nothing keeps the client's holds alive. Returns what ends that. */
+  /**
+   * Partitions a client of a session-based backend, so that its holds expire. Returns a function that ends the
+   * partition.
+   */
   silence(client: LockBackend): () => Promise<void> {
     const heal = this.fixture.silence?.(client);
-    if (heal) this.#silenced.add(heal);
+    if (heal) this.#partitions.add(heal);
     return async () => {
-      if (heal && this.#silenced.delete(heal)) await heal();
+      if (heal && this.#partitions.delete(heal)) await heal();
     };
   }
 
   async close(): Promise<void> {
-    this.#over.abort();
-    for (const heal of this.#silenced) await heal();
+    this.#endController.abort();
+    for (const heal of this.#partitions) await heal();
     await this.clientA.close?.();
     await this.clientB.close?.();
     await this.fixture.close();
   }
 }
 
-/** Awaits what ought to happen soon. */
-export async function expectSoon<T>(what: string, promise: Promise<T>): Promise<T> {
+/**
+ * Awaits `promise`, and fails the test if that takes too long. `expectation` describes the awaited event in the failure
+ * message.
+ */
+export async function expectSoon<T>(expectation: string, promise: Promise<T>): Promise<T> {
   const done = new AbortController();
-  const late = sleep(SOON_MS, undefined, { signal: done.signal }).then(
-    () => assert.fail(`${what}: not within ${String(SOON_MS)} ms`),
+  const timeout = sleep(TIMEOUT_MS, undefined, { signal: done.signal }).then(
+    () => assert.fail(`timed out after ${String(TIMEOUT_MS)} ms waiting for ${expectation}`),
     () => promise,
   );
   try {
-    return await Promise.race([promise, late]);
+    return await Promise.race([promise, timeout]);
   } finally {
     done.abort();
   }
 }
 
-/** A machine may be too busy for a client to connect within the bound of one operation. */
-async function reached(client: LockBackend): Promise<void> {
-  for (let failed = 1; ; failed += 1) {
+/** Retries transient errors, because a client on a busy machine may not connect within one operation timeout. */
+async function pingWithRetry(client: LockBackend): Promise<void> {
+  for (let attempt = 1; ; attempt += 1) {
     try {
       await client.ping();
       return;
     } catch (error) {
-      if (!(error instanceof LockBackendError && error.transient) || failed === CONNECT_TRIES) throw error;
+      if (!(error instanceof LockBackendError && error.transient) || attempt === CONNECT_ATTEMPTS) throw error;
     }
   }
 }
 
-/** Stands for a process that is stopped while an answer is under way. */
+/** Simulates a process that is paused while a reply is in flight. */
 export function blockEventLoop(ms: number): void {
   for (const until = performance.now() + ms; performance.now() < until;);
 }
 
-/** The token after the last of `hold`'s first `used` ones. */
+/** Returns the token that follows the first `used` tokens of `hold`. */
 export function tokenAfter(hold: Hold, used: number = hold.count): bigint {
   return hold.first + BigInt(used);
 }

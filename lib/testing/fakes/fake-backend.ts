@@ -10,89 +10,89 @@ import {
 import { MAX_LEASE_MS } from '../../core/contract/deadline.js';
 import { MemoryBackend } from '../../backends/memory/index.js';
 
-/** What a test says about keys. */
+/** The state of the keys, shared between `FakeLocks` and its backends. */
 export interface FakeKeys {
-  /** In the order in which they were taken. */
+  /** The granted keys, in the order of their grants. */
   readonly acquired: string[];
   readonly busy: Set<string>;
 }
 
-/** It has the key alone: those who share one are kept out, too. */
-const SOMEBODY_ELSE = {
-  owner: 'somebody else',
+/** The request of the simulated other process. It is exclusive, so it also blocks shared locks. */
+const OTHER_PROCESS = {
+  owner: 'other-process',
   mode: 'exclusive',
   permits: undefined,
   leaseMs: MAX_LEASE_MS,
   turns: 1,
 } as const;
 
-interface Held {
+interface TrackedHold {
   readonly key: string;
   readonly owner: string;
   watcher?: HoldWatcher;
 }
 
-/** The memory store, with a second process that a test moves about in it. */
+/** The memory backend, plus a simulated second process that the test controls. */
 export class FakeBackend implements LockBackend {
   readonly name = 'fake';
   readonly waits = false;
   readonly shares = true;
-  /** No hand-over: each grant is to be seen. */
+  /** Disables local handover, so that every acquisition reaches the backend and is recorded. */
   readonly maxTurns = 1;
   readonly #memory = new MemoryBackend();
   readonly marks = this.#memory.marks;
-  readonly #holds = new Set<Held>();
+  readonly #holds = new Set<TrackedHold>();
 
   constructor(private readonly keys: FakeKeys) {}
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {
     const { key, owner } = request;
     if (this.keys.busy.has(key)) {
-      const other = await this.#memory.acquire({ ...request, ...SOMEBODY_ELSE });
-      // Those who share it at present may finish, and nobody else begins.
+      const other = await this.#memory.acquire({ ...request, ...OTHER_PROCESS });
+      // Current shared holders may finish, but no new holder is admitted.
       if (isBusy(other)) return other;
     }
-    const answer = await this.#memory.acquire(request);
-    if (isBusy(answer)) return answer;
+    const result = await this.#memory.acquire(request);
+    if (isBusy(result)) return result;
     this.keys.acquired.push(key);
-    const held: Held = { key, owner };
-    this.#holds.add(held);
+    const tracked: TrackedHold = { key, owner };
+    this.#holds.add(tracked);
     return {
-      ...answer,
+      ...result,
       watch: (watcher) => {
-        held.watcher = watcher;
+        tracked.watcher = watcher;
       },
-      release: (how) => {
-        this.#holds.delete(held);
-        return answer.release(how);
+      release: (releaseRequest) => {
+        this.#holds.delete(tracked);
+        return result.release(releaseRequest);
       },
     };
   }
 
-  freed(key: string, signal: AbortSignal, since?: number, wish?: Wish): Promise<void> {
-    return this.#memory.freed(key, signal, since, this.keys.busy.has(key) ? undefined : wish);
+  freed(key: string, signal: AbortSignal, since?: number, access?: Wish): Promise<void> {
+    return this.#memory.freed(key, signal, since, this.keys.busy.has(key) ? undefined : access);
   }
 
-  abandon(...back: Parameters<MemoryBackend['abandon']>): Promise<void> {
-    return this.#memory.abandon(...back);
+  abandon(...args: Parameters<MemoryBackend['abandon']>): Promise<void> {
+    return this.#memory.abandon(...args);
   }
 
   ping(): Promise<void> {
     return this.#memory.ping();
   }
 
-  /** Somebody else goes. */
+  /** Releases the other process's hold on the key. */
   free(key: string): void {
-    void this.#memory.abandon(key, SOMEBODY_ELSE.owner);
+    void this.#memory.abandon(key, OTHER_PROCESS.owner);
   }
 
-  /** The sessions of all who rely on it end. */
+  /** Ends every watched hold on the key, as if its session had expired. */
   lose(key: string): void {
-    for (const held of [...this.#holds]) {
-      if (held.key !== key || !held.watcher) continue;
-      this.#holds.delete(held);
-      void this.#memory.abandon(key, held.owner);
-      held.watcher.ended('session');
+    for (const tracked of [...this.#holds]) {
+      if (tracked.key !== key || !tracked.watcher) continue;
+      this.#holds.delete(tracked);
+      void this.#memory.abandon(key, tracked.owner);
+      tracked.watcher.ended('session');
     }
   }
 }

@@ -6,18 +6,18 @@ interface Timer {
   readonly callback: () => void;
 }
 
-/** Above this a timer that sets itself again without a pause is suspected. */
-const MOST_TIMERS = 100_000;
+/** More timers than this in one `advance()` suggest a timer that endlessly reschedules itself. */
+const MAX_TIMERS = 100_000;
 
-/** A clock that goes only when told: for tests of code that takes a {@link Clock}. */
+/** A manually advanced clock, for testing code that accepts a {@link Clock}. */
 export class FakeClock implements Clock {
   #mono = 0;
-  /** Wall time less {@link mono}. Two sums of the same small steps would drift apart, as they are rounded differently. */
+  /** Wall time minus {@link mono}. Two separate counters would drift apart through floating-point rounding. */
   #offset: number;
   /** In the order in which they were set. */
   readonly #timers = new Set<Timer>();
 
-  /** @param wall time at the start, in ms since the epoch */
+  /** @param wall the initial wall time, in ms since the epoch */
   constructor(wall: number = Date.UTC(2030, 0, 1)) {
     this.#offset = wall;
   }
@@ -36,23 +36,28 @@ export class FakeClock implements Clock {
     return { cancel: () => void this.#timers.delete(timer) };
   }
 
-  /** How many timers have been set and neither fired nor been cancelled. */
+  /** The number of timers that have neither fired nor been cancelled. */
   get pendingTimers(): number {
     return this.#timers.size;
   }
 
   /**
-   * Lets time pass. Due timers fire one by one, each at its own moment; promise jobs settle before and after each.
+   * Advances time by `ms`. Due timers fire in order, each at its scheduled time. Pending promise callbacks run before
+   * and after each timer.
    *
-   * @throws Error when timers follow each other without end
+   * @throws Error if more than 100,000 timers fire, which suggests an endless loop
    */
   async advance(ms: number): Promise<void> {
-    const end = this.#mono + forward(ms);
+    const end = this.#mono + validateDuration(ms);
     await setImmediate();
     for (let fired = 0; ; fired++) {
       const timer = this.#nextTimer(end);
       if (timer === undefined) break;
-      if (fired === MOST_TIMERS) throw new Error(`More than ${String(MOST_TIMERS)} timers within ${String(ms)} ms.`);
+      if (fired === MAX_TIMERS)
+        throw new Error(
+          `FakeClock.advance() fired more than ${String(MAX_TIMERS)} timers within ${String(ms)} ms. ` +
+            'Check for a timer that reschedules itself without a delay.',
+        );
       this.#timers.delete(timer);
       this.#mono = Math.max(timer.at, this.#mono);
       timer.callback();
@@ -61,17 +66,20 @@ export class FakeClock implements Clock {
     this.#mono = Math.max(end, this.#mono);
   }
 
-  /** The process is blocked or stopped: time passes and nothing runs; timers that come due are late until `advance`. */
+  /**
+   * Simulates a blocked or paused process: time passes, but nothing runs. Timers that become due fire late, on the next
+   * `advance()`.
+   */
   block(ms: number): void {
-    this.#mono += forward(ms);
+    this.#mono += validateDuration(ms);
   }
 
-  /** The machine is suspended: wall time passes, monotonic time and timers stand still. */
+  /** Simulates a suspended machine: wall time passes, but monotonic time and timers do not advance. */
   sleep(ms: number): void {
-    this.jumpWall(forward(ms));
+    this.jumpWall(validateDuration(ms));
   }
 
-  /** Somebody sets the wall clock, forwards or backwards. */
+  /** Moves the wall clock forwards, or backwards if `ms` is negative. Monotonic time is not affected. */
   jumpWall(ms: number): void {
     this.#offset += ms;
   }
@@ -85,7 +93,7 @@ export class FakeClock implements Clock {
   }
 }
 
-function forward(ms: number): number {
+function validateDuration(ms: number): number {
   if (ms >= 0 && Number.isFinite(ms)) return ms;
-  throw new RangeError(`Time goes forward by a finite number of ms, not by ${String(ms)}.`);
+  throw new RangeError(`FakeClock needs a finite, non-negative number of milliseconds, but received ${String(ms)}.`);
 }

@@ -9,19 +9,23 @@ import type { TransactionRunner } from '../../nest/module/lock.transactions.js';
 import { FakeBackend } from './fake-backend.js';
 import { FakeLocker } from './fake-locker.js';
 
-/** Methods with `transaction` run as they are: what their `currentTransaction()` is, `insideTransaction()` says. */
-class NoTransactions implements TransactionRunner {
-  /** Names of the data sources whose transactions would be open here. */
+/**
+ * Runs methods that have the `transaction` option without a transaction. A test supplies their `currentTransaction()`
+ * with `insideTransaction()`.
+ */
+class FakeTransactionRunner implements TransactionRunner {
+  /** The names of the data sources that would have an open transaction in the current async context. */
   readonly #open = new AsyncLocalStorage<readonly string[]>();
 
-  async run(dataSource: string, _held: unknown, work: () => unknown): Promise<unknown> {
+  async run(dataSource: string, _held: unknown, callback: () => unknown): Promise<unknown> {
     const open = this.#open.getStore() ?? [];
     if (open.includes(dataSource)) {
       throw new LockUsageError(
-        'A transaction of this DataSource is open here already. Use currentTransaction() in the inner method.',
+        'A transaction is already open on this DataSource, and a locked transaction cannot be nested in it. ' +
+          'Use currentTransaction() in the inner method.',
       );
     }
-    return await this.#open.run([...open, dataSource], async () => await work());
+    return await this.#open.run([...open, dataSource], async () => await callback());
   }
 
   checkDataSource(): Promise<void> {
@@ -30,67 +34,78 @@ class NoTransactions implements TransactionRunner {
 }
 
 /**
- * Locks for tests of services: real ones, in memory, that a test can look into and disturb. Keys are full ones, namespace
- * included where a decorator gives one.
+ * In-memory locks for testing services. They really lock, and a test can inspect them and simulate contention or a lost
+ * lease. All members use full keys, including the namespace if a decorator sets one.
  */
 export class FakeLocks {
-  /** For the `providers` of a testing module. */
+  /** Add these to the `providers` of a testing module, in place of `LockModule`. */
   readonly providers: Provider[];
-  /** For services that are made by hand. */
+  /** The lock service, to pass to services that are created with `new`. */
   readonly locks: LockService;
   readonly #keys = {
     acquired: [] as string[],
     busy: new Set<string>(),
-    /** Those of the busy ones that outlast every wait. */
-    outlasting: new Set<string>(),
+    /** The busy keys that fail with a timeout error. */
+    timingOut: new Set<string>(),
     losing: new Set<string>(),
   };
   readonly #backends: readonly FakeBackend[];
 
-  /** @param stores names of the stores besides the default one */
+  /** @param stores the names of any backends in addition to the default backend */
   constructor(...stores: string[]) {
     const names = [DEFAULT_BACKEND, ...stores];
     const backends = names.map((name) => [name, new FakeBackend(this.#keys)] as const);
     const lockers = new Map(backends.map(([name, backend]) => [name, new FakeLocker(name, backend, this.#keys)]));
     this.#backends = backends.map(([, backend]) => backend);
-    this.locks = new LockService(lockers, DEFAULT_BACKEND, new NoTransactions());
+    this.locks = new LockService(lockers, DEFAULT_BACKEND, new FakeTransactionRunner());
     this.providers = names.map((name) => ({ provide: getLocksToken(name), useValue: this.locks.on(name) }));
   }
 
-  /** Keys that were taken so far, in their order. */
+  /** The keys that have been acquired so far, in order. */
   get keys(): readonly string[] {
     return [...this.#keys.acquired];
   }
 
-  /** Somebody else holds the key from now on: callers get LockBusyError, or what `onBusy` says, and do not wait. */
+  /**
+   * Simulates another process that holds the key until {@link FakeLocks.free}. Callers do not wait: they get a
+   * `LockBusyError`, or the result of `onBusy`.
+   */
   busy(key: string): void {
     this.#keys.busy.add(key);
-    this.#keys.outlasting.delete(key);
+    this.#keys.timingOut.delete(key);
   }
 
   /**
-   * The same, but callers get the LockTimeoutError that a real store gives after the wait, at once. Who does not want to wait
-   * (`wait: 0`) gets LockBusyError.
+   * Like {@link FakeLocks.busy}, but callers immediately get the `LockTimeoutError` that a real backend causes after
+   * the wait. Callers with `wait: 0` still get a `LockBusyError`.
    */
   timeout(key: string): void {
     this.busy(key);
-    this.#keys.outlasting.add(key);
+    this.#keys.timingOut.add(key);
   }
 
-  /** The other one gives the key back. */
+  /** Makes the key available again after {@link FakeLocks.busy} or {@link FakeLocks.timeout}. */
   free(key: string): void {
     this.#keys.busy.delete(key);
-    this.#keys.outlasting.delete(key);
+    this.#keys.timingOut.delete(key);
     for (const backend of this.#backends) backend.free(key);
   }
 
-  /** From now on a lease on the key is lost as soon as the work under it begins. */
+  /**
+   * Makes every later lease on the key get lost as soon as it is acquired, so that the protected code runs with a lost
+   * lease.
+   */
   loseDuring(key: string): void {
     this.#keys.losing.add(key);
   }
 }
 
-/** `const fake = provideFakeLocks();` and then `providers: [OrderService, ...fake.providers]` in a testing module. */
+/**
+ * Creates fake locks for a testing module: call `const fake = provideFakeLocks();`, then use
+ * `providers: [OrderService, ...fake.providers]`.
+ *
+ * @param stores the names of any backends in addition to the default backend
+ */
 export function provideFakeLocks(...stores: string[]): FakeLocks {
   return new FakeLocks(...stores);
 }

@@ -1,12 +1,12 @@
 import { FakeClock } from '../../../lib/testing/index.js';
 
 describe('FakeClock', () => {
-  it('stands still until it is told', () => {
+  it('starts at monotonic time 0 and the given wall time', () => {
     const clock = new FakeClock(1_000);
     expect([clock.mono(), clock.wall()]).toEqual([0, 1_000]);
   });
 
-  it('fires due timers in the order of their moments, each at its own', async () => {
+  it('fires due timers in order, each at its scheduled time', async () => {
     const clock = new FakeClock(1_000);
     const fired: [string, number, number][] = [];
     const set = (name: string, ms: number) => clock.setTimer(() => fired.push([name, clock.mono(), clock.wall()]), ms);
@@ -25,7 +25,7 @@ describe('FakeClock', () => {
     expect(fired.at(-1)).toEqual(['late', 31, 1_031]);
   });
 
-  it('shows both times exactly, whatever fractions of a millisecond lie between', async () => {
+  it('keeps monotonic and wall time exact across fractional timer delays', async () => {
     const clock = new FakeClock();
     const wall = clock.wall();
     for (let i = 1; i < 100; i++) clock.setTimer(() => undefined, i / 7);
@@ -33,7 +33,7 @@ describe('FakeClock', () => {
     expect([clock.mono(), clock.wall() - wall]).toEqual([60_000, 60_000]);
   });
 
-  it('fires timers that promise jobs and other timers set on the way', async () => {
+  it('fires timers that are set while time advances', async () => {
     const clock = new FakeClock();
     const fired: number[] = [];
     const pause = (ms: number) => new Promise<void>((resolve) => void clock.setTimer(resolve, ms));
@@ -49,7 +49,7 @@ describe('FakeClock', () => {
     expect(fired).toEqual([10, 20, 30]);
   });
 
-  it('lets promise jobs settle before time passes', async () => {
+  it('runs pending promise callbacks before time advances', async () => {
     const clock = new FakeClock();
     let at: number | undefined;
     void Promise.resolve().then(() => (at = clock.mono()));
@@ -57,7 +57,7 @@ describe('FakeClock', () => {
     expect(at).toBe(0);
   });
 
-  it('does not fire what was cancelled, also by a timer before it', async () => {
+  it('does not fire a cancelled timer, even if an earlier timer cancelled it', async () => {
     const clock = new FakeClock();
     const fired: string[] = [];
     clock.setTimer(() => {
@@ -71,14 +71,14 @@ describe('FakeClock', () => {
     expect(clock.pendingTimers).toBe(0);
   });
 
-  it('steps the wall clock alone', async () => {
+  it('jumpWall() changes only the wall time', async () => {
     const clock = new FakeClock(1_000);
     clock.jumpWall(-500);
     await clock.advance(0);
     expect([clock.mono(), clock.wall()]).toEqual([0, 500]);
   });
 
-  it('suspends: only wall time passes', async () => {
+  it('sleep() advances only the wall time and fires no timers', async () => {
     const clock = new FakeClock(1_000);
     let fired = false;
     clock.setTimer(() => (fired = true), 10);
@@ -87,7 +87,7 @@ describe('FakeClock', () => {
     expect([clock.mono(), clock.wall(), fired]).toEqual([9, 3_601_009, false]);
   });
 
-  it('blocks: time passes and timers are late', async () => {
+  it('block() advances time and makes timers fire late', async () => {
     const clock = new FakeClock(1_000);
     const fired: number[] = [];
     clock.setTimer(() => fired.push(clock.mono()), 10);
@@ -99,7 +99,7 @@ describe('FakeClock', () => {
     expect(clock.mono()).toBe(110);
   });
 
-  it('survives a block inside a timer', async () => {
+  it('keeps the time that passes when a timer calls block()', async () => {
     const clock = new FakeClock();
     clock.setTimer(() => {
       clock.block(50);
@@ -108,14 +108,14 @@ describe('FakeClock', () => {
     expect(clock.mono()).toBe(55);
   });
 
-  it('gives up on timers without end', async () => {
+  it('throws if a timer reschedules itself endlessly', async () => {
     const clock = new FakeClock();
-    const again = () => void clock.setTimer(again, 0);
-    again();
+    const reschedule = () => void clock.setTimer(reschedule, 0);
+    reschedule();
     await expect(clock.advance(1)).rejects.toThrow('timers within 1 ms');
   });
 
-  it.each([-1, NaN, Infinity])('does not go by %s ms', async (ms) => {
+  it.each([-1, NaN, Infinity])('rejects a duration of %s ms', async (ms) => {
     const clock = new FakeClock();
     await expect(clock.advance(ms)).rejects.toThrow(RangeError);
     expect(() => {

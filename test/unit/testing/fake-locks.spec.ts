@@ -13,8 +13,8 @@ class Orders {
   ) {}
 
   @Locked('order:<id>', { namespace: 'shop', wait: '10s' })
-  async pay(id: string, meanwhile?: () => unknown): Promise<string> {
-    await meanwhile?.();
+  async pay(id: string, whileLocked?: () => unknown): Promise<string> {
+    await whileLocked?.();
     return currentLease().state + id;
   }
 
@@ -40,7 +40,7 @@ class Stock {
 const busyError = { code: 'LOCK_BUSY' };
 
 describe('provideFakeLocks', () => {
-  it('stands for LockModule in a testing module', async () => {
+  it('replaces LockModule in a testing module', async () => {
     const fake = provideFakeLocks('ledger');
     const app = await Test.createTestingModule({ providers: [Orders, ...fake.providers] }).compile();
     const orders = app.get(Orders);
@@ -52,7 +52,7 @@ describe('provideFakeLocks', () => {
     await app.close();
   });
 
-  it('runs methods with a transaction without one, with the manager that the test gives', async () => {
+  it('runs transactional methods with the manager that the test supplies', async () => {
     const fake = provideFakeLocks();
     const stock = bindLocks(new Stock(), fake);
     const manager = {
@@ -63,7 +63,7 @@ describe('provideFakeLocks', () => {
     await expect(stock.sell('hat')).rejects.toMatchObject({ code: 'LOCK_USAGE' });
   });
 
-  it('makes keys busy, and nobody waits', async () => {
+  it('fails calls on a busy key without waiting', async () => {
     const fake = provideFakeLocks('ledger');
     const orders = bindLocks(new Orders(), fake);
     for (const key of ['shop:order:7', 'b:1', 'by-hand']) fake.busy(key);
@@ -78,7 +78,7 @@ describe('provideFakeLocks', () => {
     expect(await orders.pay('7')).toBe('held7');
   });
 
-  it('has a wait end in vain, at once, where a test asks for that', async () => {
+  it('simulates a wait timeout immediately after timeout()', async () => {
     const fake = provideFakeLocks('ledger');
     const orders = bindLocks(new Orders(), fake);
     for (const key of ['shop:order:7', 'b:1', 'by-hand']) fake.timeout(key);
@@ -86,15 +86,15 @@ describe('provideFakeLocks', () => {
     expect(await orders.post('1')).toBeUndefined();
     await expect(fake.locks.acquire('by-hand')).rejects.toMatchObject({ code: 'LOCK_TIMEOUT', waitedMs: 15_000 });
     await expect(fake.locks.using('by-hand', { wait: 0 }, () => 1)).rejects.toMatchObject(busyError);
-    const told = fake.locks.using('by-hand', { onBusy: (error) => error.code }, () => 1);
-    expect(await told).toBe('LOCK_TIMEOUT');
+    const errorCode = fake.locks.using('by-hand', { onBusy: (error) => error.code }, () => 1);
+    expect(await errorCode).toBe('LOCK_TIMEOUT');
     fake.busy('shop:order:7');
     await expect(orders.pay('7')).rejects.toMatchObject(busyError);
     fake.free('shop:order:7');
     expect(await orders.pay('7')).toBe('held7');
   });
 
-  it('wakes who waited when the other one gives the key back', async () => {
+  it('wakes an existing waiter when free() is called', async () => {
     const fake = new FakeLocks();
     const orders = bindLocks(new Orders(), fake);
     const first = orders.pay('7', () => {
@@ -108,13 +108,13 @@ describe('provideFakeLocks', () => {
     expect(await second).toBe('held7');
   });
 
-  it('refuses a transaction inside of another, as real ones are', async () => {
+  it('rejects a nested transaction, like the real implementation', async () => {
     const stock = bindLocks(new Stock(), provideFakeLocks());
     const manager = { query: () => Promise.resolve('written') } as unknown as EntityManager;
     await expect(insideTransaction(manager, () => stock.move('hat'))).rejects.toMatchObject({ code: 'LOCK_USAGE' });
   });
 
-  it('loses leases while their work goes on', async () => {
+  it('loses a lease while its callback runs after loseDuring()', async () => {
     const fake = new FakeLocks();
     const orders = bindLocks(new Orders(), fake);
     fake.loseDuring('shop:order:7');
@@ -132,19 +132,19 @@ describe('provideFakeLocks', () => {
     expect(await orders.pay('8')).toBe('held8');
   });
 
-  it('really locks: calls with one key take turns', async () => {
+  it('runs calls with the same key one at a time', async () => {
     const orders = bindLocks(new Orders());
     let inside = 0;
-    const meanwhile = async () => {
+    const whileLocked = async () => {
       expect(++inside).toBe(1);
       await new Promise(setImmediate);
       inside--;
     };
-    await Promise.all([orders.pay('7', meanwhile), orders.pay('7', meanwhile), orders.pay('7', meanwhile)]);
+    await Promise.all([orders.pay('7', whileLocked), orders.pay('7', whileLocked), orders.pay('7', whileLocked)]);
   });
 });
 
-describe('keys that several share', () => {
+describe('shared locks and permits', () => {
   const pause = () => new Promise(setImmediate);
 
   class Catalog {
@@ -170,7 +170,7 @@ describe('keys that several share', () => {
     }
   }
 
-  it('readers read together, and so many have a permit', async () => {
+  it('runs readers concurrently, and limits concurrency to the number of permits', async () => {
     const catalog = bindLocks(new Catalog());
     await Promise.all([1, 2, 3].map(() => catalog.read()));
     expect(catalog.most).toBe(3);
@@ -179,7 +179,7 @@ describe('keys that several share', () => {
     expect(catalog.most).toBe(2);
   });
 
-  it('nobody gets in when somebody else has the key', async () => {
+  it('admits no new shared holder while the key is busy', async () => {
     const fake = new FakeLocks();
     const catalog = bindLocks(new Catalog(), fake);
     const reading = catalog.read();
@@ -194,7 +194,7 @@ describe('keys that several share', () => {
     await expect(catalog.ask()).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
   });
 
-  it('all who share a key lose it', async () => {
+  it('loses the lease of every shared holder', async () => {
     const fake = new FakeLocks();
     const catalog = bindLocks(new Catalog(), fake);
     fake.loseDuring('catalog');
@@ -205,7 +205,7 @@ describe('keys that several share', () => {
 });
 
 describe('bindLocks', () => {
-  it('takes a LockService too', async () => {
+  it('also accepts a LockService', async () => {
     const fake = new FakeLocks();
     expect(await bindLocks(new Orders(), fake.locks).pay('7')).toBe('held7');
     expect(fake.keys).toEqual(['shop:order:7']);

@@ -1,40 +1,40 @@
 import { type AcquireRequest, type Hold, isBusy, type LockBackend } from '../../../lib/core/contract/backend.js';
 
-/** Turns a sound store into what opens clients of a faulty one. */
-export type Fault = (sound: LockBackend) => () => LockBackend;
+/** Takes a correct backend and returns a factory of faulty clients. */
+export type Fault = (base: LockBackend) => () => LockBackend;
 
-/** Each fault with the rules that must notice it. */
+/** Faults by description, each with the titles of the conformance rules that must detect it. */
 export type Faults = Readonly<Record<string, { readonly fault: Fault; readonly rules: readonly string[] }>>;
 
-/** A store whose clients are sound but for what changes. */
-export function clientFault(changes: (sound: LockBackend) => Partial<LockBackend>): Fault {
-  return (sound) => {
+/** A fault that overrides members of the client. */
+export function clientFault(overrides: (base: LockBackend) => Partial<LockBackend>): Fault {
+  return (base) => {
     const client: LockBackend = {
-      name: sound.name,
-      waits: sound.waits,
-      maxTurns: sound.maxTurns,
-      acquire: (request) => sound.acquire(request),
-      freed: (...wait) => freed(sound, ...wait),
-      abandon: (...back) => sound.abandon(...back),
-      ping: () => sound.ping(),
-      ...changes(sound),
+      name: base.name,
+      waits: base.waits,
+      maxTurns: base.maxTurns,
+      acquire: (request) => base.acquire(request),
+      freed: (...args) => freed(base, ...args),
+      abandon: (...args) => base.abandon(...args),
+      ping: () => base.ping(),
+      ...overrides(base),
     };
     return () => client;
   };
 }
 
-type HoldChanges = (hold: Hold, request: AcquireRequest) => Partial<Hold> | Promise<Partial<Hold>>;
+type HoldOverrides = (hold: Hold, request: AcquireRequest) => Partial<Hold> | Promise<Partial<Hold>>;
 
-/** A store whose holds are sound but for what changes. */
-export function holdFault(changes: HoldChanges): Fault {
-  return clientFault((sound) => ({ acquire: overrideHolds(sound, changes) }));
+/** A fault that overrides members of every granted hold. */
+export function holdFault(overrides: HoldOverrides): Fault {
+  return clientFault((base) => ({ acquire: overrideHolds(base, overrides) }));
 }
 
-/** An `acquire` that changes what it grants. */
-export function overrideHolds(sound: LockBackend, changes: HoldChanges): LockBackend['acquire'] {
+/** Returns an `acquire` that overrides members of the holds that it grants. */
+export function overrideHolds(base: LockBackend, overrides: HoldOverrides): LockBackend['acquire'] {
   return async (request) => {
-    const answer = await sound.acquire(request);
-    return isBusy(answer) ? answer : { ...answer, ...(await changes(answer, request)) };
+    const result = await base.acquire(request);
+    return isBusy(result) ? result : { ...result, ...(await overrides(result, request)) };
   };
 }
 
@@ -42,8 +42,8 @@ export function renew(hold: Hold, leaseMs: number): Promise<number | false> {
   return hold.renew?.(leaseMs) ?? Promise.resolve(false);
 }
 
-export function freed(store: LockBackend, ...wait: Parameters<LockBackend['freed'] & {}>): Promise<void> {
-  return store.freed?.(...wait) ?? Promise.resolve();
+export function freed(backend: LockBackend, ...args: Parameters<LockBackend['freed'] & {}>): Promise<void> {
+  return backend.freed?.(...args) ?? Promise.resolve();
 }
 
 export function never(): Promise<never> {

@@ -8,127 +8,127 @@ import {
 } from '../../../lib/core/contract/backend.js';
 import { freed } from './fault.js';
 
-interface Place {
+interface QueueEntry {
   readonly request: AcquireRequest;
-  settle(answer: Hold | Busy): void;
+  settle(result: Hold | Busy): void;
 }
 
-/** A store that does not wait, with a queue before it: first come, first served. */
+/** Adds a FIFO queue to a backend that has none, so that `acquire` waits. */
 export class FifoBackend implements LockBackend {
   readonly name: string;
   readonly waits = true;
   readonly shares = true;
   readonly maxTurns: number;
-  /** Of all keys, in the order of asking. */
-  readonly #places = new Set<Place>();
-  readonly #alarms = new Map<string, NodeJS.Timeout>();
+  /** The queue entries of all keys, in request order. */
+  readonly #entries = new Set<QueueEntry>();
+  readonly #timers = new Map<string, NodeJS.Timeout>();
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(private readonly store: LockBackend) {
-    this.name = store.name;
-    this.maxTurns = store.maxTurns;
+  constructor(private readonly backend: LockBackend) {
+    this.name = backend.name;
+    this.maxTurns = backend.maxTurns;
   }
 
   acquire(request: AcquireRequest): Promise<Hold | Busy> {
     return new Promise((settle, fail) => {
-      const ask = async (): Promise<void> => {
-        // Who waits comes first, also when the lease has ended and the alarm has not rung yet.
+      const attempt = async (): Promise<void> => {
+        // Serve existing waiters first, in case the lease has expired and its timer has not fired yet.
         await this.#serve(request.key);
-        const answer = await this.#try(request);
-        if (!isBusy(answer) || !request.mayWait || request.signal.aborted) settle(answer);
-        else this.#queue(request, settle, answer);
+        const result = await this.#tryAcquire(request);
+        if (!isBusy(result) || !request.mayWait || request.signal.aborted) settle(result);
+        else this.#enqueue(request, settle, result);
       };
-      this.#alone(ask).catch(fail);
+      this.#serialise(attempt).catch(fail);
     });
   }
 
-  freed(...wait: Parameters<LockBackend['freed'] & {}>): Promise<void> {
-    return freed(this.store, ...wait);
+  freed(...args: Parameters<LockBackend['freed'] & {}>): Promise<void> {
+    return freed(this.backend, ...args);
   }
 
-  abandon(key: string, owner: string, wish?: Wish): Promise<void> {
-    return this.#alone(async () => {
-      for (const place of this.getEntries(key)) if (place.request.owner === owner) place.settle({ busy: true });
-      await this.store.abandon(key, owner, wish);
+  abandon(key: string, owner: string, access?: Wish): Promise<void> {
+    return this.#serialise(async () => {
+      for (const entry of this.getEntries(key)) if (entry.request.owner === owner) entry.settle({ busy: true });
+      await this.backend.abandon(key, owner, access);
       await this.#serve(key);
     });
   }
 
   ping(): Promise<void> {
-    return this.store.ping();
+    return this.backend.ping();
   }
 
-  /** In the order in which they are served. */
-  protected getEntries(key: string): Place[] {
-    return [...this.#places].filter(({ request }) => request.key === key);
+  /** Returns the key's entries in the order in which they are served. */
+  protected getEntries(key: string): QueueEntry[] {
+    return [...this.#entries].filter(({ request }) => request.key === key);
   }
 
-  #queue(request: AcquireRequest, answer: Place['settle'], { remainingMs }: Busy): void {
-    // In its turn: a release that was sent before may grant the key to who gives up.
-    const leave = (): void => {
-      void this.#alone(async () => {
-        place.settle({ busy: true });
-        // Others may have waited behind it alone.
+  #enqueue(request: AcquireRequest, result: QueueEntry['settle'], { remainingMs }: Busy): void {
+    // Serialised, so that an earlier release can still grant the key to the waiter that is cancelling.
+    const onAbort = (): void => {
+      void this.#serialise(async () => {
+        entry.settle({ busy: true });
+        // This entry may have been the only one that blocked other waiters.
         await this.#serve(request.key);
       });
     };
-    const place: Place = {
+    const entry: QueueEntry = {
       request,
       settle: (settled) => {
-        request.signal.removeEventListener('abort', leave);
-        this.#places.delete(place);
-        answer(settled);
+        request.signal.removeEventListener('abort', onAbort);
+        this.#entries.delete(entry);
+        result(settled);
       },
     };
-    this.#places.add(place);
-    request.signal.addEventListener('abort', leave);
-    this.#serveIn(request.key, remainingMs);
+    this.#entries.add(entry);
+    request.signal.addEventListener('abort', onAbort);
+    this.#scheduleServe(request.key, remainingMs);
     request.onQueued?.();
   }
 
-  /** Tries for all who wait, not for the first alone: a repeated request has several places, and one grant. */
+  /** Tries every waiter, not only the first, because a retried request has several entries that share one grant. */
   async #serve(key: string): Promise<void> {
-    for (const place of this.getEntries(key)) {
-      const answer = await this.#try(place.request);
-      if (isBusy(answer)) this.#serveIn(key, answer.remainingMs);
-      else place.settle(answer);
+    for (const entry of this.getEntries(key)) {
+      const result = await this.#tryAcquire(entry.request);
+      if (isBusy(result)) this.#scheduleServe(key, result.remainingMs);
+      else entry.settle(result);
     }
   }
 
-  #serveIn(key: string, remainingMs: number | undefined): void {
-    clearTimeout(this.#alarms.get(key));
-    this.#alarms.delete(key);
+  #scheduleServe(key: string, remainingMs: number | undefined): void {
+    clearTimeout(this.#timers.get(key));
+    this.#timers.delete(key);
     if (remainingMs === undefined) return;
-    const ring = (): void => {
-      this.#alarms.delete(key);
-      void this.#alone(() => this.#serve(key));
+    const onTimer = (): void => {
+      this.#timers.delete(key);
+      void this.#serialise(() => this.#serve(key));
     };
-    this.#alarms.set(key, setTimeout(ring, Math.ceil(remainingMs)).unref());
+    this.#timers.set(key, setTimeout(onTimer, Math.ceil(remainingMs)).unref());
   }
 
-  async #try(request: AcquireRequest): Promise<Hold | Busy> {
-    if (request.mode === 'shared' && this.#isPassedOver(request)) return { busy: true };
-    const answer = await this.store.acquire(request);
-    if (isBusy(answer)) return answer;
-    const admits = answer.admits && (() => Promise.resolve(this.getEntries(request.key).length === 0));
-    const release: Hold['release'] = (how) =>
-      this.#alone(async () => {
-        const released = await answer.release(how);
+  async #tryAcquire(request: AcquireRequest): Promise<Hold | Busy> {
+    if (request.mode === 'shared' && this.#hasExclusiveAhead(request)) return { busy: true };
+    const result = await this.backend.acquire(request);
+    if (isBusy(result)) return result;
+    const admits = result.admits && (() => Promise.resolve(this.getEntries(request.key).length === 0));
+    const release: Hold['release'] = (releaseRequest) =>
+      this.#serialise(async () => {
+        const released = await result.release(releaseRequest);
         await this.#serve(request.key);
         return released;
       });
-    return { ...answer, release, ...(admits ? { admits } : {}) };
+    return { ...result, release, ...(admits ? { admits } : {}) };
   }
 
-  /** Whether somebody who wants the key alone stands before it. */
-  #isPassedOver(request: AcquireRequest): boolean {
-    const places = this.getEntries(request.key);
-    const own = places.findIndex((place) => place.request === request);
-    return places.slice(0, own < 0 ? undefined : own).some((place) => place.request.mode === 'exclusive');
+  /** Whether an exclusive request is ahead of this request in the queue. */
+  #hasExclusiveAhead(request: AcquireRequest): boolean {
+    const entries = this.getEntries(request.key);
+    const own = entries.findIndex((entry) => entry.request === request);
+    return entries.slice(0, own < 0 ? undefined : own).some((entry) => entry.request.mode === 'exclusive');
   }
 
-  /** One after another, as they were asked for. */
-  #alone<T>(work: () => T | Promise<T>): Promise<T> {
+  /** Runs operations one at a time, in call order. */
+  #serialise<T>(work: () => T | Promise<T>): Promise<T> {
     const done = this.#last.then(work);
     this.#last = done.catch(() => undefined);
     return done;

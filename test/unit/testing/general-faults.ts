@@ -3,50 +3,50 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Hold, LockBackend } from '../../../lib/core/contract/backend.js';
 import { clientFault, type Fault, type Faults, freed, overrideHolds, never } from './fault.js';
 
-/** A store that takes some keys for each other. */
-function folding(fold: (key: string) => string): Fault {
-  return clientFault((sound) => ({ acquire: (request) => sound.acquire({ ...request, key: fold(request.key) }) }));
+/** A fault that maps different keys to the same key. */
+function keyFoldingFault(fold: (key: string) => string): Fault {
+  return clientFault((base) => ({ acquire: (request) => base.acquire({ ...request, key: fold(request.key) }) }));
 }
-const apart = ['keeps hostile keys apart'];
+const distinctKeyRules = ['treats edge-case keys as distinct'];
 
 export const generalFaults: Faults = {
   'abandon does nothing': {
     fault: clientFault(() => ({ abandon: () => Promise.resolve() })),
-    rules: ['tokens grow over an abandoned hold', 'abandon takes back what the owner holds'],
+    rules: ['tokens increase after an abandoned hold', 'abandon releases the hold of the given owner'],
   },
-  'abandon wants to find something': {
+  'abandon always rejects': {
     fault: clientFault(() => ({ abandon: () => Promise.reject(new Error('nothing to abandon')) })),
-    rules: ['abandon of nothing succeeds'],
+    rules: ['abandon succeeds if the owner holds nothing'],
   },
-  'abandon frees the key, whoever holds it': {
-    fault: clientFault((sound) => {
+  'abandon frees the key regardless of its owner': {
+    fault: clientFault((base) => {
       const last = new Map<string, Hold>();
-      const acquire = overrideHolds(sound, (hold, { key }) => (last.set(key, hold), {}));
+      const acquire = overrideHolds(base, (hold, { key }) => (last.set(key, hold), {}));
       return {
         acquire,
         abandon: (key) => (last.get(key)?.release({ used: 1 }) ?? Promise.resolve()).then(() => undefined),
       };
     }),
-    rules: ['abandon leaves other owners alone'],
+    rules: ['abandon does not affect other owners'],
   },
   '`freed` never fires': {
     fault: clientFault(() => ({ freed: never })),
     rules: [
-      'a release wakes who waits, in every client',
-      'a release right after the call wakes too',
-      'a release that keeps the key, or is not the first, wakes too',
-      'a key that is free already wakes at once',
-      'ends when its signal aborts, and leaves no listener',
-      'leaves no listener on its signal when it wakes',
-      'wakes for hostile keys',
+      'a release wakes the waiters of every client',
+      'a release immediately after the call to `freed` wakes the waiter',
+      'a release with `keepMs` wakes the waiter, and so does a later release',
+      'resolves immediately if the key is already free',
+      'settles when its signal aborts, and removes its abort listener',
+      'removes its abort listener after a wake-up',
+      'wakes the waiters of edge-case keys',
     ],
   },
-  '`freed` subscribes late and does not look again': {
-    fault: clientFault((sound) => {
+  '`freed` subscribes late and does not check the key again': {
+    fault: clientFault((base) => {
       const releases = new EventEmitter();
       return {
-        acquire: overrideHolds(sound, (hold, { key }) => ({
-          release: (how) => (releases.emit(key), hold.release(how)),
+        acquire: overrideHolds(base, (hold, { key }) => ({
+          release: (releaseRequest) => (releases.emit(key), hold.release(releaseRequest)),
         })),
         freed: async (key) => {
           await sleep(5);
@@ -54,82 +54,97 @@ export const generalFaults: Faults = {
         },
       };
     }),
-    rules: ['a release right after the call wakes too', 'a key that is free already wakes at once'],
+    rules: [
+      'a release immediately after the call to `freed` wakes the waiter',
+      'resolves immediately if the key is already free',
+    ],
   },
-  '`freed` wakes one of many': {
-    fault: clientFault((sound) => {
-      const asleep = new Set<string>();
+  '`freed` wakes only one of several waiters': {
+    fault: clientFault((base) => {
+      const waitingKeys = new Set<string>();
       return {
-        freed: (key, signal) => (asleep.has(key) ? never() : (asleep.add(key), freed(sound, key, signal))),
+        freed: (key, signal) => (waitingKeys.has(key) ? never() : (waitingKeys.add(key), freed(base, key, signal))),
       };
     }),
-    rules: ['a release wakes who waits, in every client'],
+    rules: ['a release wakes the waiters of every client'],
   },
-  '`freed` wakes all the time': {
+  '`freed` always resolves immediately': {
     fault: clientFault(() => ({ freed: () => Promise.resolve() })),
-    rules: ['who waits for a held key sleeps'],
+    rules: ['does not keep waking a waiter while the key is held'],
   },
   '`freed` leaves a listener on its signal': {
-    fault: clientFault((sound) => ({
+    fault: clientFault((base) => ({
       freed: (key, signal) => {
         signal.addEventListener('abort', () => undefined);
-        return freed(sound, key, signal);
+        return freed(base, key, signal);
       },
     })),
-    rules: ['ends when its signal aborts, and leaves no listener', 'leaves no listener on its signal when it wakes'],
+    rules: [
+      'settles when its signal aborts, and removes its abort listener',
+      'removes its abort listener after a wake-up',
+    ],
   },
   'a ping fails': {
-    fault: clientFault(() => ({ ping: () => Promise.reject(new Error('no answer')) })),
-    rules: ['answers a ping'],
+    fault: clientFault(() => ({ ping: () => Promise.reject(new Error('no reply')) })),
+    rules: ['responds to a ping'],
   },
-  'it cannot be used again after it was closed': {
-    fault: clientFault((sound) => {
+  'a client cannot be used again after it is closed': {
+    fault: clientFault((base) => {
       let closed = false;
       return {
         close: () => {
           closed = true;
           return Promise.resolve();
         },
-        ping: () => (closed ? Promise.reject(new Error('closed')) : sound.ping()),
+        ping: () => (closed ? Promise.reject(new Error('closed')) : base.ping()),
       };
     }),
-    rules: ['works again after it was closed, and again closed'],
+    rules: ['can be closed twice and then used again'],
   },
-  'closing frees what others hold': {
-    fault: clientFault((sound) => {
+  'closing a client releases the holds of other clients': {
+    fault: clientFault((base) => {
       const granted: Hold[] = [];
-      const acquire: LockBackend['acquire'] = overrideHolds(sound, (hold) => (granted.push(hold), {}));
+      const acquire: LockBackend['acquire'] = overrideHolds(base, (hold) => (granted.push(hold), {}));
       return {
         acquire,
         close: () => Promise.all(granted.map((hold) => hold.release({ used: 1 }))).then(() => undefined),
       };
     }),
-    rules: ['a client that closes leaves the others at work'],
+    rules: ['closing a client does not affect the holds of other clients'],
   },
-  'released keys leave something behind': {
-    fault: clientFault((sound) => ({
-      acquire: overrideHolds(sound, (_, request) =>
-        sound.acquire({ ...request, key: `counter of ${request.key}` }).then(() => ({})),
+  'released keys leave data behind': {
+    fault: clientFault((base) => ({
+      acquire: overrideHolds(base, (_, request) =>
+        base.acquire({ ...request, key: `counter of ${request.key}` }).then(() => ({})),
       ),
     })),
-    rules: ['keeps nothing of 1,000 keys that were released'],
+    rules: ['leaves no data behind after releasing 1,000 keys'],
   },
-  'keys without case': { fault: folding((key) => key.toLowerCase()), rules: apart },
-  'keys without accents': {
-    fault: folding((key) => key.normalize('NFD').replace(/(\S)\p{M}/gu, '$1')),
-    rules: apart,
+  'keys are case-insensitive': { fault: keyFoldingFault((key) => key.toLowerCase()), rules: distinctKeyRules },
+  'keys are accent-insensitive': {
+    fault: keyFoldingFault((key) => key.normalize('NFD').replace(/(\S)\p{M}/gu, '$1')),
+    rules: distinctKeyRules,
   },
-  'keys without trailing blanks': { fault: folding((key) => key.replace(/ +$/, '')), rules: apart },
-  'composed keys': { fault: folding((key) => key.normalize('NFC')), rules: apart },
-  'keys of one width': { fault: folding((key) => key.normalize('NFKC')), rules: apart },
-  'keys as numbers': {
-    fault: folding((key) => (key.trim() !== '' && Number.isFinite(Number(key)) ? String(Number(key)) : key)),
-    rules: apart,
+  'trailing spaces in keys are ignored': {
+    fault: keyFoldingFault((key) => key.replace(/ +$/, '')),
+    rules: distinctKeyRules,
   },
-  'keys as paths': { fault: folding((key) => new URL(`file:///${encodeURI(key)}`).pathname), rules: apart },
-  'keys of 255 bytes': { fault: folding((key) => Buffer.from(key).subarray(0, 255).toString('latin1')), rules: apart },
-  'keys of two bytes a character': {
-    fault: folding((key) => key.replace(/[\u{10000}-\u{10ffff}]/gu, '\ufffd')),
-    rules: apart,
+  'keys are normalised to NFC': { fault: keyFoldingFault((key) => key.normalize('NFC')), rules: distinctKeyRules },
+  'keys are normalised to NFKC': { fault: keyFoldingFault((key) => key.normalize('NFKC')), rules: distinctKeyRules },
+  'numeric keys are compared as numbers': {
+    fault: keyFoldingFault((key) => (key.trim() !== '' && Number.isFinite(Number(key)) ? String(Number(key)) : key)),
+    rules: distinctKeyRules,
+  },
+  'keys are normalised as paths': {
+    fault: keyFoldingFault((key) => new URL(`file:///${encodeURI(key)}`).pathname),
+    rules: distinctKeyRules,
+  },
+  'keys are truncated to 255 bytes': {
+    fault: keyFoldingFault((key) => Buffer.from(key).subarray(0, 255).toString('latin1')),
+    rules: distinctKeyRules,
+  },
+  'characters outside the BMP are replaced in keys': {
+    fault: keyFoldingFault((key) => key.replace(/[\u{10000}-\u{10ffff}]/gu, '\ufffd')),
+    rules: distinctKeyRules,
   },
 };

@@ -5,143 +5,148 @@ import { memory } from '../../../lib/backends/memory/index.js';
 import { clientFault, type Faults, overrideHolds, holdFault } from './fault.js';
 
 export const grantFaults: Faults = {
-  'every client has a store of its own': {
+  'every client has its own separate state': {
     fault: () => memory,
     rules: [
-      'answers busy to every other owner while the key is held',
-      'makes one attempt although the signal is aborted already',
-      'grants one of many simultaneous requests',
-      'never has two holders in a storm of attempts',
-      'abandon leaves other owners alone',
-      'keeps hostile keys apart',
+      'returns busy to every other owner while the key is held',
+      'makes one attempt even if the signal is already aborted',
+      'grants exactly one of many concurrent requests',
+      'never has two holders under heavy contention',
+      'abandon does not affect other owners',
+      'treats edge-case keys as distinct',
     ],
   },
-  'it looks first and takes later': {
-    fault: clientFault((sound) => {
+  'acquire checks and takes the key in separate steps': {
+    fault: clientFault((base) => {
       const held = new Map<string, Hold>();
-      const take = overrideHolds(sound, (hold, { key }) => {
+      const acquire = overrideHolds(base, (hold, { key }) => {
         held.set(key, hold);
-        return { release: (how) => (held.delete(key), hold.release(how)) };
+        return { release: (releaseRequest) => (held.delete(key), hold.release(releaseRequest)) };
       });
       return {
         acquire: async (request) => {
           const free = !held.has(request.key);
           await setImmediate();
           if (free) await held.get(request.key)?.release({ used: 1 });
-          return take(request);
+          return acquire(request);
         },
       };
     }),
-    rules: ['grants one of many simultaneous requests', 'never has two holders in a storm of attempts'],
+    rules: ['grants exactly one of many concurrent requests', 'never has two holders under heavy contention'],
   },
-  'busy is an exception': {
-    fault: clientFault((sound) => ({
+  'acquire throws instead of returning busy': {
+    fault: clientFault((base) => ({
       acquire: async (request) => {
-        const answer = await sound.acquire(request);
-        if (isBusy(answer)) throw new Error('busy');
-        return answer;
+        const result = await base.acquire(request);
+        if (isBusy(result)) throw new Error('busy');
+        return result;
       },
     })),
     rules: [
-      'answers busy to every other owner while the key is held',
-      'answers or queues while the key is held, as `waits` says',
+      'returns busy to every other owner while the key is held',
+      'returns busy or queues the request for a held key, according to `waits`',
     ],
   },
-  'the remaining time is always the whole lease': {
-    fault: clientFault((sound) => ({
+  '`remainingMs` is always the full lease': {
+    fault: clientFault((base) => ({
       acquire: async (request) => {
-        const answer = await sound.acquire(request);
-        return isBusy(answer) ? { busy: true, remainingMs: request.leaseMs } : answer;
+        const result = await base.acquire(request);
+        return isBusy(result) ? { busy: true, remainingMs: request.leaseMs } : result;
       },
     })),
-    rules: ['says honestly how long the lease still runs, if it says so'],
+    rules: ['reports an accurate `remainingMs`, if it reports one'],
   },
-  'no time remains': {
-    fault: clientFault((sound) => ({
+  '`remainingMs` is always 0': {
+    fault: clientFault((base) => ({
       acquire: async (request) => {
-        const answer = await sound.acquire(request);
-        return isBusy(answer) ? { busy: true, remainingMs: 0 } : answer;
+        const result = await base.acquire(request);
+        return isBusy(result) ? { busy: true, remainingMs: 0 } : result;
       },
     })),
-    rules: ['says honestly how long the lease still runs, if it says so'],
+    rules: ['reports an accurate `remainingMs`, if it reports one'],
   },
-  'it says that it queues, and does not': {
+  '`waits` is true but acquire does not wait': {
     fault: clientFault(() => ({ waits: true })),
-    rules: ['answers or queues while the key is held, as `waits` says'],
+    rules: ['returns busy or queues the request for a held key, according to `waits`'],
   },
-  'no attempt when the signal is aborted': {
-    fault: clientFault((sound) => ({
-      acquire: (request) => (request.signal.aborted ? Promise.resolve({ busy: true }) : sound.acquire(request)),
+  'acquire makes no attempt if the signal is aborted': {
+    fault: clientFault((base) => ({
+      acquire: (request) => (request.signal.aborted ? Promise.resolve({ busy: true }) : base.acquire(request)),
     })),
-    rules: ['makes one attempt although the signal is aborted already'],
+    rules: ['makes one attempt even if the signal is already aborted'],
   },
   'acquire leaves a listener on its signal': {
-    fault: clientFault((sound) => ({
+    fault: clientFault((base) => ({
       acquire: (request) => {
         request.signal.addEventListener('abort', () => undefined);
-        return sound.acquire(request);
+        return base.acquire(request);
       },
     })),
-    rules: ['leaves no listener on the signal'],
+    rules: ['leaves no abort listener on the request signal'],
   },
   'a repeated acquire finds itself busy': {
-    fault: clientFault((sound) => ({ acquire: (request) => sound.acquire({ ...request, owner: randomUUID() }) })),
+    fault: clientFault((base) => ({ acquire: (request) => base.acquire({ ...request, owner: randomUUID() }) })),
     rules: [
-      'gives a repeated request of one owner the same block',
-      'gives simultaneous requests of one owner the same block',
+      'returns the same tokens when an owner retries its request',
+      'returns the same tokens for concurrent requests of one owner',
     ],
   },
-  'a repeated acquire gets new tokens': {
-    fault: clientFault((sound) => {
-      let repeats = 0n;
-      return { acquire: overrideHolds(sound, (hold) => ({ first: hold.first + repeats++ })) };
+  'a retried acquire gets new tokens': {
+    fault: clientFault((base) => {
+      let retries = 0n;
+      return { acquire: overrideHolds(base, (hold) => ({ first: hold.first + retries++ })) };
     }),
     rules: [
-      'gives a repeated request of one owner the same block',
-      'gives simultaneous requests of one owner the same block',
+      'returns the same tokens when an owner retries its request',
+      'returns the same tokens for concurrent requests of one owner',
     ],
   },
   'tokens start again with every hold': {
     fault: holdFault(() => ({ first: 1n })),
     rules: [
-      'never has two holders in a storm of attempts',
-      'tokens grow over releases, past the last one used',
-      'tokens grow over an abandoned hold',
-      'tokens grow over a key that was kept',
-      'tokens grow over the cleaning of idle keys',
-      'tokens grow over the closing of every client',
-      'an owner may take the key again after its release',
+      'never has two holders under heavy contention',
+      'tokens increase after a release, past the last used token',
+      'tokens increase after an abandoned hold',
+      'tokens increase after a release with `keepMs`',
+      'tokens increase after idle keys are purged',
+      'tokens increase after every client is closed',
+      'an owner can acquire the key again after releasing it',
     ],
   },
-  'a plain token counter dies with an expired lease': {
-    fault: clientFault((sound) => {
+  'the token counter is lost when a lease expires': {
+    fault: clientFault((base) => {
       const counters = new Map<string, bigint>();
       return {
-        acquire: overrideHolds(sound, (hold, { key }) => {
+        acquire: overrideHolds(base, (hold, { key }) => {
           const first = counters.get(key) ?? 1n;
           counters.delete(key);
           return {
             first,
-            release: (how) => {
-              counters.set(key, first + BigInt(how.used));
-              return hold.release(how);
+            release: (releaseRequest) => {
+              counters.set(key, first + BigInt(releaseRequest.used));
+              return hold.release(releaseRequest);
             },
           };
         }),
       };
     }),
-    rules: ['tokens grow over an expired lease, past its whole block', 'tokens grow over an abandoned hold'],
+    rules: [
+      'tokens increase after an expired lease, past all of its tokens',
+      'tokens increase after an abandoned hold',
+    ],
   },
-  'used tokens are given back': {
-    fault: holdFault((hold) => ({ release: (how) => hold.release({ ...how, used: 0 }) })),
-    rules: ['tokens grow over the cleaning of idle keys', 'tokens grow over the closing of every client'],
+  'used tokens are reclaimed': {
+    fault: holdFault((hold) => ({ release: (releaseRequest) => hold.release({ ...releaseRequest, used: 0 }) })),
+    rules: ['tokens increase after idle keys are purged', 'tokens increase after every client is closed'],
   },
-  'unused tokens are not given back': {
-    fault: holdFault((hold) => ({ release: (how) => hold.release({ ...how, used: hold.count }) })),
-    rules: ['unused tokens are given back, so that tokens do not outrun time'],
+  'unused tokens are not reclaimed': {
+    fault: holdFault((hold) => ({
+      release: (releaseRequest) => hold.release({ ...releaseRequest, used: hold.count }),
+    })),
+    rules: ['unused tokens are reclaimed, so that tokens do not run ahead of the clock'],
   },
-  'more tokens than were asked for': {
+  'a hold has more tokens than were requested': {
     fault: holdFault((hold) => ({ count: hold.count + 1 })),
-    rules: ['as many tokens as were asked for, or fewer, never none'],
+    rules: ['a hold has at least one token, and no more than were requested'],
   },
 };

@@ -5,60 +5,60 @@ import { clientFault, type Faults, overrideHolds, holdFault, renew } from './fau
 
 export const holdFaults: Faults = {
   'release does not look at the owner': {
-    fault: clientFault((sound) => {
+    fault: clientFault((base) => {
       const last = new Map<string, Hold>();
       return {
-        acquire: overrideHolds(sound, (hold, { key }) => {
+        acquire: overrideHolds(base, (hold, { key }) => {
           last.set(key, hold);
-          return { release: (how) => last.get(key)?.release(how) ?? Promise.resolve(false) };
+          return { release: (releaseRequest) => last.get(key)?.release(releaseRequest) ?? Promise.resolve(false) };
         }),
       };
     }),
     rules: [
-      'an expired key is free for others, and lost for its holder',
+      'an expired key is free for others, and its former holder cannot renew or release it',
       'a second release changes nothing',
-      'abandon takes back what the owner holds',
+      'abandon releases the hold of the given owner',
     ],
   },
   'leases never end': {
-    fault: clientFault((sound) => ({ acquire: (request) => sound.acquire({ ...request, leaseMs: 86_400_000 }) })),
+    fault: clientFault((base) => ({ acquire: (request) => base.acquire({ ...request, leaseMs: 86_400_000 }) })),
     rules: [
-      'says honestly how long the lease still runs, if it says so',
-      'tokens grow over an expired lease, past its whole block',
-      'an expired key is free for others, and lost for its holder',
-      'an expired hold is not renewed, though nobody took the key',
-      'an expired hold is not released, though nobody took the key',
+      'reports an accurate `remainingMs`, if it reports one',
+      'tokens increase after an expired lease, past all of its tokens',
+      'an expired key is free for others, and its former holder cannot renew or release it',
+      'an expired hold cannot be renewed, even if the key is still free',
+      'an expired hold cannot be released, even if the key is still free',
     ],
   },
   'a renewal revives an expired hold': {
-    fault: clientFault((sound) => ({
-      acquire: overrideHolds(sound, (hold, request) => ({
+    fault: clientFault((base) => ({
+      acquire: overrideHolds(base, (hold, request) => ({
         renew: async (leaseMs) => {
           const renewed = await renew(hold, leaseMs);
           if (renewed !== false) return renewed;
-          const again = await sound.acquire({ ...request, leaseMs });
+          const again = await base.acquire({ ...request, leaseMs });
           return isBusy(again) ? false : again.deadline;
         },
       })),
     })),
-    rules: ['an expired hold is not renewed, though nobody took the key', 'a released hold is not renewed'],
+    rules: ['an expired hold cannot be renewed, even if the key is still free', 'a released hold cannot be renewed'],
   },
   'a renewal does nothing': {
     fault: holdFault(() => ({ renew: (leaseMs) => Promise.resolve(deadlineOf(performance.now(), leaseMs)) })),
     rules: [
-      'a renewal moves the end at the store and tells the new deadline',
-      'renewals keep the key as long as they come',
-      'a released hold is not renewed',
+      'a renewal extends the lease in the backend and returns the new deadline',
+      'regular renewals keep the key held beyond the original lease',
+      'a released hold cannot be renewed',
     ],
   },
-  'deadlines are reckoned from the answer': {
-    fault: clientFault((sound) => {
-      const asked = new Set<string>();
+  'deadlines are computed from the time of the reply': {
+    fault: clientFault((base) => {
+      const seenKeys = new Set<string>();
       return {
-        acquire: overrideHolds(sound, async (hold, { key, leaseMs }) => {
-          // Only the first answer is late: a late answer to who asks next would hide the overlap.
-          if (!asked.has(key)) await sleep(60);
-          asked.add(key);
+        acquire: overrideHolds(base, async (hold, { key, leaseMs }) => {
+          // Delay only the first reply. Delaying the next caller's reply too would hide the overlap.
+          if (!seenKeys.has(key)) await sleep(60);
+          seenKeys.add(key);
           return {
             deadline: deadlineOf(performance.now(), leaseMs),
             renew: async (renewedMs) => {
@@ -71,62 +71,67 @@ export const holdFaults: Faults = {
       };
     }),
     rules: [
-      'the deadline comes before the end at the store, also when the answer is late',
-      'a renewal moves the end at the store and tells the new deadline',
+      'the deadline is before the expiry in the backend, even if the reply is late',
+      'a renewal extends the lease in the backend and returns the new deadline',
     ],
   },
-  'a repeated acquire promises a lease that it does not renew': {
+  'a retried acquire reports a new deadline without extending the lease': {
     fault: holdFault((_, { leaseMs }) => ({ deadline: deadlineOf(performance.now(), leaseMs) })),
-    rules: ['the deadline of a repeated request comes before the end at the store'],
+    rules: ['the deadline of a retried request is before the expiry in the backend'],
   },
-  'a grant is nearly expired': {
+  'a new hold is already at its deadline': {
     fault: holdFault(() => ({ deadline: performance.now() })),
-    rules: ['the deadline leaves more than half the lease'],
+    rules: ['the deadline of a new hold is more than half a lease away'],
   },
   'a release frees nothing': {
     fault: holdFault(() => ({ release: () => Promise.resolve(true) })),
     rules: [
-      'a release frees the key at once',
-      'an owner may take the key again after its release',
-      'keeps hostile keys apart',
-      'keeps nothing of 1,000 keys that were released',
+      'a release frees the key immediately',
+      'an owner can acquire the key again after releasing it',
+      'treats edge-case keys as distinct',
+      'leaves no data behind after releasing 1,000 keys',
     ],
   },
-  'a release denies itself': {
-    fault: holdFault((hold) => ({ release: async (how) => (await hold.release(how)) && false })),
-    rules: ['grants a free key', 'a release frees the key at once', 'a client that closes leaves the others at work'],
-  },
-  'a late release counts': {
-    fault: holdFault((hold) => ({ release: async (how) => (await hold.release(how)) || true })),
+  'a successful release returns false': {
+    fault: holdFault((hold) => ({ release: async (releaseRequest) => (await hold.release(releaseRequest)) && false })),
     rules: [
-      'an expired key is free for others, and lost for its holder',
-      'an expired hold is not released, though nobody took the key',
+      'grants a free key',
+      'a release frees the key immediately',
+      'closing a client does not affect the holds of other clients',
+    ],
+  },
+  'a release of an ended hold returns true': {
+    fault: holdFault((hold) => ({ release: async (releaseRequest) => (await hold.release(releaseRequest)) || true })),
+    rules: [
+      'an expired key is free for others, and its former holder cannot renew or release it',
+      'an expired hold cannot be released, even if the key is still free',
       'a second release changes nothing',
     ],
   },
   '`keepMs` is ignored': {
     fault: holdFault((hold) => ({ release: ({ used }) => hold.release({ used }) })),
     rules: [
-      '`keepMs` keeps the key from everybody, then it is free',
-      '`keepMs` may outlast the lease',
-      'a kept key is nobody’s to renew, release or abandon',
+      '`keepMs` blocks the key for every owner, then frees it',
+      '`keepMs` may be longer than the lease',
+      'a key that is blocked by `keepMs` cannot be renewed, released or abandoned',
     ],
   },
-  '`keepMs` leaves the key to its owner': {
+  '`keepMs` renews the hold instead of releasing it': {
     fault: holdFault((hold) => ({
       release: async ({ used, keepMs = 0 }) =>
         keepMs > 0 ? (await renew(hold, keepMs)) !== false : hold.release({ used }),
     })),
     rules: [
-      '`keepMs` keeps the key from everybody, then it is free',
-      'a kept key is nobody’s to renew, release or abandon',
-      'a release that keeps the key, or is not the first, wakes too',
+      '`keepMs` blocks the key for every owner, then frees it',
+      'a key that is blocked by `keepMs` cannot be renewed, released or abandoned',
+      'a release with `keepMs` wakes the waiter, and so does a later release',
     ],
   },
-  '`keepMs` keeps the key for good': {
+  '`keepMs` blocks the key indefinitely': {
     fault: holdFault((hold) => ({
-      release: (how) => hold.release(how.keepMs === undefined ? how : { ...how, keepMs: 86_400_000 }),
+      release: (releaseRequest) =>
+        hold.release(releaseRequest.keepMs === undefined ? releaseRequest : { ...releaseRequest, keepMs: 86_400_000 }),
     })),
-    rules: ['`keepMs` keeps the key from everybody, then it is free', 'tokens grow over a key that was kept'],
+    rules: ['`keepMs` blocks the key for every owner, then frees it', 'tokens increase after a release with `keepMs`'],
   },
 };

@@ -2,110 +2,113 @@ import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import type { MarkStore } from '../../../lib/core/contract/marks.js';
 import { clientFault, type Fault, type Faults } from './fault.js';
 
-/** Clients whose marks are sound but for what changes. */
-function marks(changes: (sound: MarkStore, store: LockBackend) => Partial<MarkStore>): Fault {
-  return clientFault((store) => {
-    const sound = store.marks!;
+/** A fault that overrides members of the client's `marks`. */
+function markFault(overrides: (base: MarkStore, backend: LockBackend) => Partial<MarkStore>): Fault {
+  return clientFault((backend) => {
+    const base = backend.marks!;
     return {
       marks: {
-        read: (key) => sound.read(key),
-        replace: (key, ...change) => sound.replace(key, ...change),
-        ...changes(sound, store),
+        read: (key) => base.read(key),
+        replace: (key, ...args) => base.replace(key, ...args),
+        ...overrides(base, backend),
       },
     };
   });
 }
 
-/** Puts the text whatever stands there. */
-async function overwrite(sound: MarkStore, key: string, text: string, keepMs?: number): Promise<boolean> {
-  while (!(await sound.replace(key, (await sound.read(key)).text, text, keepMs)));
+/** Writes the text regardless of the current mark. */
+async function overwrite(base: MarkStore, key: string, text: string, keepMs?: number): Promise<boolean> {
+  while (!(await base.replace(key, (await base.read(key)).text, text, keepMs)));
   return true;
 }
 
 export const markFaults: Faults = {
-  'a mark tells the seconds for ms': {
-    fault: marks((sound) => ({
+  'reading a mark returns the time in seconds instead of ms': {
+    fault: markFault((base) => ({
       read: async (key) => {
-        const { text, now } = await sound.read(key);
+        const { text, now } = await base.read(key);
         return { text, now: Math.floor(now / 1000) };
       },
     })),
-    rules: ['a key has no mark at first, and the store tells its time'],
+    rules: ['reading a new key returns no mark and the current time of the backend'],
   },
-  'a mark is put whatever stands there': {
-    fault: marks((sound) => ({ replace: (key, _expected, text, keepMs) => overwrite(sound, key, text, keepMs) })),
-    rules: ['puts a mark only where the expected one stands', 'of many who put a mark at once, one does'],
+  '`replace` ignores the expected text': {
+    fault: markFault((base) => ({ replace: (key, _expected, text, keepMs) => overwrite(base, key, text, keepMs) })),
+    rules: [
+      'replaces a mark only if it has the expected text',
+      'exactly one of many concurrent `replace` calls succeeds',
+    ],
   },
-  'a mark that was put already is refused': {
-    fault: marks((sound) => ({
+  'a retried `replace` returns false': {
+    fault: markFault((base) => ({
       replace: async (key, expected, text, keepMs) => {
-        const { text: found } = await sound.read(key);
-        return found === expected && (await sound.replace(key, expected, text, keepMs));
+        const { text: found } = await base.read(key);
+        return found === expected && (await base.replace(key, expected, text, keepMs));
       },
     })),
-    rules: ['answers a repeated call as the first one'],
+    rules: ['a retried `replace` returns the same result'],
   },
-  'marks are compared without case': {
-    fault: marks((sound) => ({
+  'marks are compared case-insensitively': {
+    fault: markFault((base) => ({
       replace: async (key, expected, text, keepMs) => {
-        const { text: found } = await sound.read(key);
-        const isMeant = found?.toLowerCase() === expected?.toLowerCase();
-        return await sound.replace(key, isMeant ? found : expected, text, keepMs);
+        const { text: found } = await base.read(key);
+        const matches = found?.toLowerCase() === expected?.toLowerCase();
+        return await base.replace(key, matches ? found : expected, text, keepMs);
       },
     })),
-    rules: ['keeps the longest text as it is'],
+    rules: ['stores a text of the maximum length unchanged'],
   },
-  'a release forgets the mark': {
-    fault: (store) => {
+  'a release deletes the mark': {
+    fault: (backend) => {
       const forgotten = new Set<string>();
-      return clientFault((sound) => ({
+      return clientFault((base) => ({
         marks: {
           read: async (key) => {
-            const read = await sound.marks!.read(key);
+            const read = await base.marks!.read(key);
             return forgotten.has(key) ? { ...read, text: undefined } : read;
           },
-          replace: (key, ...change) => sound.marks!.replace(key, ...change),
+          replace: (key, ...args) => base.marks!.replace(key, ...args),
         },
         acquire: async (request) => {
-          const answer = await sound.acquire(request);
-          if ('busy' in answer) return answer;
-          const release = answer.release.bind(answer);
+          const result = await base.acquire(request);
+          if ('busy' in result) return result;
+          const release = result.release.bind(result);
           return {
-            ...answer,
-            release: (how) => {
+            ...result,
+            release: (releaseRequest) => {
               forgotten.add(request.key);
-              return release(how);
+              return release(releaseRequest);
             },
           };
         },
-      }))(store);
+      }))(backend);
     },
-    rules: ['a lock and the mark of its key do not touch each other'],
+    rules: ['the lock and the mark of a key are independent'],
   },
-  'a mark is kept for ever': {
-    fault: marks((sound) => ({ replace: (key, expected, text) => sound.replace(key, expected, text) })),
-    rules: ['forgets a mark after the time that it is to be kept'],
+  'a mark never expires': {
+    fault: markFault((base) => ({ replace: (key, expected, text) => base.replace(key, expected, text) })),
+    rules: ['a mark expires after `keepMs`'],
   },
-  'the marks of keys that look alike are one': {
-    fault: marks((sound) => ({
-      read: (key) => sound.read(key.toLowerCase()),
-      replace: (key, ...change) => sound.replace(key.toLowerCase(), ...change),
+  'keys that differ only in case share a mark': {
+    fault: markFault((base) => ({
+      read: (key) => base.read(key.toLowerCase()),
+      replace: (key, ...args) => base.replace(key.toLowerCase(), ...args),
     })),
-    rules: ['keeps the marks of hostile keys apart'],
+    rules: ['keeps separate marks for edge-case keys'],
   },
-  'marks end with the connection': {
-    fault: (store) => {
+  'marks are lost when the client closes': {
+    fault: (backend) => {
       let isClosed = false;
-      return clientFault((sound) => ({
+      return clientFault((base) => ({
         close: () => {
           isClosed = true;
           return Promise.resolve();
         },
         marks: {
-          read: async (key) => ({ ...(await sound.marks!.read(key)), ...(isClosed && { text: undefined }) }),
-          replace: (key, ...change) => sound.marks!.replace(key, ...change),
+          read: async (key) => ({ ...(await base.marks!.read(key)), ...(isClosed && { text: undefined }) }),
+          replace: (key, ...args) => base.marks!.replace(key, ...args),
         },
-      }))(store);
+      }))(backend);
     },
     rules: ['marks outlive the connection'],
   },

@@ -2,27 +2,27 @@ import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import { clientFault, type Fault, type Faults, overrideHolds } from './fault.js';
 import { HandoffBackend } from './handoff-backend.js';
 
-/** Clients of one store with places, sound but for what changes. */
-function placing(changes: (places: HandoffBackend) => Partial<LockBackend>): Fault {
-  return (sound) => {
-    const places = new HandoffBackend(sound);
-    return clientFault(() => ({ keepsPlaces: () => true, ...changes(places) }))(places);
+/** A fault that overrides members of a backend with queue entries. */
+function handoffFault(overrides: (handoff: HandoffBackend) => Partial<LockBackend>): Fault {
+  return (base) => {
+    const handoff = new HandoffBackend(base);
+    return clientFault(() => ({ keepsPlaces: () => true, ...overrides(handoff) }))(handoff);
   };
 }
 
 export const queueEntryFaults: Faults = {
-  'it says that it keeps places, and does not': {
+  '`keepsPlaces` returns true but no queue entries are kept': {
     fault: clientFault(() => ({ keepsPlaces: () => true })),
-    rules: ['who waits is granted the key before who has just had it'],
+    rules: ['a waiter gets the key before the previous holder gets it again'],
   },
-  'places are not taken back': {
-    fault: placing(() => ({ abandon: () => Promise.resolve() })),
-    rules: ['abandon takes back a place, and what was granted to it'],
+  'abandon does not remove queue entries': {
+    fault: handoffFault(() => ({ abandon: () => Promise.resolve() })),
+    rules: ['abandon removes a queue entry, and releases a key that was handed off to it'],
   },
-  'who is next is granted the key for a moment only': {
-    fault: placing((places) => ({
-      acquire: overrideHolds(places, () => ({ renew: () => Promise.resolve(false) })),
+  'a hold from a handoff cannot be renewed': {
+    fault: handoffFault((handoff) => ({
+      acquire: overrideHolds(handoff, () => ({ renew: () => Promise.resolve(false) })),
     })),
-    rules: ['who waits in a place is granted a lease that can be renewed to its full length'],
+    rules: ['a hold from a handoff can be renewed to the full lease'],
   },
 };

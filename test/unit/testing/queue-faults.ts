@@ -11,22 +11,22 @@ import { deadlineOf } from '../../../lib/core/contract/deadline.js';
 import { clientFault, type Fault, type Faults, overrideHolds, holdFault, renew } from './fault.js';
 import { FifoBackend } from './fifo-backend.js';
 
-/** A store that queues, sound but for what changes. */
-function queueing(changes: (queue: LockBackend, store: LockBackend) => Partial<LockBackend>): Fault {
-  return (sound) => clientFault((queue) => changes(queue, sound))(new FifoBackend(sound));
+/** A fault that overrides members of a backend with a queue. */
+function queueFault(overrides: (queue: LockBackend, backend: LockBackend) => Partial<LockBackend>): Fault {
+  return (base) => clientFault((queue) => overrides(queue, base))(new FifoBackend(base));
 }
 
-/** A sound queue before a faulty store. */
-function queueBefore(fault: Fault): Fault {
-  return (sound) => {
-    const queue = new FifoBackend(fault(sound)());
+/** Puts a correct queue in front of a faulty backend. */
+function behindQueue(fault: Fault): Fault {
+  return (base) => {
+    const queue = new FifoBackend(fault(base)());
     return () => queue;
   };
 }
 
-/** A store that queues, and tells of places in its own way. */
-function telling(onQueued: (request: AcquireRequest) => void): Fault {
-  return queueing((queue) => ({
+/** A fault that replaces the way in which a queue calls `onQueued`. */
+function onQueuedFault(onQueued: (request: AcquireRequest) => void): Fault {
+  return queueFault((queue) => ({
     acquire: (request) =>
       queue.acquire({
         ...request,
@@ -37,7 +37,7 @@ function telling(onQueued: (request: AcquireRequest) => void): Fault {
   }));
 }
 
-class Stack extends FifoBackend {
+class LifoBackend extends FifoBackend {
   protected override getEntries(key: string): ReturnType<FifoBackend['getEntries']> {
     return super.getEntries(key).reverse();
   }
@@ -45,153 +45,155 @@ class Stack extends FifoBackend {
 
 const BUSY: Busy = { busy: true };
 
-/** What a store that did not look would answer. */
-function taken({ leaseMs }: AcquireRequest): Hold {
+/** Returns a made-up hold, as from a backend that did not check whether the key is free. */
+function createUncheckedHold({ leaseMs }: AcquireRequest): Hold {
   const deadline = deadlineOf(performance.now(), leaseMs);
   return { first: 1n, count: 1, deadline, release: () => Promise.resolve(true) };
 }
 
 export const queueFaults: Faults = {
-  'every client has a queue of its own': {
-    fault: (sound) => () => new FifoBackend(sound),
-    rules: ['a release grants the key to who waits', 'the key goes round in the order of asking, over all clients'],
+  'every client has its own queue': {
+    fault: (base) => () => new FifoBackend(base),
+    rules: ['a release grants the key to a waiter', 'grants the key in request order across all clients'],
   },
-  'who came last is served first': {
-    fault: (sound) => {
-      const stack = new Stack(sound);
+  'the newest waiter is served first': {
+    fault: (base) => {
+      const stack = new LifoBackend(base);
       return () => stack;
     },
-    rules: ['the key goes round in the order of asking, over all clients'],
+    rules: ['grants the key in request order across all clients'],
   },
-  'who asks passes who waits': {
-    fault: queueing((queue, store) => ({
+  'a new request overtakes the waiters': {
+    fault: queueFault((queue, backend) => ({
       acquire: async (request) => {
         const { key, owner } = request;
-        const answer = await store.acquire(request);
-        if (isBusy(answer)) return queue.acquire(request);
-        // An abandon of nothing has the queue look at the key: only now, when others may have taken it.
-        const release: Hold['release'] = async (how) => {
+        const result = await backend.acquire(request);
+        if (isBusy(result)) return queue.acquire(request);
+        // This no-op abandon makes the queue serve its waiters, but too late: a new request may already have the key.
+        const release: Hold['release'] = async (releaseRequest) => {
           try {
-            return await answer.release(how);
+            return await result.release(releaseRequest);
           } finally {
             await queue.abandon(key, owner);
           }
         };
-        return { ...answer, release };
+        return { ...result, release };
       },
     })),
-    rules: ['who releases and asks again stands behind who waited'],
+    rules: ['a holder that releases and acquires again queues behind existing waiters'],
   },
-  'who gives up keeps its place': {
-    fault: queueing((queue) => ({
+  'a cancelled waiter stays in the queue': {
+    fault: queueFault((queue) => ({
       acquire: (request) => {
         const { signal } = new AbortController();
         return Promise.race([queue.acquire({ ...request, signal }), once(request.signal, 'abort').then(() => BUSY)]);
       },
     })),
-    rules: ['who gives up is passed over'],
+    rules: ['a cancelled waiter is skipped, and its successor still waits for the release'],
   },
-  'who gives up lets the next one in': {
-    fault: queueing((queue) => {
+  'a cancellation grants a held key to the next waiter': {
+    fault: queueFault((queue) => {
       const left = new EventEmitter();
       return {
         acquire: (request) => {
           request.signal.addEventListener('abort', () => void left.emit('left'));
-          const letIn = once(left, 'left').then(() => (request.signal.aborted ? BUSY : taken(request)));
-          return Promise.race([queue.acquire(request), letIn]);
+          const wrongGrant = once(left, 'left').then(() =>
+            request.signal.aborted ? BUSY : createUncheckedHold(request),
+          );
+          return Promise.race([queue.acquire(request), wrongGrant]);
         },
       };
     }),
-    rules: ['who gives up is passed over'],
+    rules: ['a cancelled waiter is skipped, and its successor still waits for the release'],
   },
-  'who gives up forgets the grant that is under way': {
-    fault: queueing((queue) => ({
+  'a cancelled waiter drops a grant that is in flight': {
+    fault: queueFault((queue) => ({
       acquire: async (request) => {
-        const answer = await queue.acquire(request);
-        return request.signal.aborted ? { busy: true } : answer;
+        const result = await queue.acquire(request);
+        return request.signal.aborted ? { busy: true } : result;
       },
     })),
-    rules: ['a grant that crosses with giving up goes to the next'],
+    rules: ['the next waiter gets the key when a grant races with a cancellation'],
   },
-  'abandon takes back what is held, and no place': {
-    fault: queueing((_, store) => ({ abandon: (key, owner) => store.abandon(key, owner) })),
-    rules: ['abandon takes back a place in the queue'],
+  'abandon releases holds but leaves waiters in the queue': {
+    fault: queueFault((_, backend) => ({ abandon: (key, owner) => backend.abandon(key, owner) })),
+    rules: ['abandon removes a waiter from the queue'],
   },
-  'who waits hears of releases, and of no end': {
-    fault: queueBefore(
-      clientFault((sound) => ({
+  'waiters are woken by a release but not by an expiry': {
+    fault: behindQueue(
+      clientFault((base) => ({
         acquire: async (request) => {
-          const answer = await sound.acquire(request);
-          return isBusy(answer) ? { busy: true } : answer;
+          const result = await base.acquire(request);
+          return isBusy(result) ? { busy: true } : result;
         },
       })),
     ),
     rules: [
-      'an expired key goes to who waits, and not before its end',
-      'a key that was kept goes to who waits when it is free',
+      'a waiter gets the key when the lease expires, and not earlier',
+      'a waiter gets the key when `keepMs` has elapsed, and not earlier',
     ],
   },
-  'who waits is granted a lease that still runs': {
-    fault: queueBefore(
-      clientFault((sound) => ({ acquire: (request) => sound.acquire({ ...request, leaseMs: request.leaseMs / 2 }) })),
+  'a waiter gets the key before the lease has expired': {
+    fault: behindQueue(
+      clientFault((base) => ({ acquire: (request) => base.acquire({ ...request, leaseMs: request.leaseMs / 2 }) })),
     ),
-    rules: ['an expired key goes to who waits, and not before its end'],
+    rules: ['a waiter gets the key when the lease expires, and not earlier'],
   },
-  'who waits is granted a key that is still kept': {
-    fault: queueBefore(holdFault((hold) => ({ release: ({ used }) => hold.release({ used }) }))),
-    rules: ['a key that was kept goes to who waits when it is free'],
+  'a waiter gets the key before `keepMs` has elapsed': {
+    fault: behindQueue(holdFault((hold) => ({ release: ({ used }) => hold.release({ used }) }))),
+    rules: ['a waiter gets the key when `keepMs` has elapsed, and not earlier'],
   },
-  'deadlines after waiting are reckoned from the arrival of the grant': {
-    fault: queueing((queue) => ({
+  'deadlines after waiting are computed from the arrival of the grant': {
+    fault: queueFault((queue) => ({
       acquire: overrideHolds(queue, async (_, { mayWait, leaseMs }) => {
         if (!mayWait) return {};
         await sleep(leaseMs / 2);
         return { deadline: deadlineOf(performance.now(), leaseMs) };
       }),
     })),
-    rules: ['a grant after waiting ends for its holder before it ends at the store'],
+    rules: ['the deadline of a grant after waiting is before the expiry in the backend'],
   },
-  'a renewal lasts no longer than the grant did': {
-    fault: queueing((queue) => ({
+  'a renewal is capped at the original lease': {
+    fault: queueFault((queue) => ({
       acquire: overrideHolds(queue, (hold, { leaseMs }) => ({
         renew: (renewedMs) => renew(hold, Math.min(renewedMs, leaseMs)),
       })),
     })),
-    rules: ['a grant after waiting can be renewed to its full length'],
+    rules: ['a grant after waiting can be renewed to a longer lease'],
   },
-  'who waits longer than a lease is taken for dead': {
-    fault: queueing((queue) => ({
+  'a waiter is dropped after waiting for one lease': {
+    fault: queueFault((queue) => ({
       acquire: (request) => {
-        // Not AbortSignal.timeout: within AbortSignal.any Node 20 collects it as garbage, and it never fires.
-        const patience = new AbortController();
-        const giveUp = (): void => {
-          patience.abort();
+        // Do not use AbortSignal.timeout: inside AbortSignal.any, Node 20 garbage-collects it and it never fires.
+        const cancellation = new AbortController();
+        const cancel = (): void => {
+          cancellation.abort();
         };
-        request.signal.addEventListener('abort', giveUp);
-        setTimeout(giveUp, request.leaseMs).unref();
-        return queue.acquire({ ...request, signal: patience.signal });
+        request.signal.addEventListener('abort', cancel);
+        setTimeout(cancel, request.leaseMs).unref();
+        return queue.acquire({ ...request, signal: cancellation.signal });
       },
     })),
-    rules: ['a waiter outlives many leases'],
+    rules: ['a waiter stays in the queue for longer than its own lease'],
   },
-  'nobody is told of its place': {
-    fault: telling(() => undefined),
-    rules: ['tells the request when it has its place'],
+  '`onQueued` is never called': {
+    fault: onQueuedFault(() => undefined),
+    rules: ['calls `onQueued` once, when the request has joined the queue'],
   },
-  'places are told of twice': {
-    fault: telling((request) => {
+  '`onQueued` is called twice': {
+    fault: onQueuedFault((request) => {
       request.onQueued?.();
       request.onQueued?.();
     }),
-    rules: ['tells the request when it has its place'],
+    rules: ['calls `onQueued` once, when the request has joined the queue'],
   },
-  'places are told of before the store has answered': {
-    fault: queueing((queue) => ({
+  '`onQueued` is called before the backend has replied': {
+    fault: queueFault((queue) => ({
       acquire: (request) => {
         request.onQueued?.();
         return queue.acquire({ ...request, onQueued: () => undefined });
       },
     })),
-    rules: ['tells the request when it has its place'],
+    rules: ['calls `onQueued` once, when the request has joined the queue'],
   },
 };

@@ -2,104 +2,107 @@ import { randomUUID } from 'node:crypto';
 import type { AcquireRequest, Hold, LockBackend } from '../../../lib/core/contract/backend.js';
 import { clientFault, type Fault, type Faults, freed, overrideHolds, never, renew } from './fault.js';
 
-/** Clients that share keys soundly but for what changes. */
-function sharing(changes: (sound: LockBackend) => Partial<LockBackend>): Fault {
-  return clientFault((sound) => ({ shares: true, ...changes(sound) }));
+/** A fault that overrides members of a client that supports shared locks. */
+function sharedClientFault(overrides: (base: LockBackend) => Partial<LockBackend>): Fault {
+  return clientFault((base) => ({ shares: true, ...overrides(base) }));
 }
 
-/** Of requests for a share, something is changed before they are sent. */
-function asking(change: (request: AcquireRequest) => Partial<AcquireRequest>): Fault {
-  return sharing((sound) => ({
-    acquire: (request) => sound.acquire(request.mode === 'shared' ? { ...request, ...change(request) } : request),
+/** A fault that modifies shared requests before they are sent. */
+function sharedRequestFault(overrides: (request: AcquireRequest) => Partial<AcquireRequest>): Fault {
+  return sharedClientFault((base) => ({
+    acquire: (request) => base.acquire(request.mode === 'shared' ? { ...request, ...overrides(request) } : request),
   }));
 }
 
-/** Of shared holds, something is changed. */
-function holding(change: (hold: Hold, request: AcquireRequest) => Partial<Hold>): Fault {
-  return sharing((sound) => ({
-    acquire: overrideHolds(sound, (hold, request) => (request.mode === 'shared' ? change(hold, request) : {})),
+/** A fault that overrides members of shared holds. */
+function sharedHoldFault(overrides: (hold: Hold, request: AcquireRequest) => Partial<Hold>): Fault {
+  return sharedClientFault((base) => ({
+    acquire: overrideHolds(base, (hold, request) => (request.mode === 'shared' ? overrides(hold, request) : {})),
   }));
 }
 
 export const sharedFaults: Faults = {
-  'whoever shares a key has it alone': {
-    fault: asking(() => ({ mode: 'exclusive' })),
-    rules: ['several share a key, and nobody has it alone meanwhile'],
+  'shared requests are treated as exclusive': {
+    fault: sharedRequestFault(() => ({ mode: 'exclusive' })),
+    rules: ['shared holds can coexist, but not with an exclusive hold'],
   },
-  'a share keeps nobody away': {
-    fault: asking(({ key }) => ({ key: `${key}:shared` })),
-    rules: ['several share a key, and nobody has it alone meanwhile', 'abandon takes back a share, and no other'],
+  'a shared hold does not block exclusive requests': {
+    fault: sharedRequestFault(({ key }) => ({ key: `${key}:shared` })),
+    rules: [
+      'shared holds can coexist, but not with an exclusive hold',
+      'abandon releases only the shared hold of the given owner',
+    ],
   },
-  'tokens of shares are small': {
-    fault: holding(() => ({ first: 1n })),
-    rules: ['tokens grow over shared holds'],
+  'shared holds always get token 1': {
+    fault: sharedHoldFault(() => ({ first: 1n })),
+    rules: ['tokens increase across shared and exclusive holds'],
   },
-  'a repeated request is another share': {
-    fault: asking(() => ({ owner: randomUUID() })),
-    rules: ['gives a repeated request for a share the same hold'],
+  'a retried shared request creates a second hold': {
+    fault: sharedRequestFault(() => ({ owner: randomUUID() })),
+    rules: ['returns the same hold when an owner retries a shared request'],
   },
-  'who renews one share renews all': {
-    fault: (store) => {
+  'renewing one shared hold renews all of them': {
+    fault: (backend) => {
       const all: Hold[] = [];
-      return holding((hold) => {
+      return sharedHoldFault((hold) => {
         all.push(hold);
         return {
           renew: async (leaseMs) => {
-            const ends = await Promise.all(all.map((one) => renew(one, leaseMs)));
-            return ends[all.indexOf(hold)] ?? false;
+            const deadlines = await Promise.all(all.map((other) => renew(other, leaseMs)));
+            return deadlines[all.indexOf(hold)] ?? false;
           },
         };
-      })(store);
+      })(backend);
     },
-    rules: ['a share ends by itself, whoever renews the others'],
+    rules: ['a shared hold expires even if another shared hold is renewed'],
   },
-  'a share ends when the first one of them does': {
-    fault: holding((hold) => ({ renew: () => Promise.resolve(hold.deadline) })),
-    rules: ['a share that is renewed outlives the others'],
+  'renewing a shared hold does not extend it': {
+    fault: sharedHoldFault((hold) => ({ renew: () => Promise.resolve(hold.deadline) })),
+    rules: ['a renewed shared hold stays valid when another shared hold expires'],
   },
   'permits are not counted': {
-    fault: asking(() => ({ permits: undefined })),
+    fault: sharedRequestFault(() => ({ permits: undefined })),
     rules: [
-      'grants no more permits than there are',
-      'never has more holders than permits in a storm of attempts',
-      'the smallest number of permits counts, as long as somebody holds one who names it',
-      'a permit that is given back goes to who waits',
-      'a permit that is kept stays taken for so long',
+      'grants no more permits than the limit',
+      'never has more holders than permits under heavy contention',
+      'the smallest `permits` value among the current holders applies',
+      'a released permit goes to a waiter',
+      'a permit that is released with `keepMs` stays taken for that time',
     ],
   },
-  'each counts the permits that it names itself': {
-    fault: asking(({ permits }) => ({ permits: permits && 3 })),
-    rules: ['the smallest number of permits counts, as long as somebody holds one who names it'],
+  'a smaller `permits` value of another holder is ignored': {
+    fault: sharedRequestFault(({ permits }) => ({ permits: permits && 3 })),
+    rules: ['the smallest `permits` value among the current holders applies'],
   },
-  'a permit is not kept': {
-    fault: holding((hold) => ({ release: ({ used }) => hold.release({ used }) })),
-    rules: ['a permit that is kept stays taken for so long'],
+  '`keepMs` is ignored for permits': {
+    fault: sharedHoldFault((hold) => ({ release: ({ used }) => hold.release({ used }) })),
+    rules: ['a permit that is released with `keepMs` stays taken for that time'],
   },
-  'shares are not taken back': {
-    fault: sharing(() => ({ abandon: () => Promise.resolve() })),
-    rules: ['abandon takes back a share, and no other'],
+  'abandon does not release shared holds': {
+    fault: sharedClientFault(() => ({ abandon: () => Promise.resolve() })),
+    rules: ['abandon releases only the shared hold of the given owner'],
   },
-  'a permit that is given back wakes nobody': {
-    fault: sharing(() => ({ freed: never })),
-    rules: ['a permit that is given back goes to who waits'],
+  'a released permit wakes no waiter': {
+    fault: sharedClientFault(() => ({ freed: never })),
+    rules: ['a released permit goes to a waiter'],
   },
-  'whoever waits is taken for a reader': {
-    fault: sharing((sound) => ({
-      freed: (key, signal, since) => freed(sound, key, signal, since, { mode: 'shared' }),
+  'every waiter is treated as a shared waiter': {
+    fault: sharedClientFault((base) => ({
+      freed: (key, signal, since) => freed(base, key, signal, since, { mode: 'shared' }),
     })),
-    rules: ['who waits for the key alone is not passed over'],
+    rules: ['later shared requests do not overtake an exclusive waiter'],
   },
-  'who gives up stands in the way': {
-    fault: sharing((sound) => ({
-      freed: (key, signal, ...wait) => {
-        const left = new Promise<void>((resolve) => {
+  'a cancelled exclusive waiter still blocks shared requests': {
+    fault: sharedClientFault((base) => ({
+      freed: (key, signal, ...args) => {
+        const aborted = new Promise<void>((resolve) => {
           signal.addEventListener('abort', () => {
             resolve();
           });
         });
-        return Promise.race([left, freed(sound, key, new AbortController().signal, ...wait)]);
+        return Promise.race([aborted, freed(base, key, new AbortController().signal, ...args)]);
       },
     })),
-    rules: ['who waits for the key alone and gives up is in nobody’s way'],
+    rules: ['a cancelled exclusive waiter no longer blocks shared requests'],
   },
 };

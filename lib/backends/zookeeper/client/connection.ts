@@ -17,166 +17,184 @@ import {
 } from './wire.js';
 
 export interface ConnectionSettings extends TransportSettings {
-  /** Who may touch the nodes that are made here. */
+  /** The ACL of every znode that this connection creates. */
   readonly acl: Acl;
 }
 
 export interface CreatedNode {
   readonly path: string;
-  /** Id of the transaction that made the node. */
+  /** The ID of the transaction that created the znode. */
   readonly czxid: bigint;
 }
 
 export interface FoundNode extends CreatedNode, Stat {}
 
-/** The data of a node. */
+/** The data of a znode, decoded as UTF-8, together with its stat. */
 export interface NodeData extends Stat {
   readonly text: string;
 }
 
-const NOTHING = Buffer.alloc(0);
-/** Who made a node, for whoever looks at it. Curator's own holders leave their address there. */
-const ORIGIN = Buffer.from(`${hostname()} ${String(process.pid)}`);
+const EMPTY = Buffer.alloc(0);
+/**
+ * The data of ephemeral znodes. It shows operators which process created a znode, as Curator does with its IP address.
+ */
+const HOST_AND_PID = Buffer.from(`${hostname()} ${String(process.pid)}`);
 const ANY_VERSION = encodeInt(-1);
-const EMPTIED = Buffer.concat([encodeBytes(NOTHING), ANY_VERSION]);
+const SET_EMPTY_BODY = Buffer.concat([encodeBytes(EMPTY), ANY_VERSION]);
 const WATCHED = encodeBoolean(true);
 const UNWATCHED = encodeBoolean(false);
 
-const nothing = (): void => undefined;
+const noop = (): void => undefined;
 
-/** What can be asked for over one connection to one server. All of it rejects with a {@link KeeperError}. */
+/**
+ * The ZooKeeper operations that locks need, on one connection to one server. A failed operation rejects with a
+ * {@link KeeperError}.
+ */
 export class Connection {
-  readonly #exchange: Transport;
-  readonly #access: Acl;
-  readonly #nodes: Readonly<Record<CreateMode, Buffer>>;
-  readonly #watches = new DeletionWatches((path) => this.#watch(path));
+  readonly #transport: Transport;
+  readonly #acl: Acl;
+  readonly #createBodies: Readonly<Record<CreateMode, Buffer>>;
+  readonly #watches = new DeletionWatches((path) => this.#setWatch(path));
 
-  constructor({ acl: access, onEnded, ...settings }: ConnectionSettings, identity?: SessionIdentity) {
-    this.#access = access;
-    this.#nodes = {
-      PERSISTENT: encodeCreateBody(NOTHING, access, 'PERSISTENT'),
-      CONTAINER: encodeCreateBody(NOTHING, access, 'CONTAINER'),
-      EPHEMERAL: encodeCreateBody(ORIGIN, access, 'EPHEMERAL'),
-      EPHEMERAL_SEQUENTIAL: encodeCreateBody(ORIGIN, access, 'EPHEMERAL_SEQUENTIAL'),
+  constructor({ acl, onEnded, ...settings }: ConnectionSettings, identity?: SessionIdentity) {
+    this.#acl = acl;
+    this.#createBodies = {
+      PERSISTENT: encodeCreateBody(EMPTY, acl, 'PERSISTENT'),
+      CONTAINER: encodeCreateBody(EMPTY, acl, 'CONTAINER'),
+      EPHEMERAL: encodeCreateBody(HOST_AND_PID, acl, 'EPHEMERAL'),
+      EPHEMERAL_SEQUENTIAL: encodeCreateBody(HOST_AND_PID, acl, 'EPHEMERAL_SEQUENTIAL'),
     };
-    const ended = (why: KeeperError): void => {
-      this.#watches.end(why);
-      onEnded?.(why);
+    const handleEnd = (reason: KeeperError): void => {
+      this.#watches.end(reason);
+      onEnded?.(reason);
     };
-    this.#exchange = new Transport({ ...settings, onEnded: ended }, identity, (notification) => {
+    this.#transport = new Transport({ ...settings, onEnded: handleEnd }, identity, (notification) => {
       const { kind, path } = notification.readEvent();
       this.#watches.handleEvent(path, kind === NODE_DELETED);
     });
   }
 
   get identity(): SessionIdentity {
-    return this.#exchange.identity;
+    return this.#transport.identity;
   }
 
-  /** What the server has made of the time-out that was asked for, in ms. */
+  /** The session timeout that the server negotiated, in ms. */
   get sessionMs(): number {
-    return this.#exchange.sessionMs;
+    return this.#transport.sessionMs;
   }
 
   get isOpen(): boolean {
-    return this.#exchange.endReason === undefined;
+    return this.#transport.endReason === undefined;
   }
 
-  /** Settles when the session is there. Who asks for anything before that may find it done under another identity. */
-  waitUntilOpen(withinMs: number): Promise<void> {
-    return this.#exchange.waitUntilOpen(withinMs);
+  /** Resolves when the handshake is complete. Send no request before that: it might run under a different identity. */
+  waitUntilOpen(timeoutMs: number): Promise<void> {
+    return this.#transport.waitUntilOpen(timeoutMs);
   }
 
-  /** Ends the connection when some of its work takes longer than that. */
-  withTimeout<T>(ms: number, work: Promise<T>, silence: string): Promise<T> {
-    return this.#exchange.withTimeout(ms, work, silence);
+  /** Awaits `operation`, and ends the connection with `timeoutMessage` if that takes longer than `timeoutMs`. */
+  withTimeout<T>(timeoutMs: number, operation: Promise<T>, timeoutMessage: string): Promise<T> {
+    return this.#transport.withTimeout(timeoutMs, operation, timeoutMessage);
   }
 
   create(path: string, mode: CreateMode): Promise<CreatedNode> {
     const operation = mode === 'CONTAINER' ? 'createContainer' : 'create';
-    return this.#exchange.write(encodeRequest(operation, path, this.#nodes[mode]), createdOf);
+    return this.#transport.write(encodeRequest(operation, path, this.#createBodies[mode]), parseCreatedNode);
   }
 
   remove(path: string): Promise<void> {
-    return this.#exchange.write(encodeRequest('remove', path, ANY_VERSION), nothing);
+    return this.#transport.write(encodeRequest('remove', path, ANY_VERSION), noop);
   }
 
-  /** Empties it: a write. */
+  /** Sets the znode's data to empty. Use it when a write is needed but the data does not matter. */
   touch(path: string): Promise<Stat> {
-    return this.#exchange.write(encodeRequest('setData', path, EMPTIED), statOf);
+    return this.#transport.write(encodeRequest('setData', path, SET_EMPTY_BODY), parseStat);
   }
 
-  /** Writes data, if nobody has since that version; without one it makes the node, which then stays. */
+  /** Sets the znode's data if it still has `version`. Without `version`, creates a persistent znode with that data. */
   put(path: string, text: string, version?: number): Promise<void> {
     const message =
       version === undefined
-        ? encodeRequest('create', path, encodeCreateBody(Buffer.from(text), this.#access, 'PERSISTENT'))
+        ? encodeRequest('create', path, encodeCreateBody(Buffer.from(text), this.#acl, 'PERSISTENT'))
         : encodeRequest('setData', path, Buffer.concat([encodeBytes(text), encodeInt(version)]));
-    return this.#exchange.write(message, nothing);
+    return this.#transport.write(message, noop);
   }
 
   read(path: string): Promise<NodeData | undefined> {
-    const written = (answer: Reply): NodeData => ({ text: answer.readString(), ...answer.readStat() });
-    return unlessMissing(this.#exchange.read(encodeRequest('getData', path, UNWATCHED), written));
+    const parseData = (reply: Reply): NodeData => ({ text: reply.readString(), ...reply.readStat() });
+    return ignoreNoNode(this.#transport.read(encodeRequest('getData', path, UNWATCHED), parseData));
   }
 
   getChildren(path: string): Promise<string[]> {
-    return this.#exchange.read(encodeRequest('getChildren', path, UNWATCHED), (answer) => answer.readStrings());
+    return this.#transport.read(encodeRequest('getChildren', path, UNWATCHED), (reply) => reply.readStrings());
   }
 
-  /** What is read after it, on this connection, is not older than this call: a server may be behind its leader. */
+  /**
+   * Makes the server catch up with the leader, so that later reads on this connection are at least as recent as this
+   * call.
+   */
   sync(path: string): Promise<void> {
-    return this.#exchange.read(encodeRequest('sync', path), nothing);
+    return this.#transport.read(encodeRequest('sync', path), noop);
   }
 
   stat(path: string): Promise<FoundNode | undefined> {
-    const found = (answer: Reply): FoundNode => ({ path, ...answer.readStat() });
-    return unlessMissing(this.#exchange.read(encodeRequest('exists', path, UNWATCHED), found));
+    const parseNode = (reply: Reply): FoundNode => ({ path, ...reply.readStat() });
+    return ignoreNoNode(this.#transport.read(encodeRequest('exists', path, UNWATCHED), parseNode));
   }
 
-  /** @returns ends the wait */
-  watchDeletion(path: string, onGone: DeletionListener): () => void {
-    const { endReason: ended } = this.#exchange;
-    if (!ended) return this.#watches.add(path, onGone);
-    onGone(ended);
-    return nothing;
+  /**
+   * Calls `listener` once, when the znode no longer exists or the watch fails.
+   *
+   * @returns a function that removes the listener
+   */
+  watchDeletion(path: string, listener: DeletionListener): () => void {
+    const { endReason } = this.#transport;
+    if (!endReason) return this.#watches.add(path, listener);
+    listener(endReason);
+    return noop;
   }
 
-  /** Ends the session, with all that it has made, if the server hears of it in time. */
-  async closeSession(withinMs: number): Promise<void> {
-    const told = this.#exchange.write(encodeRequest('closeSession'), nothing);
+  /**
+   * Closes the session, which deletes its ephemeral znodes. The connection ends even if the server does not confirm in
+   * time.
+   */
+  async closeSession(timeoutMs: number): Promise<void> {
+    const closing = this.#transport.write(encodeRequest('closeSession'), noop);
     try {
-      await this.withTimeout(withinMs, told, 'The server did not confirm the end of the session.');
+      await this.withTimeout(timeoutMs, closing, 'The server did not confirm in time that the session was closed.');
     } finally {
       this.end(new KeeperError(CODES.connectionLoss, 'The session was closed.'));
     }
   }
 
-  end(why: KeeperError): void {
-    this.#exchange.end(why);
+  end(reason: KeeperError): void {
+    this.#transport.end(reason);
   }
 
-  /** On its data: a watch on the existence of a node that is gone already would stay for ever. */
-  async #watch(path: string): Promise<boolean> {
-    const isThere = await unlessMissing(this.#exchange.read(encodeRequest('getData', path, WATCHED), () => true));
-    return isThere ?? false;
+  /**
+   * Sets the watch with `getData`. `exists` would also set a watch on a znode that is already deleted, and that watch
+   * would never fire.
+   */
+  async #setWatch(path: string): Promise<boolean> {
+    const exists = await ignoreNoNode(this.#transport.read(encodeRequest('getData', path, WATCHED), () => true));
+    return exists ?? false;
   }
 }
 
-/** Nothing where there is no such node. */
-async function unlessMissing<T>(asking: Promise<T>): Promise<T | undefined> {
+/** Resolves with `undefined` if the request fails because the znode does not exist. */
+async function ignoreNoNode<T>(request: Promise<T>): Promise<T | undefined> {
   try {
-    return await asking;
+    return await request;
   } catch (error) {
     if (isKeeperError(error, 'noNode')) return undefined;
     throw error;
   }
 }
 
-function statOf(answer: Reply): Stat {
-  return answer.readStat();
+function parseStat(reply: Reply): Stat {
+  return reply.readStat();
 }
 
-function createdOf(answer: Reply): CreatedNode {
-  return { path: answer.readString(), czxid: answer.zxid };
+function parseCreatedNode(reply: Reply): CreatedNode {
+  return { path: reply.readString(), czxid: reply.zxid };
 }

@@ -1,32 +1,40 @@
-/** No answer of a server is as long: what claims to be is no ZooKeeper, or its stream is damaged. */
-const LONGEST_FRAME = 2 ** 26;
+/**
+ * No ZooKeeper reply is this long. A larger length means that the peer is not ZooKeeper, or that the stream is corrupt.
+ */
+const MAX_FRAME_BYTES = 2 ** 26;
 
-/** Puts together what TCP has cut: messages, each with its length in four bytes before it. */
+/** Reassembles TCP chunks into frames. Each frame starts with a four-byte length prefix. */
 export class FrameDecoder {
-  #parts: Buffer[] = [];
-  #length = 0;
+  #chunks: Buffer[] = [];
+  #bufferedBytes = 0;
 
   /**
-   * @returns the messages that are complete now, lengths included
-   * @throws when the stream makes no sense
+   * @returns the frames that this chunk completes, including their length prefixes
+   * @throws Error if a length prefix is invalid
    */
   *add(chunk: Buffer): Generator<Buffer> {
-    this.#parts.push(chunk);
-    this.#length += chunk.length;
-    for (let length = this.#next(); this.#length >= length; length = this.#next()) {
-      const all = this.#parts.length === 1 ? (this.#parts[0] as Buffer) : Buffer.concat(this.#parts);
-      this.#parts = all.length > length ? [all.subarray(length)] : [];
-      this.#length -= length;
-      yield all.subarray(0, length);
+    this.#chunks.push(chunk);
+    this.#bufferedBytes += chunk.length;
+    for (let length = this.#nextFrameLength(); this.#bufferedBytes >= length; length = this.#nextFrameLength()) {
+      const buffered = this.#chunks.length === 1 ? (this.#chunks[0] as Buffer) : Buffer.concat(this.#chunks);
+      this.#chunks = buffered.length > length ? [buffered.subarray(length)] : [];
+      this.#bufferedBytes -= length;
+      yield buffered.subarray(0, length);
     }
   }
 
-  /** Length of the message that comes next; more than there is, while that is not known. */
-  #next(): number {
-    if (this.#length < 4) return 4 + 1;
-    if ((this.#parts[0] as Buffer).length < 4) this.#parts = [Buffer.concat(this.#parts)];
-    const length = (this.#parts[0] as Buffer).readInt32BE(0);
-    if (length < 0 || length > LONGEST_FRAME) throw new Error('The server sent what is no message of ZooKeeper.');
+  /**
+   * Returns the length of the next frame with its prefix. While the prefix is incomplete, returns more than is
+   * buffered.
+   */
+  #nextFrameLength(): number {
+    if (this.#bufferedBytes < 4) return 4 + 1;
+    if ((this.#chunks[0] as Buffer).length < 4) this.#chunks = [Buffer.concat(this.#chunks)];
+    const length = (this.#chunks[0] as Buffer).readInt32BE(0);
+    if (length < 0 || length > MAX_FRAME_BYTES)
+      throw new Error(
+        'The server sent an invalid ZooKeeper frame. Check that the host and port belong to a ZooKeeper server.',
+      );
     return 4 + length;
   }
 }

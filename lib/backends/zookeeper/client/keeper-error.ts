@@ -1,17 +1,20 @@
 import { CODES } from './raw-client.js';
 
-/** What a server answered instead of doing what it was asked for, or why no answer can come any more. */
+/**
+ * An error code from a ZooKeeper server, or the reason why a connection ended. Like `KeeperException` in the Java
+ * client.
+ */
 export class KeeperError extends Error {
   constructor(
     readonly code: number,
-    message = `ZooKeeper answered with error ${nameOf(code)}.`,
+    message = `ZooKeeper returned error ${describeCode(code)}.`,
     cause?: unknown,
   ) {
     super(message, cause === undefined ? undefined : { cause });
   }
 }
 
-function nameOf(code: number): string {
+function describeCode(code: number): string {
   const name = Object.entries(CODES).find(([, known]) => known === code)?.[0];
   return name === undefined ? String(code) : `${name} (${String(code)})`;
 }
@@ -20,7 +23,7 @@ export function isKeeperError(error: unknown, code: keyof typeof CODES): error i
   return error instanceof KeeperError && error.code === CODES[code];
 }
 
-/** Whether the request may have been carried out, and the session may live on: only the answer will not come. */
+/** Whether only the reply was lost: the request may have been applied, and the session may still be alive. */
 export function isConnectionLoss(error: unknown): boolean {
   return isKeeperError(error, 'connectionLoss') || isKeeperError(error, 'sessionMoved');
 }

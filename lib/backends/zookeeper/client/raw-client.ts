@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
 import type zookeeper from 'node-zookeeper-client';
 
-/** States of `connectionManager`, by the client's own numbers. */
+/** The states of `connectionManager`, as node-zookeeper-client numbers them. */
 export const CONNECTED = 2;
 export const DISCONNECTED = 0;
 export const EXPIRED = -3;
 export const AUTH_FAILED = -4;
 
-/** Codes of the server's answers that we act upon. */
+/** The ZooKeeper result codes that this backend handles. */
 export const CODES = {
   ok: 0,
   connectionLoss: -4,
@@ -28,13 +28,15 @@ export interface Server {
   readonly port: number;
 }
 
-/** A session as the server knows it: whoever has both may go on with it, from another connection. */
+/** The ID and password of a session. A new connection needs both to resume the session. */
 export interface SessionIdentity {
   readonly id: Buffer;
   readonly password: Buffer;
 }
 
-/** What the client keeps to itself and we need: the reason why its version is pinned. */
+/**
+ * The internals of node-zookeeper-client that this backend depends on. They are the reason why its version is pinned.
+ */
 interface ConnectionManager {
   servers: Server[];
   readonly socket: Socket | undefined;
@@ -49,17 +51,22 @@ interface ConnectionManager {
   on(event: 'state', listener: (state: number) => void): void;
 }
 
-/** The part of node-zookeeper-client that is used here: it opens a connection, shakes hands, and pings. */
+/**
+ * The part of node-zookeeper-client that this backend uses: it opens the connection, performs the handshake and sends
+ * pings.
+ */
 export interface RawClient {
   readonly connectionManager: ConnectionManager;
   connect(): void;
   addAuthInfo(scheme: string, auth: Buffer): void;
 }
 
-/** Makes clients: it is handed in, because only an application that locks in ZooKeeper has the package. */
+/** The client factory. It is injected because node-zookeeper-client is an optional dependency. */
 export type CreateClient = typeof zookeeper.createClient;
 
-/** One that has not connected yet. Each talks to one server, once: what goes on after a cut is the session's business. */
+/**
+ * Creates a client that is not connected yet. Each client connects to one server, once: `Session` handles reconnection.
+ */
 export function createRawClient(
   createClient: CreateClient,
   server: Server,
@@ -73,7 +80,7 @@ export function createRawClient(
     sessionPassword: identity?.password,
   };
   const client = createClient('localhost:2181', options) as unknown as RawClient;
-  // Not through the connection string, which cannot carry an IPv6 address.
+  // Set the server directly, because the connection string cannot contain an IPv6 address.
   client.connectionManager.servers = [server];
   return client;
 }

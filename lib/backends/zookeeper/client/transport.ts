@@ -22,44 +22,54 @@ export interface TransportSettings {
   readonly server: Server;
   readonly sessionMs: number;
   readonly credentials?: string | undefined;
-  /** Told when a write was answered by the leader: it was asked after that time. */
-  readonly onWriteConfirmed?: (sent: number) => void;
-  readonly onEnded?: (why: KeeperError) => void;
-}
-
-/** What only the leader can have answered a write with. Other refusals the server that we talk to may make up itself. */
-const FROM_LEADER: ReadonlySet<number> = new Set([CODES.ok, CODES.noNode, CODES.nodeExists, CODES.notEmpty]);
-/** The server does not have the session: it has ended, or goes on elsewhere. */
-const WITHOUT_SESSION: ReadonlySet<number> = new Set([CODES.sessionExpired, CODES.sessionMoved]);
-
-const HIGHEST_ID = 2 ** 31 - 1;
-
-/** Answers come in order, so numbers may come again. */
-export function nextRequestId(id: number): number {
-  return id === HIGHEST_ID ? 1 : id + 1;
-}
-
-interface Question {
-  readonly answered: (answer: Reply) => void;
-  readonly failed: (why: Error) => void;
+  /**
+   * Called when the leader has processed a write. `sentAt` is the monotonic time just before the write was sent, in ms.
+   */
+  readonly onWriteConfirmed?: (sentAt: number) => void;
+  readonly onEnded?: (reason: KeeperError) => void;
 }
 
 /**
- * Questions and answers over one TCP connection to one server, from the handshake to its end. The client opens it, shakes
- * hands and pings; it is not let connect again. Each question settles: with its answer, or when the connection ends.
+ * Result codes of a write that can only come from the leader. A follower may return other errors without contacting the
+ * leader.
+ */
+const LEADER_CODES: ReadonlySet<number> = new Set([CODES.ok, CODES.noNode, CODES.nodeExists, CODES.notEmpty]);
+/**
+ * Result codes which mean that this server no longer serves the session: it has expired, or has moved to another
+ * server.
+ */
+const SESSION_GONE_CODES: ReadonlySet<number> = new Set([CODES.sessionExpired, CODES.sessionMoved]);
+
+const MAX_REQUEST_ID = 2 ** 31 - 1;
+
+/** Request IDs wrap around. Reusing an ID is safe because replies arrive in order. */
+export function nextRequestId(id: number): number {
+  return id === MAX_REQUEST_ID ? 1 : id + 1;
+}
+
+interface PendingRequest {
+  readonly onReply: (reply: Reply) => void;
+  readonly reject: (reason: Error) => void;
+}
+
+/**
+ * Sends requests and matches their replies on one TCP connection to one server.
+ *
+ * node-zookeeper-client opens the socket, performs the handshake and sends pings, but is not allowed to reconnect.
+ * Every request settles, either with its reply or when the connection ends.
  */
 export class Transport {
   readonly #settings: TransportSettings;
   readonly #client: RawClient;
-  readonly #frames = new FrameDecoder();
-  readonly #unanswered = new Map<number, Question>();
+  readonly #decoder = new FrameDecoder();
+  readonly #pending = new Map<number, PendingRequest>();
   readonly #opened: Promise<void>;
   readonly #onNotification: (notification: Reply) => void;
-  #open: (() => void) | undefined;
-  #fail: ((why: KeeperError) => void) | undefined;
-  #id = 0;
+  #resolveOpened: (() => void) | undefined;
+  #rejectOpened: ((reason: KeeperError) => void) | undefined;
+  #lastRequestId = 0;
   #isCorked = false;
-  #ended: KeeperError | undefined;
+  #endReason: KeeperError | undefined;
 
   constructor(
     settings: TransportSettings,
@@ -70,12 +80,12 @@ export class Transport {
     this.#onNotification = onNotification;
     this.#client = createRawClient(settings.createClient, settings.server, settings.sessionMs, identity);
     this.#opened = new Promise((resolve, reject) => {
-      this.#open = resolve;
-      this.#fail = reject;
+      this.#resolveOpened = resolve;
+      this.#rejectOpened = reject;
     });
-    this.#takeOver();
+    this.#interceptClient();
     this.#client.connect();
-    // Whatever happens to it later, it does not come back by itself.
+    // Disable the client's automatic reconnection.
     this.#client.connectionManager.connect = () => undefined;
   }
 
@@ -84,74 +94,77 @@ export class Transport {
     return { id: sessionId, password: sessionPassword };
   }
 
-  /** What the server has made of the time-out that was asked for, in ms. */
+  /** The session timeout that the server negotiated, in ms. */
   get sessionMs(): number {
     return this.#client.connectionManager.sessionTimeout;
   }
 
   get endReason(): KeeperError | undefined {
-    return this.#ended;
+    return this.#endReason;
   }
 
-  /** Settles when the session is there. Who asks for anything before that may find it done under another identity. */
-  waitUntilOpen(withinMs: number): Promise<void> {
-    return this.withTimeout(withinMs, this.#opened, 'The server did not answer the handshake.');
+  /** Resolves when the handshake is complete. Send no request before that: it might run under a different identity. */
+  waitUntilOpen(timeoutMs: number): Promise<void> {
+    return this.withTimeout(timeoutMs, this.#opened, 'The server did not complete the handshake in time.');
   }
 
-  read<T>(message: Buffer, read: (answer: Reply) => T): Promise<T> {
-    return this.#ask(message, read, false);
+  read<T>(message: Buffer, parse: (reply: Reply) => T): Promise<T> {
+    return this.#send(message, parse, false);
   }
 
-  write<T>(message: Buffer, read: (answer: Reply) => T): Promise<T> {
-    return this.#ask(message, read, true);
+  write<T>(message: Buffer, parse: (reply: Reply) => T): Promise<T> {
+    return this.#send(message, parse, true);
   }
 
-  /** Ends it when some of its work takes longer than that. */
-  async withTimeout<T>(ms: number, work: Promise<T>, silence: string): Promise<T> {
-    const answered = startWatchdog(ms, () => this.end(new KeeperError(CODES.connectionLoss, silence)));
+  /** Awaits `operation`, and ends the connection with `timeoutMessage` if that takes longer than `timeoutMs`. */
+  async withTimeout<T>(timeoutMs: number, operation: Promise<T>, timeoutMessage: string): Promise<T> {
+    const cancelTimeout = startWatchdog(timeoutMs, () =>
+      this.end(new KeeperError(CODES.connectionLoss, timeoutMessage)),
+    );
     try {
-      return await work;
+      return await operation;
     } finally {
-      answered();
+      cancelTimeout();
     }
   }
 
-  end(why: KeeperError): void {
-    if (this.#ended) return;
-    this.#ended = why;
-    this.#fail?.(why);
-    for (const { failed } of this.#unanswered.values()) failed(why);
-    this.#unanswered.clear();
-    // The client makes its socket in a later tick than it is told to.
+  end(reason: KeeperError): void {
+    if (this.#endReason) return;
+    this.#endReason = reason;
+    this.#rejectOpened?.(reason);
+    for (const { reject } of this.#pending.values()) reject(reason);
+    this.#pending.clear();
+    // The client creates its socket some time after `connect()` returns, so the socket may not exist yet.
     setImmediate(() => {
       const { socket, connectTimeoutHandler } = this.#client.connectionManager;
       clearTimeout(connectTimeoutHandler);
       socket?.destroy();
     });
-    this.#settings.onEnded?.(why);
+    this.#settings.onEnded?.(reason);
   }
 
-  #ask<T>(message: Buffer, read: (answer: Reply) => T, isWrite: boolean): Promise<T> {
+  #send<T>(message: Buffer, parse: (reply: Reply) => T, isWrite: boolean): Promise<T> {
     const { socket } = this.#client.connectionManager;
-    if (!socket || this.#ended) return Promise.reject(this.#ended ?? new KeeperError(CODES.connectionLoss));
-    const sent = systemClock.mono();
+    if (!socket || this.#endReason) return Promise.reject(this.#endReason ?? new KeeperError(CODES.connectionLoss));
+    const sentAt = systemClock.mono();
     return new Promise<T>((resolve, reject) => {
-      const answered = (answer: Reply): void => {
-        const { code } = answer;
-        if (isWrite && FROM_LEADER.has(code)) this.#settings.onWriteConfirmed?.(sent);
-        if (code === CODES.ok) resolve(read(answer));
+      const onReply = (reply: Reply): void => {
+        const { code } = reply;
+        if (isWrite && LEADER_CODES.has(code)) this.#settings.onWriteConfirmed?.(sentAt);
+        if (code === CODES.ok) resolve(parse(reply));
         else reject(new KeeperError(code));
-        if (WITHOUT_SESSION.has(code)) this.end(new KeeperError(code));
+        if (SESSION_GONE_CODES.has(code)) this.end(new KeeperError(code));
       };
-      if (this.#unanswered.size > 0) this.#gather(socket);
-      this.#id = nextRequestId(this.#id);
-      this.#unanswered.set(this.#id, { answered, failed: reject });
-      socket.write(setRequestId(message, this.#id));
+      // If no request is in flight, the server is idle, so send immediately.
+      if (this.#pending.size > 0) this.#corkUntilNextTick(socket);
+      this.#lastRequestId = nextRequestId(this.#lastRequestId);
+      this.#pending.set(this.#lastRequestId, { onReply, reject });
+      socket.write(setRequestId(message, this.#lastRequestId));
     });
   }
 
-  /** What is asked for in one tick travels together, unless the server has nothing else to do. */
-  #gather(socket: Socket): void {
+  /** Batches the remaining requests of this tick into one socket write. */
+  #corkUntilNextTick(socket: Socket): void {
     if (this.#isCorked) return;
     this.#isCorked = true;
     socket.cork();
@@ -161,50 +174,52 @@ export class Transport {
     });
   }
 
-  /** Puts ourselves between the client and its socket, and hears of its states. */
-  #takeOver(): void {
+  /** Intercepts the data and errors of the client's socket, and subscribes to the client's state changes. */
+  #interceptClient(): void {
     const { connectionManager: manager } = this.#client;
     const { credentials } = this.#settings;
-    // Before the handshake: the server reads it before whatever is asked for.
+    // Add the credentials before the handshake, so that the server reads them before any request.
     if (credentials !== undefined) this.#client.addAuthInfo('digest', Buffer.from(credentials));
-    const handle = manager.onSocketData.bind(manager);
+    const forwardData = manager.onSocketData.bind(manager);
     manager.onSocketData = (data) => {
       try {
-        for (const frame of this.#frames.add(data)) if (!this.#ended) this.#take(frame, handle);
+        for (const frame of this.#decoder.add(data)) if (!this.#endReason) this.#handleFrame(frame, forwardData);
       } catch (cause) {
-        this.end(new KeeperError(CODES.connectionLoss, 'What the server sent cannot be read.', cause));
+        this.end(new KeeperError(CODES.connectionLoss, 'Could not parse the data that the server sent.', cause));
       }
     };
-    // The client says that there is no connection, and not why.
-    let trouble: Error | undefined;
-    const failed = manager.onSocketError.bind(manager);
+    // The client reports a disconnection without its cause, so remember the socket error.
+    let socketError: Error | undefined;
+    const forwardError = manager.onSocketError.bind(manager);
     manager.onSocketError = (error) => {
-      trouble = error;
-      failed(error);
+      socketError = error;
+      forwardError(error);
     };
     manager.on('state', (state) => {
-      if (state === CONNECTED) this.#open?.();
+      if (state === CONNECTED) this.#resolveOpened?.();
       else if (state === EXPIRED)
-        this.end(new KeeperError(CODES.sessionExpired, 'The server says that the session has expired.'));
+        this.end(new KeeperError(CODES.sessionExpired, 'The server reported that the session has expired.'));
       else if (state === AUTH_FAILED)
-        this.end(new KeeperError(CODES.authFailed, 'The server refused the credentials.'));
+        this.end(new KeeperError(CODES.authFailed, 'The server rejected the credentials.'));
       else if (state === DISCONNECTED)
-        this.end(new KeeperError(CODES.connectionLoss, trouble?.message ?? 'The connection was cut.', trouble));
+        this.end(
+          new KeeperError(CODES.connectionLoss, socketError?.message ?? 'The connection was lost.', socketError),
+        );
     });
   }
 
-  #take(frame: Buffer, handle: (frame: Buffer) => void): void {
-    const answer = new Reply(frame);
-    // Handshake, pings and credentials are the client's.
-    if (this.#client.connectionManager.state !== CONNECTED || answer.id < NOTIFICATION_ID) handle(frame);
-    else if (answer.id === NOTIFICATION_ID) this.#onNotification(answer);
-    else this.#answer(answer);
+  #handleFrame(frame: Buffer, forwardData: (frame: Buffer) => void): void {
+    const reply = new Reply(frame);
+    // The client handles the replies to the handshake, to pings and to authentication.
+    if (this.#client.connectionManager.state !== CONNECTED || reply.id < NOTIFICATION_ID) forwardData(frame);
+    else if (reply.id === NOTIFICATION_ID) this.#onNotification(reply);
+    else this.#handleReply(reply);
   }
 
-  #answer(answer: Reply): void {
-    const question = this.#unanswered.get(answer.id);
-    if (!question) throw new Error('The server answered what nobody had asked.');
-    question.answered(answer);
-    this.#unanswered.delete(answer.id);
+  #handleReply(reply: Reply): void {
+    const request = this.#pending.get(reply.id);
+    if (!request) throw new Error('The server sent a reply that matches no request.');
+    request.onReply(reply);
+    this.#pending.delete(reply.id);
   }
 }

@@ -1,54 +1,57 @@
-/** Told once: that the node is gone, or why nobody will tell any more. */
-export type DeletionListener = (trouble?: Error) => void;
+/** Called once: without an argument when the znode no longer exists, or with the error that ended the watch. */
+export type DeletionListener = (error?: Error) => void;
 
 /**
- * Who waits for which node to be deleted, with one watch at the server for each node however many wait for it. A watch
- * that nobody needs any more stays until it fires: a node that is watched again needs no second one.
+ * Notifies listeners when a znode is deleted. All listeners of one znode share a single watch on the server. A watch
+ * stays until it fires, even if it has no listeners left, so a later listener can reuse it.
  */
 export class DeletionWatches {
-  readonly #waiting = new Map<string, Set<DeletionListener>>();
+  readonly #listeners = new Map<string, Set<DeletionListener>>();
 
-  /** @param arm leaves a watch, and answers whether there is such a node; where there is none there is no watch */
-  constructor(private readonly arm: (path: string) => Promise<boolean>) {}
+  /**
+   * @param setWatch sets a watch and resolves with `true`, or sets none and resolves with `false` if the znode does not
+   * exist
+   */
+  constructor(private readonly setWatch: (path: string) => Promise<boolean>) {}
 
-  /** @returns ends the wait */
-  add(path: string, onGone: DeletionListener): () => void {
-    let waiting = this.#waiting.get(path);
-    if (!waiting) {
-      this.#waiting.set(path, (waiting = new Set()));
-      this.#arm(path);
+  /** @returns a function that removes the listener */
+  add(path: string, listener: DeletionListener): () => void {
+    let listeners = this.#listeners.get(path);
+    if (!listeners) {
+      this.#listeners.set(path, (listeners = new Set()));
+      this.#startWatch(path);
     }
-    waiting.add(onGone);
+    listeners.add(listener);
     return () => {
-      waiting.delete(onGone);
+      listeners.delete(listener);
     };
   }
 
-  /** A watch has gone off, and is no more. */
+  /** Handles a watch event. A watch fires only once, so it is set again if it is still needed. */
   handleEvent(path: string, isDeleted: boolean): void {
-    if (isDeleted) this.#tell(path);
-    // Somebody wrote into the node (Curator's way of asking its holder to let go).
-    else if (this.#waiting.get(path)?.size) this.#arm(path);
-    else this.#waiting.delete(path);
+    if (isDeleted) this.#notify(path);
+    // The znode's data changed. This is how Curator asks a holder to give up its lock.
+    else if (this.#listeners.get(path)?.size) this.#startWatch(path);
+    else this.#listeners.delete(path);
   }
 
-  /** Nobody will tell any more. */
-  end(trouble: Error): void {
-    for (const path of [...this.#waiting.keys()]) this.#tell(path, trouble);
+  /** Fails all listeners because the connection has ended. */
+  end(error: Error): void {
+    for (const path of [...this.#listeners.keys()]) this.#notify(path, error);
   }
 
-  #arm(path: string): void {
-    this.arm(path).then(
-      (isThere) => {
-        if (!isThere) this.#tell(path);
+  #startWatch(path: string): void {
+    this.setWatch(path).then(
+      (exists) => {
+        if (!exists) this.#notify(path);
       },
-      (error: unknown) => this.#tell(path, error instanceof Error ? error : new Error(String(error))),
+      (error: unknown) => this.#notify(path, error instanceof Error ? error : new Error(String(error))),
     );
   }
 
-  #tell(path: string, trouble?: Error): void {
-    const waiting = this.#waiting.get(path);
-    this.#waiting.delete(path);
-    for (const onGone of waiting ?? []) onGone(trouble);
+  #notify(path: string, error?: Error): void {
+    const listeners = this.#listeners.get(path);
+    this.#listeners.delete(path);
+    for (const listener of listeners ?? []) listener(error);
   }
 }

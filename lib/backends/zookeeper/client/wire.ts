@@ -1,7 +1,9 @@
 /*
- * The messages of ZooKeeper's protocol that locks need (src/zookeeper.jute of ZooKeeper 3.8): numbers in network order;
- * texts, bytes and lists have their length before them. The client has its own of them, which cost more than all the rest
- * of a lock, know no containers, and throw at errors that they do not know.
+ * Encodes and decodes the ZooKeeper messages that locks need (see src/zookeeper.jute in ZooKeeper 3.8). Integers are
+ * big-endian. Strings, buffers and lists have a length prefix.
+ *
+ * The codec of node-zookeeper-client is not used. It costs more than all the other work of a lock, does not support
+ * container znodes, and throws on unknown error codes.
  */
 
 export const OPCODES = {
@@ -16,28 +18,28 @@ export const OPCODES = {
   closeSession: -11,
 } as const;
 
-/** Kinds of nodes. */
-const MODES = { PERSISTENT: 0, EPHEMERAL: 1, EPHEMERAL_SEQUENTIAL: 3, CONTAINER: 4 } as const;
-export type CreateMode = keyof typeof MODES;
+const CREATE_MODES = { PERSISTENT: 0, EPHEMERAL: 1, EPHEMERAL_SEQUENTIAL: 3, CONTAINER: 4 } as const;
+export type CreateMode = keyof typeof CREATE_MODES;
 
-/** What a server calls messages that answer no request: of a watch. */
+/** The request ID (xid) of a watch notification, which is not a reply to any request. */
 export const NOTIFICATION_ID = -1;
 export const NODE_DELETED = 2;
 
-const ID_AT = 4;
-const OPCODE_AT = 8;
-const REQUEST_HEAD = 12;
-const ZXID_AT = 8;
-const ERROR_AT = 16;
-const ANSWER_HEAD = 20;
+// Byte offsets and sizes in the headers of requests and replies, counting the length prefix.
+const ID_OFFSET = 4;
+const OPCODE_OFFSET = 8;
+const REQUEST_HEADER_BYTES = 12;
+const ZXID_OFFSET = 8;
+const ERROR_OFFSET = 16;
+const REPLY_HEADER_BYTES = 20;
 
-/** Of what is told about a node: two ids of transactions, two times, three versions, and the session that it goes with. */
-const MODIFIED_AT = 24;
-const VERSION_AT = 32;
-const SESSION_AT = 44;
-const SESSION_LENGTH = 8;
+// Byte offsets in a stat, which starts with two zxids, two timestamps, three versions and the ephemeral owner.
+const MTIME_OFFSET = 24;
+const VERSION_OFFSET = 32;
+const OWNER_OFFSET = 44;
+const OWNER_BYTES = 8;
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
 export function encodeInt(value: number): Buffer {
   const bytes = Buffer.alloc(4);
@@ -53,124 +55,128 @@ export function encodeBytes(value: Buffer | string): Buffer {
   return Buffer.concat([encodeInt(Buffer.byteLength(value)), Buffer.from(value)]);
 }
 
-/** Who may do what with a node, of those whom a scheme identifies so. */
+/** One ACL entry: grants `permissions` to the identity `id` of the authentication scheme `scheme`. */
 export interface Acl {
   readonly permissions: number;
   readonly scheme: string;
   readonly id: string;
 }
 
-const ALL_RIGHTS = 31;
-export const OPEN_ACL: Acl = { permissions: ALL_RIGHTS, scheme: 'world', id: 'anyone' };
-/** With whichever credentials of this connection. */
-export const CREATOR_ACL: Acl = { permissions: ALL_RIGHTS, scheme: 'auth', id: '' };
+const ALL_PERMISSIONS = 31;
+export const OPEN_ACL: Acl = { permissions: ALL_PERMISSIONS, scheme: 'world', id: 'anyone' };
+/** Grants all permissions to the identities that the creating connection has authenticated as. */
+export const CREATOR_ACL: Acl = { permissions: ALL_PERMISSIONS, scheme: 'auth', id: '' };
 
-/** What a request to make a node says after its path. */
-export function encodeCreateBody(data: Buffer, { permissions: rights, scheme, id }: Acl, mode: CreateMode): Buffer {
+/** Encodes the part of a create request that follows the path. */
+export function encodeCreateBody(data: Buffer, { permissions, scheme, id }: Acl, mode: CreateMode): Buffer {
   return Buffer.concat([
     encodeBytes(data),
     encodeInt(1),
-    encodeInt(rights),
+    encodeInt(permissions),
     encodeBytes(scheme),
     encodeBytes(id),
-    encodeInt(MODES[mode]),
+    encodeInt(CREATE_MODES[mode]),
   ]);
 }
 
-/** A request but for its number. Paths are of ASCII: whoever makes one has seen to that. */
-export function encodeRequest(operation: keyof typeof OPCODES, path?: string, rest: Buffer = NOTHING): Buffer {
-  const body = path === undefined ? 0 : 4 + path.length;
-  const message = Buffer.allocUnsafe(REQUEST_HEAD + body + rest.length);
+/**
+ * Encodes a request, leaving its ID for {@link setRequestId} to fill in. The caller must ensure that the path is ASCII.
+ */
+export function encodeRequest(operation: keyof typeof OPCODES, path?: string, rest: Buffer = EMPTY): Buffer {
+  const pathBytes = path === undefined ? 0 : 4 + path.length;
+  const message = Buffer.allocUnsafe(REQUEST_HEADER_BYTES + pathBytes + rest.length);
   message.writeInt32BE(message.length - 4, 0);
-  message.writeInt32BE(OPCODES[operation], OPCODE_AT);
+  message.writeInt32BE(OPCODES[operation], OPCODE_OFFSET);
   if (path !== undefined) {
-    message.writeInt32BE(path.length, REQUEST_HEAD);
-    message.write(path, REQUEST_HEAD + 4, 'latin1');
+    message.writeInt32BE(path.length, REQUEST_HEADER_BYTES);
+    message.write(path, REQUEST_HEADER_BYTES + 4, 'latin1');
   }
-  rest.copy(message, REQUEST_HEAD + body);
+  rest.copy(message, REQUEST_HEADER_BYTES + pathBytes);
   return message;
 }
 
 export function setRequestId(message: Buffer, id: number): Buffer {
-  message.writeInt32BE(id, ID_AT);
+  message.writeInt32BE(id, ID_OFFSET);
   return message;
 }
 
-/** What a server tells about a node. */
+/** The metadata of a znode. */
 export interface Stat {
-  /** Id of the transaction that made it. */
+  /** The ID of the transaction that created the znode. */
   readonly czxid: bigint;
-  /** When its data were last written, by the clock of the servers, in ms since 1970. */
+  /** When the data was last written, by the ensemble's clock, in ms since the epoch. */
   readonly mtime: number;
-  /** How often they have been written since it was made. */
+  /** The number of writes to the data since the znode was created. */
   readonly version: number;
-  /** Id of the session with which it goes; zeros: of none. */
+  /** The ID of the session that owns the znode, or all zeros if the znode is not ephemeral. */
   readonly ephemeralOwner: Buffer;
 }
 
-/** A message of the server, whose body is read from its beginning to its end. */
+/** A message from the server. The `read` methods consume its body in order. */
 export class Reply {
-  #at = ANSWER_HEAD;
+  #position = REPLY_HEADER_BYTES;
 
   constructor(private readonly message: Buffer) {}
 
-  /** The number of the request. */
+  /** The ID (xid) of the request that this message replies to. */
   get id(): number {
-    return this.message.readInt32BE(ID_AT);
+    return this.message.readInt32BE(ID_OFFSET);
   }
 
-  /** Id of the transaction that was the last when this was answered; the one that was asked for, if one was. */
+  /** The ID of the transaction that the request caused. For a read, the ID of the server's latest transaction. */
   get zxid(): bigint {
-    return this.message.readBigInt64BE(ZXID_AT);
+    return this.message.readBigInt64BE(ZXID_OFFSET);
   }
 
-  /** Of the error; 0: none. */
+  /** The error code, or 0 for success. */
   get code(): number {
-    return this.message.readInt32BE(ERROR_AT);
+    return this.message.readInt32BE(ERROR_OFFSET);
   }
 
   readInt(): number {
-    return this.message.readInt32BE(this.#skip(4));
+    return this.message.readInt32BE(this.#advance(4));
   }
 
   readString(): string {
     const length = this.readInt();
-    // Of a node that was made without any data.
+    // A znode that was created with null data has the length -1.
     if (length === -1) return '';
-    const from = this.#skip(length);
-    return this.message.toString('utf8', from, from + length);
+    const start = this.#advance(length);
+    return this.message.toString('utf8', start, start + length);
   }
 
   readStrings(): string[] {
     return Array.from({ length: this.readInt() }, () => this.readString());
   }
 
-  /** What a notification tells. */
+  /** Reads the body of a watch notification. */
   readEvent(): { readonly kind: number; readonly path: string } {
     const kind = this.readInt();
-    // The state of the connection, which is known.
+    // Skip the connection state, which is already known.
     this.readInt();
     return { kind, path: this.readString() };
   }
 
   readStat(): Stat {
-    const from = this.#skip(SESSION_AT + SESSION_LENGTH);
+    const start = this.#advance(OWNER_OFFSET + OWNER_BYTES);
     return {
-      czxid: this.message.readBigInt64BE(from),
-      mtime: Number(this.message.readBigInt64BE(from + MODIFIED_AT)),
-      version: this.message.readInt32BE(from + VERSION_AT),
-      ephemeralOwner: this.message.subarray(from + SESSION_AT, from + SESSION_AT + SESSION_LENGTH),
+      czxid: this.message.readBigInt64BE(start),
+      mtime: Number(this.message.readBigInt64BE(start + MTIME_OFFSET)),
+      version: this.message.readInt32BE(start + VERSION_OFFSET),
+      ephemeralOwner: this.message.subarray(start + OWNER_OFFSET, start + OWNER_OFFSET + OWNER_BYTES),
     };
   }
 
   /**
-   * @returns where it was
-   * @throws RangeError where so many bytes do not follow
+   * Advances the read position by `length` bytes.
+   *
+   * @returns the previous position
+   * @throws RangeError if fewer than `length` bytes remain
    */
-  #skip(length: number): number {
-    const from = this.#at;
-    if (length < 0 || from + length > this.message.length) throw new RangeError('The message ends too early.');
-    this.#at += length;
-    return from;
+  #advance(length: number): number {
+    const start = this.#position;
+    if (length < 0 || start + length > this.message.length) throw new RangeError('The ZooKeeper reply is truncated.');
+    this.#position += length;
+    return start;
   }
 }

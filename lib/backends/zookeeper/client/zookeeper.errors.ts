@@ -2,47 +2,57 @@ import { isLockError, LockBackendError, type LockError } from '../../../core/con
 import { CODES } from './raw-client.js';
 import { isConnectionLoss, KeeperError } from './keeper-error.js';
 
-const NAME = 'zookeeper';
+const BACKEND_NAME = 'zookeeper';
 
-const CURES: Readonly<Record<number, string>> = {
+const MESSAGES_BY_CODE: Readonly<Record<number, string>> = {
   [CODES.noAuth]:
-    'ZooKeeper refuses this user what locks need: to create, read, write and delete below the root of the locks. ' +
-    'Give the credentials of whoever made those nodes, or another `root`.',
-  [CODES.invalidAcl]: 'ZooKeeper does not know the credentials as those of anybody. Check user and password.',
-  [CODES.authFailed]: 'ZooKeeper refused the credentials. Check user and password.',
-  [CODES.sessionExpired]: 'The session with ZooKeeper has ended. Ask again: the next one is opened at once.',
+    'ZooKeeper denied access to a znode. Locks need the create, read, write and delete permissions on the lock root ' +
+    'and below. Use the credentials that created those znodes, or set a different `root`.',
+  [CODES.invalidAcl]:
+    'ZooKeeper rejected the ACL because the connection is not authenticated. ' +
+    'Check the user name and password in the URL.',
+  [CODES.authFailed]: 'ZooKeeper rejected the credentials. Check the user name and password in the URL.',
+  [CODES.sessionExpired]: 'The ZooKeeper session has expired. Retry the call, which opens a new session.',
 };
 
-/** What a refusal, or a connection that has ended, means to whoever asked. */
+/** Converts a ZooKeeper error or a connection loss to the error that the caller receives. */
 export function toLockError(cause: unknown, key?: string): LockError {
   if (isLockError(cause)) return cause;
   const code = cause instanceof KeeperError ? cause.code : undefined;
-  const cut = isConnectionLoss(cause);
-  const cure = cut
-    ? 'ZooKeeper could not be reached, or the connection was cut. Check that a majority of its servers runs, and the addresses.'
-    : ((code === undefined ? undefined : CURES[code]) ?? 'ZooKeeper refused the operation. The cause says why.');
-  return new LockBackendError(cure, {
-    ...{ key, backend: NAME, cause },
-    outcome: cut ? 'unknown' : 'not-applied',
-    transient: cut || code === CODES.sessionExpired,
+  const isConnectionLost = isConnectionLoss(cause);
+  const message = isConnectionLost
+    ? 'ZooKeeper could not be reached, or the connection was lost. ' +
+      'Check the server addresses, and that a majority of the servers is running.'
+    : ((code === undefined ? undefined : MESSAGES_BY_CODE[code]) ??
+      "ZooKeeper rejected the operation. See this error's `cause` for details.");
+  return new LockBackendError(message, {
+    ...{ key, backend: BACKEND_NAME, cause },
+    outcome: isConnectionLost ? 'unknown' : 'not-applied',
+    transient: isConnectionLost || code === CODES.sessionExpired,
   });
 }
 
-/** Nothing was sent: there is no connection, and there was none for as long as one waits for it. */
+/** The error for a request that was never sent, because no connection was established in time. */
 export function unreachableError(cause: unknown): LockBackendError {
   return new LockBackendError(
-    'ZooKeeper could not be reached. Check that a majority of its servers runs, and the addresses.',
-    { backend: NAME, cause, outcome: 'not-applied', transient: true },
+    'ZooKeeper could not be reached. Check the server addresses, and that a majority of the servers is running.',
+    { backend: BACKEND_NAME, cause, outcome: 'not-applied', transient: true },
   );
 }
 
 export function sessionClosedError(): LockBackendError {
-  return new LockBackendError('The session with ZooKeeper was closed.', { backend: NAME, outcome: 'not-applied' });
+  return new LockBackendError('The ZooKeeper session ended because the backend was closed.', {
+    backend: BACKEND_NAME,
+    outcome: 'not-applied',
+  });
 }
 
 export function sessionExpiredError(cause: unknown): LockBackendError {
-  return new LockBackendError('The session with ZooKeeper has ended, and with it all that it held. Ask again.', {
-    ...{ backend: NAME, cause },
-    ...{ outcome: 'not-applied' as const, transient: true },
-  });
+  return new LockBackendError(
+    'The ZooKeeper session has expired, and its locks are lost. Retry the call, which opens a new session.',
+    {
+      ...{ backend: BACKEND_NAME, cause },
+      ...{ outcome: 'not-applied' as const, transient: true },
+    },
+  );
 }

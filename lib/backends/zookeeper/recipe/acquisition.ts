@@ -14,24 +14,41 @@ import { MAX_TURNS, ZookeeperHold } from './zookeeper.hold.js';
 
 const BUSY: Busy = { busy: true };
 
-/** How long a list of the queue is relied on, in ms: in the meantime an administrator may have deleted our node. */
-const LISTED_MS = 20;
+/**
+ * How long a list of children may be reused, in ms. The limit exists because an administrator may delete this request's
+ * znode.
+ */
+const CHILDREN_MAX_AGE_MS = 20;
 
 /**
- * One request's way to the key: a node at the end of the queue, which waits for those in its way to be deleted, and for
- * nothing else (https://zookeeper.apache.org/doc/current/recipes.html, "Locks"). Node and list are asked for together:
- * answers come in order, so the list has the node.
+ * One acquire request, following ZooKeeper's lock recipe (https://zookeeper.apache.org/doc/current/recipes.html,
+ * "Locks").
+ *
+ * 1. Create an ephemeral sequential znode under the key's parent znode, and list the children in the same round trip.
+ *    The server handles the requests of a connection in order, so the list includes the new znode.
+ * 2. If no predecessor blocks the znode (see `getQueuePosition`), the lock is granted.
+ * 3. Otherwise watch only the blocking predecessors, which avoids the herd effect. When one is deleted, repeat step 2.
+ *
+ * Invariants:
+ * - Requests are granted in the order of their sequence numbers.
+ * - A lock is only granted on a znode of the current session. After a session expiry, the request joins the end of the
+ *   queue in the next session.
+ * - The znode's name contains the owner ID, as in Curator's protected mode. If the reply to the create request is lost,
+ *   the znode is found by that ID.
+ * - A request that ends without a grant deletes its znode, so that it blocks no other request.
+ *
+ * docs/storage-formats.md describes the znodes.
  */
 export class Acquisition {
   readonly result: Promise<Hold | Busy>;
-  readonly #patience: CancellableWait;
+  readonly #wait: CancellableWait;
   #session: Session;
   #hold: ZookeeperHold | undefined;
-  #own: CreatedNode | undefined;
-  /** Whether a node may be there whose name was never told. */
-  #isUnsure = false;
+  #node: CreatedNode | undefined;
+  /** Whether a znode may exist whose name is unknown, because the reply to its create request never arrived. */
+  #mayHaveUnknownNode = false;
 
-  /** @param onEnd told when it neither waits nor holds any more */
+  /** @param onEnd called when this request no longer waits for the lock or holds it */
   constructor(
     private readonly sessions: SessionManager,
     private readonly parent: LockParent,
@@ -39,37 +56,37 @@ export class Acquisition {
     private readonly onEnd: () => void,
   ) {
     this.#session = sessions.current;
-    this.#patience = new CancellableWait(request);
+    this.#wait = new CancellableWait(request);
     this.result = this.#acquire().then(
-      (answer) => {
-        if (!this.#hold) this.#withdraw();
-        return answer;
+      (outcome) => {
+        if (!this.#hold) this.#leaveQueue();
+        return outcome;
       },
       (error: unknown) => {
-        this.#withdraw();
+        this.#leaveQueue();
         throw this.#session.endSignal.aborted ? this.#session.endSignal.reason : toLockError(error, this.request.key);
       },
     );
   }
 
-  /** Gives back what it has, or will have. */
+  /** Stops waiting, and releases the lock if it was granted or is about to be. */
   async abandon(): Promise<void> {
-    this.#patience.cancel();
+    this.#wait.cancel();
     await this.result.catch(() => undefined);
     await this.#hold?.release({ used: 0 });
   }
 
-  /** With a session its nodes have gone: whoever still waits takes a new place, in the next session. */
+  /** A session expiry deletes the session's znodes, so a request that still waits starts again in the next session. */
   async #acquire(): Promise<Hold | Busy> {
     for (;;) {
       try {
         return await this.#acquireInSession();
       } catch (error) {
         const successor = this.sessions.getSuccessor(this.#session);
-        if (!successor || this.#patience.isCancelled) throw error;
+        if (!successor || this.#wait.isCancelled) throw error;
         this.#session = successor;
-        this.#own = undefined;
-        this.#isUnsure = false;
+        this.#node = undefined;
+        this.#mayHaveUnknownNode = false;
       }
     }
   }
@@ -78,12 +95,12 @@ export class Acquisition {
     let connection: Connection | undefined = await this.#session.getConnection();
     for (;;) {
       try {
-        const answer = await this.#attempt(connection);
-        if (answer) return answer;
+        const outcome = await this.#attempt(connection);
+        if (outcome) return outcome;
       } catch (error) {
-        this.#isUnsure ||= this.#own === undefined;
+        this.#mayHaveUnknownNode ||= this.#node === undefined;
         if (!isConnectionLoss(error)) throw error;
-        connection = await this.#patience.unlessCancelled<Connection>((resolve, reject) => {
+        connection = await this.#wait.unlessCancelled<Connection>((resolve, reject) => {
           this.#session.getConnection(Infinity).then(resolve, reject);
         });
         if (!connection) return BUSY;
@@ -91,109 +108,116 @@ export class Acquisition {
     }
   }
 
-  /** @returns nothing when the node is gone, and another has to be made */
+  /** @returns `undefined` if this request's znode no longer exists and a new one must be created */
   async #attempt(connection: Connection): Promise<Hold | Busy | undefined> {
     let children: readonly string[] | undefined;
-    if (this.#isUnsure) await this.#find(connection);
-    if (!this.#own) {
-      const entered = await this.parent.enqueue(connection, this.request);
-      this.#own = entered.own;
-      children = entered.getChildren;
+    if (this.#mayHaveUnknownNode) await this.#recoverNode(connection);
+    if (!this.#node) {
+      const enqueued = await this.parent.enqueue(connection, this.request);
+      this.#node = enqueued.own;
+      children = enqueued.children;
     }
-    if (this.parent.isSequenceExhausted(nameOf(this.#own))) return await this.#renewQueue(connection, this.#own);
-    const answer = await this.#queue(connection, this.#own, children);
-    if (!answer) this.#own = undefined;
-    return answer;
+    if (this.parent.isSequenceExhausted(getNodeName(this.#node)))
+      return await this.#resetSequence(connection, this.#node);
+    const outcome = await this.#waitForGrant(connection, this.#node, children);
+    if (!outcome) this.#node = undefined;
+    return outcome;
   }
 
-  async #queue(
+  async #waitForGrant(
     connection: Connection,
-    own: CreatedNode,
-    listed: readonly string[] | undefined,
+    node: CreatedNode,
+    initialChildren: readonly string[] | undefined,
   ): Promise<Hold | Busy | undefined> {
-    const name = nameOf(own);
-    for (let children = listed; ;) {
+    const name = getNodeName(node);
+    for (let children = initialChildren; ;) {
       children ??= await this.parent.getChildren(connection);
       const listedAt = systemClock.mono();
       if (!children.includes(name)) return undefined;
-      const { blockers: inTheWay, permits } = getQueuePosition(name, children, this.parent.names);
-      if (inTheWay.length === 0) return this.#grant(own, permits);
-      const gone = await this.#untilGone(connection, inTheWay);
-      if (gone === undefined) return BUSY;
-      const left: readonly string[] = children.filter((child) => child !== gone);
-      const isFree = getQueuePosition(name, left, this.parent.names).blockers.length === 0;
-      // Nobody can have come in before it.
-      children = isFree && systemClock.mono() < listedAt + LISTED_MS ? left : undefined;
+      const { blockers, permits } = getQueuePosition(name, children, this.parent.names);
+      if (blockers.length === 0) return this.#grant(node, permits);
+      const deleted = await this.#waitForDeletion(connection, blockers);
+      if (deleted === undefined) return BUSY;
+      const remaining: readonly string[] = children.filter((child) => child !== deleted);
+      const isUnblocked = getQueuePosition(name, remaining, this.parent.names).blockers.length === 0;
+      // No new znode can precede this one, so a recent list is enough to grant the lock without another round trip.
+      children = isUnblocked && systemClock.mono() < listedAt + CHILDREN_MAX_AGE_MS ? remaining : undefined;
     }
   }
 
-  /** @returns the first of them that has gone; nothing when nobody waits any more */
-  async #untilGone(connection: Connection, names: readonly string[]): Promise<string | undefined> {
+  /**
+   * @returns the name of the first of these znodes to be deleted, or `undefined` if the request may not wait or was
+   * cancelled
+   */
+  async #waitForDeletion(connection: Connection, names: readonly string[]): Promise<string | undefined> {
     const { path } = this.parent;
-    const gone = await this.#patience.waitForDeletion(
+    const deleted = await this.#wait.waitForDeletion(
       connection,
       names.map((name) => `${path}/${name}`),
     );
-    return gone?.slice(path.length + 1);
+    return deleted?.slice(path.length + 1);
   }
 
-  /** Nobody takes another number until all who have one are gone, and the node with them. */
-  async #renewQueue(connection: Connection, own: CreatedNode): Promise<Busy | undefined> {
-    const isWornOut = (name: string): boolean => this.parent.isSequenceExhausted(name);
-    // Its node stays as long: whoever shares the key sees it, and lets nobody join any more.
-    const isOver = await this.#untilNone(connection, (name) => !isWornOut(name));
-    this.#own = undefined;
-    await deleteGuaranteed(this.#session, own.path);
-    if (!isOver || !(await this.#untilNone(connection, isWornOut))) return BUSY;
-    // Unless somebody was quicker, and stands in the next queue already.
+  /**
+   * Resets an exhausted sequence counter: waits until the queue is empty, then deletes the parent znode so that it is
+   * created again.
+   */
+  async #resetSequence(connection: Connection, node: CreatedNode): Promise<Busy | undefined> {
+    const isExhausted = (name: string): boolean => this.parent.isSequenceExhausted(name);
+    // Keep this znode until the valid ones are gone. Shared holders that see it stop admitting new callers.
+    const isDrained = await this.#waitUntilNone(connection, (name) => !isExhausted(name));
+    this.#node = undefined;
+    await deleteGuaranteed(this.#session, node.path);
+    if (!isDrained || !(await this.#waitUntilNone(connection, isExhausted))) return BUSY;
+    // This does nothing if another client has already recreated the parent and joined the new queue.
     await this.parent.remove(connection);
     return undefined;
   }
 
-  /** @returns `false`: nobody waits any more */
-  async #untilNone(connection: Connection, ofThese: (name: string) => boolean): Promise<boolean> {
+  /** Waits until no child matches. Resolves with `false` if the request may not wait or was cancelled. */
+  async #waitUntilNone(connection: Connection, matches: (name: string) => boolean): Promise<boolean> {
     for (;;) {
-      const one = (await this.parent.getChildren(connection)).find(ofThese);
-      if (one === undefined) return true;
-      if ((await this.#untilGone(connection, [one])) === undefined) return false;
+      const match = (await this.parent.getChildren(connection)).find(matches);
+      if (match === undefined) return true;
+      if ((await this.#waitForDeletion(connection, [match])) === undefined) return false;
     }
   }
 
-  /** The answer to a request was lost: its node bears the owner's name, if it is there. */
-  async #find(connection: Connection): Promise<void> {
-    const ours = (await this.parent.getChildren(connection)).filter((child) =>
+  /** Finds this request's znode by its owner ID after a lost reply to the create request. The znode may not exist. */
+  async #recoverNode(connection: Connection): Promise<void> {
+    const ownNames = (await this.parent.getChildren(connection)).filter((child) =>
       belongsToOwner(this.request.owner, child),
     );
-    for (const name of this.parent.names.sortBySequence(ours).reverse()) {
+    for (const name of this.parent.names.sortBySequence(ownNames).reverse()) {
       const path = `${this.parent.path}/${name}`;
-      // Of a request before this one.
+      // Skip znodes that an earlier request of the same owner has already released.
       if (this.#session.keptNodes.has(path) || this.#session.deletions.has(path)) continue;
       const node = await connection.stat(path);
       if (!node) continue;
-      if (this.#session.owns(node)) this.#own ??= node;
-      // Asked for in a session before this one, which may end at any time, and the node with it.
+      if (this.#session.owns(node)) this.#node ??= node;
+      // The znode belongs to an earlier session, so it can disappear at any time and must not be used.
       else await deleteGuaranteed(this.#session, node.path);
     }
-    this.#isUnsure = false;
+    this.#mayHaveUnknownNode = false;
   }
 
   #grant({ path, czxid }: CreatedNode, permits: number | undefined): Hold {
-    // What was answered in the same breath may have been that it has ended.
+    // The session may have ended since the reply arrived, for example through the next message in the same chunk.
     if (this.#session.hasEnded) throw this.#session.endSignal.reason;
     const turns = Math.min(this.request.turns, MAX_TURNS);
     return (this.#hold = new ZookeeperHold(this.#session, this.parent, path, { czxid, turns, permits }, this.onEnd));
   }
 
-  /** Nothing was granted: no node of ours may stand in the way. */
-  #withdraw(): void {
+  /** Deletes the znode of a request that ended without a grant, so that it blocks no other request. */
+  #leaveQueue(): void {
     this.onEnd();
     if (this.#session.endSignal.aborted) return;
-    if (this.#own) void this.parent.dequeue(this.#session, this.#own.path).catch(() => undefined);
-    else if (this.#isUnsure)
+    if (this.#node) void this.parent.dequeue(this.#session, this.#node.path).catch(() => undefined);
+    else if (this.#mayHaveUnknownNode)
       void this.parent.removeOwnerNodes(this.#session, this.request.owner).catch(() => undefined);
   }
 }
 
-function nameOf({ path }: CreatedNode): string {
+function getNodeName({ path }: CreatedNode): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }

@@ -1,59 +1,62 @@
 import type { AcquireRequest } from '../../../core/contract/backend.js';
 import type { Connection } from '../client/connection.js';
 
-/** How long a request waits: until nobody wants its answer any more. */
+/** The waits of one acquire request. They end early when the request's signal aborts or {@link cancel} is called. */
 export class CancellableWait {
-  #isEnded = false;
+  #isCancelled = false;
   #isQueued = false;
   #interrupt: (() => void) | undefined;
 
   constructor(private readonly request: Pick<AcquireRequest, 'mayWait' | 'signal' | 'onQueued'>) {}
 
   get isCancelled(): boolean {
-    return this.#isEnded || this.request.signal.aborted;
+    return this.#isCancelled || this.request.signal.aborted;
   }
 
   cancel(): void {
-    this.#isEnded = true;
+    this.#isCancelled = true;
     this.#interrupt?.();
   }
 
-  /** @returns the first of these nodes that has gone; nothing when nobody waits any more */
+  /**
+   * @returns the path of the first of these znodes to be deleted, or `undefined` if the request may not wait or was
+   * cancelled
+   */
   async waitForDeletion(connection: Connection, paths: readonly string[]): Promise<string | undefined> {
     if (!this.request.mayWait || this.isCancelled) return undefined;
     if (!this.#isQueued) this.request.onQueued?.();
     this.#isQueued = true;
-    const stops: (() => void)[] = [];
+    const unsubscribers: (() => void)[] = [];
     try {
       return await this.unlessCancelled<string>((resolve, reject) => {
         for (const path of paths) {
-          const stop = connection.watchDeletion(path, (trouble) => {
-            if (trouble) reject(trouble);
+          const unsubscribe = connection.watchDeletion(path, (error) => {
+            if (error) reject(error);
             else resolve(path);
           });
-          stops.push(stop);
+          unsubscribers.push(unsubscribe);
         }
       });
     } finally {
-      for (const stop of stops) stop();
+      for (const unsubscribe of unsubscribers) unsubscribe();
     }
   }
 
-  /** Settles with nothing when nobody waits any more. */
+  /** Like `new Promise(executor)`, but resolves with `undefined` when the wait is cancelled. */
   async unlessCancelled<T>(
-    begin: (resolve: (value: T) => void, reject: (why: unknown) => void) => void,
+    executor: (resolve: (value: T) => void, reject: (error: unknown) => void) => void,
   ): Promise<T | undefined> {
     if (this.isCancelled) return undefined;
     const { signal } = this.request;
-    let leave: (() => void) | undefined;
+    let onCancel: (() => void) | undefined;
     try {
       return await new Promise<T | undefined>((resolve, reject) => {
-        this.#interrupt = leave = () => resolve(undefined);
-        signal.addEventListener('abort', leave);
-        begin(resolve, reject);
+        this.#interrupt = onCancel = () => resolve(undefined);
+        signal.addEventListener('abort', onCancel);
+        executor(resolve, reject);
       });
     } finally {
-      if (leave) signal.removeEventListener('abort', leave);
+      if (onCancel) signal.removeEventListener('abort', onCancel);
       this.#interrupt = undefined;
     }
   }

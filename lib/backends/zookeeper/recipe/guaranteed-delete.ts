@@ -3,45 +3,45 @@ import { isConnectionLoss, isKeeperError } from '../client/keeper-error.js';
 import type { Session } from '../session/session.js';
 import { toLockError } from '../client/zookeeper.errors.js';
 
-/*
- * A deletion whose answer was lost may have been done or not, and one that was refused for the moment has to be done: it is
- * repeated, over as many connections as it takes, until the node is gone, or the session, and the node with it.
- */
-
-const SHORTEST_PAUSE_MS = 10;
-const LONGEST_PAUSE_MS = 2_000;
+const MIN_RETRY_DELAY_MS = 10;
+const MAX_RETRY_DELAY_MS = 2_000;
 
 /**
- * @returns `false`: it was gone, or is gone with the session
- * @throws LockBackendError when the credentials do not allow it; it is tried again all the same
+ * Deletes an ephemeral znode, like Curator's guaranteed delete. A leftover znode would block its key for as long as the
+ * session lives. The deletion is therefore retried after a lost reply or an error, across reconnections, until the
+ * znode is gone or the session ends.
+ *
+ * @returns `false` if the znode was already gone, or the session has ended
+ * @throws LockBackendError if the ACL forbids the deletion. The retries continue in the background.
  */
 export function deleteGuaranteed(session: Session, path: string): Promise<boolean> {
   return new Promise((resolve, reject) => {
-    const refused = (why: unknown): void => {
-      if (isKeeperError(why, 'noAuth')) reject(toLockError(why));
+    const onError = (error: unknown): void => {
+      if (isKeeperError(error, 'noAuth')) reject(toLockError(error));
     };
-    let leaving = session.deletions.get(path);
-    if (!leaving) {
-      leaving = removed(session, path, refused).finally(() => session.deletions.delete(path));
-      session.deletions.set(path, leaving);
+    let deletion = session.deletions.get(path);
+    if (!deletion) {
+      deletion = deleteWithRetries(session, path, onError).finally(() => session.deletions.delete(path));
+      session.deletions.set(path, deletion);
     }
-    void leaving.then(resolve);
+    void deletion.then(resolve);
   });
 }
 
-async function removed(session: Session, path: string, refused: (why: unknown) => void): Promise<boolean> {
-  let refusals = 0;
-  for (let isRepeated = false; ; isRepeated = true) {
+async function deleteWithRetries(session: Session, path: string, onError: (error: unknown) => void): Promise<boolean> {
+  let failures = 0;
+  for (let isRetry = false; ; isRetry = true) {
     try {
       const connection = await session.getConnection(Infinity);
       await connection.remove(path);
       return true;
     } catch (error) {
       if (session.endSignal.aborted) return false;
-      if (isKeeperError(error, 'noNode')) return isRepeated;
+      // On a retry, an earlier attempt whose reply was lost may have deleted the znode.
+      if (isKeeperError(error, 'noNode')) return isRetry;
       if (isConnectionLoss(error)) continue;
-      refused(error);
-      await sleep(exponentialDelay(refusals++, SHORTEST_PAUSE_MS, LONGEST_PAUSE_MS));
+      onError(error);
+      await sleep(exponentialDelay(failures++, MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS));
     }
   }
 }

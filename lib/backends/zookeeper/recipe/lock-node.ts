@@ -2,57 +2,69 @@ import type { Wish } from '../../../core/contract/backend.js';
 import { encodePathSegment } from '../client/nodes.js';
 
 /*
- * The name of a node tells who made it, and in which way the key is wanted: `_c_<id>-lock-<number>` alone, as the nodes of
- * Curator's InterProcessMutex; `_c_<id>-shared-lock-<number>` together with others; `_c_<id>-permits5-shared-lock-<number>`
- * together with four others at most. Whoever knows nothing of the last two takes them for the first, and waits for them.
+ * The name of a lock znode contains its owner and its lock mode. With the default recipe:
+ * - `_c_<owner>-lock-<sequence>` is exclusive, as in Curator's InterProcessMutex.
+ * - `_c_<owner>-shared-lock-<sequence>` is shared.
+ * - `_c_<owner>-permits5-shared-lock-<sequence>` is one of five permits.
+ *
+ * A client that does not know the last two forms treats them as exclusive, and waits for them.
  */
 
 export function belongsToOwner(owner: string, name: string): boolean {
   return name.startsWith(`_c_${encodePathSegment(owner)}-`);
 }
 
-/** The names of nodes after one of Curator's recipes, so that its locks and ours exclude each other on one path. */
+/**
+ * Builds and parses the znode names of one Curator recipe, so that Curator and this backend exclude each other on the
+ * same path.
+ */
 export class NodeNames {
-  readonly #sharing: RegExp;
+  readonly #sharedPattern: RegExp;
 
   constructor(
-    private readonly alone: string,
+    private readonly exclusive: string,
     private readonly shared: string,
   ) {
-    this.#sharing = new RegExp(`(?:-permits(\\d+)-)?${shared}-?\\d+$`);
+    this.#sharedPattern = new RegExp(`(?:-permits(\\d+)-)?${shared}-?\\d+$`);
   }
 
-  /** To which the server appends the number. */
+  /** Returns the znode name without the sequence number, which the server appends. */
   getPrefix(owner: string, { mode, permits }: Wish): string {
     const limit = permits === undefined ? '' : `permits${String(permits)}-`;
-    return `_c_${encodePathSegment(owner)}-${limit}${mode === 'shared' ? this.shared : this.alone}`;
+    return `_c_${encodePathSegment(owner)}-${limit}${mode === 'shared' ? this.shared : this.exclusive}`;
   }
 
-  /** How many may hold the key at once, if it is for whoever made this node: 1 where that one wants it alone. */
+  /**
+   * Returns how many concurrent holders a znode allows: 1 if it is exclusive, `Infinity` if it is shared without
+   * `permits`.
+   */
   parsePermits(name: string): number {
-    const sharing = this.#sharing.exec(name);
-    return sharing ? Number(sharing[1] ?? Infinity) : 1;
+    const match = this.#sharedPattern.exec(name);
+    return match ? Number(match[1] ?? Infinity) : 1;
   }
 
   parseSequence(name: string): number {
-    return Number(this.#rankOf(name));
+    return Number(this.#getSortKey(name));
   }
 
-  /** First come, first. */
+  /** Sorts znode names into queue order, oldest first. */
   sortBySequence(names: readonly string[]): string[] {
-    const ranked = names.map((name) => ({ name, rank: this.#rankOf(name) }));
-    ranked.sort((one, other) => (one.rank < other.rank ? -1 : Number(one.rank > other.rank)));
+    const ranked = names.map((name) => ({ name, rank: this.#getSortKey(name) }));
+    ranked.sort((a, b) => (a.rank < b.rank ? -1 : Number(a.rank > b.rank)));
     return ranked.map(({ name }) => name);
   }
 
-  /** What Curator orders nodes by, whatever stands before it; the whole name where it finds nothing of its own. */
-  #rankOf(name: string): string {
-    const kind = [this.alone, this.shared].find((one) => name.includes(one));
+  /**
+   * Returns the text that Curator sorts by: the part after the lock mode, or the whole name if it has no known lock
+   * mode.
+   */
+  #getSortKey(name: string): string {
+    const kind = [this.exclusive, this.shared].find((candidate) => name.includes(candidate));
     return kind === undefined ? name : name.slice(name.lastIndexOf(kind) + kind.length);
   }
 }
 
-/** By the names of Curator's classes: InterProcessMutex, InterProcessReadWriteLock. */
+/** The naming schemes of Curator's InterProcessMutex and InterProcessReadWriteLock. */
 export const RECIPES = {
   mutex: new NodeNames('lock-', 'shared-lock-'),
   'read-write-lock': new NodeNames('__WRIT__', '__READ__'),

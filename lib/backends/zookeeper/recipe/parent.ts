@@ -8,25 +8,35 @@ import { isConnectionLoss, isKeeperError } from '../client/keeper-error.js';
 import { deleteGuaranteed } from './guaranteed-delete.js';
 import type { Session } from '../session/session.js';
 
-/** What all keys of one store have in common. */
+/** The znode layout that all keys of one backend share. */
 export interface Layout {
   readonly pathOf: (key: string) => string;
   readonly names: NodeNames;
-  /** Whether the server removes the parents of locks that nobody uses; `false` once it has said that it cannot. */
+  /**
+   * Whether lock parents are container znodes, which the server deletes when empty. Set to `false` if a server does not
+   * support them.
+   */
   containers: boolean;
-  /** The server numbers up to 2^31 − 1, and then loses the order: so much earlier a queue begins anew. */
+  /**
+   * The sequence number above which a queue is reset. It stays below 2^31 − 1, where the server's counter overflows.
+   */
   readonly maxSequence: number;
 }
 
-interface Entered {
+interface EnqueueResult {
   readonly own: CreatedNode;
-  readonly getChildren: readonly string[] | undefined;
+  readonly children: readonly string[] | undefined;
 }
 
-/** How often a parent may vanish between being made and being used. */
-const ATTEMPTS = 10;
+/**
+ * How often to try to join a queue. An empty parent can be deleted between its creation and the creation of the child.
+ */
+const MAX_ENQUEUE_ATTEMPTS = 10;
 
-/** The node of a key, whose children are its queue. Nothing else may stand there: Curator counts every child. */
+/**
+ * The parent znode of one key. Its children are the key's queue. It must have no other children, because Curator counts
+ * them all.
+ */
 export class LockParent {
   constructor(
     readonly path: string,
@@ -37,24 +47,28 @@ export class LockParent {
     return this.layout.names;
   }
 
-  /** Takes a place at the end, and tells who is there, if that was answered. */
-  async enqueue(connection: Connection, wish: Wish & { readonly owner: string }): Promise<Entered> {
-    const prefix = this.names.getPrefix(wish.owner, wish);
+  /**
+   * Creates a znode at the end of the queue and lists the queue in the same round trip. `children` is `undefined` if
+   * the listing failed.
+   */
+  async enqueue(connection: Connection, request: Wish & { readonly owner: string }): Promise<EnqueueResult> {
+    const prefix = this.names.getPrefix(request.owner, request);
     for (let attempt = 1; ; attempt++) {
       const creating = connection.create(`${this.path}/${prefix}`, 'EPHEMERAL_SEQUENTIAL');
       const listing = connection.getChildren(this.path);
-      // It is asked for again, and fails again, by then with a node that has a name.
+      // Ignore a failed listing, so that the caller learns the name of its znode. The caller then lists the children
+      // again.
       const listed = listing.catch(() => undefined);
       try {
-        return { own: await creating, getChildren: await listed };
+        return { own: await creating, children: await listed };
       } catch (error) {
-        if (!isKeeperError(error, 'noNode') || attempt === ATTEMPTS) throw error;
-        await this.#make(connection);
+        if (!isKeeperError(error, 'noNode') || attempt === MAX_ENQUEUE_ATTEMPTS) throw error;
+        await this.#create(connection);
       }
     }
   }
 
-  /** Who is there; nobody, where the node is gone. */
+  /** Returns the names in the queue, or an empty list if the parent does not exist. */
   async getChildren(connection: Connection): Promise<readonly string[]> {
     try {
       return await connection.getChildren(this.path);
@@ -64,21 +78,27 @@ export class LockParent {
     }
   }
 
-  /** Whether others may join who holds the key by this node: nobody waits. The answer is not older than the call. */
+  /**
+   * Whether the shared hold on the znode `path` may admit more callers, which requires that no request is waiting.
+   * Syncs first to avoid a stale read.
+   */
   async admits(connection: Connection, path: string): Promise<boolean> {
     const [, children] = await Promise.all([connection.sync(this.path), this.getChildren(connection)]);
-    const isThere = children.includes(path.slice(this.path.length + 1));
-    return isThere && !children.some((name) => this.isSequenceExhausted(name)) && !hasWaiters(children, this.names);
+    const isInQueue = children.includes(path.slice(this.path.length + 1));
+    return isInQueue && !children.some((name) => this.isSequenceExhausted(name)) && !hasWaiters(children, this.names);
   }
 
-  /** Whether the queue has to begin anew before anybody takes another number. */
+  /**
+   * Whether this znode's sequence number is past the limit, so that the queue must be reset before the request can be
+   * granted.
+   */
   isSequenceExhausted(name: string): boolean {
-    // Beyond the highest one the server counts from the lowest negative one on.
+    // The server's counter overflows into negative numbers.
     const sequence = this.names.parseSequence(name);
     return sequence < 0 || sequence > this.layout.maxSequence;
   }
 
-  /** @returns `false`: somebody is there */
+  /** Deletes the parent znode. Resolves with `false` if it still has children. */
   async remove(connection: Connection): Promise<boolean> {
     try {
       await connection.remove(this.path);
@@ -89,10 +109,11 @@ export class LockParent {
     return true;
   }
 
-  /** @returns `false`: the node was gone */
+  /** Deletes a znode from the queue. Resolves with `false` if it was already gone. */
   async dequeue(session: Session, path: string): Promise<boolean> {
     const removed = await deleteGuaranteed(session, path);
-    // Where the server does not do it. Nobody waits for that: the place is left.
+    // Without containers the server does not delete an empty parent. Do that in the background, as the release does not
+    // depend on it.
     if (!this.layout.containers)
       session
         .getConnection(Infinity)
@@ -101,23 +122,24 @@ export class LockParent {
     return removed;
   }
 
-  /** Leaves a place after so many ms, or with the session. */
-  dequeueLater(session: Session, path: string, inMs: number): void {
-    const leave = async (): Promise<void> => {
-      await sleep(inMs, { signal: session.endSignal });
-      // The server deletes the node together with the session.
+  /** Deletes a znode from the queue after `delayMs`, unless the session ends first. */
+  dequeueLater(session: Session, path: string, delayMs: number): void {
+    const dequeueAfterDelay = async (): Promise<void> => {
+      await sleep(delayMs, { signal: session.endSignal });
+      // The server deletes an ephemeral znode together with its session.
       if (session.endSignal.aborted) return;
       session.keptNodes.delete(path);
       await this.dequeue(session, path);
     };
     session.keptNodes.add(path);
-    leave().catch(() => undefined);
+    dequeueAfterDelay().catch(() => undefined);
   }
 
-  /** Deletes whatever stands in the queue for an owner. */
+  /** Deletes an owner's znodes from the queue, except those that are kept for a minimum hold time. */
   async removeOwnerNodes(session: Session, owner: string): Promise<void> {
     for (;;) {
-      // Where no session has begun there is nothing to be sure of.
+      // Wait as long as an established session lives. Otherwise use the default timeout, as no session expiry would end
+      // the wait.
       const connection = await session.getConnection(session.identity && Infinity);
       try {
         const names = (await this.getChildren(connection)).filter((name) => belongsToOwner(owner, name));
@@ -130,7 +152,7 @@ export class LockParent {
     }
   }
 
-  async #make(connection: Connection): Promise<void> {
+  async #create(connection: Connection): Promise<void> {
     await ensurePath(connection, this.path.slice(0, this.path.lastIndexOf('/')));
     if (this.layout.containers) {
       try {

@@ -1,34 +1,42 @@
 import type { NodeNames } from './lock-node.js';
 
-/** Where a node stands among those who want the same key. */
+/** The position of a znode in the queue of its key. */
 export interface QueuePosition {
-  /** Nodes before it: it has to wait as long as all of them are there. None: the key is granted. */
+  /** The predecessors to watch. The znode must wait as long as all of them exist. Empty if the lock is granted. */
   readonly blockers: readonly string[];
-  /** How many may hold the key at once, where somebody before it names fewer than it does itself. */
+  /**
+   * For a granted znode: the effective number of permits, if a predecessor requested fewer permits than the znode did.
+   */
   readonly permits: number | undefined;
 }
 
 /**
- * The key is granted to a node when fewer stand before it than the smallest number that one of them, or it itself, names. Who
- * wants the key alone names 1. So nobody is granted it before somebody who came earlier.
+ * Decides whether the znode `own` holds the lock, and if not, which predecessors it must watch.
  *
- * In the way are the last ones that are enough to keep it waiting. With fewer of them watched, its grant could be missed; more
- * would wake it for nothing. So one of `n` permits that is given back wakes `n` nodes at most, however many wait.
+ * Each znode has a limit: 1 if it is exclusive, its number of permits, or infinity if it is shared without permits. A
+ * znode holds the lock when it has fewer predecessors than the smallest limit among them and itself. A znode is
+ * therefore never granted before an earlier one.
+ *
+ * The blockers are the nearest predecessors that are enough to keep the znode waiting. Watching fewer could miss the
+ * grant, and watching more would cause needless wake-ups. Releasing one of `n` permits wakes at most `n` waiters,
+ * however long the queue is.
  */
 export function getQueuePosition(own: string, children: readonly string[], names: NodeNames): QueuePosition {
   const queue = names.sortBySequence(children);
-  const wanted = names.parsePermits(own);
-  const later: string[] = [];
-  let permits = wanted;
+  const requested = names.parsePermits(own);
+  const nearer: string[] = [];
+  let permits = requested;
   for (const name of queue.slice(0, queue.indexOf(own)).reverse()) {
     permits = Math.min(permits, names.parsePermits(name));
-    if (later.length + 1 >= permits) return { blockers: [name, ...later.slice(0, permits - 1)], permits };
-    later.push(name);
+    if (nearer.length + 1 >= permits) return { blockers: [name, ...nearer.slice(0, permits - 1)], permits };
+    nearer.push(name);
   }
-  return { blockers: [], permits: permits < wanted ? permits : undefined };
+  return { blockers: [], permits: permits < requested ? permits : undefined };
 }
 
-/** Whether somebody waits. Then the last one does. */
+/**
+ * Whether any znode in the queue is waiting. Grants follow the queue order, so it is enough to check the last znode.
+ */
 export function hasWaiters(children: readonly string[], names: NodeNames): boolean {
   const last = names.sortBySequence(children).at(-1);
   return last !== undefined && getQueuePosition(last, children, names).blockers.length > 0;

@@ -3,7 +3,10 @@ import type { Connection } from '../client/connection.js';
 import type { LockParent } from './parent.js';
 import type { Session, SessionListener } from '../session/session.js';
 
-/** Bits of a token that count the turns of one grant: 2^12 of them, beside the 51 bits that are left of a czxid. */
+/**
+ * The low bits of a fencing token number the turns of one grant. That leaves 51 bits of a signed 64-bit integer for the
+ * czxid.
+ */
 const TURN_BITS = 12n;
 export const MAX_TURNS = 2 ** Number(TURN_BITS);
 
@@ -13,7 +16,7 @@ interface Grant {
   readonly permits: number | undefined;
 }
 
-/** A key that the session of this process holds, by a node that lives as long as the session. */
+/** A lock that is held through an ephemeral znode. It needs no renewal, because it lasts as long as the session. */
 export class ZookeeperHold implements Hold, SessionListener {
   readonly first: bigint;
   readonly count: number;
@@ -22,7 +25,7 @@ export class ZookeeperHold implements Hold, SessionListener {
   readonly admits?: () => Promise<boolean>;
   isLost = false;
   #watcher: HoldWatcher | undefined;
-  #watchedOn: Connection | undefined;
+  #watchedConnection: Connection | undefined;
   #released: Promise<boolean> | undefined;
 
   constructor(
@@ -30,7 +33,7 @@ export class ZookeeperHold implements Hold, SessionListener {
     private readonly parent: LockParent,
     private readonly path: string,
     { czxid, turns, permits }: Grant,
-    /** Told when it holds nothing any more. */
+    /** Called when the hold is released or lost. */
     private readonly onEnd: () => void,
   ) {
     this.first = czxid << TURN_BITS;
@@ -63,39 +66,42 @@ export class ZookeeperHold implements Hold, SessionListener {
     ));
   }
 
-  /** One that lasts is watched: somebody may delete its node, and it would be the only one not to know. */
+  /**
+   * Watches the hold's own znode, to notice if another client deletes it. The watch is set on a heartbeat, so that most
+   * short holds need none.
+   */
   onHeartbeat(connection: Connection): void {
-    if (this.#watchedOn === connection) return;
-    this.#watchedOn = connection;
-    connection.watchDeletion(this.path, (trouble) => {
-      // By ourselves, mostly.
-      if (!trouble && !this.#released) this.#end('taken');
+    if (this.#watchedConnection === connection) return;
+    this.#watchedConnection = connection;
+    connection.watchDeletion(this.path, (error) => {
+      // A deletion after `release()` is expected, and is not a loss.
+      if (!error && !this.#released) this.#markLost('taken');
     });
   }
 
-  onConnectionLoss(why: unknown): void {
-    this.#watcher?.suspected(why);
+  onConnectionLoss(cause: unknown): void {
+    this.#watcher?.suspected(cause);
   }
 
   onSessionEnd(): void {
-    this.#end('session');
+    this.#markLost('session');
   }
 
   async #release(keepMs: number | undefined): Promise<boolean> {
-    this.#leave();
+    this.#detach();
     if (this.session.endSignal.aborted) return false;
     if (keepMs === undefined || keepMs <= 0) return await this.parent.dequeue(this.session, this.path);
     this.parent.dequeueLater(this.session, this.path, keepMs);
     return true;
   }
 
-  #end(reason: 'session' | 'taken'): void {
-    this.#leave();
+  #markLost(reason: 'session' | 'taken'): void {
+    this.#detach();
     this.isLost = true;
     this.#watcher?.ended(reason);
   }
 
-  #leave(): void {
+  #detach(): void {
     this.session.listeners.delete(this);
     this.onEnd();
   }

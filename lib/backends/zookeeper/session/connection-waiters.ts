@@ -1,49 +1,51 @@
 interface Waiter<T> {
-  /** Of one that does not wait for as long as it takes. */
+  /** `undefined` if the waiter has no timeout. */
   readonly timer: NodeJS.Timeout | undefined;
   readonly resolve: (value: T) => void;
-  readonly reject: (why: Error) => void;
+  readonly reject: (error: Error) => void;
 }
 
-/** Who waits for one thing that all of them will have. */
+/**
+ * The callers that wait for a session's next connection. Each has its own timeout, and all receive the same connection.
+ */
 export class ConnectionWaiters<T> {
-  readonly #waiting = new Set<Waiter<T>>();
+  readonly #waiters = new Set<Waiter<T>>();
 
   get size(): number {
-    return this.#waiting.size;
+    return this.#waiters.size;
   }
 
-  /** @param tooLate what it fails with when nothing has come within so many ms */
-  wait(withinMs: number, tooLate: () => Error): Promise<T> {
+  /** Rejects with the result of `createTimeoutError` after `timeoutMs`, which may be `Infinity`. */
+  wait(timeoutMs: number, createTimeoutError: () => Error): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      const giveUp = (): void => {
-        this.#waiting.delete(waiter);
-        reject(tooLate());
+      const onTimeout = (): void => {
+        this.#waiters.delete(waiter);
+        reject(createTimeoutError());
       };
-      const timer = withinMs === Infinity ? undefined : setTimeout(giveUp, withinMs);
+      const timer = timeoutMs === Infinity ? undefined : setTimeout(onTimeout, timeoutMs);
       const waiter = { timer, resolve, reject };
-      this.#waiting.add(waiter);
+      this.#waiters.add(waiter);
     });
   }
 
   resolve(value: T): void {
-    for (const waiter of this.#dismissed([...this.#waiting])) waiter.resolve(value);
+    for (const waiter of this.#remove([...this.#waiters])) waiter.resolve(value);
   }
 
-  reject(why: Error): void {
-    for (const waiter of this.#dismissed([...this.#waiting])) waiter.reject(why);
+  reject(error: Error): void {
+    for (const waiter of this.#remove([...this.#waiters])) waiter.reject(error);
   }
 
-  /** Sends away who waits for so many ms, and not for as long as it takes. */
-  rejectTimedWaiters(why: Error): void {
-    const impatient = [...this.#waiting].filter(({ timer }) => timer !== undefined);
-    for (const waiter of this.#dismissed(impatient)) waiter.reject(why);
+  /** Rejects the waiters that have a timeout. The others keep waiting. */
+  rejectTimedWaiters(error: Error): void {
+    const timed = [...this.#waiters].filter(({ timer }) => timer !== undefined);
+    for (const waiter of this.#remove(timed)) waiter.reject(error);
   }
 
-  #dismissed(waiters: readonly Waiter<T>[]): readonly Waiter<T>[] {
+  #remove(waiters: readonly Waiter<T>[]): readonly Waiter<T>[] {
     for (const waiter of waiters) {
       clearTimeout(waiter.timer);
-      this.#waiting.delete(waiter);
+      this.#waiters.delete(waiter);
     }
     return waiters;
   }

@@ -3,35 +3,40 @@ import type { Connection } from '../client/connection.js';
 import { ensurePath } from '../client/nodes.js';
 import { isKeeperError } from '../client/keeper-error.js';
 
-/** Holds the node of every session, under a name that no key can have. */
-const FOLDER = '%sessions';
+/** The parent of all heartbeat znodes. No key can collide with this name, because `%` is encoded in keys. */
+const SESSIONS_NODE = '%sessions';
 
-const SILENCE = 'The server did not answer a heartbeat in time.';
-/** It takes some requests, one after another, to make what is missing. */
-const MAKING = 3;
+const TIMEOUT_MESSAGE = 'The server did not reply to a heartbeat in time.';
+/** Creating the heartbeat znode takes several consecutive requests, so it gets a multiple of the timeout. */
+const CREATE_TIMEOUT_FACTOR = 3;
 
-/** Writes into a node of one session's own: what only the leader can answer. */
+/**
+ * Proves that a session is alive by writing to the session's own ephemeral znode. Only the leader can confirm a write.
+ */
 export class Heartbeat {
-  readonly #folder: string;
+  readonly #parentPath: string;
   readonly #path: string;
 
   constructor(root: string) {
-    this.#folder = `${root}/${FOLDER}`;
-    this.#path = `${this.#folder}/${randomUUID()}`;
+    this.#parentPath = `${root}/${SESSIONS_NODE}`;
+    this.#path = `${this.#parentPath}/${randomUUID()}`;
   }
 
-  /** Settles when it is answered. A connection on which it is not, in so many ms, has died in silence, and is ended. */
-  async send(connection: Connection, withinMs: number): Promise<void> {
+  /**
+   * Resolves when the write is confirmed. If no reply arrives within `timeoutMs`, the connection is considered dead and
+   * is ended.
+   */
+  async send(connection: Connection, timeoutMs: number): Promise<void> {
     try {
-      await connection.withTimeout(withinMs, connection.touch(this.#path), SILENCE);
+      await connection.withTimeout(timeoutMs, connection.touch(this.#path), TIMEOUT_MESSAGE);
     } catch (error) {
       if (!isKeeperError(error, 'noNode')) throw error;
-      await connection.withTimeout(withinMs * MAKING, this.#make(connection), SILENCE);
+      await connection.withTimeout(timeoutMs * CREATE_TIMEOUT_FACTOR, this.#createNode(connection), TIMEOUT_MESSAGE);
     }
   }
 
-  async #make(connection: Connection): Promise<void> {
-    await ensurePath(connection, this.#folder);
+  async #createNode(connection: Connection): Promise<void> {
+    await ensurePath(connection, this.#parentPath);
     await connection.create(this.#path, 'EPHEMERAL');
   }
 }

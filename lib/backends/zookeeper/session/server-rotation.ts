@@ -1,29 +1,32 @@
 import { exponentialDelay } from '../../../core/util/retry.js';
 import type { Server } from '../client/raw-client.js';
 
-const SHORTEST_PAUSE_MS = 20;
-/** An election takes some hundred ms: who pauses for longer doubles what it costs. */
-const LONGEST_PAUSE_MS = 250;
+const MIN_DELAY_MS = 20;
+/** A leader election takes a few hundred ms. A longer delay would double the length of the outage. */
+const MAX_DELAY_MS = 250;
 
-/** Which server is tried next: one after another from a random one on, with a growing pause after each round in vain. */
+/**
+ * Picks the server for each connection attempt: round-robin from a random start, with exponential backoff after each
+ * failed round.
+ */
 export class ServerRotation {
-  #next: number;
+  #nextIndex: number;
   #attempts = 0;
 
   constructor(private readonly servers: readonly Server[]) {
-    this.#next = Math.floor(Math.random() * servers.length);
+    this.#nextIndex = Math.floor(Math.random() * servers.length);
   }
 
   /** How long to wait before the next attempt, in ms. */
   get delayMs(): number {
     const rounds = this.#attempts / this.servers.length;
     if (rounds < 1 || !Number.isInteger(rounds)) return 0;
-    return exponentialDelay(rounds - 1, SHORTEST_PAUSE_MS, LONGEST_PAUSE_MS);
+    return exponentialDelay(rounds - 1, MIN_DELAY_MS, MAX_DELAY_MS);
   }
 
   next(): Server {
     this.#attempts++;
-    return this.servers[this.#next++ % this.servers.length] as Server;
+    return this.servers[this.#nextIndex++ % this.servers.length] as Server;
   }
 
   resetBackoff(): void {

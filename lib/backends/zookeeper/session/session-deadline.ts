@@ -1,48 +1,58 @@
-/** Shares of a session's length. */
-const COUNTS_ALONE = 2 / 3;
-const COUNTS_ONCE_HEARD = 11 / 12;
-const HEARD_AFTER = 1 / 4;
-/** Of many writes some are enough to go by. */
-const APART = 1 / 32;
+// All four constants are fractions of the session timeout.
+
+/** How long the session is trusted after a confirmed write was sent. */
+const VALID_AFTER_WRITE = 2 / 3;
+/** How long the session is trusted after the latest request that is known to have been reported to the leader. */
+const VALID_AFTER_REPORT = 11 / 12;
+/** The longest time that a follower takes to report a session's activity to the leader. */
+const MAX_REPORT_DELAY = 1 / 4;
+/** The minimum distance between recorded send times, which keeps the list short under load. */
+const MIN_SAMPLE_GAP = 1 / 32;
 
 /**
- * Until when a session is relied on. The leader ends sessions. It answers every write, but what keeps a session alive is
- * that it hears of its requests, and that it does when it asks the server we talk to for a sign of life: twice per tick,
- * and a session has two ticks at least. So an answered write tells for certain that the leader has heard of whatever was
- * sent a quarter of the session before it. (ZooKeeper 3.8: Leader.lead, LearnerHandler, SessionTrackerImpl.)
+ * Computes the time until which a session can be trusted not to have expired.
+ *
+ * The leader expires sessions. It processes every write, but a write through a follower does not by itself extend the
+ * session. The session is extended when the follower reports its activity in reply to a ping from the leader. The
+ * leader pings twice per server tick, and a session timeout is at least two ticks. A confirmed write therefore proves
+ * that every request sent at least a quarter of the timeout earlier has been reported. (See Leader.lead, LearnerHandler
+ * and SessionTrackerImpl in ZooKeeper 3.8.)
  */
 export class SessionDeadline {
   /** In monotonic ms. */
   deadline = Infinity;
-  /** When the last request was sent of which the leader has heard for certain. */
-  #heard = -Infinity;
-  /** When later ones were sent, in order. */
-  readonly #unheard: number[] = [];
+  /** The send time of the latest request that is known to have been reported to the leader. */
+  #lastReported = -Infinity;
+  /** The send times of later writes, oldest first. */
+  readonly #unreported: number[] = [];
 
-  /** @param sessionMs how long the session is, as long as nobody has agreed to it */
+  /** @param sessionMs the requested session timeout, which applies until a server negotiates one */
   constructor(public sessionMs: number) {}
 
-  /** A handshake that was sent then has been answered: by the leader, who has given the session so many ms. */
-  recordHandshake(sent: number, sessionMs: number): void {
+  /** Records a completed handshake and the negotiated timeout. A handshake always reaches the leader. */
+  recordHandshake(sentAt: number, sessionMs: number): void {
     this.sessionMs = sessionMs;
-    this.#heard = sent;
-    this.#unheard.length = 0;
-    // Another server may have made it shorter.
-    this.deadline = Math.min(this.deadline, sent + COUNTS_ALONE * sessionMs);
+    this.#lastReported = sentAt;
+    this.#unreported.length = 0;
+    // A different server may have negotiated a shorter timeout.
+    this.deadline = Math.min(this.deadline, sentAt + VALID_AFTER_WRITE * sessionMs);
   }
 
-  /** A write that was sent then has been answered. */
-  recordWrite(sent: number): void {
-    const last = this.#unheard.at(-1) ?? this.#heard;
-    if (sent - last >= APART * this.sessionMs) this.#unheard.push(sent);
-    while ((this.#unheard[0] ?? Infinity) <= sent - HEARD_AFTER * this.sessionMs)
-      this.#heard = this.#unheard.shift() as number;
-    const deadline = Math.min(sent + COUNTS_ALONE * this.sessionMs, this.#heard + COUNTS_ONCE_HEARD * this.sessionMs);
+  /** Records a write that the leader has confirmed. `sentAt` is in monotonic ms. */
+  recordWrite(sentAt: number): void {
+    const last = this.#unreported.at(-1) ?? this.#lastReported;
+    if (sentAt - last >= MIN_SAMPLE_GAP * this.sessionMs) this.#unreported.push(sentAt);
+    while ((this.#unreported[0] ?? Infinity) <= sentAt - MAX_REPORT_DELAY * this.sessionMs)
+      this.#lastReported = this.#unreported.shift() as number;
+    const deadline = Math.min(
+      sentAt + VALID_AFTER_WRITE * this.sessionMs,
+      this.#lastReported + VALID_AFTER_REPORT * this.sessionMs,
+    );
     this.deadline = Math.max(this.deadline, deadline);
   }
 
-  /** How long a proof lasts, in ms. */
+  /** How long the session is trusted after a confirmed write, at most, in ms. */
   get validityMs(): number {
-    return COUNTS_ALONE * this.sessionMs;
+    return VALID_AFTER_WRITE * this.sessionMs;
   }
 }

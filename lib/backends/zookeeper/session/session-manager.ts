@@ -7,80 +7,93 @@ import { isKeeperError, KeeperError } from '../client/keeper-error.js';
 import { ServerRotation } from './server-rotation.js';
 import { type ContextRunner, Session, type SessionSettings } from './session.js';
 
-/** For what a closing process may still be kept. */
-const CLOSE_MS = 1_500;
-const HANDSHAKE_MS = 500;
-/** Share of a session's length: as much as the servers wait for it after it was given up. To take it up is a sign of life. */
-const CLOSED_WITHIN = 1 / 3;
+/** How long `close()` may delay the shutdown of the process. */
+const CLOSE_TIMEOUT_MS = 1_500;
+const REQUEST_TIMEOUT_MS = 500;
+/**
+ * How long to try to close a session that was given up, as a fraction of its timeout. The servers expire it after that
+ * anyway, and reconnecting would extend it.
+ */
+const CLOSE_WINDOW_FRACTION = 1 / 3;
 
-/** One session at a time, a new one when the last has ended. */
+/** Provides the backend's current session, and starts a new session on demand after the previous one has ended. */
 export class SessionManager {
   readonly #settings: SessionSettings;
-  /** What is done for all is not part of the request that happens to begin it. */
-  readonly #outside: ContextRunner = AsyncLocalStorage.snapshot();
-  #present: Session | undefined;
-  readonly #closings = new Map<Promise<void>, AbortController>();
+  /** A session serves all callers, so it must not inherit the async context of the request that happens to start it. */
+  readonly #runInBackendContext: ContextRunner = AsyncLocalStorage.snapshot();
+  #current: Session | undefined;
+  readonly #pendingCloses = new Map<Promise<void>, AbortController>();
 
   constructor(settings: SessionSettings) {
     this.#settings = settings;
   }
 
   get current(): Session {
-    if (this.#present && !this.#present.hasEnded) return this.#present;
-    const session = (this.#present = new Session(this.#settings, this.#outside));
+    if (this.#current && !this.#current.hasEnded) return this.#current;
+    const session = (this.#current = new Session(this.#settings, this.#runInBackendContext));
     session.endSignal.addEventListener('abort', () => {
-      if (this.#present !== session) return;
-      this.#present = undefined;
-      this.#closeAtServers(session, session.sessionMs * CLOSED_WITHIN);
+      if (this.#current !== session) return;
+      this.#current = undefined;
+      this.#closeOnServers(session, session.sessionMs * CLOSE_WINDOW_FRACTION);
     });
     return session;
   }
 
-  /** The one to go on in after one that has ended of itself. */
+  /**
+   * Returns the session to continue in if `session` has expired, or `undefined` if it is still alive or was closed on
+   * purpose.
+   */
   getSuccessor(session: Session): Session | undefined {
     return session.hasEnded && !session.isClosed ? this.current : undefined;
   }
 
-  /** What is to be kept stays until the server ends the session. */
+  /**
+   * Closes the session. If it has znodes that are kept for a minimum hold time, only disconnects, so that they stay
+   * until it expires.
+   */
   async close(): Promise<void> {
-    const session = this.#present;
-    this.#present = undefined;
-    const until = systemClock.mono() + CLOSE_MS;
+    const session = this.#current;
+    this.#current = undefined;
+    const deadline = systemClock.mono() + CLOSE_TIMEOUT_MS;
     if (session && session.keptNodes.size > 0) session.disconnect();
-    else if (session && !(await session.close(CLOSE_MS / 2))) this.#closeAtServers(session, until - systemClock.mono());
-    const giveUp = setTimeout(() => {
-      for (const closing of this.#closings.values()) closing.abort();
-    }, until - systemClock.mono());
-    await Promise.all(this.#closings.keys());
-    clearTimeout(giveUp);
+    else if (session && !(await session.close(CLOSE_TIMEOUT_MS / 2)))
+      this.#closeOnServers(session, deadline - systemClock.mono());
+    const timer = setTimeout(() => {
+      for (const closing of this.#pendingCloses.values()) closing.abort();
+    }, deadline - systemClock.mono());
+    await Promise.all(this.#pendingCloses.keys());
+    clearTimeout(timer);
   }
 
-  /** A session that was given up may live on at the servers, and keep from others what it held: they are told. */
-  #closeAtServers({ identity }: Session, withinMs: number): void {
+  /**
+   * Reconnects in order to close a session that this process has given up. The session may still be alive on the
+   * servers and block its keys.
+   */
+  #closeOnServers({ identity }: Session, timeoutMs: number): void {
     if (!identity) return;
-    const giveUp = new AbortController();
-    const closing = this.#tellOneServer(identity, systemClock.mono() + withinMs, giveUp.signal);
-    this.#closings.set(closing, giveUp);
-    void closing.finally(() => this.#closings.delete(closing));
+    const controller = new AbortController();
+    const closing = this.#reconnectAndClose(identity, systemClock.mono() + timeoutMs, controller.signal);
+    this.#pendingCloses.set(closing, controller);
+    void closing.finally(() => this.#pendingCloses.delete(closing));
   }
 
-  async #tellOneServer(identity: SessionIdentity, until: number, signal: AbortSignal): Promise<void> {
+  async #reconnectAndClose(identity: SessionIdentity, deadline: number, signal: AbortSignal): Promise<void> {
     const rotation = new ServerRotation(this.#settings.servers);
-    while (systemClock.mono() < until) {
+    while (systemClock.mono() < deadline) {
       await sleep(rotation.delayMs, { signal });
       if (signal.aborted) return;
       const connection = new Connection({ ...this.#settings, server: rotation.next() }, identity);
-      const stop = (): void => connection.end(new KeeperError(CODES.connectionLoss, 'The store was closed.'));
-      signal.addEventListener('abort', stop);
+      const disconnect = (): void => connection.end(new KeeperError(CODES.connectionLoss, 'The backend was closed.'));
+      signal.addEventListener('abort', disconnect);
       try {
-        await connection.waitUntilOpen(HANDSHAKE_MS);
-        await connection.closeSession(HANDSHAKE_MS);
+        await connection.waitUntilOpen(REQUEST_TIMEOUT_MS);
+        await connection.closeSession(REQUEST_TIMEOUT_MS);
         return;
       } catch (error) {
         if (isKeeperError(error, 'sessionExpired')) return;
       } finally {
-        signal.removeEventListener('abort', stop);
-        stop();
+        signal.removeEventListener('abort', disconnect);
+        disconnect();
       }
     }
   }

@@ -10,73 +10,90 @@ import { ServerRotation } from './server-rotation.js';
 import { ConnectionWaiters } from './connection-waiters.js';
 import { sessionClosedError, sessionExpiredError, unreachableError, toLockError } from '../client/zookeeper.errors.js';
 
-export interface SessionSettings extends Omit<ConnectionSettings, 'server' | 'onWritten' | 'onEnded'> {
+export interface SessionSettings extends Omit<ConnectionSettings, 'server' | 'onWriteConfirmed' | 'onEnded'> {
   readonly servers: readonly Server[];
-  /** Path of the node below which everything of ours stands. */
+  /** The absolute path of the lock root, including the chroot. */
   readonly root: string;
   readonly onWarning: (message: string) => void;
 }
 
 /** Receives the events of a session. Implemented by holds, which last as long as their session. */
 export interface SessionListener {
-  /** A heartbeat was answered. */
+  /** The leader has confirmed a heartbeat. */
   onHeartbeat(connection: Connection): void;
   /** The connection was lost. The session may have expired, which the next heartbeat will show. */
-  onConnectionLoss(why: KeeperError): void;
+  onConnectionLoss(reason: KeeperError): void;
   onSessionEnd(): void;
 }
 
-/** Runs work in the async context of whoever opened the store. */
-export type ContextRunner = <T>(work: () => T) => T;
+/** Runs a function in the async context in which the backend was created. */
+export type ContextRunner = <T>(fn: () => T) => T;
 
-/** How long to wait for a connection before saying that there is none. */
-const CONNECT_MS = 1_000;
-/** Who has a session has no time to lose with a server that does not answer. */
-const HANDSHAKE_MS = { first: 500, shortest: 100, longest: 1_000 };
-/** Within its time-out. Every other one is a quarter of it after, and not a moment less: see ProofOfLife. */
-const BEATS = 8;
-const TIMERS_TOO_EARLY_MS = 1;
+/** How long a caller waits for a connection by default. */
+const CONNECT_TIMEOUT_MS = 1_000;
+/**
+ * Limits of the handshake timeout. The minimum is lower for a resumed session, which may expire while it waits for a
+ * dead server.
+ */
+const HANDSHAKE_TIMEOUT_MS = { first: 500, shortest: 100, longest: 1_000 };
+/**
+ * Heartbeats per session timeout. Two intervals must add up to at least a quarter of the timeout: see
+ * {@link SessionDeadline}.
+ */
+const HEARTBEATS_PER_TIMEOUT = 8;
+/** Added to each heartbeat interval, because a Node.js timer can fire up to 1 ms early. */
+const TIMER_MARGIN_MS = 1;
 
 /**
- * One session with the ensemble, over as many connections as it takes. What proves that it lives is an answered *write*:
- * a server that was cut off from its leader answers reads and pings, while the leader lets the session expire. Two thirds
- * of the session's time-out after the last one was sent, the session is given up: before the leader can.
+ * One ZooKeeper session, which is resumed on another connection after each connection loss.
+ *
+ * The session connects on first use, and then sends a heartbeat write eight times per session timeout. Each write that
+ * the leader confirms extends the deadline (see {@link SessionDeadline}). After a connection loss, the session notifies
+ * its holds and tries the servers in turn, until one resumes it or the deadline passes.
+ *
+ * Invariants:
+ * - Only a confirmed write extends the deadline. A server that is partitioned from the leader still replies to reads
+ *   and pings while the leader expires the session.
+ * - The deadline is at most two thirds of the timeout after the last confirmed write was sent. This process therefore
+ *   gives up the session and its locks before the leader can expire it.
+ * - Callers only get a connection after a heartbeat has succeeded on it.
+ * - A session that has ended is never used for locks again. `SessionManager` starts a new one.
  */
 export class Session {
   /** A listener may remove itself when it is called, so every notification iterates over a copy. */
   readonly listeners = new Set<SessionListener>();
-  /** Paths of released nodes that stay for a minimum hold time. */
+  /** Paths of released znodes that stay for a minimum hold time. */
   readonly keptNodes = new Set<string>();
-  /** Released nodes whose deletion is in flight, by path. */
+  /** Released znodes whose deletion is in flight, by path. */
   readonly deletions = new Map<string, Promise<boolean>>();
   readonly #settings: SessionSettings;
-  readonly #over = new AbortController();
+  readonly #endController = new AbortController();
   readonly #rotation: ServerRotation;
   readonly #heartbeat: Heartbeat;
-  readonly #proof: SessionDeadline;
-  readonly #beats = new CoalescingRunner(async () => {
-    await this.#beatOn(await this.getConnection());
+  readonly #validity: SessionDeadline;
+  readonly #heartbeatRunner = new CoalescingRunner(async () => {
+    await this.#sendHeartbeatOn(await this.getConnection());
   });
-  readonly #waiting = new ConnectionWaiters<Connection>();
+  readonly #waiters = new ConnectionWaiters<Connection>();
   #identity: SessionIdentity | undefined;
-  /** Open, and proven by a write. */
+  /** The open connection. It is set only after a heartbeat has succeeded on it. */
   #connection: Connection | undefined;
-  #connecting: Connection | undefined;
+  #pendingConnection: Connection | undefined;
   #isConnecting = false;
   #isClosed = false;
   #timer: NodeJS.Timeout | undefined;
-  #trouble: unknown;
+  #lastError: unknown;
 
-  /** @param outside runs what is done for all in nobody's async context */
+  /** @param runInBackendContext keeps work that serves all callers out of the async context of any single caller */
   constructor(
     settings: SessionSettings,
-    private readonly outside: ContextRunner,
+    private readonly runInBackendContext: ContextRunner,
   ) {
     this.#settings = settings;
-    this.#proof = new SessionDeadline(settings.sessionMs);
+    this.#validity = new SessionDeadline(settings.sessionMs);
     this.#rotation = new ServerRotation(settings.servers);
     this.#heartbeat = new Heartbeat(settings.root);
-    // One for every place that is kept.
+    // Each kept znode adds an abort listener, so there is no sensible limit.
     setMaxListeners(0, this.endSignal);
   }
 
@@ -84,82 +101,86 @@ export class Session {
     return this.#identity;
   }
 
-  /** Aborted when it has ended, by whatever. */
+  /** Aborts when the session ends, for any reason. */
   get endSignal(): AbortSignal {
-    return this.#over.signal;
+    return this.#endController.signal;
   }
 
-  /** Also when nothing has told it so: after a pause of the process its timers come late. */
+  /** Also checks the deadline, because the timer fires late after a pause of the process. */
   get hasEnded(): boolean {
-    if (this.#identity && this.deadline <= systemClock.mono()) this.#watchOver();
+    if (this.#identity && this.deadline <= systemClock.mono()) this.#checkAndHeartbeat();
     return this.endSignal.aborted;
   }
 
-  /** Whether a node goes with it. */
+  /** Whether an ephemeral znode belongs to this session. */
   owns(node: FoundNode): boolean {
     return this.#identity?.id.equals(node.ephemeralOwner) ?? false;
   }
 
-  /** Whether it has not ended by itself. */
+  /** Whether the session was ended on purpose, and not by an expiry. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** When it is given up unless it is proven before, in monotonic ms. */
+  /** When the session is given up unless another write is confirmed first, in monotonic ms. */
   get deadline(): number {
-    return this.#proof.deadline;
+    return this.#validity.deadline;
   }
 
-  /** What was agreed with the server, in ms. */
+  /** The session timeout that the server negotiated, in ms. */
   get sessionMs(): number {
-    return this.#proof.sessionMs;
+    return this.#validity.sessionMs;
   }
 
-  /** How long it is relied on after a proof of life, in ms. */
+  /** How long the session is trusted after a confirmed write, at most, in ms. */
   get validityMs(): number {
-    return this.#proof.validityMs;
+    return this.#validity.validityMs;
   }
 
   /**
-   * A connection on which the session has been proven.
+   * Returns a connection on which a heartbeat has succeeded, and connects first if necessary.
    *
-   * @throws LockBackendError when there is none in time, or the session has ended
+   * @throws LockBackendError if there is no connection within `timeoutMs`, or the session has ended
    */
-  getConnection(withinMs = CONNECT_MS): Promise<Connection> {
+  getConnection(timeoutMs = CONNECT_TIMEOUT_MS): Promise<Connection> {
     if (this.hasEnded) return Promise.reject(this.endSignal.reason as Error);
     if (this.#connection) return Promise.resolve(this.#connection);
-    const waiting = this.#waiting.wait(withinMs, () => unreachableError(this.#trouble));
-    void this.outside(() => this.#connect());
+    const waiting = this.#waiters.wait(timeoutMs, () => unreachableError(this.#lastError));
+    void this.runInBackendContext(() => this.#connect());
     return waiting;
   }
 
-  /** Proves that the session lives, by a write that is sent after the call. */
+  /** Proves that the session is alive, with a write that is sent after this call. */
   async sendHeartbeat(): Promise<void> {
     try {
-      await this.#beats.start();
+      await this.#heartbeatRunner.start();
     } catch (error) {
       throw this.endSignal.aborted ? this.endSignal.reason : toLockError(error);
     }
   }
 
-  /** Ends it at the server too, if that one can be told at once. @returns whether it was told */
-  async close(withinMs: number): Promise<boolean> {
+  /**
+   * Ends the session, and also closes it on the server if a connection is open.
+   *
+   * @returns `false` if the session may still be alive on the servers
+   */
+  async close(timeoutMs: number): Promise<boolean> {
     this.#isClosed = true;
     const connection = this.#connection;
     if (!connection) {
       this.#end(sessionClosedError());
       return this.#identity === undefined;
     }
-    const told = connection.closeSession(withinMs).then(
+    const confirmed = connection.closeSession(timeoutMs).then(
       () => true,
       () => false,
     );
     this.#connection = undefined;
     this.#end(sessionClosedError());
-    return await told;
+    return await confirmed;
   }
 
-  /** Leaves it to the server to end it, in its own time. */
+  /** Ends the session in this process only. Its znodes stay until the servers expire it. */
   disconnect(): void {
     this.#isClosed = true;
     this.#end(sessionClosedError());
@@ -168,113 +189,120 @@ export class Session {
   async #connect(): Promise<void> {
     if (this.#isConnecting) return;
     this.#isConnecting = true;
-    while (this.#isWanted()) {
+    while (this.#needsConnection()) {
       await sleep(this.#rotation.delayMs, { signal: this.endSignal, keepAlive: true });
       try {
-        if (this.#isWanted()) await this.#attach(this.#rotation.next());
+        if (this.#needsConnection()) await this.#connectTo(this.#rotation.next());
       } catch (error) {
-        this.#failed(error);
+        this.#handleConnectFailure(error);
       }
     }
     this.#isConnecting = false;
   }
 
-  /** Whether there ought to be a connection, and is none. */
-  #isWanted(): boolean {
-    return !this.endSignal.aborted && !this.#connection && (this.#identity !== undefined || this.#waiting.size > 0);
+  /** Whether a connection is missing and is needed, either to resume the session or for a waiting caller. */
+  #needsConnection(): boolean {
+    return !this.endSignal.aborted && !this.#connection && (this.#identity !== undefined || this.#waiters.size > 0);
   }
 
-  async #attach(server: Server): Promise<void> {
+  async #connectTo(server: Server): Promise<void> {
     const connection: Connection = new Connection(
       {
         ...this.#settings,
         server,
-        onWriteConfirmed: (sent) => this.#proof.recordWrite(sent),
-        onEnded: (why) => this.#cut(connection, why),
+        onWriteConfirmed: (sentAt) => this.#validity.recordWrite(sentAt),
+        onEnded: (reason) => this.#handleConnectionEnd(connection, reason),
       },
       this.#identity,
     );
-    this.#connecting = connection;
-    const sent = systemClock.mono();
-    await connection.waitUntilOpen(this.#handshakeMs);
-    this.#agree(connection, sent);
-    await this.#beatOn(connection);
+    this.#pendingConnection = connection;
+    const sentAt = systemClock.mono();
+    await connection.waitUntilOpen(this.#handshakeTimeoutMs);
+    this.#applyHandshake(connection, sentAt);
+    await this.#sendHeartbeatOn(connection);
     if (!connection.isOpen) return;
     this.#rotation.resetBackoff();
-    this.#connecting = undefined;
+    this.#pendingConnection = undefined;
     this.#connection = connection;
-    this.#waiting.resolve(connection);
+    this.#waiters.resolve(connection);
   }
 
-  get #handshakeMs(): number {
-    const shortest = this.#identity ? HANDSHAKE_MS.shortest : HANDSHAKE_MS.first;
-    return Math.min(Math.max(this.sessionMs / 10, shortest), HANDSHAKE_MS.longest);
+  get #handshakeTimeoutMs(): number {
+    const minMs = this.#identity ? HANDSHAKE_TIMEOUT_MS.shortest : HANDSHAKE_TIMEOUT_MS.first;
+    return Math.min(Math.max(this.sessionMs / 10, minMs), HANDSHAKE_TIMEOUT_MS.longest);
   }
 
-  /** On how long the session is. Each server has bounds of its own. */
-  #agree(connection: Connection, sent: number): void {
-    const before = this.sessionMs;
+  /**
+   * Adopts the session's identity and negotiated timeout. Each server has its own limits, so the timeout can change on
+   * a reconnection.
+   */
+  #applyHandshake(connection: Connection, sentAt: number): void {
+    const previousMs = this.sessionMs;
     this.#identity ??= connection.identity;
-    this.#proof.recordHandshake(sent, connection.sessionMs);
-    this.#watchOver();
-    if (this.sessionMs === before) return;
-    const given = `${String(this.sessionMs)} ms instead of ${String(before)} ms`;
+    this.#validity.recordHandshake(sentAt, connection.sessionMs);
+    this.#checkAndHeartbeat();
+    if (this.sessionMs === previousMs) return;
+    const change = `${String(this.sessionMs)} ms instead of ${String(previousMs)} ms`;
     this.#settings.onWarning(
-      `ZooKeeper gave a session of ${given}: its minSessionTimeout and maxSessionTimeout bound it.`,
+      `ZooKeeper negotiated a session timeout of ${change}. Set \`session\` to a value between ` +
+        "the server's minSessionTimeout and maxSessionTimeout, or change those limits.",
     );
   }
 
-  async #beatOn(connection: Connection): Promise<void> {
+  async #sendHeartbeatOn(connection: Connection): Promise<void> {
     await this.#heartbeat.send(connection, this.sessionMs / 6);
     for (const listener of [...this.listeners]) listener.onHeartbeat(connection);
   }
 
-  /** Beats, and looks whether it is over. */
-  readonly #watchOver = (): void => {
+  /** Ends the session if its deadline has passed. Otherwise sends a heartbeat and schedules the next check. */
+  readonly #checkAndHeartbeat = (): void => {
     clearTimeout(this.#timer);
     if (this.endSignal.aborted) return;
-    const left = this.deadline - systemClock.mono();
-    if (left <= 0) {
-      this.#end(sessionExpiredError(this.#trouble));
+    const remainingMs = this.deadline - systemClock.mono();
+    if (remainingMs <= 0) {
+      this.#end(sessionExpiredError(this.#lastError));
       return;
     }
     if (this.#connection) this.sendHeartbeat().catch(() => undefined);
-    const inMs = Math.min(this.sessionMs / BEATS + TIMERS_TOO_EARLY_MS, left);
-    this.#timer = setTimeout(this.#watchOver, inMs).unref();
+    const delayMs = Math.min(this.sessionMs / HEARTBEATS_PER_TIMEOUT + TIMER_MARGIN_MS, remainingMs);
+    this.#timer = setTimeout(this.#checkAndHeartbeat, delayMs).unref();
   };
 
-  #cut(connection: Connection, why: KeeperError): void {
-    this.#trouble = why;
+  #handleConnectionEnd(connection: Connection, reason: KeeperError): void {
+    this.#lastError = reason;
     if (this.endSignal.aborted) return;
-    if (why.code === CODES.sessionExpired) {
-      this.#end(sessionExpiredError(why));
+    if (reason.code === CODES.sessionExpired) {
+      this.#end(sessionExpiredError(reason));
       return;
     }
     if (this.#connection !== connection) return;
     this.#connection = undefined;
-    for (const listener of [...this.listeners]) listener.onConnectionLoss(why);
+    for (const listener of [...this.listeners]) listener.onConnectionLoss(reason);
     void this.#connect();
   }
 
-  /** Whoever waits for a connection, and not as long as it takes, hears at once of what waiting does not mend. */
-  #failed(error: unknown): void {
-    this.#connecting?.end(
-      new KeeperError(CODES.connectionLoss, 'The session could not be taken up on this connection.'),
+  /**
+   * Handles a failed connection attempt. An error that waiting will not fix, such as wrong credentials, immediately
+   * rejects the callers that have a timeout.
+   */
+  #handleConnectFailure(error: unknown): void {
+    this.#pendingConnection?.end(
+      new KeeperError(CODES.connectionLoss, 'Could not establish the session on this connection.'),
     );
-    this.#trouble = error;
+    this.#lastError = error;
     if (isConnectionLoss(error)) return;
-    this.#waiting.rejectTimedWaiters(toLockError(error));
+    this.#waiters.rejectTimedWaiters(toLockError(error));
   }
 
-  #end(why: Error): void {
+  #end(reason: Error): void {
     if (this.endSignal.aborted) return;
     clearTimeout(this.#timer);
-    this.outside(() => {
-      this.#over.abort(why);
-      const gone = new KeeperError(CODES.sessionExpired, 'The session has ended.', why);
-      for (const connection of [this.#connection, this.#connecting]) connection?.end(gone);
+    this.runInBackendContext(() => {
+      this.#endController.abort(reason);
+      const endError = new KeeperError(CODES.sessionExpired, 'The session has ended.', reason);
+      for (const connection of [this.#connection, this.#pendingConnection]) connection?.end(endError);
       this.#connection = undefined;
-      this.#waiting.reject(why);
+      this.#waiters.reject(reason);
       const listeners = [...this.listeners];
       this.listeners.clear();
       for (const listener of listeners) listener.onSessionEnd();
@@ -289,7 +317,7 @@ export class CoalescingRunner {
 
   constructor(private readonly run: () => Promise<void>) {}
 
-  /** @returns a run that begins after this call */
+  /** @returns the result of a run that starts after this call */
   start(): Promise<void> {
     return (this.#next ??= this.#current.then(() => {
       this.#next = undefined;
