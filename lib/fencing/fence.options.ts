@@ -5,25 +5,30 @@ import { validateTableName } from '../sql-common/table-name.js';
 
 export const DEFAULT_FENCE_TABLE = 'nestjs_locked_fences';
 
-/** Where the fences stand, and how statements are written there. */
+/** The location of the fence table and the SQL dialect of its database. */
 export interface FenceOptions {
-  /** `'postgres'`, `'mysql'`, `'mariadb'` or `'sqlite'`; TypeORM's names of them will do as well. */
+  /**
+   * `'postgres'`, `'mysql'`, `'mariadb'` or `'sqlite'`. The aliases `'postgresql'` and `'better-sqlite3'` also work.
+   */
   readonly engine: SqlEngineName;
-  /** Default `nestjs_locked_fences`. A plain identifier. */
+  /** The name of the fence table, as a plain SQL identifier. Defaults to `nestjs_locked_fences`. */
   readonly table?: string | undefined;
-  /** Default: what the connection finds by itself. */
+  /** The schema of the fence table. By default, the table name is not qualified and the connection resolves it. */
   readonly schema?: string | undefined;
-  /** `'$'`: `$1`, `$2` …, default on PostgreSQL; `'?'`: default elsewhere, and what Knex and MikroORM want everywhere. */
+  /**
+   * The parameter placeholder style. `'$'` produces `$1`, `$2` and so on, and is the default on PostgreSQL. `'?'` is
+   * the default on other engines. Knex and MikroORM need `'?'` on every engine.
+   */
   readonly placeholder?: '?' | '$' | undefined;
 }
 
-/** The fence table's name as it goes into SQL. */
+/** Returns the validated and quoted name of the fence table, with its schema if one is set. */
 export function quoteFenceTable({ engine, table, schema }: FenceOptions): string {
   const path = schema === undefined ? [] : [validateTableName(schema, 'schema')];
   return quoteIdentifier(parseEngineName(engine), ...path, validateTableName(table ?? DEFAULT_FENCE_TABLE));
 }
 
-/** @throws LockOptionsError naming the option that is unknown or out of bounds */
+/** @throws LockOptionsError if an option is unknown or `placeholder` is invalid */
 export function validateFenceOptions(options: FenceOptions): FenceOptions {
   assertKnownOptions(options, ['engine', 'table', 'schema', 'placeholder']);
   const { placeholder } = options;

@@ -3,19 +3,20 @@ import { type FenceOptions, quoteFenceTable } from './fence.options.js';
 import type { FencingToken } from './fencing-token.js';
 import { castToBigInt, type Bind, type Statement, buildStatement } from './statement.js';
 
-/** SQL of a fence. Each statement locks the resource's row until the transaction ends. */
+/** Builds the SQL for the fence table. A row that a statement updates stays locked until the transaction ends. */
 export interface FenceStatements {
   /**
-   * Changes the row if its token is not larger.
+   * Stores the token in the key's row. Affects no row if the stored token is higher, the row belongs to another backend
+   * kind, or the row is missing.
    *
-   * @param from more tables to read while it does
+   * @param from Builds an optional FROM clause for the UPDATE.
    */
   raise(fence: FencingToken, from?: (bind: Bind) => string): Statement;
-  /** Changes the row only if it holds a larger token of the same kind. */
+  /** Affects the key's row only if it stores a higher token of the same backend kind. */
   detectStale(fence: FencingToken): Statement;
-  /** Makes the row where it is missing, as one that lets every token in. */
+  /** Inserts the key's row with token 0, unless the row already exists. */
   insert(fence: FencingToken): Statement;
-  /** Makes the row one that lets every token of this kind in, and none of another. */
+  /** Resets or inserts the key's row so that it accepts any token of this backend kind, and no other kind. */
   reset(resource: string, backend: string): Statement;
 }
 
@@ -23,36 +24,36 @@ export function createFenceStatements(options: FenceOptions): FenceStatements {
   const engine = parseEngineName(options.engine);
   const { placeholder = engine === 'postgres' ? '$' : '?' } = options;
   const table = quoteFenceTable(options);
-  const write = (text: (bind: Bind) => string): Statement => buildStatement(placeholder, text);
-  const token = (bind: Bind, value: bigint): string => castToBigInt(engine, bind(String(value)));
-  const row = ({ storeKey, backend }: Omit<FencingToken, 'token'>, bind: Bind): string =>
+  const build = (buildSql: (bind: Bind) => string): Statement => buildStatement(placeholder, buildSql);
+  const bindToken = (bind: Bind, value: bigint): string => castToBigInt(engine, bind(String(value)));
+  const insertRow = ({ storeKey, backend }: Omit<FencingToken, 'token'>, bind: Bind): string =>
     `INSERT INTO ${table} (resource, backend, token, raised) VALUES (${bind(storeKey)}, ${bind(backend)}, 0, 0)`;
   const hasConflictClause = engine === 'postgres' || engine === 'sqlite';
 
   return {
     raise: (fence, from) =>
-      write(
+      build(
         (bind) =>
-          `UPDATE ${table} SET token = ${token(bind, fence.token)}, raised = raised + 1${from?.(bind) ?? ''} ` +
-          `WHERE resource = ${bind(fence.storeKey)} AND backend = ${bind(fence.backend)} AND token <= ${token(bind, fence.token)}`,
+          `UPDATE ${table} SET token = ${bindToken(bind, fence.token)}, raised = raised + 1${from?.(bind) ?? ''} ` +
+          `WHERE resource = ${bind(fence.storeKey)} AND backend = ${bind(fence.backend)} AND token <= ${bindToken(bind, fence.token)}`,
       ),
     detectStale: (fence) =>
-      write(
+      build(
         (bind) =>
           `UPDATE ${table} SET raised = raised + 1 ` +
-          `WHERE resource = ${bind(fence.storeKey)} AND backend = ${bind(fence.backend)} AND token > ${token(bind, fence.token)}`,
+          `WHERE resource = ${bind(fence.storeKey)} AND backend = ${bind(fence.backend)} AND token > ${bindToken(bind, fence.token)}`,
       ),
-    // Not INSERT IGNORE: that would ignore other errors as well.
+    // INSERT IGNORE is avoided because it also suppresses errors other than duplicate keys.
     insert: (fence) =>
-      write(
+      build(
         (bind) =>
-          row(fence, bind) +
+          insertRow(fence, bind) +
           (hasConflictClause ? ' ON CONFLICT (resource) DO NOTHING' : ' ON DUPLICATE KEY UPDATE resource = resource'),
       ),
     reset: (storeKey, backend) =>
-      write((bind) => {
+      build((bind) => {
         const set = `token = 0, raised = ${table}.raised + 1`;
-        const insert = row({ storeKey, backend }, bind);
+        const insert = insertRow({ storeKey, backend }, bind);
         return hasConflictClause
           ? `${insert} ON CONFLICT (resource) DO UPDATE SET backend = excluded.backend, ${set}`
           : `${insert} ON DUPLICATE KEY UPDATE backend = VALUES(backend), ${set}`;

@@ -1,9 +1,12 @@
-/** What a fence compares. A `Lease` is one; `parseFencingToken` makes one of what came from outside. */
+/**
+ * A fencing token with the key and backend it belongs to. Every `Lease` implements this interface. Use
+ * `parseFencingToken()` for a token received from another process.
+ */
 export interface FencingToken {
-  /** The key's name in the lock store: namespace included. It names the row of the fence. */
+  /** The full lock key, including the namespace. Identifies the row in the fence table. */
   readonly storeKey: string;
-  /** Grows with every grant of the key. */
+  /** Increases with every grant of the key. */
   readonly token: bigint;
-  /** Kind of the lock store: `redis`, `postgres` … Tokens of different kinds cannot be compared. */
+  /** The kind of backend that issued the token, such as `redis`. Tokens of different kinds are not comparable. */
   readonly backend: string;
 }

@@ -7,34 +7,39 @@ import { raiseFences } from './raise-fences.js';
 
 export interface GuardOptions extends FenceOptions {
   /**
-   * What `currentTick()` says inside of a job with `once: 'tick'`: of all transactions for one tick, one can be committed. So the job
-   * is done exactly once, also when its process dies between COMMIT and end.
+   * The value of `currentTick()` in a job with `once: 'tick'`. Only one transaction per tick can commit, so the job
+   * takes effect exactly once, even if its process dies right after COMMIT.
    */
   readonly tick?: Date | undefined;
 }
 
 /**
- * Refuses a holder whose lease is no longer the newest, from inside the transaction that it is about to write in. Call it
- * **first** in that transaction: its row stays locked until the end, so that a newer holder waits for this transaction, and
- * this one cannot begin after a newer holder's. One statement, as long as all is well. The rows are made by themselves.
+ * Runs the fencing check inside your database transaction: throws if a newer lock holder has already written. This
+ * function is unrelated to NestJS guards.
  *
- * What the database throws comes through as it is. A serialization failure, deadlock or lock timeout
- * (40001, 40P01, 55P03, 1213, 1205, SQLITE_BUSY) at this place does **not** mean that the holder is stale: roll back and
- * begin the transaction anew while the lease is held.
+ * Call it **first** in the transaction. The check locks the key's row in the fence table until the transaction ends. A
+ * newer holder therefore waits for this transaction, and an older holder cannot write after a newer one. The check
+ * normally takes one statement per key, and inserts missing rows automatically. Create the table with
+ * `fenceTableDdl()`.
  *
- * @param fence a lease, a set of leases, or tokens from `parseFencingToken`; several are guarded in locking order
- * @throws StaleTokenError: a newer holder was here, or the tick is committed already. Roll back
- * @throws LockUsageError when the resource is fenced by tokens of another kind of store, and for what is no token
- * @throws LockLostError, before anything is executed, when a lease is not held any more
- * @throws LockOptionsError
+ * Database errors are rethrown unchanged. A serialization failure, deadlock or lock timeout (40001, 40P01, 55P03, 1213,
+ * 1205, SQLITE_BUSY) does **not** mean that the token is stale. Roll back and retry the transaction while the lease is
+ * held.
+ *
+ * @param fence A lease, a lease set, or tokens from `parseFencingToken()`. Multiple keys are checked in a fixed order
+ * to avoid deadlocks.
+ * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Roll back the transaction.
+ * @throws LockUsageError if `fence` is invalid, or the key is fenced by tokens from a different kind of backend
+ * @throws LockLostError if a lease has been lost. No SQL is executed in that case.
+ * @throws LockOptionsError if an option is unknown or invalid
  */
 export async function guard(fence: Fence, execute: FenceExecutor, { tick, ...options }: GuardOptions): Promise<void> {
   const statements = createFenceStatements(validateFenceOptions(options));
   const run = createStatementRunner(execute);
   const fences = toFencingTokens(fence);
   const [first] = fences;
-  const ofTick = tick && first ? createTickFences(first.storeKey, tick.getTime()) : [];
-  await raiseFences([...fences, ...ofTick], {
+  const tickFences = tick && first ? createTickFences(first.storeKey, tick.getTime()) : [];
+  await raiseFences([...fences, ...tickFences], {
     statements,
     run,
     insert: async (missing) => {

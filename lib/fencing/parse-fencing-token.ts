@@ -3,46 +3,57 @@ import { LockUsageError } from '../core/contract/errors.js';
 import { toStoreKey } from '../core/contract/key.js';
 import type { FencingToken } from './fencing-token.js';
 
-/** How far a token may lie ahead of this machine's clock, in µs: an hour. */
-const SLACK_US = 3_600_000_000;
-/** The largest that a `bigint` column of any engine carries. */
-const LARGEST = 2n ** 63n - 1n;
-const KIND = /^[a-z][a-z0-9_-]{0,31}$/;
+/** How far a token may be ahead of the local clock: one hour, in microseconds. */
+const MAX_CLOCK_SKEW_US = 3_600_000_000;
+/** The largest value that fits a `bigint` column on every engine. */
+const MAX_TOKEN = 2n ** 63n - 1n;
+const BACKEND_KIND = /^[a-z][a-z0-9_-]{0,31}$/;
 
 /**
- * Reads a token that comes from outside: a message, a header, a job's data. Takes what `JSON.stringify(lease)` wrote, as
- * text or parsed, and everything else that has `storeKey`, `backend` and `token` (decimal string, bigint, safe integer).
+ * Parses and validates a fencing token received from another process, for example in a message, a header or job data.
+ * Accepts the output of `JSON.stringify(lease)`, as a string or parsed, and any other object with `storeKey`, `backend`
+ * and `token`. The `token` field may be a decimal string, a bigint or a safe integer.
  *
- * A fence keeps the largest token it has seen, so a forged huge one would lock every later holder out. Tokens begin at the
- * lock store's clock in µs: one that lies more than an hour ahead of this machine's clock is refused. Tokens of kind
- * `zookeeper` are transaction ids and know no clock: they are only held below 2^63. Do not take them from strangers.
+ * The fence table keeps the highest token it has seen, so a very large forged token would lock out all later holders.
+ * Tokens are based on the backend's clock in microseconds, so this function rejects a token that is more than one hour
+ * ahead of the local clock. ZooKeeper tokens are transaction IDs and are only checked to be below 2^63. Do not accept
+ * them from untrusted sources.
  *
- * A token is an ordering number, not a secret: this does not tell whether the sender ever held the lock.
+ * A token only defines an order. It is not a secret and does not prove that the sender ever held the lock.
  *
- * @throws LockKeyError when `storeKey` can be no key; LockUsageError for everything else
+ * @throws LockKeyError if `storeKey` is not a valid key
+ * @throws LockUsageError if the value is invalid in any other way
  */
 export function parseFencingToken(value: unknown): FencingToken {
-  const { storeKey, backend, token } = fieldsOf(value);
-  const checked = { storeKey: toStoreKey('', storeKey), backend: validateBackendKind(backend), token: tokenOf(token) };
-  // The wall clock, not the monotonic one: it is compared with another machine's.
-  const latest = BigInt(Math.ceil(systemClock.wall() * 1000)) + BigInt(SLACK_US);
-  if (checked.backend !== 'zookeeper' && checked.token > latest) {
-    throw new LockUsageError('The fencing token lies in the future: it was never granted, or a clock is wrong.');
+  const { storeKey, backend, token } = readFields(value);
+  const parsed = {
+    storeKey: toStoreKey('', storeKey),
+    backend: validateBackendKind(backend),
+    token: parseTokenValue(token),
+  };
+  // Use the wall clock, because the token is based on another machine's clock.
+  const maxPlausibleToken = BigInt(Math.ceil(systemClock.wall() * 1000)) + BigInt(MAX_CLOCK_SKEW_US);
+  if (parsed.backend !== 'zookeeper' && parsed.token > maxPlausibleToken) {
+    throw new LockUsageError(
+      'The fencing token is more than one hour in the future. Either the backend never issued it, or the clock of the backend or of this machine is wrong.',
+    );
   }
-  return checked;
+  return parsed;
 }
 
-/** @throws LockUsageError when it is no short lower-case identifier, as a lock store names its kind */
+/** @throws LockUsageError unless `backend` is a short lower-case identifier, such as `redis` */
 export function validateBackendKind(backend: unknown): string {
-  if (typeof backend === 'string' && KIND.test(backend)) return backend;
-  const what = 'a short name of lower-case letters, digits, - and _';
-  throw new LockUsageError(`The kind of store of a fencing token (\`backend\`) must be ${what}.`);
+  if (typeof backend === 'string' && BACKEND_KIND.test(backend)) return backend;
+  const format = 'a lower-case letter followed by up to 31 lower-case letters, digits, - or _';
+  throw new LockUsageError(`The \`backend\` of a fencing token must be a backend kind such as 'redis': ${format}.`);
 }
 
-function fieldsOf(value: unknown): Readonly<Record<'storeKey' | 'backend' | 'token', unknown>> {
+function readFields(value: unknown): Readonly<Record<'storeKey' | 'backend' | 'token', unknown>> {
   const parsed = typeof value === 'string' ? parseJson(value) : value;
-  if (typeof parsed === 'object' && parsed !== null) return parsed as ReturnType<typeof fieldsOf>;
-  throw new LockUsageError('A fencing token must be an object with `storeKey`, `backend` and `token`, or JSON of one.');
+  if (typeof parsed === 'object' && parsed !== null) return parsed as ReturnType<typeof readFields>;
+  throw new LockUsageError(
+    'A fencing token must be an object with `storeKey`, `backend` and `token`, or a JSON string of such an object. Use JSON.stringify(lease) to create one.',
+  );
 }
 
 function parseJson(text: string): unknown {
@@ -53,10 +64,12 @@ function parseJson(text: string): unknown {
   }
 }
 
-function tokenOf(value: unknown): bigint {
+function parseTokenValue(value: unknown): bigint {
   const token = toBigInt(value);
-  if (token !== undefined && token > 0n && token <= LARGEST) return token;
-  throw new LockUsageError('A fencing token must be a positive whole number below 2^63: decimal string or bigint.');
+  if (token !== undefined && token > 0n && token <= MAX_TOKEN) return token;
+  throw new LockUsageError(
+    'The `token` of a fencing token must be a positive integer below 2^63. Pass it as a decimal string or a bigint.',
+  );
 }
 
 function toBigInt(value: unknown): bigint | undefined {

@@ -3,36 +3,39 @@ import type { FenceStatements } from './fence.statements.js';
 import type { FencingToken } from './fencing-token.js';
 import type { Statement } from './statement.js';
 
-/** How a fence reaches the database. */
-interface FenceAccess {
+/** The database operations that the fencing check needs. */
+interface FenceDatabase {
   readonly statements: FenceStatements;
-  /** Runs a statement in the transaction that is to be guarded; answers how many rows it affected. */
+  /** Runs a statement in the fenced transaction and returns the number of affected rows. */
   readonly run: (statement: Statement) => Promise<number>;
-  /** Sees to it that the resource has a row. May throw instead, to be called again in a new transaction. */
+  /** Ensures that the key has a row. May throw instead, so that the caller can insert the row and start over. */
   readonly insert: (fence: FencingToken) => Promise<void>;
 }
 
 /**
- * Raises the fence of every resource to its token, in the given order.
+ * Runs the fencing check for each token in the given order. "Raising" a fence stores the token in the key's row, which
+ * succeeds only if the stored token is not higher.
  *
- * @throws StaleTokenError when a larger token was there already; LockUsageError when it is of another kind of store
+ * @throws StaleTokenError if a row stores a higher token
+ * @throws LockUsageError if a row belongs to a different kind of backend
  */
-export async function raiseFences(fences: readonly FencingToken[], access: FenceAccess): Promise<void> {
+export async function raiseFences(fences: readonly FencingToken[], database: FenceDatabase): Promise<void> {
   for (const fence of fences) {
-    if (await isRaised(fence, access)) continue;
-    await access.insert(fence);
-    if (await isRaised(fence, access)) continue;
-    const cure =
-      'If the key was moved from one lock store to another, see resetFence(); with guard(), check that the executor answers the number of affected rows.';
-    const message = `This resource is fenced by tokens of another kind of store than ${fence.backend}. ${cure}`;
+    if (await tryRaise(fence, database)) continue;
+    await database.insert(fence);
+    if (await tryRaise(fence, database)) continue;
+    const message =
+      `This key is fenced by tokens from a different kind of backend than '${fence.backend}'. ` +
+      'If you moved the key to another backend, call resetFence(). ' +
+      'If you use guard(), also check that `execute` returns the number of affected rows.';
     throw new LockUsageError(message, { key: fence.storeKey, backend: fence.backend });
   }
 }
 
-/** `false`: the row is missing, or another kind's. */
-async function isRaised(fence: FencingToken, { statements, run }: FenceAccess): Promise<boolean> {
+/** Returns `false` if the key's row is missing or belongs to a different kind of backend. */
+async function tryRaise(fence: FencingToken, { statements, run }: FenceDatabase): Promise<boolean> {
   if ((await run(statements.raise(fence))) > 0) return true;
-  // By a condition of its own: a row that came into being since then must not pass for a newer holder's.
+  // Test for a higher token explicitly. A row that was inserted after the first UPDATE does not imply a newer holder.
   if ((await run(statements.detectStale(fence))) === 0) return false;
   throw new StaleTokenError({ key: fence.storeKey, backend: fence.backend });
 }

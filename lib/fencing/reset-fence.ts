@@ -5,21 +5,27 @@ import { createFenceStatements } from './fence.statements.js';
 import { validateBackendKind } from './parse-fencing-token.js';
 
 /**
- * Moves a resource to another lock store, or has it accept smaller tokens again after the store was restored with its
- * clock behind. The order:
+ * Resets the stored fencing token of a key. Use it after moving the key to another kind of backend, or after restoring
+ * a backend whose clock is behind, so that its new tokens are too low.
  *
- * 1. have every process take this key's locks from the new store;
- * 2. call this, with the kind of the new store.
+ * To move a key:
  *
- * Until 2, holders of the new kind are refused (LockUsageError: another kind of store); from 2 on, those of the old kind
- * are. It is one statement on the row that every guarded transaction locks, so there is no moment at which both are
- * admitted: a transaction of the old kind that has passed its guard ends first, one that comes later is refused. After a
- * restore kind and resource stay the same: there stop the old holders first, for their larger tokens would be admitted.
+ * 1. Switch every process to the new backend for this key.
+ * 2. Call `resetFence()` with the kind of the new backend.
  *
- * @param resource the `storeKey`: namespace included
- * @param backend kind of the store whose tokens are to be admitted: `lease.backend`
- * @param execute runs it in a transaction of its own, or in none
- * @throws LockKeyError, LockUsageError, LockOptionsError for arguments that are unfit; what the database throws
+ * Before step 2, the fencing check rejects tokens from the new backend with a `LockUsageError`. After step 2, it
+ * rejects tokens from the old backend. The two kinds are never accepted at the same time, because the reset is a single
+ * statement on the row that every fenced transaction locks. The reset waits for any transaction that has already passed
+ * the check.
+ *
+ * After a restore, the backend kind stays the same. Stop the old holders before the reset, because their higher tokens
+ * would still be accepted.
+ *
+ * @param resource The full key, including the namespace (`lease.storeKey`).
+ * @param backend The backend kind to accept from now on (`lease.backend`).
+ * @param execute Runs the statement, either in its own transaction or outside any transaction.
+ * @throws LockKeyError, LockUsageError or LockOptionsError if an argument is invalid. Database errors are rethrown
+ * unchanged.
  */
 export async function resetFence(
   resource: string,

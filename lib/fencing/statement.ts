@@ -1,27 +1,27 @@
 import type { SqlEngine } from '../sql-common/engine.js';
 
-/** A statement and what is bound to its placeholders. */
+/** An SQL statement and its bound parameters. */
 export interface Statement {
   readonly sql: string;
   readonly params: readonly unknown[];
 }
 
-/** Binds a value and answers its placeholder. */
+/** Adds a value to the statement's parameters and returns its placeholder. */
 export type Bind = (value: unknown) => string;
 
-/** Collects the values while the text is written, in the order of their placeholders. */
-export function buildStatement(placeholder: '?' | '$', write: (bind: Bind) => string): Statement {
+/** Builds a statement. `buildSql` must call `bind` in the order in which the placeholders appear in the SQL. */
+export function buildStatement(placeholder: '?' | '$', buildSql: (bind: Bind) => string): Statement {
   const params: unknown[] = [];
-  const sql = write((value) => {
+  const sql = buildSql((value) => {
     params.push(value);
     return placeholder === '$' ? `$${String(params.length)}` : '?';
   });
   return { sql, params };
 }
 
-/** Turns a decimal string into a number on the server: exact up to 2^63, which a number of JavaScript's is not. */
+/** Casts a decimal string to a 64-bit integer on the server. A JavaScript number would lose precision. */
 export function castToBigInt(engine: SqlEngine, placeholder: string): string {
-  // PostgreSQL: twice, so that clients which ask the server for the type of a parameter send a string as a string.
+  // Cast to text first, so that clients that ask the server for parameter types send the value as a string.
   if (engine === 'postgres') return `CAST(CAST(${placeholder} AS text) AS bigint)`;
   return `CAST(${placeholder} AS ${engine === 'sqlite' ? 'INTEGER' : 'SIGNED'})`;
 }

@@ -4,44 +4,47 @@ import type { LeaseSet } from '../core/lease/lease-set.js';
 import type { FencingToken } from './fencing-token.js';
 import { validateBackendKind, parseFencingToken } from './parse-fencing-token.js';
 
-/** What a guard takes: one token or lease, or several. */
+/** The input of `guard()`: a lease or fencing token, an array of them, or a lease set. */
 export type Fence = FencingToken | LeaseSet | readonly FencingToken[];
 
 /**
- * The tokens of `fence` in locking order: who guards the same keys locks their rows in the same order.
+ * Validates `fence` and returns its tokens in locking order. All transactions lock fence rows in this order, which
+ * prevents deadlocks.
  *
- * @throws LockLostError or LockUsageError of a lease that is not held any more; LockUsageError for what is no token
+ * @throws LockLostError if a lease has been lost
+ * @throws LockUsageError if a lease is shared or already released, or a token is invalid
  */
 export function toFencingTokens(fence: Fence): FencingToken[] {
-  const given = listOf(fence);
-  if (given.length === 0) throw new LockUsageError('There is no token to guard by: the list is empty.');
-  return given.map(checked).sort(inLockingOrder);
+  const tokens = toArray(fence);
+  if (tokens.length === 0)
+    throw new LockUsageError('The fencing check received an empty array. Pass at least one lease or fencing token.');
+  return tokens.map(validateToken).sort(compareLockingOrder);
 }
 
-function listOf(fence: Fence): readonly FencingToken[] {
+function toArray(fence: Fence): readonly FencingToken[] {
   if (Array.isArray(fence)) return fence as readonly FencingToken[];
   const { leases } = Object(fence) as { leases?: unknown };
-  // What is none of these is told by the one that reads it.
+  // Treat anything else as a single token. `validateToken` rejects it if it is invalid.
   return Array.isArray(leases) ? (leases as readonly FencingToken[]) : [fence as FencingToken];
 }
 
-function checked(fence: FencingToken): FencingToken {
+function validateToken(fence: FencingToken): FencingToken {
   if (!isLease(fence)) return parseFencingToken(fence);
   if (fence.mode === 'shared') {
     const message =
-      'This lease shares its key with others, and their tokens have no order. Guard by an exclusive lease.';
+      'The fencing check cannot use a shared lease, because the tokens of concurrent holders have no order. Use an exclusive lock.';
     throw new LockUsageError(message, { key: fence.storeKey, backend: fence.backend });
   }
   fence.assertHeld();
   return { storeKey: fence.storeKey, token: fence.token, backend: validateBackendKind(fence.backend) };
 }
 
-/** What was read from JSON never is: it has no methods. */
+/** A lease that was parsed from JSON has no methods, so it counts as a plain token. */
 function isLease(fence: FencingToken): fence is Lease {
   return typeof (Object(fence) as { assertHeld?: unknown }).assertHeld === 'function';
 }
 
-/** By bytes; of one key the largest token first, so that a stale one behind it is found out. */
-function inLockingOrder(a: FencingToken, b: FencingToken): number {
+/** Sorts by the key's bytes. For equal keys the highest token comes first, so that a lower one is detected as stale. */
+function compareLockingOrder(a: FencingToken, b: FencingToken): number {
   return Buffer.compare(Buffer.from(a.storeKey), Buffer.from(b.storeKey)) || (a.token < b.token ? 1 : -1);
 }

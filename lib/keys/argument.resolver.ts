@@ -4,76 +4,88 @@ import { findMemberParameters } from './class.reader.js';
 import { type Parameter, readParameters } from './parameter.reader.js';
 import { tokenize } from './source.tokenizer.js';
 import type { Placeholder } from './template.parser.js';
+import { describeUnknownPlaceholder } from './unknown-placeholder.js';
 
-/** Where a placeholder's value stands in the arguments of a call. */
+/** A placeholder with the position of the argument that supplies its value. */
 export interface ResolvedPlaceholder extends Placeholder {
   readonly position: number;
-  /** It stands for all the arguments from `position` on. */
+  /** True for a rest parameter: the value is the array of all arguments from `position` onwards. */
   readonly rest: boolean;
 }
 
 const POSITION = /^(?:0|[1-9]\d*)$/;
 
-/** Marks first, then positions, then the names of the parameters in the source. */
+/** Finds the argument for a placeholder. Tries `@LockKey()` names, then numeric positions, then parameter names. */
 export function resolveArgument(
   placeholder: Placeholder,
-  site: DecoratedMethod,
-  refuse: (fault: string) => LockKeyError,
+  decorated: DecoratedMethod,
+  createError: (problem: string) => LockKeyError,
 ): ResolvedPlaceholder {
   const { name, path, text } = placeholder;
-  const marked = site.lockKeyPositions.get(name);
-  if (marked !== undefined) return { ...placeholder, position: marked, rest: false };
+  const lockKeyPosition = decorated.lockKeyPositions.get(name);
+  if (lockKeyPosition !== undefined) return { ...placeholder, position: lockKeyPosition, rest: false };
   if (POSITION.test(name)) return { ...placeholder, position: Number(name), rest: false };
-  const parameters = declaredParameters(site, name);
+  const parameters = getDeclaredParameters(decorated, name);
   const position = parameters?.findIndex((parameter) => parameter.name === name) ?? -1;
   const found = parameters?.[position];
-  if (found === undefined) throw refuse(`has ${text}, ${whyUnknown(parameters)} ${cure(name)}`);
+  if (found === undefined) {
+    const lockKeyNames = [...decorated.lockKeyPositions.keys()];
+    throw createError(
+      describeUnknownPlaceholder(placeholder, { parameters, lockKeyNames, mayBeWrapped: mayBeWrapped(decorated) }),
+    );
+  }
   if (found.rest && path.length === 0) {
-    throw refuse(`has ${text}, which is a list. Take one of it, as <${name}.0>, or use a function as key.`);
+    throw createError(
+      `has ${text}, which is a rest parameter. Select one element, such as <${name}.0>, or use a key function.`,
+    );
   }
   return { ...placeholder, position, rest: found.rest };
 }
 
 const BRACES = /\{([^{}]*)\}/g;
 
-/** `{tag}` is for clusters of Redis, but with the name of a parameter it was meant to be a placeholder. */
+/**
+ * Rejects `{name}` if `name` is a parameter, because the user meant `<name>`. Other braces are valid Redis Cluster hash
+ * tags.
+ */
 export function assertNoBracedParameters(
   literals: readonly string[],
-  site: DecoratedMethod,
-  refuse: (fault: string) => LockKeyError,
+  decorated: DecoratedMethod,
+  createError: (problem: string) => LockKeyError,
 ): void {
   for (const [text, content = ''] of literals.flatMap((literal) => [...literal.matchAll(BRACES)])) {
     const [name = ''] = content.split('.');
-    const isParameter = declaredParameters(site, name)?.some((parameter) => parameter.name === name) ?? false;
-    if (isParameter || site.lockKeyPositions.has(name)) {
-      throw refuse(`has ${text}, which stands for itself. Write <${content}> for the value of the parameter.`);
+    const isParameter = getDeclaredParameters(decorated, name)?.some((parameter) => parameter.name === name) ?? false;
+    if (isParameter || decorated.lockKeyPositions.has(name)) {
+      throw createError(
+        `has ${text}, which is literal text, not a placeholder. Write <${content}> to insert the parameter's value.`,
+      );
     }
   }
 }
 
 /**
- * Parameters as the user wrote them. The method's own source has them, unless a decorator below put a function of its
- * own in its place; then the source of the class still does.
+ * Returns the parameters as the user declared them. They are normally read from the method's source. If another
+ * decorator has replaced the method with a wrapper, they are read from the source of the class.
  */
-function declaredParameters(site: DecoratedMethod, name: string): readonly Parameter[] | undefined {
-  const own = sourceOf(site.method);
-  const whole = sourceOf(getDeclaringClass(site));
-  const parameters = readParameters(tokenize(own) ?? []);
-  if (whole.includes(own) && parameters?.some((parameter) => parameter.name === name)) return parameters;
-  return findMemberParameters(tokenize(whole) ?? [], site.property, isStatic(site)) ?? parameters;
+function getDeclaredParameters(decorated: DecoratedMethod, name: string): readonly Parameter[] | undefined {
+  const methodSource = getSource(decorated.method);
+  const classSource = getSource(getDeclaringClass(decorated));
+  const parameters = readParameters(tokenize(methodSource) ?? []);
+  if (classSource.includes(methodSource) && parameters?.some((parameter) => parameter.name === name)) return parameters;
+  return findMemberParameters(tokenize(classSource) ?? [], decorated.property, isStatic(decorated)) ?? parameters;
 }
 
-function sourceOf(value: unknown): string {
-  // Not value.toString(): a class may have a static method of that name.
+function getSource(value: unknown): string {
+  // Avoid value.toString(), because a class may override it with a static method.
   return typeof value === 'function' ? Function.prototype.toString.call(value) : '';
 }
 
-function whyUnknown(parameters: readonly Parameter[] | undefined): string {
-  if (parameters === undefined) return 'but the names of the parameters cannot be read from the source.';
-  const names = parameters.map(({ name, rest }) => (rest ? '...' : '') + (name ?? '{}'));
-  return `but the parameters are (${names.join(', ')}).`;
-}
-
-function cure(name: string): string {
-  return `Mark the parameter with @LockKey('${name}'), write its position, as <0>, or use a function as key.`;
+/**
+ * Returns true if the method cannot be found in the source of its class, so its parameters may be those of a wrapper.
+ */
+function mayBeWrapped(decorated: DecoratedMethod): boolean {
+  const classSource = getSource(getDeclaringClass(decorated));
+  if (classSource.includes(getSource(decorated.method))) return false;
+  return findMemberParameters(tokenize(classSource) ?? [], decorated.property, isStatic(decorated)) === undefined;
 }

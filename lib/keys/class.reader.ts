@@ -5,18 +5,19 @@ interface Member {
   readonly name: string | undefined;
   readonly isStatic: boolean;
   readonly parameters: Parameter[] | undefined;
-  /** Where the next member begins. */
+  /** The index of the first token of the next member. */
   readonly next: number;
 }
 
 const MODIFIERS = new Set(['static', 'async', 'get', 'set', 'accessor']);
-const AFTER_NAME = new Set(['(', '=', '}']);
-/** Words that go on with an expression, where any other word on a new line begins the next member. */
-const GO_ON = new Set(['in', 'instanceof', 'extends']);
+const TOKENS_AFTER_NAME = new Set(['(', '=', '}']);
+/** Keywords that continue an expression on a new line. Any other word there starts the next member. */
+const CONTINUATION_KEYWORDS = new Set(['in', 'instanceof', 'extends']);
 
 /**
- * Finds a method, or a field that holds a function, in the tokens of a class and reads its parameters. What is not
- * understood to the end gives `undefined`: better no name than a wrong one.
+ * Finds a method or function-valued field in the tokens of a class and returns its parameters. Returns `undefined` if
+ * the member is missing or any part of the class cannot be parsed, because a wrong parameter name would lock the wrong
+ * key.
  */
 export function findMemberParameters(
   tokens: readonly Token[],
@@ -25,72 +26,78 @@ export function findMemberParameters(
 ): Parameter[] | undefined {
   if (tokens[0]?.text !== 'class') return undefined;
   const end = tokens.length - 1;
-  // Braces may stand in the `extends` expression too: the body is the pair that ends the source.
-  let at = tokens.findIndex((token) => token.closeIndex === end) + 1;
+  // The `extends` expression may also contain braces. The class body is the pair that closes at the last token.
+  let index = tokens.findIndex((token) => token.closeIndex === end) + 1;
   let found: Parameter[] | undefined;
-  while (at < end) {
-    const member = readMember(tokens, at, end);
+  while (index < end) {
+    const member = readMember(tokens, index, end);
     if (member === undefined) return undefined;
-    // Of two with one name the last counts, as in the language.
+    // As in JavaScript, the last of several members with the same name wins.
     if (member.name === name && member.isStatic === isStatic) found = member.parameters;
-    at = member.next;
+    index = member.next;
   }
   return found;
 }
 
 function readMember(tokens: readonly Token[], from: number, end: number): Member | undefined {
-  let at = from;
+  let index = from;
   const modifiers = new Set<string>();
-  for (; isModifier(tokens, at); at++) modifiers.add(tokens[at]?.text ?? '');
-  const key = tokens[at];
+  for (; isModifier(tokens, index); index++) modifiers.add(tokens[index]?.text ?? '');
+  const key = tokens[index];
   if (key === undefined) return undefined;
   const isStatic = modifiers.has('static');
   const nameless = { name: undefined, isStatic, parameters: undefined };
-  if (key.text === ';') return { ...nameless, next: at + 1 };
+  if (key.text === ';') return { ...nameless, next: index + 1 };
   if (key.text === '{') return { ...nameless, next: key.closeIndex + 1 };
-  if (key.kind === 'mark' && key.text !== '[') return undefined;
+  if (key.kind === 'punctuator' && key.text !== '[') return undefined;
 
-  const name = nameOf(tokens, at);
-  const value = key.closeIndex + 1;
-  const next = tokens[value];
+  const name = readMemberName(tokens, index);
+  const afterName = key.closeIndex + 1;
+  const next = tokens[afterName];
   if (next?.text === '(') {
     const body = tokens[next.closeIndex + 1];
     return body?.text === '{'
-      ? { name, isStatic, parameters: readParameterList(tokens, value), next: body.closeIndex + 1 }
+      ? { name, isStatic, parameters: readParameterList(tokens, afterName), next: body.closeIndex + 1 }
       : undefined;
   }
   if (next?.text !== '=') {
-    const ended = next?.followsNewline === true || next?.text === ';' || value === end;
-    return ended ? { ...nameless, next: value } : undefined;
+    const ended = next?.followsNewline === true || next?.text === ';' || afterName === end;
+    return ended ? { ...nameless, next: afterName } : undefined;
   }
-  const stop = fieldEnd(tokens, value, end);
-  return { name, isStatic, parameters: readParameters(tokens, value + 1, stop), next: stop };
+  const stop = findFieldEnd(tokens, afterName, end);
+  return { name, isStatic, parameters: readParameters(tokens, afterName + 1, stop), next: stop };
 }
 
-/** `static`, `async`, `get` … and `*`, where they are not themselves the name of the member. */
-function isModifier(tokens: readonly Token[], at: number): boolean {
-  const text = tokens[at]?.text ?? '';
+/** Returns true for `*`, and for a keyword such as `static` or `async` unless it is the member's name. */
+function isModifier(tokens: readonly Token[], index: number): boolean {
+  const text = tokens[index]?.text ?? '';
   if (text === '*') return true;
-  return MODIFIERS.has(text) && !AFTER_NAME.has(tokens[at + 1]?.text ?? '');
+  return MODIFIERS.has(text) && !TOKENS_AFTER_NAME.has(tokens[index + 1]?.text ?? '');
 }
 
-function nameOf(tokens: readonly Token[], at: number): string | undefined {
-  const key = tokens[at];
-  // Only a text tells a computed name: ['pay'](id) {}.
-  const inside = key?.text === '[' && key.closeIndex === at + 2 ? tokens[at + 1] : undefined;
+function readMemberName(tokens: readonly Token[], index: number): string | undefined {
+  const key = tokens[index];
+  // A computed name is only known if it is a single string literal, as in ['pay'](id) {}.
+  const inside = key?.text === '[' && key.closeIndex === index + 2 ? tokens[index + 1] : undefined;
   const literal = inside?.kind === 'string' ? inside : key;
   if (literal?.kind === 'string') return literal.text.includes('\\') ? undefined : literal.text.slice(1, -1);
   return key?.kind === 'word' && !key.text.startsWith('#') ? key.text : undefined;
 }
 
-/** A field ends with `;`, or where a new line begins with what cannot go on with its value. */
-function fieldEnd(tokens: readonly Token[], from: number, end: number): number {
-  for (let at = from; at < end; at = (tokens[at]?.closeIndex ?? at) + 1) {
-    const token = tokens[at];
-    const before = tokens[at - 1];
-    if (token?.text === ';') return at + 1;
-    const ended = before?.endsOperand === true || before?.text === '}';
-    if (token?.followsNewline === true && ended && token.kind !== 'mark' && !GO_ON.has(token.text)) return at;
+/** Returns the index after a field. A field ends at `;`, or at a new line that cannot continue its initializer. */
+function findFieldEnd(tokens: readonly Token[], from: number, end: number): number {
+  for (let index = from; index < end; index = (tokens[index]?.closeIndex ?? index) + 1) {
+    const token = tokens[index];
+    const previous = tokens[index - 1];
+    if (token?.text === ';') return index + 1;
+    const ended = previous?.endsOperand === true || previous?.text === '}';
+    if (
+      token?.followsNewline === true &&
+      ended &&
+      token.kind !== 'punctuator' &&
+      !CONTINUATION_KEYWORDS.has(token.text)
+    )
+      return index;
   }
   return end;
 }

@@ -1,30 +1,29 @@
-/** The method a key template stands on, as a method decorator sees it. */
+/** The method that a key template belongs to, as seen by a method decorator. */
 export interface DecoratedMethod {
-  /** The prototype, or for a static method its class. */
+  /** The prototype, or the class itself for a static method. */
   readonly target: object;
   readonly property: string | symbol;
-  /** `descriptor.value`: the method itself, or what decorators below have made of it. */
+  /** `descriptor.value`: the original method, or the wrapper that an earlier decorator replaced it with. */
   readonly method: (...args: never[]) => unknown;
   /**
-   * `@LockKey('name')`: name → position of the marked argument. A mark on a rest parameter stands for the first of its
-   * arguments.
+   * Maps each `@LockKey('name')` to the position of its parameter. On a rest parameter, the name refers to the first of
+   * the rest arguments.
    */
   readonly lockKeyPositions: ReadonlyMap<string, number>;
 }
 
-/** The class that declares the method. */
-export function getDeclaringClass(site: DecoratedMethod): unknown {
-  return isStatic(site) ? site.target : site.target.constructor;
+export function getDeclaringClass(decorated: DecoratedMethod): unknown {
+  return isStatic(decorated) ? decorated.target : decorated.target.constructor;
 }
 
-export function isStatic(site: DecoratedMethod): boolean {
-  return typeof site.target === 'function';
+export function isStatic(decorated: DecoratedMethod): boolean {
+  return typeof decorated.target === 'function';
 }
 
-/** `OrderService.pay`, for messages. */
-export function getMethodName(site: DecoratedMethod): string {
-  const owner = getDeclaringClass(site);
+/** Returns a name such as `OrderService.pay`, for use in messages. */
+export function getMethodName(decorated: DecoratedMethod): string {
+  const declaringClass = getDeclaringClass(decorated);
   // A class may have a static member called `name`.
-  const name: unknown = typeof owner === 'function' ? owner.name : undefined;
-  return `${typeof name === 'string' && name !== '' ? name : '(anonymous)'}.${String(site.property)}`;
+  const name: unknown = typeof declaringClass === 'function' ? declaringClass.name : undefined;
+  return `${typeof name === 'string' && name !== '' ? name : '(anonymous)'}.${String(decorated.property)}`;
 }

@@ -1,49 +1,57 @@
 import { LockKeyError } from '../core/contract/errors.js';
 
-/** A whole part, as `:` separates them: `file:/dev/null` and `note:null and void` are meant. */
-const NOTHING = /(?:^|:)(undefined|null|NaN)(?=:|$)/g;
-const OBJECT = /\[object \w+\]/;
-/** More is not looked at: a request hangs together with all of its server. */
-const MOST_VALUES = 10_000;
+/**
+ * Matches only a whole `:`-separated part, so that keys such as `file:/dev/null` and `note:null and void` are valid.
+ */
+const MISSING_VALUE = /(?:^|:)(undefined|null|NaN)(?=:|$)/g;
+const STRINGIFIED_OBJECT = /\[object \w+\]/;
+/** Limits the search through the arguments. An HTTP request object references the whole server's object graph. */
+const MAX_SEARCHED_VALUES = 10_000;
 
 /**
- * Checks what a key function has made of `args`. Where a value is missing, its text says `undefined`, and all calls
- * without it would share one lock. But somebody may be called Null: a part that says so is meant if a text in `args` has
- * that word, and refused if none has.
+ * Validates the result of a key function that was called with `args`.
  *
- * @throws LockKeyError when it is no key and no list of some
+ * A missing value is interpolated as `undefined`, `null` or `NaN`, so all calls without that value would share one
+ * lock. These words can also be real data, such as the surname Null. A key part that equals one of them is therefore
+ * accepted only if a string in `args` contains the same word.
+ *
+ * @throws LockKeyError if the result is not a string or a non-empty array, or a key contains a missing value or a
+ * stringified object
  */
-export function validateKeyFunctionResult(made: unknown, args: readonly unknown[]): string | readonly string[] {
-  if (typeof made !== 'string' && !Array.isArray(made)) {
-    throw new LockKeyError(`A key function must return a string or a list of strings, got ${typeof made}.`);
+export function validateKeyFunctionResult(result: unknown, args: readonly unknown[]): string | readonly string[] {
+  if (typeof result !== 'string' && !Array.isArray(result)) {
+    throw new LockKeyError(
+      `A key function must return a string or an array of strings, but it returned ${typeof result}.`,
+    );
   }
-  const keys = (Array.isArray(made) ? made : [made]) as readonly unknown[];
-  if (keys.length === 0) throw new LockKeyError('A key function returned an empty list: there is nothing to lock.');
+  const keys = (Array.isArray(result) ? result : [result]) as readonly unknown[];
+  if (keys.length === 0)
+    throw new LockKeyError('The key function returned an empty array, so there is nothing to lock.');
   for (const key of keys) {
-    // The core refuses what is no string.
-    const mistake = typeof key === 'string' ? findMistake(key, args) : undefined;
-    if (mistake !== undefined) {
+    // The core rejects keys that are not strings.
+    const invalidPart = typeof key === 'string' ? findInvalidPart(key, args) : undefined;
+    if (invalidPart !== undefined) {
       throw new LockKeyError(
-        `A key function has written \`${mistake}\` into a key: a value is missing, or is no text.`,
+        `The lock key contains \`${invalidPart}\`. A value that the key needs is missing or has the wrong type.`,
       );
     }
   }
-  return made as string | readonly string[];
+  return result as string | readonly string[];
 }
 
-function findMistake(key: string, args: readonly unknown[]): string | undefined {
-  const words = [...key.matchAll(NOTHING)].flatMap(([, word]) => word ?? []);
-  return OBJECT.exec(key)?.[0] ?? words.find((word) => !isSaid(word, args));
+function findInvalidPart(key: string, args: readonly unknown[]): string | undefined {
+  const words = [...key.matchAll(MISSING_VALUE)].flatMap(([, word]) => word ?? []);
+  return STRINGIFIED_OBJECT.exec(key)?.[0] ?? words.find((word) => !appearsInArguments(word, args));
 }
 
-function isSaid(word: string, args: readonly unknown[]): boolean {
+function appearsInArguments(word: string, args: readonly unknown[]): boolean {
   const pattern = new RegExp(`\\b${word}\\b`, 'i');
-  // Grows while it is read, and has nothing twice.
+  // Breadth-first search: the loop also visits values added during iteration, and the Set prevents cycles.
   const values = new Set<unknown>(args);
   for (const value of values) {
     if (typeof value === 'string' && pattern.test(value)) return true;
-    if (typeof value !== 'object' || value === null || values.size > MOST_VALUES) continue;
-    for (const part of Object.values(value)) values.add(part);
+    if (typeof value !== 'object' || value === null || values.size > MAX_SEARCHED_VALUES) continue;
+    for (const child of Object.values(value)) values.add(child);
   }
   return false;
 }

@@ -5,34 +5,34 @@ import { createPartEncoder } from './part.encoder.js';
 import { readPart } from './part.reader.js';
 import { parseTemplate } from './template.parser.js';
 
-/** A key template whose placeholders were found among the parameters of its method. */
+/** A key template whose placeholders have been matched to the parameters of its method. */
 export interface CompiledKey {
-  /** The template as it was written: the label for telemetry, where keys would be without bound. */
+  /** The original template. Used as the telemetry label, because the number of distinct keys is unbounded. */
   readonly template: string;
   /**
-   * The key for one call. Length and form of the whole are the core's to check.
+   * Builds the key for one call. The core validates the length and format of the complete key.
    *
-   * @throws LockKeyError when a part is no non-empty string, finite number, bigint or boolean; LockUsageError when no client
-   *   can have sent it
+   * @throws LockKeyError if a value is not a non-empty string, finite number, bigint or boolean
+   * @throws LockUsageError if the invalid value cannot have come from a client, such as a class instance
    */
   resolve(args: readonly unknown[]): string;
 }
 
 /**
- * Compiles a key template such as `order:<id>`, `order:<dto.orderId>` or `order:<0.orderId>`, once, when the class is
- * defined. Values are escaped, so that different values never give the same key.
+ * Compiles a key template such as `order:<id>`, `order:<dto.orderId>` or `order:<0.orderId>`. Runs once, when the class
+ * is defined. Values are escaped, so different values never produce the same key.
  *
- * @throws LockKeyError when the template is malformed or a placeholder belongs to no parameter; the message has the cure
+ * @throws LockKeyError if the template is malformed or a placeholder matches no parameter
  */
-export function compileKey(template: string, site: DecoratedMethod): CompiledKey {
-  const method = getMethodName(site);
-  const refuse = (fault: string): LockKeyError =>
-    new LockKeyError(`Key template ${JSON.stringify(template)} of ${method} ${fault}`);
-  const { literals, placeholders } = parseTemplate(template, refuse);
-  // Beside a placeholder, `{from}` is on purpose: it chooses the slot in a Redis cluster.
-  if (placeholders.length === 0) assertNoBracedParameters(literals, site, refuse);
-  const encode = createPartEncoder(literals, refuse);
-  const args = placeholders.map((placeholder) => resolveArgument(placeholder, site, refuse));
+export function compileKey(template: string, decorated: DecoratedMethod): CompiledKey {
+  const method = getMethodName(decorated);
+  const createError = (problem: string): LockKeyError =>
+    new LockKeyError(`Key template ${JSON.stringify(template)} of ${method} ${problem}`);
+  const { literals, placeholders } = parseTemplate(template, createError);
+  // If the template has placeholders, assume that `{from}` is an intentional Redis Cluster hash tag.
+  if (placeholders.length === 0) assertNoBracedParameters(literals, decorated, createError);
+  const encode = createPartEncoder(literals, createError);
+  const args = placeholders.map((placeholder) => resolveArgument(placeholder, decorated, createError));
   return {
     template,
     resolve: (values) =>

@@ -1,44 +1,45 @@
 import type { Token } from './source.tokenizer.js';
 
 export interface Parameter {
-  /** Not known of a destructured one. */
+  /** `undefined` for a destructured parameter. */
   readonly name: string | undefined;
   readonly rest: boolean;
 }
 
 /**
- * Reads the parameters of the function, arrow function or method that begins at `from`: `async *pay(id) {`,
- * `['pay'](id) {`, `function (id) {`, `async (id) =>`, `id =>`. Anything else gives `undefined`.
+ * Reads the parameters of the function, arrow function or method that starts at token index `from`. Recognises forms
+ * such as `async *pay(id) {`, `['pay'](id) {`, `function (id) {`, `async (id) =>` and `id =>`. Returns `undefined` for
+ * anything else.
  */
 export function readParameters(tokens: readonly Token[], from = 0, to = tokens.length): Parameter[] | undefined {
-  for (let at = from; at < to; at++) {
-    const token = tokens[at];
+  for (let index = from; index < to; index++) {
+    const token = tokens[index];
     const text = token?.text;
-    if (text === '=>' && at > from) return [parameterFrom(tokens, at - 1)];
+    if (text === '=>' && index > from) return [readParameter(tokens, index - 1)];
     if (token === undefined) return undefined;
     if (text === '(') {
       const after = tokens[token.closeIndex + 1]?.text;
-      return after === '=>' || after === '{' ? readParameterList(tokens, at) : undefined;
+      return after === '=>' || after === '{' ? readParameterList(tokens, index) : undefined;
     }
-    if (text === '[') at = token.closeIndex;
-    else if (token.kind === 'mark' && text !== '*') return undefined;
+    if (text === '[') index = token.closeIndex;
+    else if (token.kind === 'punctuator' && text !== '*') return undefined;
   }
   return undefined;
 }
 
-/** The parameters in the parentheses that open at `open`. */
-export function readParameterList(tokens: readonly Token[], open: number): Parameter[] {
-  const end = tokens[open]?.closeIndex ?? open;
+/** Reads the parameter list whose opening parenthesis is at `openIndex`. */
+export function readParameterList(tokens: readonly Token[], openIndex: number): Parameter[] {
+  const end = tokens[openIndex]?.closeIndex ?? openIndex;
   const parameters: Parameter[] = [];
-  for (let at = open + 1; at < end; at++) {
-    parameters.push(parameterFrom(tokens, at));
-    while (at < end && tokens[at]?.text !== ',') at = (tokens[at]?.closeIndex ?? at) + 1;
+  for (let index = openIndex + 1; index < end; index++) {
+    parameters.push(readParameter(tokens, index));
+    while (index < end && tokens[index]?.text !== ',') index = (tokens[index]?.closeIndex ?? index) + 1;
   }
   return parameters;
 }
 
-function parameterFrom(tokens: readonly Token[], at: number): Parameter {
-  const rest = tokens[at]?.text === '...';
-  const token = tokens[rest ? at + 1 : at];
+function readParameter(tokens: readonly Token[], index: number): Parameter {
+  const rest = tokens[index]?.text === '...';
+  const token = tokens[rest ? index + 1 : index];
   return { name: token?.kind === 'word' ? token.text : undefined, rest };
 }

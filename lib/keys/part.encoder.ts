@@ -1,32 +1,37 @@
 import type { LockKeyError } from '../core/contract/errors.js';
 
-/** Control characters (C0, DEL, C1) and lone surrogates: stores refuse them or do not keep them apart. */
+/** Control characters (C0, DEL, C1) and lone surrogates. Backends reject them or cannot distinguish between them. */
 export const INVALID_KEY_CHARACTER = /[\p{Cc}\p{Cs}]/u;
 
-/** What %XX itself is written with. */
+/** The characters that can appear in a %XX escape sequence. */
 const ESCAPE_ALPHABET = /[%0-9A-F]/;
 
 /**
- * Makes the function that writes a value into a key: `%`, `:`, `{`, `}` and this template's delimiters become the %XX
- * of their UTF-8 bytes.
+ * Creates the function that escapes a value for use in a key. It percent-encodes the UTF-8 bytes of `%`, `:`, `{`, `}`
+ * and the template's delimiters. Each literal between two placeholders has one delimiter: its first character that
+ * cannot appear in a %XX sequence.
  *
- * A delimiter is the first character, of each literal between two placeholders, that %XX is not written with. So two
- * different lists of values never give one key. Be L0 e(v1) L1 e(v2) … Ln such a key, L1 = p c q with the delimiter c:
- * neither e(v1) (c is escaped, and no escape contains it) nor p (by choice of c) contains c. Hence, after L0, the first
- * c of the key ends e(v1) p; p is of fixed length, which gives e(v1); and L1 is fixed, so that the rest can be read in
- * the same way up to the last value, which ends where Ln begins. e itself can be undone, because `%` is always escaped.
+ * Two different lists of values never produce the same key, because a key can always be decoded:
+ *
+ * 1. A key has the form L0 e(v1) L1 e(v2) … Ln, where L are the literals and e(v) are the escaped values. Write L1 as p
+ *    c q, where c is its delimiter.
+ * 2. e(v1) does not contain c, because c is escaped and appears in no escape sequence. By the choice of c, p does not
+ *    contain it either.
+ * 3. The first c after L0 therefore marks the end of e(v1) p. The length of p is fixed, which determines e(v1).
+ * 4. The same argument applies to each following value. The last value ends where Ln begins.
+ * 5. Escaping is reversible, because `%` is always escaped.
  */
 export function createPartEncoder(
   literals: readonly string[],
-  refuse: (fault: string) => LockKeyError,
+  createError: (problem: string) => LockKeyError,
 ): (text: string) => string {
   const delimiters = literals.slice(1, -1).map((literal) => {
-    if (literal === '') throw refuse('has two placeholders with nothing between them. Put `:` there.');
+    if (literal === '') throw createError('has two placeholders with nothing between them. Separate them with `:`.');
     const delimiter = Array.from(literal).find((char) => !ESCAPE_ALPHABET.test(char));
     if (delimiter !== undefined) return delimiter;
-    // `<a>%<b>` of 'x%', '3A' and of 'x', '25:' would both be x%25%3A.
-    throw refuse(
-      `has only \`${literal}\` between two placeholders, which escaped values contain too. Put \`:\` there.`,
+    // For example, with `<a>%<b>` the values ('x%', '3A') and ('x', '25:') would both produce x%25%3A.
+    throw createError(
+      `has only \`${literal}\` between two placeholders. These characters also appear in escaped values, so different values could produce the same key. Separate the placeholders with \`:\`.`,
     );
   });
   const codePoints = ['%', ':', '{', '}', ...delimiters].map(
@@ -37,7 +42,7 @@ export function createPartEncoder(
   return (text) => (text.search(special) < 0 ? text : text.replace(special, percentEncode));
 }
 
-// Always two digits: control characters, the only bytes with one, got refused before.
+// No padding is needed. Only control characters have single-digit bytes, and they are rejected earlier.
 function percentEncode(char: string): string {
   const bytes = [...new TextEncoder().encode(char)];
   return bytes.map((byte) => `%${byte.toString(16).toUpperCase()}`).join('');

@@ -3,64 +3,76 @@ import type { ResolvedPlaceholder } from './argument.resolver.js';
 import { INVALID_KEY_CHARACTER } from './part.encoder.js';
 
 /**
- * The text of one part of a key, from the arguments of a call; not escaped yet.
+ * Reads the value of one placeholder from the arguments of a call and returns it as an unescaped string.
  *
- * @throws LockKeyError when it is no plain value, but could have come from a client; LockUsageError when only code makes
- *   such a value. They name the placeholder and the type, never the value; the second one, which is for the log, also `method`
+ * Error messages name the placeholder and the value's type, but never the value.
+ *
+ * @throws LockKeyError if the value is invalid and could have come from a client. Clients may see this message, so it
+ * contains neither the method name nor advice for developers.
+ * @throws LockUsageError if only application code can produce such a value. This message goes to the log and names
+ * `method`.
  */
 export function readPart(args: readonly unknown[], argument: ResolvedPlaceholder, method: string): string {
-  const mistake = (fault: string, cause?: unknown) =>
-    new LockUsageError(`Key part ${argument.text} of ${method} ${fault}`, { cause });
+  const createUsageError = (problem: string, cause?: unknown) =>
+    new LockUsageError(`Key part ${argument.text} of ${method} ${problem}`, { cause });
   try {
     const start = argument.rest ? args.slice(argument.position) : args[argument.position];
-    return toText(follow(start, argument, mistake), argument, mistake);
+    return toKeyPart(readPath(start, argument, createUsageError), argument, createUsageError);
   } catch (error) {
     if (error instanceof LockKeyError || error instanceof LockUsageError) throw error;
-    // An object with a getter or a Proxy: they may throw whatever they like, and no client sends them.
-    throw mistake('could not be read.', error);
+    // A getter or Proxy threw. Clients cannot send such objects, so this is a usage error.
+    throw createUsageError('could not be read.', error);
   }
 }
 
-type Mistake = (fault: string) => LockUsageError;
+type UsageErrorFactory = (problem: string) => LockUsageError;
 
-/** Own properties only: nothing that a prototype, which may be polluted, has to say gets into a key. */
-function follow(start: unknown, { text, path }: ResolvedPlaceholder, mistake: Mistake): unknown {
+/** Follows the property path. Reads only own properties, so that a polluted prototype cannot affect the key. */
+function readPath(start: unknown, { text, path }: ResolvedPlaceholder, createUsageError: UsageErrorFactory): unknown {
   let value = start;
   for (const segment of path) {
     if (value === undefined || value === null || !Object.hasOwn(value, segment)) {
-      const fault = `has no own property \`${segment}\`. For a getter of a class, use a function as key.`;
-      const isInherited = isMadeByCode(value) && segment in Object(value);
-      throw isInherited ? mistake(fault) : new LockKeyError(`Key part ${text} ${fault}`);
+      const isInherited = isCodeOnlyValue(value) && segment in Object(value);
+      throw isInherited
+        ? createUsageError(
+            `has no own property \`${segment}\`. To read a getter or an inherited property, use a key function.`,
+          )
+        : new LockKeyError(`Key part ${text} has no value, because the property \`${segment}\` is missing.`);
     }
     value = (value as Record<string, unknown>)[segment];
   }
   return value;
 }
 
-function toText(value: unknown, { text }: ResolvedPlaceholder, mistake: Mistake): string {
-  const type = typeOf(value);
+function toKeyPart(value: unknown, { text }: ResolvedPlaceholder, createUsageError: UsageErrorFactory): string {
+  const type = describeType(value);
   if (!['string', 'number', 'bigint', 'boolean'].includes(type)) {
-    const fault = `must be a non-empty string, a finite number, a bigint or a boolean, but was ${type}.`;
-    throw isMadeByCode(value)
-      ? mistake(`${fault} Use a function as key.`)
-      : new LockKeyError(`Key part ${text} ${fault}`);
+    const problem = `must be a non-empty string, a finite number, a bigint or a boolean, but was ${type}.`;
+    throw isCodeOnlyValue(value)
+      ? createUsageError(`${problem} Use a key function to convert it to a string.`)
+      : new LockKeyError(`Key part ${text} ${problem}`);
   }
   const part = String(value);
   if (INVALID_KEY_CHARACTER.test(part))
-    throw new LockKeyError(`Key part ${text} holds a control character or half of a surrogate pair.`);
+    throw new LockKeyError(`Key part ${text} must not contain a control character or an unpaired surrogate.`);
   return part;
 }
 
-function typeOf(value: unknown): string {
+function describeType(value: unknown): string {
   if (value === null) return 'null';
   if (value === '') return 'an empty string';
   if (typeof value === 'number' && !Number.isFinite(value)) return 'a number that is not finite';
   if (Array.isArray(value)) return 'an array';
-  return typeof value === 'object' && isMadeByCode(value) ? `an instance of ${value.constructor.name}` : typeof value;
+  return typeof value === 'object' && isCodeOnlyValue(value)
+    ? `an instance of ${value.constructor.name}`
+    : typeof value;
 }
 
-/** A function, a symbol, or an instance of a class, for example a Date: JSON, forms and queries have none of them. */
-function isMadeByCode(value: unknown): boolean {
+/**
+ * Returns true for a function, a symbol or a class instance such as a Date. JSON, forms and query strings cannot
+ * contain these.
+ */
+function isCodeOnlyValue(value: unknown): boolean {
   if (typeof value !== 'object') return typeof value === 'function' || typeof value === 'symbol';
   if (value === null || Array.isArray(value)) return false;
   const prototype: unknown = Object.getPrototypeOf(value);

@@ -1,46 +1,54 @@
 import type { LockKeyError } from '../core/contract/errors.js';
 import { INVALID_KEY_CHARACTER } from './part.encoder.js';
 
-/** `<dto.orderId>`: name `dto`, path `['orderId']`. */
+/** A placeholder in a key template. For `<dto.orderId>`, `name` is `dto` and `path` is `['orderId']`. */
 export interface Placeholder {
   readonly text: string;
   readonly name: string;
   readonly path: readonly string[];
 }
 
-/** Literals and placeholders in turn; it begins and ends with a literal, which may be empty there. */
+/** Literals and placeholders alternate. A template starts and ends with a literal, which may be empty. */
 interface Template {
   readonly literals: readonly string[];
   readonly placeholders: readonly Placeholder[];
 }
 
 const SEGMENT = /^[^\s.]+$/;
-const FORBIDDEN = new Set(['__proto__', 'constructor', 'prototype']);
+const FORBIDDEN_PROPERTIES = new Set(['__proto__', 'constructor', 'prototype']);
 
-/** Reads a template; what `refuse` makes of a fault in it is thrown. */
-export function parseTemplate(template: string, refuse: (fault: string) => LockKeyError): Template {
-  if (template === '') throw refuse('is empty. Write what is locked, for example `order:<id>`.');
-  if (INVALID_KEY_CHARACTER.test(template)) throw refuse('holds a control character or half of a surrogate pair.');
+/**
+ * Parses a key template. If it is malformed, throws the error that `createError` builds from the problem description.
+ */
+export function parseTemplate(template: string, createError: (problem: string) => LockKeyError): Template {
+  if (template === '') throw createError('is empty. Name the resource to lock, for example `order:<id>`.');
+  if (INVALID_KEY_CHARACTER.test(template))
+    throw createError('contains a control character or an unpaired surrogate. Remove it.');
   if (template.includes('${')) {
-    throw refuse('has `${`, which stands for itself in plain quotes. Write <name> for the value of a parameter.');
+    throw createError(
+      "has `${`, which is not interpolated in a quoted string. Write <name> to insert a parameter's value.",
+    );
   }
-  // Split by a group: literals stand at even places, what stood between < and > at odd ones.
+  // The capture group puts literals at even indexes and placeholder contents at odd indexes.
   const pieces = template.split(/<([^<>]*)>/);
   const literals = pieces.filter((_, index) => index % 2 === 0);
-  const placeholders = pieces.filter((_, index) => index % 2 === 1).map((text) => parsePlaceholder(text, refuse));
-  if (literals.some((literal) => literal.includes('<'))) throw refuse('has a `<` without its `>`.');
-  // A forgotten `<` would make one key of all.
-  if (literals.some((literal) => literal.includes('>'))) throw refuse('has a `>` without its `<`.');
+  const placeholders = pieces.filter((_, index) => index % 2 === 1).map((text) => parsePlaceholder(text, createError));
+  if (literals.some((literal) => literal.includes('<')))
+    throw createError('has a `<` without a matching `>`. Write placeholders as <name>.');
+  // With a forgotten `<`, the key would be constant and all calls would share one lock.
+  if (literals.some((literal) => literal.includes('>')))
+    throw createError('has a `>` without a matching `<`. Write placeholders as <name>.');
   return { literals, placeholders };
 }
 
-function parsePlaceholder(content: string, refuse: (fault: string) => LockKeyError): Placeholder {
+function parsePlaceholder(content: string, createError: (problem: string) => LockKeyError): Placeholder {
   const text = `<${content}>`;
   const [name = '', ...path] = content.split('.');
   if (![name, ...path].every((segment) => SEGMENT.test(segment))) {
-    throw refuse(`has the malformed placeholder ${text}. Write <name>, <name.path.to> or <0.path>.`);
+    throw createError(`has the malformed placeholder ${text}. Write <name>, <name.path.to> or <0.path>.`);
   }
-  const forbidden = path.find((segment) => FORBIDDEN.has(segment));
-  if (forbidden !== undefined) throw refuse(`reads \`${forbidden}\` in ${text}, which is never data.`);
+  const forbidden = path.find((segment) => FORBIDDEN_PROPERTIES.has(segment));
+  if (forbidden !== undefined)
+    throw createError(`reads \`${forbidden}\` in ${text}, which is not allowed. Use a data property instead.`);
   return { text, name, path };
 }

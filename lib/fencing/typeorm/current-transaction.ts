@@ -3,9 +3,9 @@ import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
 import { getDataSource, unwrapDataSource } from './data-source.js';
 
-/** One open transaction of the running work, and those around it. */
+/** A transaction in the current async context, linked to the transactions that enclose it. */
 interface TransactionScope {
-  /** The user's, also where the transaction runs on a connection of ours. */
+  /** The application's DataSource, even if the transaction runs on the dedicated SQLite connection. */
   readonly dataSource: DataSource;
   readonly manager: EntityManager;
   readonly outer: TransactionScope | undefined;
@@ -14,7 +14,7 @@ interface TransactionScope {
 
 const scopes = new AsyncLocalStorage<TransactionScope>();
 
-/** Runs `work` as the one inside the transaction of `manager`. */
+/** Runs `work` with `manager` as the current transaction of its async context. */
 export async function runInTransactionScope<T>(
   dataSource: DataSource,
   manager: EntityManager,
@@ -24,60 +24,66 @@ export async function runInTransactionScope<T>(
   try {
     return await scopes.run(scope, () => work(manager));
   } finally {
-    // Whoever was not waited for must not find a transaction that has ended.
+    // Tasks that the callback did not await keep this async context. They must not see the ended transaction.
     scope.hasEnded = true;
   }
 }
 
 /**
- * Has {@link currentTransaction} give `manager` in `work`: for tests of methods that work inside a transaction, with a
- * manager of a test database or one that only notes what it is asked.
+ * Test helper that makes {@link currentTransaction} return `manager` while `work` runs. It does not start a
+ * transaction. Pass the manager of a test database, or a mock.
  */
 export function insideTransaction<T>(manager: EntityManager, work: () => Promise<T>): Promise<T> {
   return runInTransactionScope(getDataSource(manager), manager, work);
 }
 
 /**
- * The manager of the transaction that the running work is in: of the innermost `fencedTransaction` or `plainTransaction`.
+ * Returns the EntityManager of the innermost `fencedTransaction()` or `plainTransaction()` in the current async
+ * context.
  *
- * @throws LockUsageError outside of one
+ * @throws LockUsageError if no such transaction is open
  */
 export function currentTransaction(): EntityManager {
   const manager = findCurrentTransaction();
   if (manager) return manager;
-  const where = 'Call it in the work of fencedTransaction() or plainTransaction(), in the same async context.';
-  throw new LockUsageError(`No transaction is open here. ${where}`);
+  const fix =
+    'Call it from a method with `transaction: true`, or from the callback of fencedTransaction() or plainTransaction(), in the same async context.';
+  throw new LockUsageError(`currentTransaction() found no open transaction. ${fix}`);
 }
 
-/** As {@link currentTransaction}, but `undefined` outside. */
+/** Like {@link currentTransaction}, but returns `undefined` if no transaction is open. */
 export function findCurrentTransaction(): EntityManager | undefined {
-  return find(() => true)?.manager;
+  return findOpenScope(() => true)?.manager;
 }
 
-/** Whether the running code is part of a transaction's work on this runner, and whether that work is over. */
-export function getCallbackState(runner: QueryRunner): 'open' | 'over' | undefined {
+/**
+ * Returns the state of the transaction callback for `runner`, or `undefined` if the calling code was not started by
+ * that callback.
+ */
+export function getCallbackState(runner: QueryRunner): 'running' | 'ended' | undefined {
   for (let scope = scopes.getStore(); scope; scope = scope.outer) {
-    if (scope.manager.queryRunner === runner) return scope.hasEnded ? 'over' : 'open';
+    if (scope.manager.queryRunner === runner) return scope.hasEnded ? 'ended' : 'running';
   }
   return undefined;
 }
 
-/** @throws LockUsageError when a transaction of this DataSource is open already in the running work */
+/** @throws LockUsageError if a transaction of this DataSource is already open in the current async context */
 export function assertNoOpenTransaction(dataSource: DataSource): void {
-  // typeorm-transactional puts the manager of its transaction there.
+  // The typeorm-transactional package exposes its current transaction through `dataSource.manager`.
   const { queryRunner } = dataSource.manager;
-  const own = unwrapDataSource(dataSource);
-  // On SQLite the transaction's manager belongs to a DataSource of ours.
+  const unwrapped = unwrapDataSource(dataSource);
+  // On SQLite, the transaction's manager belongs to the dedicated DataSource, so compare both.
   const isOpen =
-    find(({ dataSource: outer, manager }) => outer === own || getDataSource(manager) === own) !== undefined;
+    findOpenScope(({ dataSource: outer, manager }) => outer === unwrapped || getDataSource(manager) === unwrapped) !==
+    undefined;
   if (!isOpen && queryRunner?.isTransactionActive !== true) return;
   throw new LockUsageError(
-    'A transaction of this DataSource is open here already. The lock would go back before that one commits, and the next ' +
-      'holder would not see its writes. Use currentTransaction() in the inner method, or begin no transaction around it.',
+    'A transaction is already open on this DataSource. The lock would be released before the outer transaction commits, so the next ' +
+      'holder would not see its writes. Use currentTransaction() in the inner method, or remove the outer transaction.',
   );
 }
 
-function find(wanted: (scope: TransactionScope) => boolean): TransactionScope | undefined {
-  for (let scope = scopes.getStore(); scope; scope = scope.outer) if (!scope.hasEnded && wanted(scope)) return scope;
+function findOpenScope(predicate: (scope: TransactionScope) => boolean): TransactionScope | undefined {
+  for (let scope = scopes.getStore(); scope; scope = scope.outer) if (!scope.hasEnded && predicate(scope)) return scope;
   return undefined;
 }

@@ -7,12 +7,12 @@ export function getDataSource(owner: EntityManager | QueryRunner): DataSource {
 }
 
 /**
- * Returns the real DataSource, also when a Proxy of it is given: tracing packages make NestJS hand out such Proxies. Both must
- * lead to the same open transaction and to the same gate of an SQLite file.
+ * Returns the real DataSource behind a Proxy. Some tracing packages make NestJS inject such proxies. The proxy and its
+ * target must resolve to the same open transaction and the same SQLite transaction queue.
  */
 export function unwrapDataSource(dataSource: DataSource): DataSource {
-  // A mock in somebody's unit test may have neither.
+  // A mocked DataSource in a user's unit test may have no manager, or a manager without a DataSource.
   const { manager } = dataSource as { manager?: EntityManager };
-  const own = manager && (getDataSource(manager) as DataSource | undefined);
-  return own ?? dataSource;
+  const target = manager && (getDataSource(manager) as DataSource | undefined);
+  return target ?? dataSource;
 }

@@ -4,18 +4,20 @@ import type { SqlEngine } from '../../sql-common/engine.js';
 import { getSqliteTransactionQueue } from './sqlite.transaction-queue.js';
 import { commitWith } from './transaction.js';
 
-/** Where the transactions of a DataSource run. */
+/** The engine-specific steps of running a transaction on a DataSource. */
 export interface EngineAdapter {
   readonly engine: SqlEngine;
-  /** What the fence table's name is qualified with. */
+  /** The schema that qualifies the name of the fence table. */
   readonly schema: string | undefined;
   /**
-   * Gives `work` a DataSource on which one transaction disturbs no neighbour.
+   * Calls `work` with a DataSource on which a transaction does not interfere with other transactions of this process.
    *
-   * @param mayWait whether waiting for the database is still of any use; what it throws ends the wait too
+   * @param mayWait Returns whether to keep waiting for the database. It may also throw to abort the wait.
    */
   run<T>(mayWait: () => boolean, work: (source: DataSource) => Promise<T>): Promise<T>;
-  /** First of all in a transaction that has begun: has the database's write lock, where there is but one. */
+  /**
+   * Acquires the database-wide write lock on SQLite. Must be the first step of a transaction. No-op on other engines.
+   */
   acquireWriteLock(mayWait: () => boolean): Promise<void>;
   commit(runner: QueryRunner, mayWait: () => boolean): Promise<void>;
 }
@@ -23,8 +25,8 @@ export interface EngineAdapter {
 type Connect = (runner: QueryRunner) => Promise<unknown>;
 
 /**
- * @param connect waits for a connection, where the server has to be asked what it is
- * @throws LockUsageError for an engine that is not supported
+ * @param connect Obtains a connection for the query that distinguishes MySQL from MariaDB.
+ * @throws LockUsageError if the DataSource type is not supported
  */
 export async function createEngineAdapter(
   dataSource: DataSource,
@@ -32,13 +34,13 @@ export async function createEngineAdapter(
 ): Promise<EngineAdapter> {
   const { type } = dataSource.options;
   if (type === 'better-sqlite3') {
-    const gate = getSqliteTransactionQueue(dataSource);
+    const queue = getSqliteTransactionQueue(dataSource);
     return {
       engine: 'sqlite',
       schema: undefined,
-      run: (mayWait, work) => gate.run(mayWait, work),
-      acquireWriteLock: (mayWait) => gate.acquireWriteLock(mayWait),
-      commit: (runner, mayWait) => gate.commit(runner, mayWait),
+      run: (mayWait, work) => queue.run(mayWait, work),
+      acquireWriteLock: (mayWait) => queue.acquireWriteLock(mayWait),
+      commit: (runner, mayWait) => queue.commit(runner, mayWait),
     };
   }
   const pooled = {
@@ -47,30 +49,36 @@ export async function createEngineAdapter(
     commit: (runner: QueryRunner) => runner.commitTransaction(),
   };
   if (type === 'postgres') {
-    // After an error it answers COMMIT with a roll-back, and does not call that an error. Here it does not get as far as that.
+    // In an aborted transaction, PostgreSQL silently turns COMMIT into ROLLBACK. The SELECT fails instead, so the
+    // caller gets an error.
     const commit = (runner: QueryRunner) => commitWith(runner, (send) => send('SELECT 1; COMMIT'));
     return { engine: 'postgres', schema: dataSource.options.schema, ...pooled, commit };
   }
   if (type === 'mysql' || type === 'mariadb') {
-    return { engine: await familyMember(dataSource, connect), schema: undefined, ...pooled };
+    return { engine: await detectMysqlVariant(dataSource, connect), schema: undefined, ...pooled };
   }
   const supported = 'postgres, mysql, mariadb and better-sqlite3';
-  throw new LockUsageError(`Transactions of a DataSource for ${type} cannot be guarded: supported are ${supported}.`);
+  throw new LockUsageError(
+    `fencedTransaction() and plainTransaction() do not support the DataSource type '${type}'. The supported types are ${supported}.`,
+  );
 }
 
-const members = new WeakMap<DataSource, SqlEngine>();
+const detectedEngines = new WeakMap<DataSource, SqlEngine>();
 
-/** Asks the server once: MariaDB is used under both names, and TypeORM keeps no more of its version than the digits. */
-async function familyMember(dataSource: DataSource, connect: Connect): Promise<SqlEngine> {
-  const known = members.get(dataSource);
-  if (known !== undefined) return known;
+/**
+ * Queries the server version once per DataSource. MariaDB can be configured as either `mysql` or `mariadb`, and TypeORM
+ * keeps only the digits of the version.
+ */
+async function detectMysqlVariant(dataSource: DataSource, connect: Connect): Promise<SqlEngine> {
+  const cached = detectedEngines.get(dataSource);
+  if (cached !== undefined) return cached;
   const runner = dataSource.createQueryRunner();
   await connect(runner);
   try {
     const [row] = (await runner.query('SELECT VERSION() AS version')) as { version: string }[];
-    const member = /mariadb/i.test(row?.version ?? '') ? 'mariadb' : 'mysql';
-    members.set(dataSource, member);
-    return member;
+    const engine = /mariadb/i.test(row?.version ?? '') ? 'mariadb' : 'mysql';
+    detectedEngines.set(dataSource, engine);
+    return engine;
   } finally {
     await runner.release();
   }

@@ -4,6 +4,7 @@ import { type Diagnosis, unwrapDriverError } from '../../sql-common/diagnosis.js
 import { diagnoseMysql } from '../../sql-common/mysql.diagnosis.js';
 import { diagnosePostgres } from '../../sql-common/postgres.diagnosis.js';
 import { diagnoseSqlite } from '../../sql-common/sqlite.diagnosis.js';
+import { DEFAULT_FENCE_TABLE, type FenceOptions } from '../fence.options.js';
 
 const DIAGNOSES: Readonly<Record<SqlEngine, (error: unknown) => Diagnosis>> = {
   postgres: diagnosePostgres,
@@ -12,51 +13,76 @@ const DIAGNOSES: Readonly<Record<SqlEngine, (error: unknown) => Diagnosis>> = {
   sqlite: diagnoseSqlite,
 };
 
-/** What differs here from the lock table: another table, and a file that holds more than locks. */
-const MESSAGES: readonly (readonly [code: RegExp, message: string])[] = [
-  [
-    /^42P01|^ER_NO_SUCH_TABLE|no such table/,
-    'The fence table does not exist. Run the migration CreateFences1767225600001 or the DDL of fenceTableDdl().',
-  ],
-  [
-    /^42703|^ER_BAD_FIELD_ERROR|no such column/,
-    'The fence table has other columns than those of fenceTableDdl(). Check its name.',
-  ],
-  [/^42501/, 'The role may not use the fence table. It needs SELECT, INSERT and UPDATE on it.'],
-  // Does not tell who may not look whether there is one.
-  [
-    /^ER_TABLEACCESS_DENIED_ERROR/,
-    'The user may not use the fence table, or there is none. It needs SELECT, INSERT and UPDATE on it; the table is made by the migration CreateFences1767225600001 or the DDL of fenceTableDdl().',
-  ],
-  [/^3F000/, 'The schema of the fence table does not exist. Check `schema` of the DataSource.'],
-  [
-    /^SQLITE_(BUSY|LOCKED)/,
-    'Other transactions kept the database file busy all the time. Keep them short, and put none around this one.',
-  ],
-  [/^SQLITE_FULL/, 'The disk of the database file is full. Free some space.'],
-  [/^SQLITE_READONLY/, 'The database file cannot be written. Check the rights on it and on its folder.'],
-  [/^SQLITE_/, 'The database file failed. The cause tells more.'],
-];
+interface FenceTable extends Pick<FenceOptions, 'table' | 'schema'> {
+  readonly engine: SqlEngine;
+}
 
-/** What an error of the database in a statement of ours means. */
+/** Classifies a database error from the fencing check. */
 export function diagnoseFenceError(engine: SqlEngine, error: unknown): Diagnosis {
-  const diagnosis = DIAGNOSES[engine](error);
+  return DIAGNOSES[engine](error);
+}
+
+/** Wraps a database error from the fencing check in a `LockBackendError`. Returns any other error unchanged. */
+export function toFenceError(error: unknown, fenceTable: FenceTable, context: LockErrorContext): unknown {
+  if (isLockError(error) || !isDatabaseError(error)) return error;
+  const { message, outcome, kind } = diagnoseFenceError(fenceTable.engine, error);
+  return new LockBackendError(findFenceMessage(error, fenceTable) ?? message, {
+    ...context,
+    outcome,
+    transient: kind !== 'fault',
+    cause: error,
+  });
+}
+
+/** Replaces the general SQL messages that refer to the lock table or to a SQLite file that contains only locks. */
+function findFenceMessage(error: unknown, fenceTable: FenceTable): string | undefined {
+  const { engine, schema, table = DEFAULT_FENCE_TABLE } = fenceTable;
+  const name = `\`${schema === undefined ? table : `${schema}.${table}`}\``;
+  const howToCreate = describeHowToCreate(fenceTable);
+  const messages: readonly (readonly [pattern: RegExp, message: string])[] = [
+    [
+      /^42P01|^ER_NO_SUCH_TABLE|no such table/,
+      `The fence table ${name} does not exist. fencedTransaction() and \`transaction: true\` need it to store fencing tokens. ${howToCreate}`,
+    ],
+    [
+      /^42703|^ER_BAD_FIELD_ERROR|no such column/,
+      `The fence table ${name} does not have the expected columns. Check the table name, and compare the table with fenceTableDdl().`,
+    ],
+    [
+      /^42501/,
+      `The database role has no access to the fence table ${name}. Grant it SELECT, INSERT and UPDATE on the table.`,
+    ],
+    // MySQL and MariaDB do not reveal whether a table exists to a user who has no privileges on it.
+    [
+      /^ER_TABLEACCESS_DENIED_ERROR/,
+      `The fence table ${name} does not exist, or the database user has no access to it. fencedTransaction() and \`transaction: true\` need SELECT, INSERT and UPDATE on it. ${howToCreate}`,
+    ],
+    [/^3F000/, `The schema of the fence table ${name} does not exist. Check the \`schema\` option of the DataSource.`],
+    [
+      /^SQLITE_(BUSY|LOCKED)/,
+      'Timed out waiting for other transactions to unlock the SQLite database. Keep them short, and do not open another transaction around this one.',
+    ],
+    [/^SQLITE_FULL/, 'The disk that holds the SQLite database is full. Free some space.'],
+    [/^SQLITE_READONLY/, 'The SQLite database is read-only. Check the permissions of the file and its directory.'],
+    [/^SQLITE_/, 'The fencing check failed with a SQLite error. See `cause` for details.'],
+  ];
   const { code, message } = unwrapDriverError(error);
-  const told = MESSAGES.find(
-    ([known]) => known.test(String(code)) || (engine === 'sqlite' && known.test(String(message))),
-  );
-  return told ? { ...diagnosis, message: told[1] } : diagnosis;
+  return messages.find(
+    ([pattern]) => pattern.test(String(code)) || (engine === 'sqlite' && pattern.test(String(message))),
+  )?.[1];
 }
 
-/** An error that came out of a statement of ours, as it is told. What the database did not throw is told as it is. */
-export function toFenceError(engine: SqlEngine, error: unknown, context: LockErrorContext): unknown {
-  if (isLockError(error) || !isOfDatabase(error)) return error;
-  const { message, outcome, kind: trouble } = diagnoseFenceError(engine, error);
-  return new LockBackendError(message, { ...context, outcome, transient: trouble !== 'fault', cause: error });
+function describeHowToCreate({ engine, schema, table = DEFAULT_FENCE_TABLE }: FenceTable): string {
+  const isDefault = table === DEFAULT_FENCE_TABLE;
+  const migration = isDefault
+    ? 'the TypeORM migration CreateFences1767225600001'
+    : 'a subclass of the TypeORM migration CreateFences1767225600001 that sets `table`';
+  const args = schema !== undefined ? [engine, table, schema] : isDefault ? [engine] : [engine, table];
+  return `Create it with ${migration}, or run the SQL from fenceTableDdl('${args.join("', '")}').`;
 }
 
-/** TypeORM wraps what a statement failed with; a connection that could not be made fails with the driver's own error. */
-function isOfDatabase(error: unknown): boolean {
+/** Recognises both a failed query, which TypeORM wraps, and a failed connection attempt, which it does not. */
+function isDatabaseError(error: unknown): boolean {
   const { code, errno } = unwrapDriverError(error);
   return typeof code === 'string' || typeof errno === 'number';
 }

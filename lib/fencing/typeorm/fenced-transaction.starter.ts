@@ -15,118 +15,143 @@ import type { EngineAdapter } from './engine.adapter.js';
 import { connectFromPool } from './pool.js';
 import { beginTransaction, type FencedTransactionOptions, type OpenTransaction } from './transaction.js';
 
-/** Thrown inside a transaction to have a row inserted outside of it. */
-class MissingFence extends Error {
+/** Aborts the current attempt so that the missing fence row can be inserted outside the transaction. */
+class MissingFenceRowError extends Error {
   constructor(readonly fence: FencingToken) {
-    super('A fence has no row yet.');
+    super('The fence table has no row for this key yet.');
   }
 }
 
-/** Begins a transaction with the guard, as often as it takes while the lease is held. */
+interface OpenFencedTransaction extends OpenTransaction {
+  /** The lock wait and idle timeout that was requested from the server for this transaction. */
+  readonly timeoutMs: number;
+}
+
+/**
+ * Begins a transaction and runs the fencing check as its first step.
+ *
+ * An attempt that conflicts with another transaction is rolled back and retried while the lease is held. If a key has
+ * no fence row yet, the attempt is rolled back, the row is inserted outside the transaction, and a new attempt starts.
+ * The user's callback runs only after an attempt has succeeded, so it is never retried.
+ */
 export class FencedTransactionStarter {
   readonly #statements: FenceStatements;
   readonly #leases: readonly Lease[];
-  /** Those whose row is sure to be there. */
-  readonly #made = new Set<string>();
+  /** Keys whose fence row is known to exist. */
+  readonly #keysWithRow = new Set<string>();
 
   constructor(
-    private readonly place: EngineAdapter,
+    private readonly adapter: EngineAdapter,
     private readonly lease: Lease | LeaseSet,
     private readonly options: FencedTransactionOptions,
   ) {
-    const { engine, schema } = place;
+    const { engine, schema } = adapter;
     this.#statements = createFenceStatements({ engine, schema, table: options.table });
-    this.#leases = leasesOf(lease);
+    this.#leases = toLeaseArray(lease);
   }
 
-  /** Whether the lease leaves time for another attempt. @throws LockLostError when it is lost */
+  /**
+   * Returns whether every lease has time left for another attempt.
+   *
+   * @throws LockLostError if a lease has been lost
+   */
   mayWait(): boolean {
     this.lease.assertHeld();
     return this.#leases.every((lease) => lease.remainingMs > 0);
   }
 
-  /** @throws what the last attempt failed with */
-  async begin(source: DataSource): Promise<OpenTransaction> {
-    for (let failed = 1; ; failed++) {
+  /** @throws the error of the last attempt */
+  async begin(source: DataSource): Promise<OpenFencedTransaction> {
+    for (let attempt = 1; ; attempt++) {
       try {
         return await this.#attempt(source);
       } catch (error) {
-        if (error instanceof MissingFence) await this.#make(error.fence, source);
-        // On SQLite it has waited for the write lock already, and no rival is left once that is had.
-        else if (this.place.engine === 'sqlite' || !this.#isRival(error) || !this.mayWait()) throw error;
+        if (error instanceof MissingFenceRowError) await this.#insertOutsideTransaction(error.fence, source);
+        // On SQLite, the attempt has already waited for the write lock, and no conflict is possible once that lock is
+        // held.
+        else if (this.adapter.engine === 'sqlite' || !this.#isConflict(error) || !this.mayWait()) throw error;
       }
-      await backOff(failed);
+      await backOff(attempt);
     }
   }
 
-  /** The lease is renewed during the transaction, so the timeouts follow its full length and not the time that is left. */
+  /**
+   * The lease is renewed during the transaction, so the timeouts follow its full length and not the time that is left.
+   */
   get #timeoutMs(): number {
     return Math.min(...this.#leases.map((lease) => lease.lengthMs ?? lease.remainingMs));
   }
 
-  #isRival(error: unknown): boolean {
-    return diagnoseFenceError(this.place.engine, error).kind === 'rival';
+  #isConflict(error: unknown): boolean {
+    return diagnoseFenceError(this.adapter.engine, error).kind === 'rival';
   }
 
-  async #attempt(source: DataSource): Promise<OpenTransaction> {
-    const { engine } = this.place;
-    const fences = [...toFencingTokens(this.lease), ...this.#fencesOfTick()];
-    const bounds = createServerTimeouts(engine, this.#timeoutMs);
+  async #attempt(source: DataSource): Promise<OpenFencedTransaction> {
+    const { engine } = this.adapter;
+    const fences = [...toFencingTokens(this.lease), ...this.#getTickFences()];
+    const timeoutMs = this.#timeoutMs;
+    const timeouts = createServerTimeouts(engine, timeoutMs);
     const isolation = engine === 'sqlite' ? undefined : this.options.isolation;
-    let sent = 0;
-    const first = async (runner: QueryRunner): Promise<void> => {
-      await this.place.acquireWriteLock(() => this.mayWait());
+    let statementCount = 0;
+    const afterBegin = async (runner: QueryRunner): Promise<void> => {
+      await this.adapter.acquireWriteLock(() => this.mayWait());
       await raiseFences(fences, {
-        statements: { ...this.#statements, raise: (fence) => this.#statements.raise(fence, bounds.fromClause) },
-        run: (statement) => run(runner, bounds.wrap?.(statement, sent++ === 0) ?? statement),
+        statements: { ...this.#statements, raise: (fence) => this.#statements.raise(fence, timeouts.fromClause) },
+        run: (statement) => runStatement(runner, timeouts.wrap?.(statement, statementCount++ === 0) ?? statement),
         insert: (fence) => this.#insert(fence, runner),
       });
     };
-    // SQLite's own connection is there already.
-    const connectFirst = (runner: QueryRunner): Promise<void> =>
+    // SQLite does not use the pool. Its dedicated connection is already open.
+    const connect = (runner: QueryRunner): Promise<void> =>
       connectFromPool(runner, () => this.mayWait(), getErrorContext(this.lease));
-    return await beginTransaction(source, {
-      ...{ isolation, afterBegin: first, restore: bounds.restore },
-      connect: engine === 'sqlite' ? undefined : connectFirst,
+    const transaction = await beginTransaction(source, {
+      ...{ isolation, afterBegin, restore: timeouts.restore },
+      connect: engine === 'sqlite' ? undefined : connect,
     });
+    return { ...transaction, timeoutMs };
   }
 
-  /** Behind those of the lease: who is no holder any more has nothing to say about ticks. */
-  #fencesOfTick(): readonly FencingToken[] {
+  /**
+   * Tick fences are checked after the lease's fences, so that a stale holder is rejected before it can claim a tick.
+   */
+  #getTickFences(): readonly FencingToken[] {
     const { tick } = this.options;
     const [lease] = this.#leases;
     return tick && lease ? createTickFences(lease.storeKey, tick.getTime()) : [];
   }
 
-  /** Not in the transaction: two that saw the same gap and insert into it would be in a deadlock (MySQL). */
+  /**
+   * Defers the insert until after the rollback. On MySQL, two transactions that lock the same index gap and then insert
+   * into it would deadlock.
+   */
   async #insert(fence: FencingToken, runner: QueryRunner): Promise<void> {
-    // SQLite has one writer, and this is it.
-    if (this.place.engine === 'sqlite') await run(runner, this.#statements.insert(fence));
-    else if (!this.#made.has(fence.storeKey)) throw new MissingFence(fence);
+    // SQLite has a single writer, so inserting inside the transaction is safe.
+    if (this.adapter.engine === 'sqlite') await runStatement(runner, this.#statements.insert(fence));
+    else if (!this.#keysWithRow.has(fence.storeKey)) throw new MissingFenceRowError(fence);
   }
 
-  async #make(fence: FencingToken, source: DataSource): Promise<void> {
+  async #insertOutsideTransaction(fence: FencingToken, source: DataSource): Promise<void> {
     const { sql, params } = this.#statements.insert(fence);
     try {
       await source.query(sql, [...params]);
-      this.#made.add(fence.storeKey);
+      this.#keysWithRow.add(fence.storeKey);
     } catch (error) {
-      if (!this.#isRival(error) || !this.mayWait()) throw error;
+      if (!this.#isConflict(error) || !this.mayWait()) throw error;
     }
   }
 }
 
-/** What an error of ours is about. */
+/** Returns the key and backend to attach to errors. For a lease set, they come from the first lease. */
 export function getErrorContext(lease: Lease | LeaseSet): LockErrorContext {
-  const [first] = leasesOf(lease);
-  return { key: first?.storeKey, backend: first?.backend };
+  const [afterBegin] = toLeaseArray(lease);
+  return { key: afterBegin?.storeKey, backend: afterBegin?.backend };
 }
 
-function leasesOf(lease: Lease | LeaseSet): readonly Lease[] {
+function toLeaseArray(lease: Lease | LeaseSet): readonly Lease[] {
   return 'leases' in lease ? lease.leases : [lease];
 }
 
-async function run(runner: QueryRunner, { sql, params }: Statement): Promise<number> {
+async function runStatement(runner: QueryRunner, { sql, params }: Statement): Promise<number> {
   const { affected } = await runner.query(sql, [...params], true);
   return affected ?? 0;
 }

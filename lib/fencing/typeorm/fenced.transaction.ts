@@ -7,28 +7,36 @@ import { toFenceError } from './fence.diagnosis.js';
 import { getErrorContext, FencedTransactionStarter } from './fenced-transaction.starter.js';
 import { unwrapDataSource } from './data-source.js';
 import { createEngineAdapter } from './engine.adapter.js';
+import { explainIdleTimeout } from './idle-timeout.js';
 import { connectFromPool } from './pool.js';
 import { runAndCommit, type FencedTransactionOptions } from './transaction.js';
 
 type Work<T> = (manager: EntityManager) => Promise<T>;
 
 /**
- * Runs `work` in a database transaction that only the present holder of the lock can commit, whichever store gave the
- * lock. The guard is its first statement; a later holder's waits for the end of this one. Needs the fence table
- * (migration `CreateFences1767225600001`, or `fenceTableDdl()`) with the rights SELECT, INSERT and UPDATE.
+ * Runs `work` in a database transaction that is protected by the lease's fencing token, so that a stale lock holder
+ * cannot commit. The lock may come from any backend.
  *
- * Contention on the guard is waited out while the lease is held. The server ends the transaction when it waits for a lock,
- * or its process is silent, for longer than the length of the lease (PostgreSQL and MariaDB; MySQL knows no such
- * bound): do nothing slow inside. On SQLite it runs on a connection of its own, one transaction at a time: let the
- * application's other transactions use {@link plainTransaction}.
+ * The first statement is the fencing check. It locks the key's row in the fence table, so the next holder's transaction
+ * waits until this one ends. If the check conflicts with another transaction, it is retried while the lease is held.
+ * Create the fence table with the migration `CreateFences1767225600001` or with `fenceTableDdl()`, and grant SELECT,
+ * INSERT and UPDATE on it.
  *
- * @returns what `work` returned, after COMMIT
- * @throws StaleTokenError: a newer holder was here, or the tick is committed already; nothing was written
- * @throws LockLostError (or LockUsageError) when the lease is not held any more, before the transaction or before COMMIT
- * @throws LockUsageError inside a transaction of the same DataSource, for a SQLite database in memory, and where the
- *   resource is fenced by tokens of another kind of store
- * @throws LockBackendError when the guard's own statements fail: no fence table, no connection
- * @throws what `work`, its statements or COMMIT failed with, as it is
+ * Avoid slow work inside the transaction. PostgreSQL and MariaDB abort it if it stays idle, or the check waits for a
+ * row lock, for longer than the lease length. On PostgreSQL the lock timeout also applies to your own statements. MySQL
+ * has no such timeouts.
+ *
+ * On SQLite, transactions run one at a time on a dedicated connection. Use {@link plainTransaction} for the
+ * application's other transactions.
+ *
+ * @returns the result of `work`, after COMMIT
+ * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Nothing is written.
+ * @throws LockLostError if the lease is lost before the transaction begins or before COMMIT
+ * @throws LockUsageError if the lease was released, a transaction of the same DataSource is already open, the database
+ * is an in-memory SQLite database, or the key is fenced by tokens from a different kind of backend
+ * @throws LockBackendError if the fencing check cannot run (for example, no fence table or no connection), or if
+ * PostgreSQL rolled the transaction back because it was idle for too long
+ * @throws any other error from `work`, its statements or COMMIT, unchanged
  */
 export function fencedTransaction<T>(dataSource: DataSource, lease: Lease | LeaseSet, work: Work<T>): Promise<T>;
 export function fencedTransaction<T>(
@@ -52,28 +60,31 @@ export async function fencedTransaction<T>(
     lease.assertHeld();
     return true;
   };
-  const connectInTime = (runner: QueryRunner): Promise<void> => connectFromPool(runner, isHeld, context);
-  const place = await createEngineAdapter(dataSource, connectInTime).catch((error: unknown) => {
-    // Only MySQL and MariaDB are asked what they are.
-    throw toFenceError('mysql', error, context);
+  const connectWhileHeld = (runner: QueryRunner): Promise<void> => connectFromPool(runner, isHeld, context);
+  const adapter = await createEngineAdapter(dataSource, connectWhileHeld).catch((error: unknown) => {
+    // Only MySQL and MariaDB run a query here, to detect the server type.
+    throw toFenceError(error, { engine: 'mysql', table: options.table }, context);
   });
-  const beginning = new FencedTransactionStarter(place, lease, options);
-  const mayWait = (): boolean => beginning.mayWait();
+  const starter = new FencedTransactionStarter(adapter, lease, options);
+  const mayWait = (): boolean => starter.mayWait();
   const progress = { begun: false };
   try {
-    return await place.run(mayWait, async (source) => {
-      const opened = await beginning.begin(source);
+    return await adapter.run(mayWait, async (source) => {
+      const transaction = await starter.begin(source);
       progress.begun = true;
-      return await runAndCommit(
-        opened,
-        (manager) => runInTransactionScope(dataSource, manager, work),
-        async (runner) => {
-          lease.assertHeld();
-          await place.commit(runner, mayWait);
-        },
-      );
+      const run = (): Promise<T> =>
+        runAndCommit(
+          transaction,
+          (manager) => runInTransactionScope(dataSource, manager, work),
+          async (runner) => {
+            lease.assertHeld();
+            await adapter.commit(runner, mayWait);
+          },
+        );
+      return await (adapter.engine === 'postgres' ? explainIdleTimeout(transaction, context, run) : run());
     });
   } catch (error) {
-    throw progress.begun ? error : toFenceError(place.engine, error, context);
+    const { engine, schema } = adapter;
+    throw progress.begun ? error : toFenceError(error, { engine, schema, table: options.table }, context);
   }
 }

@@ -16,20 +16,26 @@ import type { SqlEngine } from '../../sql-common/engine.js';
 import { getDataSource } from './data-source.js';
 
 export interface FencedUpdateOptions {
-  /** The entity's property that keeps the token: a nullable `bigint` column. Default `fence`. */
+  /**
+   * The entity property that stores the fencing token. It must map to a nullable `bigint` column. Defaults to `fence`.
+   */
   readonly column?: string | undefined;
 }
 
 /**
- * The fence as a column of the application's own table, without a table of fences and without a transaction: one UPDATE
- * that a stale holder's token does not get past. All writers of the row must use it, and must be locked by the same key of
- * the same lock store: a column keeps tokens, not their kind.
+ * Updates a row unless a newer lock holder has already written it. The fencing token is stored in a column of your own
+ * table and checked by the UPDATE itself, so you need neither the fence table nor a transaction.
  *
- * @param lease or a token from `parseFencingToken`
- * @param where made for one row: of several, those with a larger token are left out without a word as long as one is not
- * @returns how many rows are as `changes` say now; 0: none matches `where`
- * @throws StaleTokenError when the rows that match were written by a newer holder
- * @throws LockLostError when the lease is not held any more; LockUsageError when the entity has no such column
+ * Every writer of the row must use `fencedUpdate()` and lock the same key on the same backend. The column stores only
+ * the token, not the kind of backend that issued it.
+ *
+ * @param lease A lease, or a token from `parseFencingToken()`.
+ * @param where Should match a single row. If it matches several and at least one is updated, rows with a higher token
+ * are skipped silently.
+ * @returns the number of rows that now contain `changes`, or 0 if no row matches `where`
+ * @throws StaleTokenError if the matching rows were written by a newer holder
+ * @throws LockLostError if the lease has been lost
+ * @throws LockUsageError if the entity has no column for the token
  */
 export async function fencedUpdate<E extends ObjectLiteral>(
   manager: EntityManager,
@@ -40,9 +46,9 @@ export async function fencedUpdate<E extends ObjectLiteral>(
   { column = 'fence' }: FencedUpdateOptions = {},
 ): Promise<number> {
   const [fence] = toFencingTokens(lease) as [FencingToken];
-  const { property, name } = columnOf(getDataSource(manager).getMetadata(entity), column);
+  const { property, name } = getTokenColumn(getDataSource(manager).getMetadata(entity), column);
   const escaped = getDataSource(manager).driver.escape(name);
-  const token = castToBigInt(engineOf(manager), ':fencingToken');
+  const token = castToBigInt(getEngine(manager), ':fencingToken');
   const { affected } = await manager
     .createQueryBuilder()
     .update(entity)
@@ -51,20 +57,21 @@ export async function fencedUpdate<E extends ObjectLiteral>(
     .andWhere(`(${escaped} IS NULL OR ${escaped} <= ${token})`, { fencingToken: String(fence.token) })
     .execute();
   if (affected !== 0) return affected ?? 0;
-  // MySQL without FOUND_ROWS counts no row that was as it should be, its token included. What tells a stale holder is a
-  // larger token; a row with a smaller one was not there yet when the UPDATE looked.
-  return await onMaster(manager, async (runner) => {
-    const found = (comparison: '>' | '='): SelectQueryBuilder<E> =>
-      matching(manager, entity, where)
+  // Zero affected rows does not prove that the token is stale. Without FOUND_ROWS, MySQL does not count a row that
+  // already has these values and this token. Only a higher token means stale. A row with a lower token was inserted
+  // after the UPDATE.
+  return await readFromPrimary(manager, async (runner) => {
+    const selectByToken = (comparison: '>' | '='): SelectQueryBuilder<E> =>
+      selectMatchingRows(manager, entity, where)
         .setQueryRunner(runner)
         .andWhere(`row.${property} ${comparison} ${token}`, { fencingToken: String(fence.token) });
-    if ((await found('>').getOne()) === null) return (await found('=').getMany()).length;
+    if ((await selectByToken('>').getOne()) === null) return (await selectByToken('=').getMany()).length;
     throw new StaleTokenError({ key: fence.storeKey, backend: fence.backend });
   });
 }
 
-/** Reads where the UPDATE was: TypeORM would ask a replica, which may not know the newer token yet. */
-async function onMaster<T>(manager: EntityManager, read: (runner: QueryRunner) => Promise<T>): Promise<T> {
+/** Runs `read` on the primary. By default TypeORM would read from a replica, which may not have the newer token yet. */
+async function readFromPrimary<T>(manager: EntityManager, read: (runner: QueryRunner) => Promise<T>): Promise<T> {
   if (manager.queryRunner) return await read(manager.queryRunner);
   const runner = getDataSource(manager).createQueryRunner('master');
   try {
@@ -74,24 +81,29 @@ async function onMaster<T>(manager: EntityManager, read: (runner: QueryRunner) =
   }
 }
 
-function columnOf(metadata: EntityMetadata, property: string): { property: string; name: string } {
+function getTokenColumn(metadata: EntityMetadata, property: string): { property: string; name: string } {
   const column = metadata.findColumnWithPropertyName(property);
   if (column) return { property, name: column.databaseName };
-  throw new LockUsageError(`The entity has no property ${property} for the fencing token: a nullable bigint column.`);
+  throw new LockUsageError(
+    `fencedUpdate() needs the property \`${property}\` on the entity ${metadata.name} to store the fencing token. Add it as a nullable bigint column, or set the \`column\` option.`,
+  );
 }
 
-function engineOf(manager: EntityManager): SqlEngine {
+function getEngine(manager: EntityManager): SqlEngine {
   const { type } = getDataSource(manager).options;
   return type === 'postgres' ? 'postgres' : type === 'better-sqlite3' ? 'sqlite' : 'mysql';
 }
 
-/** What the UPDATE saw: with a snapshot of MySQL's an older state would be read otherwise. */
-function matching<E extends ObjectLiteral>(
+/**
+ * Selects the rows that the UPDATE saw. Inside a transaction this needs a locking read, because a plain read on MySQL
+ * could return an older snapshot.
+ */
+function selectMatchingRows<E extends ObjectLiteral>(
   manager: EntityManager,
   entity: EntityTarget<E>,
   where: FindOptionsWhere<E>,
 ): SelectQueryBuilder<E> {
   const query = manager.createQueryBuilder(entity, 'row').withDeleted().where(where);
-  const isLocking = manager.queryRunner?.isTransactionActive === true && engineOf(manager) !== 'sqlite';
-  return isLocking ? query.setLock('pessimistic_read') : query;
+  const needsLockingRead = manager.queryRunner?.isTransactionActive === true && getEngine(manager) !== 'sqlite';
+  return needsLockingRead ? query.setLock('pessimistic_read') : query;
 }

@@ -5,29 +5,32 @@ import { unwrapDataSource } from './data-source.js';
 import { createEngineAdapter } from './engine.adapter.js';
 import { beginTransaction, runAndCommit } from './transaction.js';
 
-/** How long a transaction waits for the write lock of SQLite, which other processes may hold. */
-const PATIENCE_MS = 10_000;
+/** How long a transaction waits for SQLite's write lock, which another process may hold. */
+const WRITE_LOCK_TIMEOUT_MS = 10_000;
 
 /**
- * A transaction without a guard, through the same gate as {@link fencedTransaction}: on SQLite transactions of one process
- * run one after another, instead of nesting on TypeORM's only connection, and wait for those of other processes (10 s)
- * without stopping the event loop. Elsewhere it is a plain transaction.
+ * Runs `work` in a transaction without a fencing check.
  *
- * @returns what `work` returned, after COMMIT
- * @throws LockUsageError inside a transaction of the same DataSource, or for a SQLite database in memory
- * @throws what `work` or the database failed with, as it is
+ * On SQLite, it shares a queue with {@link fencedTransaction}: the transactions of one process run one at a time,
+ * instead of nesting on TypeORM's single connection. It waits up to 10 seconds for other processes, without blocking
+ * the event loop. On other engines it is an ordinary transaction.
+ *
+ * @returns the result of `work`, after COMMIT
+ * @throws LockUsageError if a transaction of the same DataSource is already open, or the database is an in-memory
+ * SQLite database
+ * @throws any error from `work` or the database, unchanged
  */
 export async function plainTransaction<T>(given: DataSource, work: (manager: EntityManager) => Promise<T>): Promise<T> {
   assertNoOpenTransaction(given);
   const dataSource = unwrapDataSource(given);
-  const place = await createEngineAdapter(dataSource);
-  const until = systemClock.mono() + PATIENCE_MS;
-  const mayWait = (): boolean => systemClock.mono() < until;
-  return await place.run(mayWait, async (source) =>
+  const adapter = await createEngineAdapter(dataSource);
+  const deadline = systemClock.mono() + WRITE_LOCK_TIMEOUT_MS;
+  const mayWait = (): boolean => systemClock.mono() < deadline;
+  return await adapter.run(mayWait, async (source) =>
     runAndCommit(
-      await beginTransaction(source, { afterBegin: () => place.acquireWriteLock(mayWait) }),
+      await beginTransaction(source, { afterBegin: () => adapter.acquireWriteLock(mayWait) }),
       (manager) => runInTransactionScope(dataSource, manager, work),
-      (runner) => place.commit(runner, mayWait),
+      (runner) => adapter.commit(runner, mayWait),
     ),
   );
 }

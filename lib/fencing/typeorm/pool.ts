@@ -2,51 +2,51 @@ import type { QueryRunner } from 'typeorm';
 import { LockBackendError, type LockErrorContext } from '../../core/contract/errors.js';
 import { sleep } from '../../core/util/retry.js';
 
-/** Longer than a pool that is only busy keeps anybody waiting. */
-const PATIENCE_MS = 30_000;
-const LOOK_EVERY_MS = 250;
+/** Longer than any normal wait on a busy pool. */
+const CONNECT_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 250;
 
 /**
- * Waits for a connection of the application's pool. Where transactions have them all, and wait themselves for this one, it would
- * never come.
+ * Obtains a connection from the application's pool, with a timeout. Without the timeout, the call would hang forever if
+ * all connections were held by transactions that are themselves waiting for this one.
  *
- * @param mayWait whether a connection is still of any use; what it throws ends the wait too
- * @throws LockBackendError when the pool has none to give
+ * @param mayWait Returns whether to keep waiting. It may also throw to abort the wait.
+ * @throws LockBackendError if no connection becomes available in time
  */
 export async function connectFromPool(
   runner: QueryRunner,
   mayWait: () => boolean,
   context: LockErrorContext,
 ): Promise<void> {
-  const until = performance.now() + PATIENCE_MS;
-  const connection = { isThere: false };
+  const deadline = performance.now() + CONNECT_TIMEOUT_MS;
+  const connection = { isReady: false };
   const connected = runner.connect().then(() => {
-    connection.isThere = true;
+    connection.isReady = true;
   });
   try {
-    while (!connection.isThere && performance.now() < until && mayWait()) {
-      const round = new AbortController();
-      const pause = sleep(LOOK_EVERY_MS, { signal: round.signal, keepAlive: true });
+    while (!connection.isReady && performance.now() < deadline && mayWait()) {
+      const sleepController = new AbortController();
+      const pause = sleep(POLL_INTERVAL_MS, { signal: sleepController.signal, keepAlive: true });
       await Promise.race([connected, pause]).finally(() => {
-        round.abort();
+        sleepController.abort();
       });
     }
-    if (!connection.isThere) throw new Error('no connection came free');
+    if (!connection.isReady) throw new Error('Timed out waiting for a connection from the pool.');
   } catch (error) {
-    // One that comes later goes back at once. Released before it has come, it would never go back.
+    // Release a late connection when it arrives. Releasing the runner before then would leak the connection.
     void connected.then(() => runner.release()).catch(() => undefined);
-    throw isOfPool(error) ? exhausted(error, context) : error;
+    throw isPoolError(error) ? createPoolExhaustedError(error, context) : error;
   }
 }
 
-/** Servers and networks give their errors a code; what a pool says by itself has none. */
-function isOfPool(error: unknown): boolean {
+/** Server and network errors have a `code`. Errors raised by the pool itself do not. */
+function isPoolError(error: unknown): boolean {
   return error instanceof Error && !('code' in error);
 }
 
-function exhausted(cause: unknown, context: LockErrorContext): LockBackendError {
+function createPoolExhaustedError(cause: unknown, context: LockErrorContext): LockBackendError {
   const message =
-    "The application's pool of database connections gave none: transactions use them all. Take the lock outside of other " +
-    'transactions, or enlarge the pool.';
+    "No connection became available in the DataSource's pool, probably because open transactions hold them all. " +
+    'Acquire the lock outside other transactions, or increase `poolSize`.';
   return new LockBackendError(message, { ...context, outcome: 'not-applied', transient: true, cause });
 }

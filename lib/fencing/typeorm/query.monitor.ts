@@ -5,57 +5,65 @@ import { getCallbackState } from './current-transaction.js';
 type Query = (...args: unknown[]) => Promise<unknown>;
 
 /**
- * Errors of MySQL and MariaDB after which the server has rolled back everything, and takes further statements without a transaction: a
- * deadlock, a row that has changed since it was read, and too many row locks.
+ * MySQL and MariaDB error numbers after which the server has rolled back the whole transaction and runs further
+ * statements in autocommit mode: deadlock (1213), row changed since it was read (1020), and too many row locks (1206).
  */
-const ENDS = new Set<unknown>([1213, 1020, 1206]);
+const TRANSACTION_ENDING_ERRNOS = new Set<unknown>([1213, 1020, 1206]);
 
-/** Looks after the statements that the work sends in its transaction: some errors end it, and the work may have caught them. */
+/**
+ * Intercepts the queries of a transaction callback so that none runs outside the transaction. That could happen if the
+ * callback catches an error that ended the transaction, or does not await a query.
+ */
 export class QueryMonitor {
-  #failure: { readonly error: unknown } | undefined;
-  /** What has ended the transaction while the work goes on. */
-  #ended: { readonly error: unknown } | undefined;
-  #isOver = false;
+  #lastFailure: { readonly error: unknown } | undefined;
+  /** The error that ended the transaction while the callback was still running. */
+  #abortedBy: { readonly error: unknown } | undefined;
+  #hasCallbackEnded = false;
 
   constructor(runner: QueryRunner) {
     const send = runner.query.bind(runner) as Query;
     const query: Query = async (...args) => {
-      const work = getCallbackState(runner);
-      // Subscribers of TypeORM may use the connection after the end.
-      if (work === undefined && this.#isOver) return await send(...args);
-      const text = String(args[0]);
-      // Not all of the work may have ended with it. What comes now would be written without a transaction.
-      if (work === 'over' && this.#isOver) throw late();
-      if (this.#ended && !/^ROLLBACK\b/i.test(text)) throw this.#ended.error;
-      const answer = await send(...args).catch((error: unknown) => {
-        this.#failure = { error };
-        if (ENDS.has((error as { readonly errno?: unknown } | undefined)?.errno)) this.#ended = this.#failure;
+      const callbackState = getCallbackState(runner);
+      // TypeORM subscribers may still use the connection after the callback has ended.
+      if (callbackState === undefined && this.#hasCallbackEnded) return await send(...args);
+      const sql = String(args[0]);
+      // This query comes from a task that the callback did not await. It would run outside the transaction.
+      if (callbackState === 'ended' && this.#hasCallbackEnded) throw createLateQueryError();
+      if (this.#abortedBy && !/^ROLLBACK\b/i.test(sql)) throw this.#abortedBy.error;
+      const result = await send(...args).catch((error: unknown) => {
+        this.#lastFailure = { error };
+        if (TRANSACTION_ENDING_ERRNOS.has((error as { readonly errno?: unknown } | undefined)?.errno))
+          this.#abortedBy = this.#lastFailure;
         throw error;
       });
-      // TypeORM does so, too, when it cannot begin a nested one, because an error has been before it.
-      if (work && /^ROLLBACK$/i.test(text)) this.#ended = this.#failure ?? { error: rolledBack() };
-      return answer;
+      // The callback rolled back. TypeORM also sends ROLLBACK if an earlier error prevents a nested transaction from
+      // starting.
+      if (callbackState && /^ROLLBACK$/i.test(sql))
+        this.#abortedBy = this.#lastFailure ?? { error: createManualRollbackError() };
+      return result;
     };
     Object.assign(runner, { query });
   }
 
-  /** Nothing is taken from the work any more. */
+  /** Rejects all further queries from the callback. */
   end(): void {
-    this.#isOver = true;
+    this.#hasCallbackEnded = true;
   }
 
-  /** @throws what has ended the transaction already: COMMIT would say nothing of it */
+  /** @throws the error that already ended the transaction, because COMMIT would succeed without reporting it */
   assertOpen(): void {
-    if (this.#ended) throw this.#ended.error;
+    if (this.#abortedBy) throw this.#abortedBy.error;
   }
 }
 
-function rolledBack(): LockUsageError {
-  return new LockUsageError('The work has rolled back its transaction. Let it throw an error instead.');
+function createManualRollbackError(): LockUsageError {
+  return new LockUsageError(
+    'The transaction callback rolled back its own transaction. Throw an error from the callback instead.',
+  );
 }
 
-function late(): LockUsageError {
+function createLateQueryError(): LockUsageError {
   return new LockUsageError(
-    'This transaction is over, and its connection is released. Put `await` before each of its statements.',
+    'A query was sent after its transaction had ended and the connection was released. Add `await` to every query in the transaction callback.',
   );
 }

@@ -1,67 +1,69 @@
 import type { DataSource, DataSourceOptions } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
 
-/** The part of the driver beneath TypeORM's that is used here. */
-interface TransactionHandle {
+/** The subset of the better-sqlite3 `Database` API that this module uses. */
+interface SqliteHandle {
   readonly inTransaction: boolean;
   exec(sql: string): unknown;
-  prepare(sql: string): TransactionStatement;
+  prepare(sql: string): SqliteStatement;
   pragma(text: string): unknown;
 }
 
-/** As TypeORM runs one that answers rows. */
-interface TransactionStatement {
+/** The subset of a prepared statement that TypeORM uses when the statement returns rows. */
+interface SqliteStatement {
   readonly reader: boolean;
   all(): unknown[];
 }
 
 export interface SqliteConnection {
   readonly source: DataSource;
-  readonly handle: TransactionHandle;
-  /** Whether a transaction may begin: one that does not come through the gate must not. */
+  readonly handle: SqliteHandle;
+  /** True only while the transaction queue runs a transaction. A BEGIN at any other time is rejected. */
   canBegin: boolean;
 }
 
 type SqliteDataSourceOptions = Extract<DataSourceOptions, { type: 'better-sqlite3' }>;
 
 /**
- * Opens a second connection to the file of a DataSource, with the same entities, subscribers and logger. TypeORM has one
- * connection per SQLite DataSource, for everybody: two transactions at a time nest on it, and the roll-back of one takes
- * the other's work with it.
+ * Opens a second connection to the DataSource's file, with the same entities, subscribers and logger. TypeORM shares
+ * one connection among all users of a SQLite DataSource. Concurrent transactions would nest on it, and rolling back one
+ * would also undo the other's writes.
  *
- * @throws LockUsageError when the database is no file
+ * @throws LockUsageError if the database is in memory
  */
-export async function openDedicatedConnection(user: DataSource): Promise<SqliteConnection> {
-  const options = user.options as SqliteDataSourceOptions;
+export async function openDedicatedConnection(appDataSource: DataSource): Promise<SqliteConnection> {
+  const options = appDataSource.options as SqliteDataSourceOptions;
   const connection = { canBegin: false } as { -readonly [K in keyof SqliteConnection]: SqliteConnection[K] };
-  const source = new (classOf(user))({
+  const source = new (getBaseDataSourceClass(appDataSource))({
     ...options,
-    database: await fileOf(user),
+    database: await getDatabaseFile(appDataSource),
     synchronize: false,
     dropSchema: false,
     migrationsRun: false,
     migrations: [],
     subscribers: [],
-    // The file has been made by the user's connection, and is in the journal mode that it wants.
+    // The application's connection has already created the file and chosen its journal mode.
     fileMustExist: true,
     enableWAL: false,
     timeout: 0,
-    prepareDatabase: async (opened: TransactionHandle) => {
-      await options.prepareDatabase?.(opened);
-      // SQLite would wait by stopping the event loop, and with it the transaction that it waits for.
-      opened.pragma('busy_timeout = 0');
-      connection.handle = opened;
-      leaveBeginOut(connection);
+    prepareDatabase: async (handle: SqliteHandle) => {
+      await options.prepareDatabase?.(handle);
+      // SQLite's busy wait blocks the event loop, which would also block the transaction that it is waiting for.
+      handle.pragma('busy_timeout = 0');
+      connection.handle = handle;
+      interceptBegin(connection);
     },
   });
   await source.initialize();
   connection.source = source;
-  // The same list, not a copy: Nest's providers add themselves to it.
-  Object.assign(source, { subscribers: user.subscribers });
+  // Share the array instead of copying it, because NestJS providers add themselves to it later.
+  Object.assign(source, { subscribers: appDataSource.subscribers });
   return connection;
 }
 
-/** Closes it, and ends a transaction that was left open: libsql lets go of it only when the garbage is collected. */
+/**
+ * Closes the connection. Rolls back an open transaction first, because libsql would keep it until garbage collection.
+ */
 export async function closeConnection({ source, handle }: SqliteConnection): Promise<void> {
   try {
     if (handle.inTransaction) handle.exec('ROLLBACK');
@@ -70,47 +72,54 @@ export async function closeConnection({ source, handle }: SqliteConnection): Pro
   }
 }
 
-/** TypeORM's class, also where the user's DataSource is of one that extends it: its constructor may want something else. */
-function classOf(user: DataSource): typeof DataSource {
-  let type = user.constructor;
+/**
+ * Returns TypeORM's own DataSource class. The application may use a subclass whose constructor takes other arguments.
+ */
+function getBaseDataSourceClass(appDataSource: DataSource): typeof DataSource {
+  let type = appDataSource.constructor;
   for (let base = type; base !== Function.prototype; base = Object.getPrototypeOf(base) as typeof base) type = base;
   return type as typeof DataSource;
 }
 
-/** What the connection has open: a relative path may mean another file by now. */
-async function fileOf(user: DataSource): Promise<string> {
-  const rows: { name: string; file: string }[] = await user.query('PRAGMA database_list');
+/**
+ * Returns the path of the file that is actually open. A relative path in the options may resolve differently by now.
+ */
+async function getDatabaseFile(appDataSource: DataSource): Promise<string> {
+  const rows: { name: string; file: string }[] = await appDataSource.query('PRAGMA database_list');
   const file = rows.find(({ name }) => name === 'main')?.file ?? '';
   if (file !== '') return file;
   throw new LockUsageError(
-    'A SQLite database in memory cannot be guarded: its only connection is shared by all transactions. Use a file.',
+    'fencedTransaction() and plainTransaction() do not support a SQLite database in memory, because all transactions would share its only connection. Set `database` to a file path.',
   );
 }
 
 /**
- * Has TypeORM begin nothing: the gate takes the write lock itself, as often as it takes to get it, without a word to loggers
- * and subscribers. What was not begun, because the lock was not to be had, need not be rolled back.
+ * Turns TypeORM's BEGIN into a no-op. The transaction queue sends BEGIN IMMEDIATE itself, so that it can retry without
+ * notifying loggers and subscribers. ROLLBACK is also a no-op if the write lock was never acquired and no transaction
+ * is open.
  */
-function leaveBeginOut(connection: SqliteConnection): void {
+function interceptBegin(connection: SqliteConnection): void {
   const { handle } = connection;
   const prepare = handle.prepare.bind(handle);
   handle.prepare = (sql) => {
-    if (/^BEGIN\b/i.test(sql)) return instead(() => refuseUnlessOpen(connection));
-    return /^ROLLBACK$/i.test(sql) && !handle.inTransaction ? instead(() => undefined) : prepare(sql);
+    if (/^BEGIN\b/i.test(sql)) return createFakeStatement(() => assertCanBegin(connection));
+    return /^ROLLBACK$/i.test(sql) && !handle.inTransaction ? createFakeStatement(() => undefined) : prepare(sql);
   };
 }
 
-function refuseUnlessOpen({ canBegin: isOpen }: SqliteConnection): void {
-  if (isOpen) return;
-  throw new LockUsageError('This transaction is over. Begin another by fencedTransaction() or plainTransaction().');
+function assertCanBegin({ canBegin }: SqliteConnection): void {
+  if (canBegin) return;
+  throw new LockUsageError(
+    'This EntityManager belongs to a transaction that has ended. Start a new one with fencedTransaction() or plainTransaction().',
+  );
 }
 
-/** A statement that does something else than SQL. */
-function instead(act: () => void): TransactionStatement {
+/** Creates a fake prepared statement that calls `action` instead of running SQL. */
+function createFakeStatement(action: () => void): SqliteStatement {
   return {
     reader: true,
     all: () => {
-      act();
+      action();
       return [];
     },
   };

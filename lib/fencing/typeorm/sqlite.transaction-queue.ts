@@ -5,56 +5,65 @@ import { diagnoseSqlite } from '../../sql-common/sqlite.diagnosis.js';
 import { commitWith } from './transaction.js';
 import { closeConnection, openDedicatedConnection, type SqliteConnection } from './sqlite.connection.js';
 
-/** Longer than anybody should hold the write lock. The transaction around this one would hold it for ever. */
-const PATIENCE_MS = 30_000;
-/** How long the connection stays open when nobody uses it. */
-const LINGER_MS = 1_000;
+/**
+ * Longer than any transaction should hold the write lock. An enclosing transaction would hold it forever, because it
+ * waits for this one.
+ */
+const WRITE_LOCK_TIMEOUT_MS = 30_000;
+/** How long the dedicated connection stays open while it is unused. */
+const IDLE_CLOSE_MS = 1_000;
 
-const gates = new WeakMap<DataSource, SqliteTransactionQueue>();
+const queues = new WeakMap<DataSource, SqliteTransactionQueue>();
 
-/** The gate of a SQLite DataSource: one per process, or two would keep each other waiting. */
+/** Returns the single queue of a SQLite DataSource. Two queues in one process would compete for the write lock. */
 export function getSqliteTransactionQueue(dataSource: DataSource): SqliteTransactionQueue {
-  let gate = gates.get(dataSource);
-  if (!gate) gates.set(dataSource, (gate = new SqliteTransactionQueue(dataSource)));
-  return gate;
+  let queue = queues.get(dataSource);
+  if (!queue) queues.set(dataSource, (queue = new SqliteTransactionQueue(dataSource)));
+  return queue;
 }
 
-/** Lets the transactions of a process through one after another, on a connection of their own. */
+/** Runs the transactions of a DataSource one at a time, in arrival order, on a dedicated connection. */
 class SqliteTransactionQueue {
-  #last: Promise<unknown> = Promise.resolve();
-  #users = 0;
+  #tail: Promise<unknown> = Promise.resolve();
+  #pendingCount = 0;
   #connection: SqliteConnection | undefined;
-  #linger: ClockTimer | undefined;
+  #idleTimer: ClockTimer | undefined;
 
   constructor(private readonly dataSource: DataSource) {}
 
-  /** Runs `work` when its turn has come: it may begin a transaction, which has to {@link acquireWriteLock}. */
+  /**
+   * Runs `work` after all earlier calls have finished. If it begins a transaction, it must call
+   * {@link acquireWriteLock}.
+   */
   async run<T>(mayWait: () => boolean, work: (source: DataSource) => Promise<T>): Promise<T> {
-    this.#users++;
-    this.#linger?.cancel();
-    const turn = this.#last.then(() => this.#turn(mayWait, work));
-    this.#last = turn.catch(() => undefined);
+    this.#pendingCount++;
+    this.#idleTimer?.cancel();
+    const result = this.#tail.then(() => this.#runExclusive(mayWait, work));
+    this.#tail = result.catch(() => undefined);
     try {
-      return await turn;
+      return await result;
     } finally {
-      if (--this.#users === 0) this.#linger = systemClock.setTimer(() => void this.#close(), LINGER_MS);
+      if (--this.#pendingCount === 0) this.#idleTimer = systemClock.setTimer(() => void this.#close(), IDLE_CLOSE_MS);
     }
   }
 
-  /** Takes the write lock for the transaction that TypeORM has begun in this turn. */
+  /** Acquires the write lock for the current transaction. Retries while another connection holds it. */
   async acquireWriteLock(mayWait: () => boolean): Promise<void> {
-    const until = systemClock.mono() + PATIENCE_MS;
-    const isOfUse = (): boolean => mayWait() && systemClock.mono() < until;
-    await patiently(isOfUse, () => Promise.resolve(this.#connection?.handle.exec('BEGIN IMMEDIATE')));
+    const deadline = systemClock.mono() + WRITE_LOCK_TIMEOUT_MS;
+    const shouldRetry = (): boolean => mayWait() && systemClock.mono() < deadline;
+    await retryWhileBusy(shouldRetry, () => Promise.resolve(this.#connection?.handle.exec('BEGIN IMMEDIATE')));
   }
 
-  /** Outside of WAL a commit waits for readers; the transaction stays open meanwhile, and new readers wait for it. */
+  /**
+   * Commits, and retries while the file is busy. Outside WAL mode, COMMIT must wait for readers. The transaction stays
+   * open between retries and blocks new readers.
+   */
   async commit(runner: QueryRunner, mayWait: () => boolean): Promise<void> {
-    await commitWith(runner, (send) => patiently(mayWait, () => send('COMMIT')));
+    await commitWith(runner, (send) => retryWhileBusy(mayWait, () => send('COMMIT')));
   }
 
-  async #turn<T>(mayWait: () => boolean, work: (source: DataSource) => Promise<T>): Promise<T> {
-    const connection = await patiently(
+  async #runExclusive<T>(mayWait: () => boolean, work: (source: DataSource) => Promise<T>): Promise<T> {
+    const connection = await retryWhileBusy(
       mayWait,
       async () => (this.#connection ??= await openDedicatedConnection(this.dataSource)),
     );
@@ -64,9 +73,10 @@ class SqliteTransactionQueue {
       return await work(connection.source);
     } finally {
       connection.canBegin = false;
-      // A subscriber that throws can leave TypeORM in another mind about the transaction than SQLite.
+      // If a subscriber throws, TypeORM and SQLite can disagree about whether a transaction is open. Discard the
+      // connection.
       if (connection.handle.inTransaction || runner.isTransactionActive) await this.#close();
-      retire(connection.source, runner);
+      invalidateRunner(connection.source, runner);
     }
   }
 
@@ -78,22 +88,22 @@ class SqliteTransactionQueue {
 }
 
 /**
- * Has what is still at work with the manager of a turn that is over be refused, as on other engines: TypeORM keeps one runner
- * per SQLite DataSource, and the next holder's transaction would be on it.
+ * Marks the runner as released, so that late queries through an old manager fail as they do on other engines. TypeORM
+ * reuses one runner per SQLite DataSource, so those queries would otherwise run in the next holder's transaction.
  */
-function retire(source: DataSource, runner: QueryRunner): void {
+function invalidateRunner(source: DataSource, runner: QueryRunner): void {
   Object.assign(runner, { isReleased: true });
   Object.assign(source.driver, { queryRunner: undefined });
 }
 
-/** Repeats what fails because of other processes while that is of any use. */
-async function patiently<T>(mayWait: () => boolean, operation: () => Promise<T>): Promise<T> {
-  for (let failed = 1; ; failed++) {
+/** Retries `operation` with backoff while the database is busy and `mayWait` returns true. */
+async function retryWhileBusy<T>(mayWait: () => boolean, operation: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
     try {
       return await operation();
     } catch (error) {
       if (diagnoseSqlite(error).kind !== 'rival' || !mayWait()) throw error;
     }
-    await backOff(failed);
+    await backOff(attempt);
   }
 }

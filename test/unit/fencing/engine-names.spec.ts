@@ -1,20 +1,21 @@
 import { fenceTableDdl } from 'nestjs-locked/fencing';
 import { fenceEntity, lockEntity, lockTableDdl } from 'nestjs-locked/typeorm';
 
-const SAME = [
+const ALIASES = [
   ['sqlite', 'better-sqlite3'],
   ['postgres', 'postgresql'],
 ] as const;
 
-describe('names of SQL engines', () => {
-  it.each(SAME)('%s and %s mean the same, wherever an engine is named', (one, other) => {
-    for (const make of [fenceTableDdl, lockTableDdl, lockEntity, fenceEntity]) expect(make(other)).toEqual(make(one));
+describe('SQL engine names', () => {
+  it.each(ALIASES)('treats %s and %s as the same engine in every helper', (name, alias) => {
+    for (const helper of [fenceTableDdl, lockTableDdl, lockEntity, fenceEntity])
+      expect(helper(alias)).toEqual(helper(name));
   });
 
-  it('an unknown one is refused, with those that are known', () => {
-    for (const make of [fenceTableDdl, lockTableDdl, lockEntity, fenceEntity]) {
+  it('rejects an unknown engine and lists the supported ones', () => {
+    for (const helper of [fenceTableDdl, lockTableDdl, lockEntity, fenceEntity]) {
       for (const name of ['oracle', 'toString', undefined]) {
-        expect(() => make(name as 'sqlite')).toThrow(/`engine` must be one of postgres, .*better-sqlite3/);
+        expect(() => helper(name as 'sqlite')).toThrow(/`engine` must be one of postgres, .*better-sqlite3/);
       }
     }
   });

@@ -27,7 +27,7 @@ describe('guard', () => {
 
   afterEach(() => database.close());
 
-  it('is one statement once the row is there, with nothing of the token in its text', async () => {
+  it('runs one statement when the row exists, and binds all token fields as parameters', async () => {
     await guard(token("o'k", 12345n), execute, { engine: 'sqlite' });
     sent = [];
     await guard(token("o'k", 12345n), execute, { engine: 'sqlite' });
@@ -36,31 +36,31 @@ describe('guard', () => {
     expect(sent[0]!.params).toEqual(['12345', "o'k", 'redis', '12345']);
   });
 
-  it('takes a row that came into being meanwhile for what it is', async () => {
-    const neighbour = database.prepare('INSERT INTO nestjs_locked_fences VALUES (?, ?, ?, 0)');
+  it('checks the token against a row that was inserted concurrently', async () => {
+    const insertRow = database.prepare('INSERT INTO nestjs_locked_fences VALUES (?, ?, ?, 0)');
     for (const [key, kind, stored, outcome] of [
       ['a', 'redis', 0, undefined],
       ['b', 'redis', 5, undefined],
       ['c', 'redis', 6, StaleTokenError],
       ['d', 'memory', 0, LockUsageError],
     ] as const) {
-      // Behind the first UPDATE, which has found no row.
-      const overtaken: FenceExecutor = async (sql, params) => {
+      // Insert the row right after the first UPDATE, which found none.
+      const racingExecutor: FenceExecutor = async (sql, params) => {
         const affected = await execute(sql, params);
-        if (sent.length === 1) neighbour.run(key, kind, stored);
+        if (sent.length === 1) insertRow.run(key, kind, stored);
         return affected;
       };
       sent = [];
-      const guarded = guard(token(key, 5n), overtaken, { engine: 'sqlite' });
-      const refusal = await guarded.then(
+      const guarded = guard(token(key, 5n), racingExecutor, { engine: 'sqlite' });
+      const errorClass = await guarded.then(
         () => undefined,
         (error: unknown) => (error as Error).constructor,
       );
-      expect(refusal).toBe(outcome);
+      expect(errorClass).toBe(outcome);
     }
   });
 
-  it('locks several in the order of their bytes, and finds out a stale one among tokens of one key', async () => {
+  it('locks keys in byte order, and detects a stale token among several for the same key', async () => {
     const fences = [token('b', 5n), token('\u{10000}', 5n), token('a', 5n), token('\uffff', 5n)];
     await guard(fences, execute, { engine: 'sqlite' });
     expect(sent.filter(({ sql }) => /<=/.test(sql)).map(({ params }) => params[1])).toEqual([
@@ -78,7 +78,7 @@ describe('guard', () => {
     );
   });
 
-  it('executes nothing with a lease that is not held any more', async () => {
+  it('runs no SQL for a lease that is no longer held', async () => {
     const lease = await newLocker().acquire('k');
     const lost = await newLocker().acquire('l', { maxHold: 150 });
     const set = new LeaseSet([lease, lost]);
@@ -92,7 +92,7 @@ describe('guard', () => {
     expect(sent).toEqual([]);
   });
 
-  it('executes nothing for what is no token', async () => {
+  it('runs no SQL for an invalid token', async () => {
     for (const fence of [
       [],
       {},
@@ -110,10 +110,12 @@ describe('guard', () => {
     expect(sent).toEqual([]);
   });
 
-  it('does not judge by an executor that answers no number', async () => {
-    for (const answer of [undefined, null, '1', 1n, NaN, -1]) {
-      const lying = (() => Promise.resolve(answer)) as unknown as FenceExecutor;
-      await expect(guard(token('k', 1n), lying, { engine: 'sqlite' })).rejects.toThrow(/number of affected rows/);
+  it('throws if the executor does not return a usable row count', async () => {
+    for (const result of [undefined, null, '1', 1n, NaN, -1]) {
+      const invalidExecutor = (() => Promise.resolve(result)) as unknown as FenceExecutor;
+      await expect(guard(token('k', 1n), invalidExecutor, { engine: 'sqlite' })).rejects.toThrow(
+        /number of affected rows/,
+      );
     }
   });
 
@@ -124,7 +126,7 @@ describe('guard', () => {
     ['schema', { engine: 'postgres', schema: 'a.b' }],
     ['placeholder', { engine: 'sqlite', placeholder: ':' }],
     ['tabel', { engine: 'sqlite', tabel: 'x' }],
-  ])('refuses the option %s of %p', async (option, options) => {
+  ])('rejects the option %s in %p', async (option, options) => {
     await expect(guard(token('k', 1n), execute, options as never)).rejects.toThrow(LockOptionsError);
     await expect(guard(token('k', 1n), execute, options as never)).rejects.toMatchObject({ option });
     expect(sent).toEqual([]);
@@ -136,9 +138,9 @@ describe('guard', () => {
     [{ engine: 'postgres', schema: 'shop', table: 'f' }, /UPDATE "shop"\."f" SET/],
     [{ engine: 'mysql' }, /`nestjs_locked_fences` SET token = CAST\(\? AS SIGNED\)/],
     [{ engine: 'mariadb', placeholder: '$' }, /CAST\(\$1 AS SIGNED\)/],
-  ] as const)('writes for %p', async (options, text) => {
+  ] as const)('generates the SQL dialect for %p', async (options, expectedSql) => {
     const record: FenceExecutor = (sql) => {
-      expect(sql).toMatch(text);
+      expect(sql).toMatch(expectedSql);
       return Promise.resolve(1);
     };
     await guard(token('k', 1n), record, options);

@@ -5,19 +5,19 @@ const HOUR_US = 3_600_000_000n;
 
 describe('parseFencingToken', () => {
   const plain = { storeKey: 'shop:order:42', backend: 'redis', token: '1767225600000000' };
-  const read = { ...plain, token: 1767225600000000n };
+  const parsed = { ...plain, token: 1767225600000000n };
 
   it.each([
-    ['as it was sent', plain],
+    ['with a decimal string', plain],
     ['as JSON', JSON.stringify(plain)],
     ['with a bigint', { ...plain, token: 1767225600000000n }],
     ['with a safe integer', { ...plain, token: 1767225600000000 }],
-    ['with more beside it', { ...plain, key: 'order:42', state: 'held' }],
-  ])('reads a token %s', (_how, value) => {
-    expect(parseFencingToken(value)).toEqual(read);
+    ['with extra fields', { ...plain, key: 'order:42', state: 'held' }],
+  ])('parses a token %s', (_description, value) => {
+    expect(parseFencingToken(value)).toEqual(parsed);
   });
 
-  it.each([undefined, null, 7, true, '', 'no json', '[]', '"text"', [], {}, () => plain])('refuses %p', (value) => {
+  it.each([undefined, null, 7, true, '', 'no json', '[]', '"text"', [], {}, () => plain])('rejects %p', (value) => {
     expect(() => parseFencingToken(value)).toThrow(expect.objectContaining({ code: expect.stringMatching(/^LOCK_/) }));
   });
 
@@ -36,26 +36,29 @@ describe('parseFencingToken', () => {
     1.5,
     NaN,
     2 ** 53,
-  ])('refuses the token %p', (token) => {
+  ])('rejects the token %p', (token) => {
     expect(() => parseFencingToken({ ...plain, backend: 'zookeeper', token })).toThrow(LockUsageError);
   });
 
-  it('refuses a token that lies more than an hour in the future: it would lock every later holder out', () => {
+  it('rejects a token more than an hour in the future, which would lock out later holders', () => {
     const now = BigInt(Date.now()) * 1000n;
-    const at = (token: bigint, backend = 'redis'): unknown => parseFencingToken({ ...plain, backend, token });
-    expect(at(now + HOUR_US - 60_000_000n)).toBeDefined();
-    expect(() => at(now + HOUR_US + 60_000_000n)).toThrow(/in the future/);
-    expect(() => at(2n ** 63n - 1n)).toThrow(LockUsageError);
-    // ZooKeeper's are transaction ids: they know no clock.
-    expect(at(2n ** 63n - 1n, 'zookeeper')).toBeDefined();
-    expect(() => at(2n ** 63n, 'zookeeper')).toThrow(LockUsageError);
+    const parse = (token: bigint, backend = 'redis'): unknown => parseFencingToken({ ...plain, backend, token });
+    expect(parse(now + HOUR_US - 60_000_000n)).toBeDefined();
+    expect(() => parse(now + HOUR_US + 60_000_000n)).toThrow(/in the future/);
+    expect(() => parse(2n ** 63n - 1n)).toThrow(LockUsageError);
+    // ZooKeeper tokens are transaction IDs, so they are not compared with the clock.
+    expect(parse(2n ** 63n - 1n, 'zookeeper')).toBeDefined();
+    expect(() => parse(2n ** 63n, 'zookeeper')).toThrow(LockUsageError);
   });
 
-  it.each(['', 'a\nb', 'x'.repeat(513), '\ud800', 7, undefined, null, {}])('refuses the key %p', (storeKey) => {
+  it.each(['', 'a\nb', 'x'.repeat(513), '\ud800', 7, undefined, null, {}])('rejects the key %p', (storeKey) => {
     expect(() => parseFencingToken({ ...plain, storeKey })).toThrow(LockKeyError);
   });
 
-  it.each(['', 'Redis', 'a b', "redis'--", 'x'.repeat(33), 7, undefined, null])('refuses the kind %p', (backend) => {
-    expect(() => parseFencingToken({ ...plain, backend })).toThrow(LockUsageError);
-  });
+  it.each(['', 'Redis', 'a b', "redis'--", 'x'.repeat(33), 7, undefined, null])(
+    'rejects the backend kind %p',
+    (backend) => {
+      expect(() => parseFencingToken({ ...plain, backend })).toThrow(LockUsageError);
+    },
+  );
 });

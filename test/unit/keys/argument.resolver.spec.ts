@@ -3,28 +3,28 @@ import { LockKeyError } from '../../../lib/core/contract/errors.js';
 import { compileKey, type DecoratedMethod } from '../../../lib/keys/index.js';
 import { evaluateClass, evaluate, type Method } from './evaluate.js';
 
-/** A decorator as many libraries have one: it puts a function of its own in the method's place. */
+/** Common ways in which decorators from other libraries replace a method. */
 const wrappers: Record<string, (method: Method) => Method> = {
-  'a function of its own': (method) =>
+  'a rest-parameter wrapper': (method) =>
     function (this: unknown, ...args: never[]) {
       return method.apply(this, args);
     },
-  'a function with other names': (method) => (ctx: never, next: never) => method(ctx, next),
+  'a wrapper with different parameter names': (method) => (ctx: never, next: never) => method(ctx, next),
   'a proxy': (method) => new Proxy(method, {}),
   'a bound function': (method) => method.bind(undefined),
 };
 
-function siteOf(
+function describeMethod(
   target: object,
   property: string | symbol = 'pay',
-  marked: Record<string, number> = {},
+  lockKeys: Record<string, number> = {},
 ): DecoratedMethod {
   const method = (target as Record<string | symbol, Method>)[property]!;
-  return { target, property, method, lockKeyPositions: new Map(Object.entries(marked)) };
+  return { target, property, method, lockKeyPositions: new Map(Object.entries(lockKeys)) };
 }
 
-const key = (template: string, site: DecoratedMethod, ...args: unknown[]): string =>
-  compileKey(template, site).resolve(args);
+const resolveKey = (template: string, decorated: DecoratedMethod, ...args: unknown[]): string =>
+  compileKey(template, decorated).resolve(args);
 
 class Orders {
   async pay(id: string, amount = 1, ...tags: string[]): Promise<unknown> {
@@ -43,58 +43,60 @@ class Orders {
 
 describe('resolveArgument', () => {
   it('finds parameters by name', () => {
-    expect(key('o:<amount>:<id>', siteOf(Orders.prototype), 'a', 7)).toBe('o:7:a');
-    expect(key('o:<region>', siteOf(Orders), 'eu')).toBe('o:eu');
-    expect(key('o:<id>', siteOf(Orders.prototype, Symbol.for('audit')), 'a')).toBe('o:a');
+    expect(resolveKey('o:<amount>:<id>', describeMethod(Orders.prototype), 'a', 7)).toBe('o:7:a');
+    expect(resolveKey('o:<region>', describeMethod(Orders), 'eu')).toBe('o:eu');
+    expect(resolveKey('o:<id>', describeMethod(Orders.prototype, Symbol.for('audit')), 'a')).toBe('o:a');
   });
 
   it('finds arguments by position', () => {
-    expect(key('o:<1>:<0>', siteOf(Orders.prototype), 'a', 7)).toBe('o:7:a');
-    expect(key('o:<0.id>', siteOf(Orders.prototype, 'load'), { id: 'a' })).toBe('o:a');
+    expect(resolveKey('o:<1>:<0>', describeMethod(Orders.prototype), 'a', 7)).toBe('o:7:a');
+    expect(resolveKey('o:<0.id>', describeMethod(Orders.prototype, 'load'), { id: 'a' })).toBe('o:a');
   });
 
-  it('prefers marks to positions and names', () => {
-    expect(key('o:<id>', siteOf(Orders.prototype, 'pay', { id: 1 }), 'a', 7)).toBe('o:7');
-    expect(key('o:<0>', siteOf(Orders.prototype, 'pay', { '0': 1 }), 'a', 7)).toBe('o:7');
-    expect(key('o:<order-id>', siteOf(Orders.prototype, 'pay', { 'order-id': 0 }), 'a', 7)).toBe('o:a');
+  it('prefers @LockKey names to positions and parameter names', () => {
+    expect(resolveKey('o:<id>', describeMethod(Orders.prototype, 'pay', { id: 1 }), 'a', 7)).toBe('o:7');
+    expect(resolveKey('o:<0>', describeMethod(Orders.prototype, 'pay', { '0': 1 }), 'a', 7)).toBe('o:7');
+    expect(resolveKey('o:<order-id>', describeMethod(Orders.prototype, 'pay', { 'order-id': 0 }), 'a', 7)).toBe('o:a');
   });
 
-  it('takes one of a rest parameter, never the list', () => {
-    expect(key('o:<tags.1>', siteOf(Orders.prototype), 'a', 7, 't0', 't1')).toBe('o:t1');
-    expect(() => compileKey('o:<tags>', siteOf(Orders.prototype))).toThrow(/<tags>, which is a list.*<tags.0>/);
+  it('accepts an element of a rest parameter, but not the whole array', () => {
+    expect(resolveKey('o:<tags.1>', describeMethod(Orders.prototype), 'a', 7, 't0', 't1')).toBe('o:t1');
+    expect(() => compileKey('o:<tags>', describeMethod(Orders.prototype))).toThrow(
+      /<tags>, which is a rest parameter.*<tags.0>/,
+    );
   });
 
-  describe.each(Object.entries(wrappers))('above a decorator that left %s', (_, wrap) => {
-    const wrapped = (target: object, property = 'pay', marked = {}): DecoratedMethod => {
-      const site = siteOf(target, property, marked);
-      return { ...site, method: wrap(site.method) };
+  describe.each(Object.entries(wrappers))('when another decorator replaced the method with %s', (_, wrap) => {
+    const wrapped = (target: object, property = 'pay', lockKeys = {}): DecoratedMethod => {
+      const decorated = describeMethod(target, property, lockKeys);
+      return { ...decorated, method: wrap(decorated.method) };
     };
 
     it('finds the names in the source of the class', () => {
-      expect(key('o:<amount>:<id>', wrapped(Orders.prototype), 'a', 7)).toBe('o:7:a');
-      expect(key('o:<region>', wrapped(Orders), 'eu')).toBe('o:eu');
-      expect(key('o:<tags.0>', wrapped(Orders.prototype), 'a', 7, 't0')).toBe('o:t0');
+      expect(resolveKey('o:<amount>:<id>', wrapped(Orders.prototype), 'a', 7)).toBe('o:7:a');
+      expect(resolveKey('o:<region>', wrapped(Orders), 'eu')).toBe('o:eu');
+      expect(resolveKey('o:<tags.0>', wrapped(Orders.prototype), 'a', 7, 't0')).toBe('o:t0');
     });
 
-    it('takes positions and marks', () => {
-      expect(key('o:<0>', wrapped(Orders.prototype), 'a')).toBe('o:a');
-      expect(key('o:<x>', wrapped(Orders.prototype, 'pay', { x: 1 }), 'a', 7)).toBe('o:7');
+    it('accepts positions and @LockKey names', () => {
+      expect(resolveKey('o:<0>', wrapped(Orders.prototype), 'a')).toBe('o:a');
+      expect(resolveKey('o:<x>', wrapped(Orders.prototype, 'pay', { x: 1 }), 'a', 7)).toBe('o:7');
     });
 
-    it('does not take the names of the wrapper', () => {
+    it("ignores the wrapper's parameter names", () => {
       for (const name of ['args', 'ctx', 'next']) {
         expect(() => compileKey(`o:<${name}.id>`, wrapped(Orders.prototype))).toThrow(/\(id, amount, \.\.\.tags\)/);
       }
     });
   });
 
-  it('looks into the class when the wrapper stands in the class itself', () => {
+  it('finds the original method when the wrapper is defined in the same class', () => {
     const type = evaluateClass(
       'class { static wrap(method) { return function (...args) { return method.apply(this, args); }; } pay(id) {} }',
     );
     const { wrap } = type as unknown as { wrap: (method: Method) => Method };
-    const site = siteOf(type.prototype);
-    expect(key('o:<id>', { ...site, method: wrap(site.method) }, 'a')).toBe('o:a');
+    const decorated = describeMethod(type.prototype);
+    expect(resolveKey('o:<id>', { ...decorated, method: wrap(decorated.method) }, 'a')).toBe('o:a');
   });
 
   it.each<[string, string]>([
@@ -109,53 +111,59 @@ describe('resolveArgument', () => {
     ],
   ])('reads the output of %s', (_, source) => {
     const type = evaluateClass(`((__name, _async) => ${source})(() => 1, (x) => x)`);
-    const site = siteOf(type.prototype);
-    expect(key('o:<id>', site, 'a')).toBe('o:a');
-    expect(key('o:<id>', { ...site, method: new Proxy(site.method, {}) }, 'a')).toBe('o:a');
+    const decorated = describeMethod(type.prototype);
+    expect(resolveKey('o:<id>', decorated, 'a')).toBe('o:a');
+    expect(resolveKey('o:<id>', { ...decorated, method: new Proxy(decorated.method, {}) }, 'a')).toBe('o:a');
   });
 
-  it('reads a class whose toString and name are its own', () => {
+  it('reads a class that overrides static toString and name', () => {
     const type = evaluateClass(
       'class { static name() {} static toString() { return "class { pay(x, id) {} }"; } pay(id) {} }',
     );
-    const site = siteOf(type.prototype);
-    expect(key('o:<id>', { ...site, method: new Proxy(site.method, {}) }, 'a')).toBe('o:a');
-    expect(() => compileKey('o:<x>', site)).toThrow(/of \(anonymous\)\.pay has <x>/);
+    const decorated = describeMethod(type.prototype);
+    expect(resolveKey('o:<id>', { ...decorated, method: new Proxy(decorated.method, {}) }, 'a')).toBe('o:a');
+    expect(() => compileKey('o:<x>', decorated)).toThrow(/of \(anonymous\)\.pay has <x>/);
   });
 
-  it('reads the method that is called, not one of its name that it has replaced', () => {
+  it('reads the actual method when a static block has replaced the declared one', () => {
     const type = evaluateClass('class { pay(x, y) {} static { this.prototype.pay = function (id, amount) {}; } }');
-    const site = siteOf(type.prototype);
-    expect(key('o:<amount>:<id>', site, 'a', 7)).toBe('o:7:a');
+    const decorated = describeMethod(type.prototype);
+    expect(resolveKey('o:<amount>:<id>', decorated, 'a', 7)).toBe('o:7:a');
   });
 
-  it('reads functions that belong to no class', () => {
+  it('reads a function that does not belong to a class', () => {
     const target = Object.create(null) as object;
     const method = (id: string): string => id;
-    expect(key('o:<id>', { target, property: 'pay', method, lockKeyPositions: new Map() }, 'a')).toBe('o:a');
+    expect(resolveKey('o:<id>', { target, property: 'pay', method, lockKeyPositions: new Map() }, 'a')).toBe('o:a');
   });
 
-  it('says where, what and how to cure it', () => {
-    const compile = (): unknown => compileKey('order:<orderId>', siteOf(Orders.prototype));
+  it('names the template, method, placeholder and parameters in the error', () => {
+    const compile = (): unknown => compileKey('order:<orderId>', describeMethod(Orders.prototype));
     expect(compile).toThrow(LockKeyError);
     expect(compile).toThrow(
       'Key template "order:<orderId>" of Orders.pay has <orderId>, but the parameters are (id, amount, ...tags). ' +
-        "Mark the parameter with @LockKey('orderId'), write its position, as <0>, or use a function as key.",
+        'Did you mean `<id>`?',
     );
-    expect(() => compileKey('o:<id>', siteOf(Orders.prototype, 'load'))).toThrow(/the parameters are \(\{\}, \{\}\)/);
-    expect(() => compileKey('o:<x>', siteOf(Orders.prototype, Symbol.for('audit')))).toThrow(/Orders\.Symbol\(audit\)/);
+    expect(() => compileKey('o:<id>', describeMethod(Orders.prototype, 'load'))).toThrow(
+      /the parameters are \(\{\}, \{\}\)/,
+    );
+    expect(() => compileKey('o:<x>', describeMethod(Orders.prototype, Symbol.for('audit')))).toThrow(
+      /Orders\.Symbol\(audit\)/,
+    );
     const nameless = evaluateClass('class { pay(id) {} }').prototype;
-    expect(() => compileKey('o:<x>', siteOf(nameless))).toThrow(/of \(anonymous\)\.pay has <x>/);
+    expect(() => compileKey('o:<x>', describeMethod(nameless))).toThrow(/of \(anonymous\)\.pay has <x>/);
   });
 
-  it('says so when there are no names to be read', () => {
+  it('reports when parameter names cannot be read', () => {
     const target = { constructor: undefined };
-    const site: DecoratedMethod = {
+    const decorated: DecoratedMethod = {
       target,
       property: 'pay',
       method: evaluate('class {}'),
       lockKeyPositions: new Map(),
     };
-    expect(() => compileKey('o:<id>', site)).toThrow(/names of the parameters cannot be read/);
+    expect(() => compileKey('o:<id>', decorated)).toThrow(
+      "parameter names cannot be read from the source code. Mark the parameter with @LockKey('id')",
+    );
   });
 });

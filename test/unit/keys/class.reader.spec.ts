@@ -10,7 +10,7 @@ function find(source: string, name: string | symbol = 'pay', isStatic = false): 
     .join();
 }
 
-describe('findMember', () => {
+describe('findMemberParameters', () => {
   it.each([
     'pay(id) {}',
     'async pay(id) {}',
@@ -26,7 +26,7 @@ describe('findMember', () => {
     'pay = function (id) {}',
     'pay = async function* other(id) {}',
     "['pay'] = (id) => id",
-  ])('finds %s among others', (member) => {
+  ])('finds %s among other members', (member) => {
     expect(find(`class { before(x) {} ${member}\n after(x) {} }`)).toBe('id');
     expect(find(`class { static ${member}\n pay(x) {} }`, 'pay', true)).toBe('id');
     expect(find(`class { static ${member} }`)).toBeUndefined();
@@ -67,7 +67,7 @@ describe('findMember', () => {
     'static; get; async\n a;',
     'a\n *b(x) {}\n static c\n async d(x) {}',
     ';;;',
-  ])('is not led astray by %s', (noise) => {
+  ])('ignores the unrelated members %s', (noise) => {
     const scope = 'const [name, c, b, x, e, f, h, i, j, __name] = ["n", Object, {}, 1, "", {}, 1, 1, 1, () => 1];';
     const program = (members: string): string =>
       `(() => { ${scope} class C {} class D {} return class { constructor(x) {} ${members} }; })()`;
@@ -90,11 +90,11 @@ describe('findMember', () => {
     expect(find(`class { pay(id) {} ${field} }`)).toBe('id');
   });
 
-  it('takes the last of two methods with one name', () => {
+  it('uses the last of two methods with the same name', () => {
     expect(find('class { pay(x) {} pay(id) {} }')).toBe('id');
   });
 
-  it('tells public and private names apart', () => {
+  it('distinguishes public from private names', () => {
     expect(find("class { #pay(x) {} '#pay'(id) {} }", '#pay')).toBe('id');
     expect(find('class { #pay(x) {} }', '#pay')).toBeUndefined();
   });
@@ -107,18 +107,18 @@ describe('findMember', () => {
     }
   });
 
-  it('does not take the value of a field for its parameters', () => {
+  it('returns undefined for a field whose initializer is not a function literal', () => {
     expect(find('class { pay = ((id) => id)(1) }')).toBeUndefined();
     expect(find('class { pay = Object\n other(id) {} }')).toBeUndefined();
   });
 
-  it('trusts nothing in a class that it does not understand to the end', () => {
-    for (const strange of ['declare other', '@later(x) other() {}', '@\n later() {}', 'other(x); more() {}']) {
-      expect(findMemberParameters(tokenize(`class { pay(id) {} ${strange} }`) ?? [], 'pay', false)).toBeUndefined();
+  it('returns undefined if any part of the class cannot be parsed', () => {
+    for (const unsupported of ['declare other', '@later(x) other() {}', '@\n later() {}', 'other(x); more() {}']) {
+      expect(findMemberParameters(tokenize(`class { pay(id) {} ${unsupported} }`) ?? [], 'pay', false)).toBeUndefined();
     }
   });
 
-  it('reads nothing but classes', () => {
+  it('returns undefined if the source is not a class', () => {
     expect(find('function () { return { pay(id) {} } }')).toBeUndefined();
     expect(find('function () { pay = (id) => id }')).toBeUndefined();
     expect(findMemberParameters([], 'pay', false)).toBeUndefined();

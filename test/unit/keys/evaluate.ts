@@ -6,7 +6,10 @@ export interface Constructor {
   readonly prototype: object;
 }
 
-/** Makes a real function of its source: what the engine does not accept fails here, not in the claim of a test. */
+/**
+ * Evaluates source code to a real function, so that a test with invalid JavaScript fails here instead of passing by
+ * accident.
+ */
 export function evaluate(source: string): Method {
   return runInThisContext(`'use strict'; (${source}\n)`) as Method;
 }
@@ -15,7 +18,7 @@ export function evaluateClass(source: string): Constructor {
   return evaluate(source) as unknown as Constructor;
 }
 
-/** A real method, from its source as it stands in a class. */
+/** Evaluates the source of a class member and returns the method. */
 export function evaluateMethod(source: string, name = 'pay'): Method {
   const method = new (evaluateClass(`class { ${source} }`))()[name];
   if (typeof method !== 'function') throw new Error(`No method ${name} in ${source}`);

@@ -11,7 +11,7 @@ describe('validateKeyFunctionResult', () => {
     'NaNcy:undefinedness',
     'a::b',
     '[object]',
-  ])('takes %s', (key) => {
+  ])('accepts %s', (key) => {
     expect(validateKeyFunctionResult(key, [])).toBe(key);
     expect(validateKeyFunctionResult(['a', key], [])).toEqual(['a', key]);
   });
@@ -23,11 +23,11 @@ describe('validateKeyFunctionResult', () => {
     ['a:NaN:b', 'NaN'],
     ['user:[object Object]', '[object Object]'],
     ['for [object Promise]', '[object Promise]'],
-  ])('refuses %s', (key, text) => {
+  ])('rejects %s', (key, text) => {
     const args = [{ id: undefined, note: 'annulled' }, null, 7];
-    for (const made of [key, ['a', key]]) {
-      expect(() => validateKeyFunctionResult(made, args)).toThrow(LockKeyError);
-      expect(() => validateKeyFunctionResult(made, args)).toThrow(`has written \`${text}\` into a key`);
+    for (const result of [key, ['a', key]]) {
+      expect(() => validateKeyFunctionResult(result, args)).toThrow(LockKeyError);
+      expect(() => validateKeyFunctionResult(result, args)).toThrow(`The lock key contains \`${text}\`.`);
     }
   });
 
@@ -35,18 +35,18 @@ describe('validateKeyFunctionResult', () => {
     ['user:null', ['null']],
     ['user:null', [{ person: { name: 'Null' } }]],
     ['user:undefined:null', [['undefined'], 'null@example.org']],
-  ])('takes %s where the arguments say so: %j', (key, args) => {
+  ])('accepts %s when the arguments contain the word: %j', (key, args) => {
     expect(validateKeyFunctionResult(key, args)).toBe(key);
   });
 
-  it('looks through arguments that contain themselves', () => {
-    const ring: Record<string, unknown> = {};
-    ring['self'] = ring;
-    expect(() => validateKeyFunctionResult('sku:undefined', [ring])).toThrow(LockKeyError);
+  it('handles circular arguments', () => {
+    const circular: Record<string, unknown> = {};
+    circular['self'] = circular;
+    expect(() => validateKeyFunctionResult('sku:undefined', [circular])).toThrow(LockKeyError);
   });
 
-  it.each([undefined, null, 7, {}])('refuses %p, and a list of nothing', (made) => {
-    expect(() => validateKeyFunctionResult(made, [])).toThrow(/must return a string or a list of strings/);
-    expect(() => validateKeyFunctionResult([], [])).toThrow(/empty list/);
+  it.each([undefined, null, 7, {}])('rejects %p and an empty array', (result) => {
+    expect(() => validateKeyFunctionResult(result, [])).toThrow(/must return a string or an array of strings/);
+    expect(() => validateKeyFunctionResult([], [])).toThrow(/empty array/);
   });
 });

@@ -7,7 +7,7 @@ class Accounts {
   }
 }
 
-const site: DecoratedMethod = {
+const transfer: DecoratedMethod = {
   target: Accounts.prototype,
   property: 'transfer',
   method: Accounts.prototype.transfer,
@@ -15,44 +15,44 @@ const site: DecoratedMethod = {
 };
 
 describe('compileKey', () => {
-  it('puts the parts between the literals', () => {
-    expect(compileKey('transfer:<from>/<to>!', site).resolve(['a', 'b'])).toBe('transfer:a/b!');
-    expect(compileKey('<from>', site).resolve(['a'])).toBe('a');
-    expect(compileKey('settle', site).resolve([])).toBe('settle');
+  it('inserts the values between the literals', () => {
+    expect(compileKey('transfer:<from>/<to>!', transfer).resolve(['a', 'b'])).toBe('transfer:a/b!');
+    expect(compileKey('<from>', transfer).resolve(['a'])).toBe('a');
+    expect(compileKey('settle', transfer).resolve([])).toBe('settle');
   });
 
-  it('escapes what could be taken for the template', () => {
-    const compiled = compileKey('<from>:<to>', site);
+  it("escapes the template's delimiters in values", () => {
+    const compiled = compileKey('<from>:<to>', transfer);
     expect(compiled.resolve(['a:b', 'c'])).toBe('a%3Ab:c');
     expect(compiled.resolve(['a', 'b:c'])).toBe('a:b%3Ac');
-    expect(compileKey('<from>-<to>', site).resolve(['a-b', -1])).toBe('a%2Db-%2D1');
+    expect(compileKey('<from>-<to>', transfer).resolve(['a-b', -1])).toBe('a%2Db-%2D1');
   });
 
-  it('keeps the template as label', () => {
-    expect(compileKey('<from>:<to>', site).template).toBe('<from>:<to>');
+  it('exposes the original template', () => {
+    expect(compileKey('<from>:<to>', transfer).template).toBe('<from>:<to>');
   });
 
-  it('names class, method and fault of a malformed template', () => {
-    expect(() => compileKey('a<from><to>', site)).toThrow(
+  it('names the class, method and problem for a malformed template', () => {
+    expect(() => compileKey('a<from><to>', transfer)).toThrow(
       'Key template "a<from><to>" of Accounts.transfer has two placeholders with nothing between them.',
     );
-    expect(() => compileKey('a<from', site)).toThrow(/of Accounts\.transfer has a `<`/);
+    expect(() => compileKey('a<from', transfer)).toThrow(/of Accounts\.transfer has a `<`/);
   });
 
-  it('refuses a parameter in braces, where nothing else is a placeholder', () => {
-    expect(() => compileKey('transfer:{from}', site)).toThrow(
-      'of Accounts.transfer has {from}, which stands for itself. Write <from> for the value of the parameter.',
+  it('rejects a parameter name in braces if the template has no placeholder', () => {
+    expect(() => compileKey('transfer:{from}', transfer)).toThrow(
+      "of Accounts.transfer has {from}, which is literal text, not a placeholder. Write <from> to insert the parameter's value.",
     );
-    const marked = { ...site, marked: new Map([['account', 0]]) };
-    expect(() => compileKey('transfer:{account.id}', marked)).toThrow(/Write <account\.id>/);
+    const withLockKey = { ...transfer, lockKeyPositions: new Map([['account', 0]]) };
+    expect(() => compileKey('transfer:{account.id}', withLockKey)).toThrow(/Write <account\.id>/);
   });
 
-  it('takes braces as they are where they choose the slot of a Redis cluster', () => {
-    expect(compileKey('{bank}:settle', site).resolve([])).toBe('{bank}:settle');
-    expect(compileKey('{from}:<from>', site).resolve(['a'])).toBe('{from}:a');
+  it('keeps braces that are a Redis Cluster hash tag', () => {
+    expect(compileKey('{bank}:settle', transfer).resolve([])).toBe('{bank}:settle');
+    expect(compileKey('{from}:<from>', transfer).resolve(['a'])).toBe('{from}:a');
   });
 
-  it('names the placeholder of a value that is unfit', () => {
-    expect(() => compileKey('a:<from>:<to>', site).resolve(['a', {}])).toThrow(/^Key part <to> must be/);
+  it('names the placeholder of an invalid value', () => {
+    expect(() => compileKey('a:<from>:<to>', transfer).resolve(['a', {}])).toThrow(/^Key part <to> must be/);
   });
 });

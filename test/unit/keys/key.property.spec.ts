@@ -4,7 +4,10 @@ import { LockKeyError, LockUsageError } from '../../../lib/core/contract/errors.
 import { compileKey, type CompiledKey, type DecoratedMethod } from '../../../lib/keys/index.js';
 import { casesOf } from '../../support/rounds.js';
 
-/** What is hard to keep apart: paths, escapes, separators, brackets, controls, broken and look-alike Unicode, code. */
+/**
+ * Strings that could cause key collisions or injection: paths, escapes, separators, brackets, control characters,
+ * malformed and look-alike Unicode, and code.
+ */
 const HOSTILE = [
   ...['', ' ', '.', '..', '/', 'a/../b', 'a//b', '%2e%2e', '%', '%%', '%25', '%2', '%3A', '25', '3A', 'a ', ' a'],
   ...['\0', '\x01', '\x1f', '\x7f', '\x85', '\r\n', '\u2028', '\u202e', '\ufeff', '\u200d'],
@@ -30,10 +33,15 @@ const plain = fc.oneof(
 );
 const anything = fc.anything({ withBigInt: true, withDate: true, withNullPrototype: true, withSparseArray: true });
 
-const site: DecoratedMethod = { target: {}, property: 'pay', method: () => undefined, lockKeyPositions: new Map() };
+const decorated: DecoratedMethod = {
+  target: {},
+  property: 'pay',
+  method: () => undefined,
+  lockKeyPositions: new Map(),
+};
 
-/** What `work` gives, or undefined where it refuses its input in the only permitted way. */
-function orRefused<T>(work: () => T): T | undefined {
+/** Returns the result of `work`, or `undefined` if it rejects its input with a `LockKeyError` or `LockUsageError`. */
+function unlessRejected<T>(work: () => T): T | undefined {
   try {
     return work();
   } catch (error) {
@@ -42,16 +50,16 @@ function orRefused<T>(work: () => T): T | undefined {
   }
 }
 
-const compiled = (literals: readonly string[]): CompiledKey | undefined =>
-  orRefused(() =>
+const tryCompile = (literals: readonly string[]): CompiledKey | undefined =>
+  unlessRejected(() =>
     compileKey(
       literals.reduce((template, literal, i) => `${template}<${i - 1}>${literal}`),
-      site,
+      decorated,
     ),
   );
 
-describe('any template and any values', () => {
-  it('never give two lists of values one key', () => {
+describe('key templates with arbitrary input', () => {
+  it('never produce the same key for different values', () => {
     let compared = 0;
     fc.assert(
       fc.property(
@@ -59,15 +67,18 @@ describe('any template and any values', () => {
         fc.array(plain, { minLength: 4, maxLength: 4 }),
         fc.array(fc.nat(30), { minLength: 3, maxLength: 3 }),
         (literals, values, cuts) => {
-          const template = compiled(literals);
-          const own = values.slice(0, literals.length - 1);
-          const key = orRefused(() => template?.resolve(own));
+          const template = tryCompile(literals);
+          const usedValues = values.slice(0, literals.length - 1);
+          const key = unlessRejected(() => template?.resolve(usedValues));
           if (template === undefined || key === undefined) return;
-          for (const other of [...lookAlikes(literals, own.map(String), cuts), values.slice(-own.length)]) {
-            const otherKey = orRefused(() => template.resolve(other));
+          for (const other of [
+            ...createLookAlikes(literals, usedValues.map(String), cuts),
+            values.slice(-usedValues.length),
+          ]) {
+            const otherKey = unlessRejected(() => template.resolve(other));
             if (otherKey === undefined) continue;
             compared++;
-            expect(otherKey === key).toBe(other.map(String).join('\0') === own.map(String).join('\0'));
+            expect(otherKey === key).toBe(other.map(String).join('\0') === usedValues.map(String).join('\0'));
           }
         },
       ),
@@ -76,20 +87,20 @@ describe('any template and any values', () => {
     expect(compared).toBeGreaterThan(casesOf(5_000).numRuns);
   });
 
-  it('are accepted, or refused with an error of ours', () => {
+  it('either succeed or throw a LockKeyError or LockUsageError', () => {
     fc.assert(
       fc.property(text, fc.array(fragment), fc.array(anything, { maxLength: 4 }), (first, path, values) => {
-        orRefused(() => compileKey(first, site).resolve(values));
-        orRefused(() => compileKey(`k:<${['0', ...path].join('.')}>`, site).resolve(values));
+        unlessRejected(() => compileKey(first, decorated).resolve(values));
+        unlessRejected(() => compileKey(`k:<${['0', ...path].join('.')}>`, decorated).resolve(values));
       }),
       casesOf(10_000),
     );
   });
 
-  it('give keys that are well-formed, without control characters', () => {
+  it('produce well-formed keys without control characters', () => {
     fc.assert(
       fc.property(fc.array(plain, { minLength: 2, maxLength: 2 }), (values) => {
-        const key = orRefused(() => compileKey('a:<0>-<1>', site).resolve(values));
+        const key = unlessRejected(() => compileKey('a:<0>-<1>', decorated).resolve(values));
         expect(key ?? '').not.toMatch(/[\p{Cc}\p{Cs}]/u);
       }),
       casesOf(2_000),
@@ -97,8 +108,10 @@ describe('any template and any values', () => {
   });
 });
 
-/** Other lists that look the same once they are joined: cut elsewhere, escaped beforehand, or unescaped. */
-function lookAlikes(literals: readonly string[], values: readonly string[], cuts: readonly number[]): string[][] {
+/**
+ * Returns value lists that could collide with `values` once joined: split at other positions, pre-escaped or unescaped.
+ */
+function createLookAlikes(literals: readonly string[], values: readonly string[], cuts: readonly number[]): string[][] {
   const joined = values.reduce((whole, value, i) => whole + (i === 0 ? '' : (literals[i] ?? '')) + value, '');
   const escaped = values.map((value) => encodeURIComponent(value.toWellFormed()));
   return [
@@ -109,7 +122,7 @@ function lookAlikes(literals: readonly string[], values: readonly string[], cuts
   ];
 }
 
-/** Cuts `whole` at other places where the separators stand in it. */
+/** Splits `whole` into `parts` values, at the occurrences of the separators that `cuts` selects. */
 function split(whole: string, parts: number, cuts: readonly number[], literals: readonly string[]): string[] {
   const result: string[] = [];
   let rest = whole;

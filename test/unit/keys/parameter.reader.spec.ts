@@ -3,7 +3,7 @@ import { readParameters } from '../../../lib/keys/parameter.reader.js';
 import { tokenize } from '../../../lib/keys/source.tokenizer.js';
 import { evaluate, evaluateMethod } from './evaluate.js';
 
-const parametersOf = (source: string): string | undefined =>
+const readParameterNames = (source: string): string | undefined =>
   readParameters(tokenize(source) ?? [])
     ?.map(({ name, rest }) => (rest ? '...' : '') + (name ?? '{}'))
     .join();
@@ -26,13 +26,13 @@ describe('readParameters', () => {
     ],
     ['(a = class { m(x, y) {} }, b = a ? 1 : 2) => a', 'a,b'],
     ['(größe, 数) => größe', 'größe,数'],
-    // What istanbul makes of defaults.
+    // Default values as instrumented by Istanbul.
     [
       '(id, amount = (cov_1x().b[0][0]++, "a,b)"), x = (cov_1x().b[1][0]++, {})) => { cov_1x().f[0]++; }',
       'id,amount,x',
     ],
   ])('reads %s', (source, names) => {
-    expect(parametersOf(Function.prototype.toString.call(evaluate(source)))).toBe(names);
+    expect(readParameterNames(Function.prototype.toString.call(evaluate(source)))).toBe(names);
   });
 
   it.each([
@@ -47,7 +47,7 @@ describe('readParameters', () => {
     ['function(id) {}', 'function'],
     ['get(id) {}', 'get'],
   ])('reads the method %s', (source, name) => {
-    expect(parametersOf(Function.prototype.toString.call(evaluateMethod(source, name)))).toBe('id');
+    expect(readParameterNames(Function.prototype.toString.call(evaluateMethod(source, name)))).toBe('id');
   });
 
   it.each([
@@ -58,11 +58,11 @@ describe('readParameters', () => {
     'a ? (id) => 1 : 2',
     '=> a',
     '',
-  ])('does not take %j for a function', (source) => {
-    expect(parametersOf(source)).toBeUndefined();
+  ])('returns undefined for %j, which is not a function', (source) => {
+    expect(readParameterNames(source)).toBeUndefined();
   });
 
   it('finds no names in native code', () => {
-    expect(parametersOf(Function.prototype.toString.call(new Proxy((id: string) => id, {})))).toBe('');
+    expect(readParameterNames(Function.prototype.toString.call(new Proxy((id: string) => id, {})))).toBe('');
   });
 });

@@ -24,7 +24,7 @@ describe('readPart', () => {
     [true, 'true'],
     [false, 'false'],
     ['\u{1f512}', '\u{1f512}'],
-  ])('takes %p', (value, text) => {
+  ])('accepts %p', (value, text) => {
     expect(read([value])).toBe(text);
   });
 
@@ -43,30 +43,30 @@ describe('readPart', () => {
     ['secret\ud800', /surrogate/],
     ['\udc00secret', /surrogate/],
     ['secret\udc00\ud800', /surrogate/],
-  ])('refuses %p without telling its value', (value, message) => {
+  ])('rejects %p without revealing the value', (value, message) => {
     expect(() => read([value])).toThrow(LockKeyError);
     expect(() => read([value])).toThrow(message);
     expect(() => read([value])).not.toThrow(/secret/);
   });
 
   it.each<[unknown, RegExp]>([
-    [new Date(), /but was an instance of Date\. Use a function as key\.$/],
+    [new Date(), /but was an instance of Date\. Use a key function to convert it to a string\.$/],
     [new String('secret'), /but was an instance of String/],
     [new Entity(), /but was an instance of Entity/],
     [Object.create({ secret: 1 }), /but was an instance of Object/],
     [Symbol('secret'), /but was symbol/],
     [() => 'secret', /but was function/],
-  ])('takes %p for a mistake of the code: no client sends it', (value, message) => {
+  ])('throws LockUsageError for %p, which no client can send', (value, message) => {
     expect(() => read([value])).toThrow(LockUsageError);
     expect(() => read([value])).toThrow(message);
     expect(() => read([value])).not.toThrow(/secret/);
   });
 
-  it('misses an argument that was not given', () => {
+  it('rejects a missing argument', () => {
     expect(() => read([])).toThrow(/but was undefined/);
   });
 
-  it('follows own properties, of arrays and strings too', () => {
+  it('follows own properties, including those of arrays and strings', () => {
     expect(read([{ customer: { id: 7 } }], ['customer', 'id'])).toBe('7');
     expect(read([Object.assign(Object.create(null) as object, { id: 7 })], ['id'])).toBe('7');
     expect(read([['a', 'b']], ['1'])).toBe('b');
@@ -76,32 +76,32 @@ describe('readPart', () => {
 
   it.each<[string, unknown, string[]]>([
     ['a missing property', {}, ['id']],
-    ['a built-in', 'abc', ['toString']],
-    ['a built-in of a list, which a client may send', [], ['values']],
+    ['a built-in string method', 'abc', ['toString']],
+    ['a built-in method of an array, which a client can send', [], ['values']],
     ['a path through null', { customer: null }, ['customer', 'id']],
     ['a path through undefined', undefined, ['id']],
     ['a path through a number', 7, ['id']],
     ['an index beyond the end', ['a'], ['1']],
-    ['the hole of an array', new Array(1), ['0']],
-  ])('refuses %s', (_, value, path) => {
+    ['a hole in a sparse array', new Array(1), ['0']],
+  ])('rejects %s with a message for clients', (_, value, path) => {
     expect(() => read([value], path)).toThrow(LockKeyError);
-    expect(() => read([value], path)).toThrow(new RegExp(`no own property \`${path.at(-1) ?? ''}\``));
+    expect(() => read([value], path)).toThrow(new RegExp(`the property \`${path.at(-1) ?? ''}\` is missing\\.$`));
   });
 
   it.each<[string, unknown, string]>([
-    ['a getter of the class', new Entity(), 'computed'],
-    ['what the prototype has', Object.create({ id: 7 }), 'id'],
-  ])('takes %s for a mistake of the code', (_, value, property) => {
+    ['a class getter', new Entity(), 'computed'],
+    ['an inherited property', Object.create({ id: 7 }), 'id'],
+  ])('throws LockUsageError for %s', (_, value, property) => {
     expect(() => read([value], [property])).toThrow(LockUsageError);
     expect(() => read([value], [property])).toThrow(new RegExp(`no own property \`${property}\``));
   });
 
-  it('counts a rest parameter from its first argument', () => {
+  it('indexes a rest parameter from its first argument', () => {
     const argument = { text: '<ids.1>', name: 'ids', path: ['1'], position: 1, rest: true };
     expect(readPart(['x', 'a', 'b'], argument, 'Orders.pay')).toBe('b');
   });
 
-  it('turns whatever a hostile object throws into a LockUsageError that has it as cause', () => {
+  it('wraps an error from a getter or Proxy in a LockUsageError', () => {
     const boom = new Error('secret');
     const getter = {
       get id(): string {

@@ -11,12 +11,12 @@ import { tokenize } from '../../../lib/keys/source.tokenizer.js';
 import { evaluate, evaluateMethod } from './evaluate.js';
 import { casesOf } from '../../support/rounds.js';
 
-const show = (parameters: readonly Parameter[] | undefined): string | undefined =>
+const formatParameters = (parameters: readonly Parameter[] | undefined): string | undefined =>
   parameters?.map(({ name, rest }) => (rest ? '...' : '') + (name ?? '{}')).join();
 
-const sourceOf = (value: unknown): string => Function.prototype.toString.call(value);
+const getSource = (value: unknown): string => Function.prototype.toString.call(value);
 
-/** Expressions that hold what could be taken for parameters, methods, or the end of something. */
+/** Expressions with content that could be mistaken for parameters, methods or closing brackets. */
 const expression = fc.letrec<{ value: string }>((tie) => ({
   value: fc.oneof(
     { depthSize: 'small', withCrossShrink: true },
@@ -57,8 +57,8 @@ const name = fc.constantFrom('id', 'amount', '$', '_x', 'größe', 'async_', 'of
 const pattern = fc.constantFrom('{ a, b: [c] }', '[d, { e }]', '{}', '[]', '{ f = ")" }');
 const gap = fc.constantFrom('', ' ', '\n', '/* (x, */', '// y) {\n', '\u2028');
 
-/** A list of parameters and what is to be read from it. */
-const list = fc
+/** The source of a parameter list, and the names that the reader should find in it. */
+const parameterList = fc
   .record({
     names: fc.uniqueArray(name, { maxLength: 4 }),
     holes: fc.array(fc.option(pattern), { minLength: 4, maxLength: 4 }),
@@ -83,8 +83,8 @@ const list = fc
     return { source: parameters.map((p) => p.source).join(), shown: parameters.map((p) => p.shown).join() };
   });
 
-/** A member of a class, `NAME` where its name stands. */
-const form = fc.constantFrom(
+/** Class member templates. `fill` replaces NAME, LIST, BODY and VALUE. */
+const memberTemplate = fc.constantFrom(
   ...['NAME(LIST) {BODY}', 'async NAME(LIST) {BODY}', '*NAME(LIST) {BODY}', 'async *NAME(LIST) {BODY}'],
   ...['NAME = (LIST) => {BODY}\n', 'NAME = (LIST) => VALUE;', 'NAME = async (LIST) => VALUE\n'],
   ...['NAME = function (LIST) {BODY};', 'NAME = async function* other(LIST) {BODY}\n'],
@@ -94,53 +94,62 @@ const noise = fc.constantFrom(
   ...['get g() {BODY}', 'set g(x) {BODY}', '#p(x) {BODY}', 'static #q = (id) => VALUE;', '"r s"(x) {BODY}'],
 );
 
-describe('sources of real functions', () => {
-  it('give the names of their parameters, whatever the code around them', () => {
+describe('reading parameters from source code', () => {
+  it('finds the names in a method, regardless of the surrounding code', () => {
     fc.assert(
-      fc.property(list, expression, form, (parameters, value, member) => {
-        const source = sourceOf(evaluateMethod(fill(member, parameters.source, value)));
-        expect(show(readParameters(tokenize(source) ?? []))).toBe(parameters.shown);
+      fc.property(parameterList, expression, memberTemplate, (parameters, value, member) => {
+        const source = getSource(evaluateMethod(fill(member, parameters.source, value)));
+        expect(formatParameters(readParameters(tokenize(source) ?? []))).toBe(parameters.shown);
       }),
       casesOf(1_000),
     );
   });
 
-  it('give them from the whole class too', () => {
+  it('finds the names in the source of the whole class', () => {
     const members = fc.uniqueArray(fc.tuple(noise, expression), { maxLength: 4, selector: ([text]) => text });
-    let read = 0;
+    let checkedCount = 0;
     fc.assert(
-      fc.property(list, expression, form, members, members, (parameters, value, member, before, after) => {
-        const [head, tail] = [before, after].map((all) => all.map(([text, inner]) => fill(text, '', inner)).join(' '));
-        const own = fill(member, parameters.source, value);
-        const source = `class A extends (${value}, Object) { ${head ?? ''} ${own} other(x) {} ${tail ?? ''} }`;
-        if (!compiles(source)) return;
-        read++;
-        expect(show(findMemberParameters(tokenize(source) ?? [], 'pay', false))).toBe(parameters.shown);
-      }),
+      fc.property(
+        parameterList,
+        expression,
+        memberTemplate,
+        members,
+        members,
+        (parameters, value, member, before, after) => {
+          const [head, tail] = [before, after].map((all) =>
+            all.map(([text, inner]) => fill(text, '', inner)).join(' '),
+          );
+          const own = fill(member, parameters.source, value);
+          const source = `class A extends (${value}, Object) { ${head ?? ''} ${own} other(x) {} ${tail ?? ''} }`;
+          if (!compiles(source)) return;
+          checkedCount++;
+          expect(formatParameters(findMemberParameters(tokenize(source) ?? [], 'pay', false))).toBe(parameters.shown);
+        },
+      ),
       casesOf(1_500),
     );
-    expect(read).toBeGreaterThan(casesOf(500).numRuns);
+    expect(checkedCount).toBeGreaterThan(casesOf(500).numRuns);
   });
 
-  // Code that nobody wrote for this test. A method's own source is the easy case, the whole class the hard one.
-  it('of the classes of large packages give the same from the method and from the class', () => {
+  // Uses real-world code. A method's own source is easy to parse, so it serves as the reference for the class reader.
+  it('gets the same names from the method and from the class in large packages', () => {
     const classes = [nest, microservices, rxjs, typeorm, { ioredis }]
       .flatMap((module) => Object.values(module) as unknown[])
-      .filter((value) => typeof value === 'function' && sourceOf(value).startsWith('class'));
+      .filter((value) => typeof value === 'function' && getSource(value).startsWith('class'));
     let methods = 0;
     for (const type of new Set(classes) as Set<{ prototype: object }>) {
-      const tokens = tokenize(sourceOf(type)) ?? [];
-      for (const [holder, isStatic] of [
+      const tokens = tokenize(getSource(type)) ?? [];
+      for (const [target, isStatic] of [
         [type.prototype, false],
         [type, true],
       ] as const) {
-        for (const [key, { value }] of Object.entries(Object.getOwnPropertyDescriptors(holder))) {
-          const source = typeof value === 'function' && key !== 'constructor' ? sourceOf(value) : '';
-          if (!sourceOf(type).includes(source) || source === '' || source.startsWith('class')) continue;
+        for (const [key, { value }] of Object.entries(Object.getOwnPropertyDescriptors(target))) {
+          const source = typeof value === 'function' && key !== 'constructor' ? getSource(value) : '';
+          if (!getSource(type).includes(source) || source === '' || source.startsWith('class')) continue;
           methods++;
-          expect([key, show(findMemberParameters(tokens, key, isStatic))]).toEqual([
+          expect([key, formatParameters(findMemberParameters(tokens, key, isStatic))]).toEqual([
             key,
-            show(readParameters(tokenize(source) ?? [])),
+            formatParameters(readParameters(tokenize(source) ?? [])),
           ]);
         }
       }
@@ -148,7 +157,7 @@ describe('sources of real functions', () => {
     expect(methods).toBeGreaterThan(1_000);
   });
 
-  it('or anything else never crash the reader', () => {
+  it('never throws on arbitrary input', () => {
     const pieces = fc.constantFrom(
       ...'(){}[]`"\'/*\\\n;=>.,#'.split(''),
       '${',
@@ -172,7 +181,10 @@ describe('sources of real functions', () => {
   });
 });
 
-/** Members put together at random are not always a class: a field without `;` before `*pay() {}`, a private name twice. */
+/**
+ * Random members do not always form a valid class, for example a field without `;` before `*pay() {}`, or a duplicate
+ * private name.
+ */
 function compiles(source: string): boolean {
   try {
     return typeof evaluate(`function () { return ${source} }`) === 'function';

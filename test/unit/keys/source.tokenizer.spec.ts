@@ -5,7 +5,7 @@ import { evaluate } from './evaluate.js';
 const texts = (source: string): string[] | undefined => tokenize(source)?.map((token) => token.text);
 
 describe('tokenize', () => {
-  it('cuts words, strings, numbers and marks, and leaves out comments and blanks', () => {
+  it('splits words, strings, numbers and punctuators, and skips comments and whitespace', () => {
     expect(texts('a /* b ( */ => #c\u00a0+ "d)" // e {\n ...$f_é, 1_0.5e3')).toEqual([
       'a',
       '=>',
@@ -19,7 +19,7 @@ describe('tokenize', () => {
     ]);
   });
 
-  it('knows partners', () => {
+  it('matches opening and closing brackets', () => {
     const tokens = tokenize('f([{}], `a${b}c`)') ?? [];
     const opening = tokens.filter((token, index) => token.closeIndex !== index);
     expect(opening.map((token) => token.text + (tokens[token.closeIndex]?.text ?? ''))).toEqual([
@@ -31,12 +31,13 @@ describe('tokenize', () => {
     ]);
   });
 
-  it('knows where a line ended, also in a comment', () => {
+  it('records line breaks, including those inside comments', () => {
     const tokens = tokenize('a /*\n*/ b c // x\n d\u2028e') ?? [];
     expect(tokens.filter((token) => token.followsNewline).map((token) => token.text)).toEqual(['b', 'd', 'e']);
   });
 
-  // Each holds brackets in what must not be read as code; it is a real function, so it must balance.
+  // Each source is valid JavaScript, so it must balance. Most have brackets inside a string, comment or regular
+  // expression.
   it.each([
     String.raw`function () { return '(' + "{" + '\'[' + "\"(" + '\\'; }`,
     String.raw`function () { return /[(/]\{/.test('') ? /\/\(/ : /(?:"|'|\`)/; }`,
@@ -66,13 +67,13 @@ describe('tokenize', () => {
   });
 
   it.each(['(', ')', '(]', '{)', '`', '`${', '`${)`', "'", '"a\\', '/* ', '/a', '/[/]', '/a\n/', '}', '`${`}`'])(
-    'gives up on %j',
+    'returns undefined for %j',
     (source) => {
       expect(tokenize(source)).toBeUndefined();
     },
   );
 
-  it('needs no stack for deep nesting', () => {
+  it('handles deep nesting without a stack overflow', () => {
     const deep = 50_000;
     expect(tokenize('('.repeat(deep) + ')'.repeat(deep))).toHaveLength(2 * deep);
     expect(tokenize('`${'.repeat(deep) + '}`'.repeat(deep))).toHaveLength(4 * deep);

@@ -2,11 +2,11 @@ import { describe, expect, it } from '@jest/globals';
 import { LockKeyError } from '../../../lib/core/contract/errors.js';
 import { parseTemplate } from '../../../lib/keys/template.parser.js';
 
-const refuse = (fault: string): LockKeyError => new LockKeyError(fault);
-const parse = (template: string): ReturnType<typeof parseTemplate> => parseTemplate(template, refuse);
+const createError = (problem: string): LockKeyError => new LockKeyError(problem);
+const parse = (template: string): ReturnType<typeof parseTemplate> => parseTemplate(template, createError);
 
 describe('parseTemplate', () => {
-  it('reads literals and placeholders in turn', () => {
+  it('parses alternating literals and placeholders', () => {
     expect(parse('order:<id>:<dto.items.0>!')).toEqual({
       literals: ['order:', ':', '!'],
       placeholders: [
@@ -16,18 +16,18 @@ describe('parseTemplate', () => {
     });
   });
 
-  it('takes a template without placeholders, and one that is nothing else', () => {
+  it('accepts a template with no placeholder, or with only a placeholder', () => {
     expect(parse('cron:settle')).toEqual({ literals: ['cron:settle'], placeholders: [] });
     expect(parse('<0>').literals).toEqual(['', '']);
   });
 
   it.each([
     ['', /is empty/],
-    ['order:<id', /`<` without its `>`/],
-    ['order:${id}', /`\$\{`, which stands for itself in plain quotes\. Write <name>/],
-    ['order:<a<b>', /`<` without its `>`/],
-    ['order:id>', /`>` without its `<`/],
-    ['order:<a>>', /`>` without its `<`/],
+    ['order:<id', /`<` without a matching `>`/],
+    ['order:${id}', /`\$\{`, which is not interpolated in a quoted string\. Write <name>/],
+    ['order:<a<b>', /`<` without a matching `>`/],
+    ['order:id>', /`>` without a matching `<`/],
+    ['order:<a>>', /`>` without a matching `<`/],
     ['order:<>', /malformed placeholder <>/],
     ['order:< id>', /malformed/],
     ['order:<a b>', /malformed/],
@@ -40,12 +40,12 @@ describe('parseTemplate', () => {
     ['order:\n<id>', /control character/],
     ['order:\u0085<id>', /control character/],
     ['order:\ud800<id>', /surrogate/],
-  ])('refuses %j', (template, message) => {
+  ])('rejects %j', (template, message) => {
     expect(() => parse(template)).toThrow(LockKeyError);
     expect(() => parse(template)).toThrow(message);
   });
 
-  it('lets a parameter, other than a path, have the name of a forbidden property', () => {
+  it('allows a forbidden property name as the parameter name', () => {
     expect(parse('race:<constructor>').placeholders[0]?.name).toBe('constructor');
   });
 });

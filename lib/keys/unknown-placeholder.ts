@@ -1,0 +1,110 @@
+import type { Parameter } from './parameter.reader.js';
+import type { Placeholder } from './template.parser.js';
+
+interface MethodSignature {
+  /** `undefined` if the parameters could not be read from the source code. */
+  readonly parameters: readonly Parameter[] | undefined;
+  /** The names given with `@LockKey()`. */
+  readonly lockKeyNames: readonly string[];
+  /** Whether `parameters` may belong to a wrapper that another decorator installed. */
+  readonly mayBeWrapped: boolean;
+}
+
+/**
+ * Explains why a placeholder matches no parameter, and suggests only the fixes that fit the method's signature. The
+ * result completes a sentence that starts with "Key template … of Class.method".
+ */
+export function describeUnknownPlaceholder(placeholder: Placeholder, signature: MethodSignature): string {
+  const { name, path, text } = placeholder;
+  const { parameters, lockKeyNames, mayBeWrapped } = signature;
+  const workaround = `Mark the parameter with @LockKey('${name}'), or use its position, such as ${format('0', path)}.`;
+  if (parameters === undefined) {
+    return `has ${text}, but the parameter names cannot be read from the source code. ${workaround}`;
+  }
+
+  const hints: string[] = [];
+  const isMinified = name.length > 1 && looksMinified(parameters);
+  // A minified name can change with every build, so never suggest one.
+  const suggestion = suggestPlaceholder(placeholder, isMinified ? [] : parameters, lockKeyNames);
+  if (suggestion !== undefined) hints.push(`Did you mean \`${suggestion}\`?`);
+
+  const destructured = parameters.findIndex((parameter) => parameter.name === undefined && !parameter.rest);
+  if (mayBeWrapped) hints.push(`Another decorator may be hiding the real parameters. ${workaround}`);
+  else if (isMinified) hints.push(`The code appears to be minified, which renames parameters. ${workaround}`);
+  else if (destructured >= 0) {
+    const example = format(String(destructured), path.length > 0 ? path : [name]);
+    hints.push(
+      `A destructured parameter has no name. Use its position, such as ${example}, or name it with @LockKey().`,
+    );
+  } else if (suggestion === undefined) {
+    hints.push(parameters.length === 0 ? 'Add the parameter, or remove the placeholder.' : 'Use one of these names.');
+  }
+  return `has ${text}, but ${describeParameters(parameters, lockKeyNames)}. ${hints.join(' ')}`;
+}
+
+function describeParameters(parameters: readonly Parameter[], lockKeyNames: readonly string[]): string {
+  if (parameters.length === 0) return 'the method has no parameters';
+  const names = parameters.map(({ name, rest }) => (rest ? '...' : '') + (name ?? '{}'));
+  const aliases = lockKeyNames.length === 0 ? '' : ` and the @LockKey names are (${lockKeyNames.join(', ')})`;
+  return `the parameters are (${names.join(', ')})${aliases}`;
+}
+
+/** Minifiers give parameters single-character names. */
+function looksMinified(parameters: readonly Parameter[]): boolean {
+  const names = parameters.flatMap(({ name }) => name ?? []);
+  return names.length > 0 && names.every((name) => name.length === 1);
+}
+
+/** Returns the placeholder with the most similar name, or with the name of the only parameter. */
+function suggestPlaceholder(
+  { name, path }: Placeholder,
+  parameters: readonly Parameter[],
+  lockKeyNames: readonly string[],
+): string | undefined {
+  const candidates = [...lockKeyNames, ...parameters.flatMap((parameter) => parameter.name ?? [])];
+  const [closest = parameters.length === 1 ? candidates[0] : undefined] = candidates
+    .filter((candidate) => isSimilar(name, candidate))
+    .sort((a, b) => getEditDistance(name, a) - getEditDistance(name, b));
+  if (closest === undefined) return undefined;
+  // A rest parameter is only valid with an index.
+  const isRest = parameters.some((parameter) => parameter.rest && parameter.name === closest);
+  return format(closest, isRest && !/^\d+$/.test(path[0] ?? '') ? ['0', ...path] : path);
+}
+
+/** Two names are similar if they differ by a typo, or if one has all the words of the other (`seatId` and `seat`). */
+function isSimilar(a: string, b: string): boolean {
+  const [wordsA, wordsB] = [splitWords(a), splitWords(b)];
+  if (containsAll(wordsA, wordsB) || containsAll(wordsB, wordsA)) return true;
+  return getEditDistance(wordsA.join(''), wordsB.join('')) <= Math.max(a.length, b.length) / 3;
+}
+
+function containsAll(words: readonly string[], subset: readonly string[]): boolean {
+  return subset.length > 0 && subset.every((word) => words.includes(word));
+}
+
+/** Splits a camelCase, snake_case or kebab-case name into lower-case words. */
+function splitWords(name: string): string[] {
+  return name
+    .split(/[_$-]|(?<=\p{Ll})(?=\p{Lu})/u)
+    .filter((word) => word !== '')
+    .map((word) => word.toLowerCase());
+}
+
+/** Counts the insertions, deletions, substitutions and swaps of adjacent characters that turn `a` into `b`. */
+function getEditDistance(a: string, b: string): number {
+  const rows: number[][] = [];
+  const get = (i: number, j: number): number => (i === 0 || j === 0 ? i + j : (rows[i]?.[j] ?? Infinity));
+  for (let i = 1; i <= a.length; i++) {
+    const row: number[] = (rows[i] = []);
+    for (let j = 1; j <= b.length; j++) {
+      const isSwap = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
+      const substitution = get(i - 1, j - 1) + (a[i - 1] === b[j - 1] ? 0 : 1);
+      row[j] = Math.min(get(i - 1, j) + 1, get(i, j - 1) + 1, substitution, isSwap ? get(i - 2, j - 2) + 1 : Infinity);
+    }
+  }
+  return get(a.length, b.length);
+}
+
+function format(name: string, path: readonly string[]): string {
+  return `<${[name, ...path].join('.')}>`;
+}
