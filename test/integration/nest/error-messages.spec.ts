@@ -38,6 +38,10 @@ async function catchError(action: () => unknown): Promise<Error> {
 }
 
 describe('configuration errors', () => {
+  // NestJS logs each failed startup.
+  beforeEach(() => void jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined));
+  afterEach(() => jest.restoreAllMocks());
+
   it('asks for LockModule.forRoot() or fake locks when the module is missing', async () => {
     @Injectable()
     class Orders {
