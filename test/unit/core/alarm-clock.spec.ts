@@ -2,132 +2,132 @@ import { TimerQueue } from '../../../lib/core/util/timer-queue.js';
 import type { Clock, ClockTimer } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 
-describe('AlarmClock', () => {
-  test('rings in order of time, each once, at its own moment, on one timer of the machine', async () => {
-    const machine = new FakeClock();
-    const clock = new TimerQueue(machine);
-    const rung: [string, number][] = [];
+describe('TimerQueue', () => {
+  test('fires each timer once, on time and in order, using a single system timer', async () => {
+    const baseClock = new FakeClock();
+    const queue = new TimerQueue(baseClock);
+    const fired: [string, number][] = [];
     for (const [name, ms] of [
       ['c', 30],
       ['a', 10],
       ['b', 20],
     ] as const) {
-      clock.at(ms, () => rung.push([name, machine.mono()]));
+      queue.at(ms, () => fired.push([name, baseClock.mono()]));
     }
-    expect(machine.pendingTimers).toBe(1);
-    await machine.advance(100);
-    expect(rung).toEqual([
+    expect(baseClock.pendingTimers).toBe(1);
+    await baseClock.advance(100);
+    expect(fired).toEqual([
       ['a', 10],
       ['b', 20],
       ['c', 30],
     ]);
-    expect(machine.pendingTimers).toBe(0);
+    expect(baseClock.pendingTimers).toBe(0);
   });
 
-  test('does not ring what was cancelled, also by one that rang in the same moment', async () => {
-    const machine = new FakeClock();
-    const clock = new TimerQueue(machine);
-    const rung: string[] = [];
+  test('does not fire a cancelled timer, even if a timer due at the same time cancelled it', async () => {
+    const baseClock = new FakeClock();
+    const queue = new TimerQueue(baseClock);
+    const fired: string[] = [];
     const victim: { timer?: ClockTimer } = {};
-    clock.at(10, () => victim.timer?.cancel());
-    victim.timer = clock.at(10, () => rung.push('victim'));
-    clock.at(20, () => rung.push('never')).cancel();
-    clock.at(30, () => rung.push('last'));
-    await machine.advance(100);
-    expect(rung).toEqual(['last']);
+    queue.at(10, () => victim.timer?.cancel());
+    victim.timer = queue.at(10, () => fired.push('victim'));
+    queue.at(20, () => fired.push('never')).cancel();
+    queue.at(30, () => fired.push('last'));
+    await baseClock.advance(100);
+    expect(fired).toEqual(['last']);
   });
 
-  test('keeps the process alive while somebody waits, and not longer', () => {
-    const alive: boolean[] = [];
-    const machine: Clock = {
+  test('keeps the process alive only while a keepAlive timer is pending', () => {
+    const keepAliveCalls: boolean[] = [];
+    const baseClock: Clock = {
       mono: () => 0,
       wall: () => 0,
       setTimer: (_callback, _ms, keepAlive = false) => {
-        alive.push(keepAlive);
-        return { cancel: () => undefined, keepAlive: (on) => alive.push(on) };
+        keepAliveCalls.push(keepAlive);
+        return { cancel: () => undefined, keepAlive: (on) => keepAliveCalls.push(on) };
       },
     };
-    const clock = new TimerQueue(machine);
-    clock.at(10, () => undefined);
-    const first = clock.at(20, () => undefined, { keepAlive: true });
-    const second = clock.at(30, () => undefined, { keepAlive: true });
+    const queue = new TimerQueue(baseClock);
+    queue.at(10, () => undefined);
+    const first = queue.at(20, () => undefined, { keepAlive: true });
+    const second = queue.at(30, () => undefined, { keepAlive: true });
     first.cancel();
     first.cancel();
     second.cancel();
-    expect(alive).toEqual([false, true, false]);
+    expect(keepAliveCalls).toEqual([false, true, false]);
   });
 
-  test('close() leaves no timer behind, unless a call under way still needs its bound', async () => {
-    const machine = new FakeClock();
-    const clock = new TimerQueue(machine);
-    clock.at(10, () => undefined, { keepAlive: true }).cancel();
-    expect(machine.pendingTimers).toBe(1);
-    clock.close();
-    expect(machine.pendingTimers).toBe(0);
-    let rung = false;
-    clock.at(10, () => (rung = true), { keepAlive: true });
-    clock.close();
-    await machine.advance(10);
-    expect([rung, machine.pendingTimers]).toEqual([true, 0]);
+  test('close() cancels the system timer unless a keepAlive timer is still pending', async () => {
+    const baseClock = new FakeClock();
+    const queue = new TimerQueue(baseClock);
+    queue.at(10, () => undefined, { keepAlive: true }).cancel();
+    expect(baseClock.pendingTimers).toBe(1);
+    queue.close();
+    expect(baseClock.pendingTimers).toBe(0);
+    let fired = false;
+    queue.at(10, () => (fired = true), { keepAlive: true });
+    queue.close();
+    await baseClock.advance(10);
+    expect([fired, baseClock.pendingTimers]).toEqual([true, 0]);
   });
 
-  test('rings in order of time also what has come due while the process was stopped', async () => {
-    const machine = new FakeClock();
-    const clock = new TimerQueue(machine);
-    const rung: string[] = [];
-    clock.at(20, () => rung.push('second'));
-    clock.at(10, () => rung.push('first'));
-    machine.block(30);
-    await machine.advance(0);
-    expect(rung).toEqual(['first', 'second']);
+  test('fires overdue timers in order after the process was paused', async () => {
+    const baseClock = new FakeClock();
+    const queue = new TimerQueue(baseClock);
+    const fired: string[] = [];
+    queue.at(20, () => fired.push('second'));
+    queue.at(10, () => fired.push('first'));
+    baseClock.block(30);
+    await baseClock.advance(0);
+    expect(fired).toEqual(['first', 'second']);
   });
 
-  test('what judges silence rings after what has arrived by then is read, unless that is what it waited for', async () => {
-    const machine = new FakeClock();
-    const clock = new TimerQueue(machine);
-    const rung: string[] = [];
-    clock.at(10, () => void setImmediate(() => rung.push('read')));
-    clock.at(10, () => rung.push('silence'), { afterIo: true });
-    const answered = clock.at(10, () => rung.push('never'), { afterIo: true });
-    clock.at(10, () => {
+  test('fires an afterIo timer after pending I/O, which can still cancel it', async () => {
+    const baseClock = new FakeClock();
+    const queue = new TimerQueue(baseClock);
+    const fired: string[] = [];
+    queue.at(10, () => void setImmediate(() => fired.push('read')));
+    queue.at(10, () => fired.push('timeout'), { afterIo: true });
+    const cancelledByIo = queue.at(10, () => fired.push('never'), { afterIo: true });
+    queue.at(10, () => {
       setImmediate(() => {
-        answered.cancel();
+        cancelledByIo.cancel();
       });
     });
-    machine.block(30);
-    await machine.advance(0);
-    expect(rung).toEqual(['read', 'silence']);
-    expect(machine.pendingTimers).toBe(0);
+    baseClock.block(30);
+    await baseClock.advance(0);
+    expect(fired).toEqual(['read', 'timeout']);
+    expect(baseClock.pendingTimers).toBe(0);
   });
 
-  test('what judges silence is told when it was due, and not what has passed since', async () => {
-    const machine = new FakeClock();
-    const clock = new TimerQueue(machine);
-    const told: number[] = [];
-    clock.at(10, () => {
-      // Whoever is due meanwhile has had no turn in which something could be read.
+  test('passes an afterIo callback the time at which it was found due, not the current time', async () => {
+    const baseClock = new FakeClock();
+    const queue = new TimerQueue(baseClock);
+    const reportedTimes: number[] = [];
+    queue.at(10, () => {
+      // No I/O is read during this block, so the 300 ms must not count towards a timeout.
       setImmediate(() => {
-        machine.block(300);
+        baseClock.block(300);
       });
     });
-    clock.at(10, (now) => told.push(now), { afterIo: true });
-    await machine.advance(10);
-    await machine.advance(0);
-    expect(told).toEqual([10]);
-    expect(machine.mono()).toBe(310);
+    queue.at(10, (now) => reportedTimes.push(now), { afterIo: true });
+    await baseClock.advance(10);
+    await baseClock.advance(0);
+    expect(reportedTimes).toEqual([10]);
+    expect(baseClock.mono()).toBe(310);
   });
 
-  test('one that throws takes none of the others with it', async () => {
-    const machine = new FakeClock();
-    const clock = new TimerQueue(machine);
-    const rung: string[] = [];
-    clock.at(10, () => {
+  test('still fires the other timers when a callback throws', async () => {
+    const baseClock = new FakeClock();
+    const queue = new TimerQueue(baseClock);
+    const fired: string[] = [];
+    queue.at(10, () => {
       throw new Error('boom');
     });
-    clock.at(10, () => rung.push('same moment'));
-    clock.at(20, () => rung.push('later'));
-    await expect(machine.advance(10)).rejects.toThrow('boom');
-    await machine.advance(100);
-    expect(rung).toEqual(['same moment', 'later']);
+    queue.at(10, () => fired.push('same moment'));
+    queue.at(20, () => fired.push('later'));
+    await expect(baseClock.advance(10)).rejects.toThrow('boom');
+    await baseClock.advance(100);
+    expect(fired).toEqual(['same moment', 'later']);
   });
 });

@@ -6,10 +6,10 @@ import { blockEventLoop } from '../../../lib/testing/conformance/rule-context.js
 import { FaultyStore } from './support/faulty-store.js';
 import { gate, listenForWarnings, Stage } from './support/stage.js';
 
-const timers = (): number => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
+const countTimers = (): number => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
 
-describe('the clock of the machine', () => {
-  test('R30: a timer beyond 2^31 − 1 ms does not fire at once', async () => {
+describe('systemClock', () => {
+  test('R30: does not fire a timer longer than 2^31 − 1 ms immediately', async () => {
     const warnings = listenForWarnings();
     let fired = false;
     const timer = systemClock.setTimer(() => (fired = true), 2 ** 40);
@@ -19,7 +19,7 @@ describe('the clock of the machine', () => {
     expect([fired, warnings.seen]).toEqual([false, []]);
   });
 
-  test('R17: no step of the wall clock moves it', () => {
+  test('R17: keeps monotonic time when the wall clock jumps', () => {
     const before = systemClock.mono();
     const { now } = Date;
     Date.now = () => now() + 3_600_000;
@@ -30,65 +30,66 @@ describe('the clock of the machine', () => {
     }
   });
 
-  test('R30: the longest lease is renewed three times in its length, not in a hot loop', async () => {
-    const stage = new Stage();
-    await stage.locker.acquire('k', { lease: '24h' });
-    await stage.clock.advance(86_400_000);
-    expect(stage.store.count('renew')).toBeLessThanOrEqual(4);
+  test('R30: renews the longest lease about three times per lease, not in a hot loop', async () => {
+    const fixture = new Stage();
+    await fixture.locker.acquire('k', { lease: '24h' });
+    await fixture.clock.advance(86_400_000);
+    expect(fixture.backend.count('renew')).toBeLessThanOrEqual(4);
   });
 
-  test('R28: neither a lease nor what is left of one keeps the process alive; a waiting caller does', async () => {
-    const before = timers();
-    const store = new FaultyStore(systemClock);
+  test('R28: keeps the process alive for a waiter, but not for a held or released lease', async () => {
+    const before = countTimers();
+    const backend = new FaultyStore(systemClock);
     const renewed = gate();
-    store.always.renew = (apply) => (renewed.open(), apply());
-    const locker = new Locker(store);
+    backend.always.renew = (apply) => (renewed.open(), apply());
+    const locker = new Locker(backend);
     const lease = await locker.acquire('k', { lease: 1_500, maxHold: '1m' });
-    expect(timers()).toBe(before);
-    // By a timer, which was then set again. Those of Jest come and go: from now on only what changes at once is ours.
+    expect(countTimers()).toBe(before);
+    // Wait until the renewal timer has fired and been set again. Jest starts and stops its own timers, so take a new
+    // baseline and only compare counts that follow it immediately.
     await renewed.opened;
-    const renewing = timers();
+    const baseline = countTimers();
     const controller = new AbortController();
     const waiting = locker.acquire('k', { signal: controller.signal });
-    expect(timers()).toBe(renewing + 1);
+    expect(countTimers()).toBe(baseline + 1);
     controller.abort();
     await expect(waiting).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
-    expect(timers()).toBe(renewing);
+    expect(countTimers()).toBe(baseline);
     await lease.release();
     await locker.close();
-    expect(timers()).toBe(renewing);
+    expect(countTimers()).toBe(baseline);
   });
 });
 
-describe('a watchdog', () => {
-  it('tells of a silence', async () => {
-    let told = 0;
-    startWatchdog(5, () => told++);
+describe('startWatchdog', () => {
+  it('calls back once after the timeout', async () => {
+    let timeouts = 0;
+    startWatchdog(5, () => timeouts++);
     await pause(50);
     await setImmediate();
-    expect(told).toBe(1);
+    expect(timeouts).toBe(1);
   });
 
-  it('is called off', async () => {
-    let told = 0;
-    const off = startWatchdog(5, () => told++);
-    off();
+  it('does not call back after it is cancelled', async () => {
+    let timeouts = 0;
+    const cancel = startWatchdog(5, () => timeouts++);
+    cancel();
     await pause(50);
-    expect(told).toBe(0);
+    expect(timeouts).toBe(0);
   });
 
-  it('that is due at the same time as what it waits for, because the process was busy, tells nothing', async () => {
-    let told = 0;
+  it('does not call back if the awaited I/O completed while the event loop was blocked', async () => {
+    let timeouts = 0;
     await setImmediate();
     await new Promise<void>((resolve) => {
-      const off = startWatchdog(5, () => told++);
+      const cancel = startWatchdog(5, () => timeouts++);
       stat('.', () => {
-        off();
+        cancel();
         resolve();
       });
       blockEventLoop(100);
     });
     await pause(50);
-    expect(told).toBe(0);
+    expect(timeouts).toBe(0);
   });
 });

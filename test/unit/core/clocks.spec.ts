@@ -1,95 +1,95 @@
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { Locker, LockLostError, type UsingOptions } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
-import { answeredAfter, blackhole, fails, FaultyStore } from './support/faulty-store.js';
+import { delayReply, blackhole, fails, FaultyStore } from './support/faulty-store.js';
 import { LEASE, Stage, watch } from './support/stage.js';
 
 const HOUR = 3_600_000;
 
-describe('clocks that disagree', () => {
-  let stage: Stage;
-  beforeEach(() => (stage = new Stage()));
+describe('wall clock jumps and machine sleep', () => {
+  let fixture: Stage;
+  beforeEach(() => (fixture = new Stage()));
 
-  test('F08: a wall clock set forwards costs one extra renewal and loses nothing', async () => {
-    const lease = await stage.locker.acquire('k');
-    stage.store.next.renew = [answeredAfter(200)];
-    await stage.clock.advance(1_000);
-    stage.clock.jumpWall(HOUR);
-    const ask = (): void => {
+  test('F08: a forward jump causes one extra renewal and no loss', async () => {
+    const lease = await fixture.locker.acquire('k');
+    fixture.backend.next.renew = [delayReply(200)];
+    await fixture.clock.advance(1_000);
+    fixture.clock.jumpWall(HOUR);
+    const assertHeld = (): void => {
       lease.assertHeld();
     };
-    expect(ask).toThrow(expect.objectContaining({ code: 'LOCK_LOST', reason: 'expired' }));
+    expect(assertHeld).toThrow(expect.objectContaining({ code: 'LOCK_LOST', reason: 'expired' }));
     expect(lease.state).toBe('suspect');
     expect(lease.signal.aborted).toBe(false);
-    await stage.clock.advance(199);
-    expect(ask).toThrow(LockLostError);
-    await stage.clock.advance(1);
-    ask();
+    await fixture.clock.advance(199);
+    expect(assertHeld).toThrow(LockLostError);
+    await fixture.clock.advance(1);
+    assertHeld();
     expect(lease.state).toBe('held');
-    expect(stage.store.count('renew')).toBe(1);
-    await stage.clock.advance((LEASE.ms / 3) * 0.9 - 201);
-    expect(stage.store.count('renew')).toBe(1);
+    expect(fixture.backend.count('renew')).toBe(1);
+    await fixture.clock.advance((LEASE.ms / 3) * 0.9 - 201);
+    expect(fixture.backend.count('renew')).toBe(1);
     expect(await lease.release()).toEqual({ released: true });
   });
 
-  test('F08: a jump while a renewal is under way costs one extra renewal, and the early answer vouches for nothing', async () => {
-    const lease = await stage.locker.acquire('k');
-    stage.store.always.renew = answeredAfter(500);
-    while (stage.store.count('renew') === 0) await stage.clock.advance(10);
-    await stage.clock.advance(100);
-    stage.clock.jumpWall(HOUR);
+  test('F08: a renewal that was in flight during a jump does not confirm the lease, so another is sent', async () => {
+    const lease = await fixture.locker.acquire('k');
+    fixture.backend.always.renew = delayReply(500);
+    while (fixture.backend.count('renew') === 0) await fixture.clock.advance(10);
+    await fixture.clock.advance(100);
+    fixture.clock.jumpWall(HOUR);
     expect(() => {
       lease.assertHeld();
     }).toThrow(LockLostError);
-    await stage.clock.advance(450);
+    await fixture.clock.advance(450);
     expect(lease.state).toBe('suspect');
     expect(() => {
       lease.assertHeld();
     }).toThrow(LockLostError);
-    await stage.clock.advance(100);
+    await fixture.clock.advance(100);
     lease.assertHeld();
     expect(lease.state).toBe('held');
-    expect(stage.store.count('renew')).toBe(2);
+    expect(fixture.backend.count('renew')).toBe(2);
   });
 
-  test('F08: 100 leases held, 1 h forwards: one extra renewal each, none lost', async () => {
-    const leases = await Promise.all(Array.from({ length: 100 }, (_, i) => stage.locker.acquire(String(i))));
-    stage.clock.jumpWall(HOUR);
+  test('F08: a 1 h forward jump renews each of 100 leases once and loses none', async () => {
+    const leases = await Promise.all(Array.from({ length: 100 }, (_, i) => fixture.locker.acquire(String(i))));
+    fixture.clock.jumpWall(HOUR);
     for (const lease of leases) expect(() => lease.assertHeld()).toThrow();
-    await stage.settle();
+    await fixture.settle();
     for (const lease of leases) lease.assertHeld();
-    expect(stage.store.count('renew')).toBe(100);
+    expect(fixture.backend.count('renew')).toBe(100);
     expect(leases.every((lease) => lease.state === 'held')).toBe(true);
   });
 
-  test('F08: a wall clock set backwards is not even noticed', async () => {
-    const lease = await stage.locker.acquire('k');
-    stage.clock.jumpWall(-HOUR);
+  test('F08: a backward jump has no effect', async () => {
+    const lease = await fixture.locker.acquire('k');
+    fixture.clock.jumpWall(-HOUR);
     lease.assertHeld();
-    await stage.clock.advance(60_000);
+    await fixture.clock.advance(60_000);
     expect(lease.state).toBe('held');
   });
 
-  test('a difference within the margin is no doubt', async () => {
-    const lease = await stage.locker.acquire('k');
-    stage.clock.jumpWall(LEASE.margin);
+  test('a jump within the safety margin does not make the lease suspect', async () => {
+    const lease = await fixture.locker.acquire('k');
+    fixture.clock.jumpWall(LEASE.margin);
     lease.assertHeld();
     expect(lease.state).toBe('held');
-    expect(stage.store.count('renew')).toBe(0);
+    expect(fixture.backend.count('renew')).toBe(0);
   });
 
-  test('F09: a machine that slept past its lease learns from the store that the key has gone to another', async () => {
-    const real = new MemoryBackend(stage.clock);
-    const laptop = new FakeClock();
-    const mine = new Locker(new FaultyStore(laptop, real), { clock: laptop });
+  test('F09: after sleeping past its lease, a holder learns from the backend that the key was taken', async () => {
+    const memory = new MemoryBackend(fixture.clock);
+    const sleepingClock = new FakeClock();
+    const mine = new Locker(new FaultyStore(sleepingClock, memory), { clock: sleepingClock });
     const lease = await mine.acquire('k');
-    laptop.sleep(60_000);
-    stage.clock.block(60_000);
-    const next = await new Locker(new FaultyStore(stage.clock, real), { clock: stage.clock }).acquire('k');
+    sleepingClock.sleep(60_000);
+    fixture.clock.block(60_000);
+    const next = await new Locker(new FaultyStore(fixture.clock, memory), { clock: fixture.clock }).acquire('k');
     expect(() => {
       lease.assertHeld();
     }).toThrow(LockLostError);
-    await stage.settle();
+    await fixture.settle();
     expect(lease.signal.reason).toMatchObject({ reason: 'taken' });
     expect(next.token).toBeGreaterThan(lease.token);
     expect(await mine.tryAcquire('k')).toBeUndefined();
@@ -98,15 +98,19 @@ describe('clocks that disagree', () => {
   describe.each<[string, UsingOptions]>([
     ['an exclusive lock', {}],
     ['awaitRelease: false', { awaitRelease: false }],
-    ['a reader beside another reader', { mode: 'shared' }],
-  ])('F09: the wall clock is past the deadline when the work ends, with %s', (_, options) => {
+    ['one of two shared holders', { mode: 'shared' }],
+  ])('F09: the wall clock is past the deadline when the callback ends, with %s', (_, options) => {
     async function use(): Promise<unknown> {
-      if (options.mode) await stage.locker.acquire('k', { mode: options.mode });
-      return await stage.locker.using('k', { ...options, onBusy: 'throw' }, () => (stage.clock.jumpWall(HOUR), 'done'));
+      if (options.mode) await fixture.locker.acquire('k', { mode: options.mode });
+      return await fixture.locker.using(
+        'k',
+        { ...options, onBusy: 'throw' },
+        () => (fixture.clock.jumpWall(HOUR), 'done'),
+      );
     }
 
     test('using() rejects if the backend cannot confirm the lease', async () => {
-      stage.store.always.renew = fails(new Error('no network yet'));
+      fixture.backend.always.renew = fails(new Error('no network yet'));
       await expect(use()).rejects.toMatchObject({ code: 'LOCK_LOST', reason: 'expired', completed: true });
     });
 
@@ -115,66 +119,66 @@ describe('clocks that disagree', () => {
     });
   });
 
-  test('F09: nobody begins on a grant before whose answer the machine slept past its end', async () => {
-    const laptop = new FakeClock();
-    const store = new FaultyStore(laptop, new MemoryBackend(stage.clock));
-    store.next.acquire = [answeredAfter(200)];
-    const mine = watch(new Locker(store, { clock: laptop }).acquire('k', { wait: '1m' }));
-    await laptop.advance(100);
-    laptop.sleep(60_000);
-    stage.clock.block(60_000);
-    const other = new Locker(new FaultyStore(stage.clock, store.real), { clock: stage.clock });
+  test('F09: discards a grant that expired during a sleep while its reply was in flight', async () => {
+    const sleepingClock = new FakeClock();
+    const backend = new FaultyStore(sleepingClock, new MemoryBackend(fixture.clock));
+    backend.next.acquire = [delayReply(200)];
+    const mine = watch(new Locker(backend, { clock: sleepingClock }).acquire('k', { wait: '1m' }));
+    await sleepingClock.advance(100);
+    sleepingClock.sleep(60_000);
+    fixture.clock.block(60_000);
+    const other = new Locker(new FaultyStore(fixture.clock, backend.real), { clock: fixture.clock });
     const theirs = await other.acquire('k');
-    await laptop.advance(100);
+    await sleepingClock.advance(100);
     expect(mine.state).toBe('pending');
     theirs.assertHeld();
     await theirs.release();
-    await laptop.advance(1_000);
+    await sleepingClock.advance(1_000);
     expect(mine.value?.token).toBeGreaterThan(theirs.token);
     mine.value?.assertHeld();
   });
 
-  test('F09: a nap that leaves enough of the lease is verified, and work goes on meanwhile', async () => {
-    const lease = await stage.locker.acquire('k');
-    stage.clock.sleep(2_000);
+  test('F09: after a short sleep, the lease stays usable while it is verified', async () => {
+    const lease = await fixture.locker.acquire('k');
+    fixture.clock.sleep(2_000);
     lease.assertHeld();
     expect(lease.state).toBe('suspect');
-    await stage.settle();
+    await fixture.settle();
     expect(lease.state).toBe('held');
-    expect(stage.store.count('renew')).toBe(1);
+    expect(fixture.backend.count('renew')).toBe(1);
   });
 
-  test('F09: a nap may take all of the lease but its margin, and no more', async () => {
+  test('F09: the lease stays usable until a sleep reaches the safety margin', async () => {
     for (const [asleepMs, isHeld] of [
       [LEASE.safe - 1, true],
       [LEASE.safe, false],
     ] as const) {
-      stage = new Stage();
-      const lease = await stage.locker.acquire('k');
-      stage.clock.sleep(asleepMs);
+      fixture = new Stage();
+      const lease = await fixture.locker.acquire('k');
+      fixture.clock.sleep(asleepMs);
       const assertHeld = () => lease.assertHeld();
       if (isHeld) expect(assertHeld).not.toThrow();
       else expect(assertHeld).toThrow(LockLostError);
     }
   });
 
-  test('a verification that hangs is given up like every renewal, and repeated', async () => {
-    const lease = await stage.locker.acquire('k');
-    stage.store.next.renew = [blackhole];
-    stage.clock.jumpWall(HOUR);
+  test('retries a verification that times out, like any other renewal', async () => {
+    const lease = await fixture.locker.acquire('k');
+    fixture.backend.next.renew = [blackhole];
+    fixture.clock.jumpWall(HOUR);
     expect(() => {
       lease.assertHeld();
     }).toThrow(LockLostError);
-    await stage.clock.advance(LEASE.ms / 6 + LEASE.ms / 30);
-    expect(stage.store.count('renew')).toBe(2);
+    await fixture.clock.advance(LEASE.ms / 6 + LEASE.ms / 30);
+    expect(fixture.backend.count('renew')).toBe(2);
     lease.assertHeld();
   });
 
   test('a hold is handed over after a jump only when the backend has confirmed it', async () => {
-    const { locker, clock, store } = stage;
+    const { locker, clock, backend } = fixture;
     const first = await locker.acquire('k');
     const second = watch(locker.acquire('k'));
-    store.always.renew = answeredAfter(10);
+    backend.always.renew = delayReply(10);
     clock.jumpWall(HOUR);
     void first.release();
     await clock.advance(9);

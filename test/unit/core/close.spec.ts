@@ -1,12 +1,12 @@
 import { LockBackendError, LockShutdownError } from '../../../lib/core/index.js';
-import { arrivesAfter, blackhole, fails } from './support/faulty-store.js';
-import { failure, gate, listenForWarnings, NOTHING, Stage, watch } from './support/stage.js';
+import { delayRequest, blackhole, fails } from './support/faulty-store.js';
+import { failure, gate, listenForWarnings, NO_LEAKS, Stage, watch } from './support/stage.js';
 
 describe('shutdown', () => {
-  let stage: Stage;
+  let fixture: Stage;
   let warnings: ReturnType<typeof listenForWarnings>;
   beforeEach(() => {
-    stage = new Stage();
+    fixture = new Stage();
     warnings = listenForWarnings();
   });
   afterEach(() => {
@@ -14,204 +14,207 @@ describe('shutdown', () => {
     expect(warnings.seen).toEqual([]);
   });
 
-  test('R24, F10: waiting and new callers are refused at once, holders work on, keys are free in the end', async () => {
+  test('R24, F10: rejects waiters and new callers immediately, and lets holders finish and release', async () => {
     const open = gate();
-    const work = watch(stage.locker.using('k', () => open.opened.then(() => 'done')));
-    await stage.settle();
-    const waiting = watch(stage.locker.acquire('k'));
-    await stage.other().acquire('theirs');
-    const foreign = watch(stage.locker.acquire('theirs'));
-    await stage.settle();
-    const closed = watch(stage.locker.close());
-    await stage.settle();
+    const work = watch(fixture.locker.using('k', () => open.opened.then(() => 'done')));
+    await fixture.settle();
+    const waiting = watch(fixture.locker.acquire('k'));
+    await fixture.other().acquire('theirs');
+    const waitingForRemoteHolder = watch(fixture.locker.acquire('theirs'));
+    await fixture.settle();
+    const closed = watch(fixture.locker.close());
+    await fixture.settle();
     expect(waiting.error).toBeInstanceOf(LockShutdownError);
-    expect(foreign.error).toBeInstanceOf(LockShutdownError);
-    expect(await failure(stage.locker.acquire('new'))).toMatchObject({
+    expect(waitingForRemoteHolder.error).toBeInstanceOf(LockShutdownError);
+    expect(await failure(fixture.locker.acquire('new'))).toMatchObject({
       code: 'LOCK_SHUTDOWN',
       key: 'new',
       backend: 'memory',
     });
-    expect(await failure(stage.locker.tryAcquire('new'))).toBeInstanceOf(LockShutdownError);
+    expect(await failure(fixture.locker.tryAcquire('new'))).toBeInstanceOf(LockShutdownError);
     expect([work.state, closed.state]).toEqual(['pending', 'pending']);
-    await stage.clock.advance(5_000);
+    await fixture.clock.advance(5_000);
     open.open();
-    await stage.settle();
+    await fixture.settle();
     expect([work.value, closed.state]).toEqual(['done', 'done']);
-    expect(await stage.freeToken('k')).toBeDefined();
-    expect(stage.store.calls.at(-1)?.operation).toBe('close');
-    expect(stage.locker.counts()).toEqual({ held: 0, waiting: 0 });
+    expect(await fixture.probeToken('k')).toBeDefined();
+    expect(fixture.backend.calls.at(-1)?.operation).toBe('close');
+    expect(fixture.locker.counts()).toEqual({ held: 0, waiting: 0 });
   });
 
-  test('F10: who still works after the drain loses the key, with reason shutdown; no timer is left', async () => {
+  test('F10: a holder that outlasts the drain loses its lease with reason shutdown, and no timer remains', async () => {
     const forever = gate();
     const reasons: unknown[] = [];
     const work = watch(
-      stage.locker.using('k', async (lease) => {
+      fixture.locker.using('k', async (lease) => {
         lease.signal.addEventListener('abort', () => reasons.push(lease.signal.reason));
         await forever.opened;
       }),
     );
-    await stage.settle();
-    const closed = watch(stage.locker.close({ drain: '3s' }));
-    await stage.clock.advance(2_999);
+    await fixture.settle();
+    const closed = watch(fixture.locker.close({ drain: '3s' }));
+    await fixture.clock.advance(2_999);
     expect([reasons.length, closed.state]).toEqual([0, 'pending']);
-    await stage.clock.advance(1);
+    await fixture.clock.advance(1);
     expect(reasons).toMatchObject([{ code: 'LOCK_LOST', reason: 'shutdown' }]);
     expect(closed.state).toBe('done');
-    expect(stage.clock.pendingTimers).toBe(0);
-    expect(await stage.freeToken('k')).toBeDefined();
+    expect(fixture.clock.pendingTimers).toBe(0);
+    expect(await fixture.probeToken('k')).toBeDefined();
     forever.open();
-    await stage.settle();
+    await fixture.settle();
     expect(work.error).toMatchObject({ code: 'LOCK_LOST', reason: 'shutdown' });
   });
 
-  test('F10: joined work is drained too; who waits to join is sent away when the drain is over', async () => {
+  test('F10: drains reentrant calls too, and rejects reentrant waiters when the drain ends', async () => {
     const forever = gate();
     const joined: ReturnType<typeof watch>[] = [];
-    void stage.locker
+    void fixture.locker
       .using('k', async () => {
-        joined.push(watch(stage.locker.using('k', () => forever.opened)));
-        joined.push(watch(stage.locker.using('k', () => 'second')));
+        joined.push(watch(fixture.locker.using('k', () => forever.opened)));
+        joined.push(watch(fixture.locker.using('k', () => 'second')));
         await forever.opened;
       })
       .catch(() => undefined);
-    await stage.settle();
-    const closed = watch(stage.locker.close({ drain: '1s' }));
-    await stage.clock.advance(1_000);
+    await fixture.settle();
+    const closed = watch(fixture.locker.close({ drain: '1s' }));
+    await fixture.clock.advance(1_000);
     expect(closed.state).toBe('done');
-    expect(joined.map((one) => one.state)).toEqual(['pending', 'failed']);
+    expect(joined.map((call) => call.state)).toEqual(['pending', 'failed']);
     expect(joined[1]?.error).toMatchObject({ code: 'LOCK_LOST', reason: 'shutdown' });
-    expect(stage.locker.counts().waiting).toBe(0);
-    expect(stage.clock.pendingTimers).toBe(0);
+    expect(fixture.locker.counts().waiting).toBe(0);
+    expect(fixture.clock.pendingTimers).toBe(0);
     forever.open();
-    await stage.settle();
+    await fixture.settle();
   });
 
-  test('closing twice is closing once; nothing to close is closed at once', async () => {
-    expect(stage.locker.isClosed).toBe(false);
-    const closing = [stage.locker.close(), stage.locker.close()];
-    expect(stage.locker.isClosed).toBe(true);
+  test('closes the backend only once, and immediately if no lock is held', async () => {
+    expect(fixture.locker.isClosed).toBe(false);
+    const closing = [fixture.locker.close(), fixture.locker.close()];
+    expect(fixture.locker.isClosed).toBe(true);
     await Promise.all(closing);
-    expect(stage.store.count('close')).toBe(1);
-    expect(stage.clock.pendingTimers).toBe(0);
+    expect(fixture.backend.count('close')).toBe(1);
+    expect(fixture.clock.pendingTimers).toBe(0);
   });
 
-  test('with nobody at work it is closed at once, whoever has waited', async () => {
-    await stage.other().acquire('theirs');
-    const waiting = watch(stage.locker.acquire('theirs'));
-    await stage.settle();
-    const closed = watch(stage.locker.close());
-    await stage.settle();
+  test('closes immediately if there are waiters but no holders', async () => {
+    await fixture.other().acquire('theirs');
+    const waiting = watch(fixture.locker.acquire('theirs'));
+    await fixture.settle();
+    const closed = watch(fixture.locker.close());
+    await fixture.settle();
     expect([waiting.state, closed.state]).toEqual(['failed', 'done']);
   });
 
-  test('a drain that is no duration is refused, and nothing is closed', async () => {
-    expect(await failure(stage.locker.close({ drain: '10' }))).toMatchObject({ code: 'LOCK_OPTIONS', option: 'drain' });
-    await stage.locker.using('k', () => undefined);
+  test('rejects an invalid `drain` and stays open', async () => {
+    expect(await failure(fixture.locker.close({ drain: '10' }))).toMatchObject({
+      code: 'LOCK_OPTIONS',
+      option: 'drain',
+    });
+    await fixture.locker.using('k', () => undefined);
   });
 
-  test('a store that is silent holds up the end by the bounds of its operations, not for ever', async () => {
-    const held = await stage.locker.acquire('held');
-    stage.store.always.release = blackhole;
-    stage.store.always.acquire = blackhole;
-    stage.store.always.close = blackhole;
-    const waiting = watch(stage.locker.acquire('waited'));
-    await stage.settle();
-    const closed = watch(stage.locker.close({ drain: '1s' }));
-    await stage.clock.advance(1_000 + 3 * 2_000);
+  test('waits for an unresponsive backend only until its requests time out', async () => {
+    const held = await fixture.locker.acquire('held');
+    fixture.backend.always.release = blackhole;
+    fixture.backend.always.acquire = blackhole;
+    fixture.backend.always.close = blackhole;
+    const waiting = watch(fixture.locker.acquire('waited'));
+    await fixture.settle();
+    const closed = watch(fixture.locker.close({ drain: '1s' }));
+    await fixture.clock.advance(1_000 + 3 * 2_000);
     expect(closed.state).toBe('failed');
     expect(closed.error).toBeInstanceOf(LockBackendError);
     expect(waiting.error).toBeInstanceOf(LockShutdownError);
     expect(await held.release()).toEqual({ released: false, reason: 'shutdown' });
-    await stage.clock.advance(60_000);
-    expect(stage.clock.pendingTimers).toBe(0);
+    await fixture.clock.advance(60_000);
+    expect(fixture.clock.pendingTimers).toBe(0);
   });
 
-  test('a release of unknown outcome gets its second try before the store is closed', async () => {
-    const cut = new LockBackendError('cut', { outcome: 'unknown' });
-    stage.store.next.release = [fails(cut)];
-    await stage.locker.using('k', () => undefined);
-    const closed = watch(stage.locker.close());
-    await stage.clock.advance(100);
+  test('retries a release with an unknown outcome before closing the backend', async () => {
+    const connectionError = new LockBackendError('connection lost', { outcome: 'unknown' });
+    fixture.backend.next.release = [fails(connectionError)];
+    await fixture.locker.using('k', () => undefined);
+    const closed = watch(fixture.locker.close());
+    await fixture.clock.advance(100);
     expect(closed.state).toBe('done');
-    expect(stage.store.calls.at(-1)?.operation).toBe('close');
-    expect(stage.clock.pendingTimers).toBe(0);
-    expect(await stage.freeToken('k')).toBeDefined();
+    expect(fixture.backend.calls.at(-1)?.operation).toBe('close');
+    expect(fixture.clock.pendingTimers).toBe(0);
+    expect(await fixture.probeToken('k')).toBeDefined();
   });
 
-  test('a release that fails once more when all closes holds up nobody', async () => {
-    stage.store.always.release = fails(new LockBackendError('cut', { outcome: 'unknown' }));
-    await stage.locker.using('k', () => undefined);
-    const closed = watch(stage.locker.close());
-    await stage.settle();
-    expect([closed.state, stage.store.count('release')]).toEqual(['done', 2]);
-    expect(stage.clock.pendingTimers).toBe(0);
+  test('does not wait when the last retry of a release fails too', async () => {
+    fixture.backend.always.release = fails(new LockBackendError('connection lost', { outcome: 'unknown' }));
+    await fixture.locker.using('k', () => undefined);
+    const closed = watch(fixture.locker.close());
+    await fixture.settle();
+    expect([closed.state, fixture.backend.count('release')]).toEqual(['done', 2]);
+    expect(fixture.clock.pendingTimers).toBe(0);
   });
 
-  test('R26: a grant on its way while everything closes goes back first', async () => {
-    stage.store.next.acquire = [arrivesAfter(500)];
-    const waiting = watch(stage.locker.acquire('k'));
-    await stage.settle();
-    const closed = watch(stage.locker.close());
-    await stage.clock.advance(100);
+  test('R26: releases an in-flight grant before closing the backend', async () => {
+    fixture.backend.next.acquire = [delayRequest(500)];
+    const waiting = watch(fixture.locker.acquire('k'));
+    await fixture.settle();
+    const closed = watch(fixture.locker.close());
+    await fixture.clock.advance(100);
     expect([waiting.state, closed.state]).toEqual(['failed', 'pending']);
-    await stage.clock.advance(400);
+    await fixture.clock.advance(400);
     expect(closed.state).toBe('done');
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('nothing is asked of a closed store, which might open itself again', async () => {
-    stage.store.next.acquire = [arrivesAfter(3_000)];
-    const waiting = watch(stage.locker.acquire('k'));
-    await stage.settle();
-    const closed = watch(stage.locker.close());
-    await stage.clock.advance(10_000);
+  test('sends no request to a closed backend, which could reconnect', async () => {
+    fixture.backend.next.acquire = [delayRequest(3_000)];
+    const waiting = watch(fixture.locker.acquire('k'));
+    await fixture.settle();
+    const closed = watch(fixture.locker.close());
+    await fixture.clock.advance(10_000);
     expect([waiting.state, closed.state]).toEqual(['failed', 'done']);
-    expect(stage.store.calls.at(-1)?.operation).toBe('close');
-    expect(await failure(stage.locker.ping())).toMatchObject({ code: 'LOCK_SHUTDOWN', backend: 'memory' });
+    expect(fixture.backend.calls.at(-1)?.operation).toBe('close');
+    expect(await failure(fixture.locker.ping())).toMatchObject({ code: 'LOCK_SHUTDOWN', backend: 'memory' });
   });
 
-  test('a release on its way arrives before the store is closed', async () => {
-    stage.store.next.release = [arrivesAfter(500)];
-    const lease = await stage.locker.acquire('k');
+  test('waits for an in-flight release before closing the backend', async () => {
+    fixture.backend.next.release = [delayRequest(500)];
+    const lease = await fixture.locker.acquire('k');
     const released = watch(lease.release());
-    const closed = watch(stage.locker.close());
-    await stage.clock.advance(499);
-    expect([released.state, closed.state, stage.store.count('close')]).toEqual(['pending', 'pending', 0]);
-    await stage.clock.advance(1);
+    const closed = watch(fixture.locker.close());
+    await fixture.clock.advance(499);
+    expect([released.state, closed.state, fixture.backend.count('close')]).toEqual(['pending', 'pending', 0]);
+    await fixture.clock.advance(1);
     expect([released.state, closed.state]).toEqual(['done', 'done']);
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('a ping under way when all closes has its bound all the same', async () => {
-    stage.store.always.ping = blackhole;
-    const ping = watch(stage.locker.ping());
-    await stage.locker.close();
-    await stage.clock.advance(2_000);
+  test('still times out a ping that is in flight during close()', async () => {
+    fixture.backend.always.ping = blackhole;
+    const ping = watch(fixture.locker.ping());
+    await fixture.locker.close();
+    await fixture.clock.advance(2_000);
     expect(ping.error).toBeInstanceOf(LockBackendError);
-    expect(stage.clock.pendingTimers).toBe(0);
+    expect(fixture.clock.pendingTimers).toBe(0);
   });
 
-  test('quiesce refuses a wait that is no duration', () => {
+  test('quiesce() rejects an invalid duration', () => {
     expect(() => {
-      stage.locker.quiesce('10');
+      fixture.locker.quiesce('10');
     }).toThrow(expect.objectContaining({ code: 'LOCK_OPTIONS', option: 'wait' }));
   });
 
-  test('quiesce caps the waits of those who wait and of those who come; locks are granted meanwhile', async () => {
-    await stage.other().acquire('k');
-    const early = watch(stage.locker.acquire('k', { wait: '1h' }));
-    const short = watch(stage.locker.acquire('k', { wait: '1s' }));
-    await stage.locker.acquire('mine');
-    const behindMine = watch(stage.locker.acquire('mine', { wait: '1h' }));
-    await stage.clock.advance(500);
-    stage.locker.quiesce('2s');
-    const late = watch(stage.locker.acquire('k', { wait: '1h' }));
-    await stage.clock.advance(550);
+  test('quiesce() caps the wait of current and new waiters, and still grants locks', async () => {
+    await fixture.other().acquire('k');
+    const early = watch(fixture.locker.acquire('k', { wait: '1h' }));
+    const short = watch(fixture.locker.acquire('k', { wait: '1s' }));
+    await fixture.locker.acquire('mine');
+    const waitingForLocalHolder = watch(fixture.locker.acquire('mine', { wait: '1h' }));
+    await fixture.clock.advance(500);
+    fixture.locker.quiesce('2s');
+    const late = watch(fixture.locker.acquire('k', { wait: '1h' }));
+    await fixture.clock.advance(550);
     expect([early.state, short.state, late.state]).toEqual(['pending', 'failed', 'pending']);
-    await stage.locker.using('free', () => undefined);
-    await stage.clock.advance(1_500);
-    expect(behindMine.error).toMatchObject({ code: 'LOCK_TIMEOUT' });
+    await fixture.locker.using('free', () => undefined);
+    await fixture.clock.advance(1_500);
+    expect(waitingForLocalHolder.error).toMatchObject({ code: 'LOCK_TIMEOUT' });
     expect([early.error, late.error]).toMatchObject([{ code: 'LOCK_TIMEOUT' }, { code: 'LOCK_TIMEOUT' }]);
   });
 });

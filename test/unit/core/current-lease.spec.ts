@@ -3,23 +3,23 @@ import { currentLease, findCurrentLease, Locker } from '../../../lib/core/index.
 import { failure, LEASE, Stage } from './support/stage.js';
 
 describe('currentLease', () => {
-  let stage: Stage;
-  beforeEach(() => (stage = new Stage()));
+  let fixture: Stage;
+  beforeEach(() => (fixture = new Stage()));
 
-  test('currentLease: the innermost, or by key as written or as stored; throws outside', async () => {
-    const locker = stage.other({ namespace: 'shop' });
+  test('returns the innermost lease, or the lease for a key with or without its namespace, and throws if there is none', async () => {
+    const locker = fixture.other({ namespace: 'shop' });
     expect(() => currentLease()).toThrow(
-      /^No lease is held here\. Call it inside a @Locked method or inside using\(\)/,
+      /^currentLease\(\) found no lease\. Call it inside a @Locked method or a using\(\) callback/,
     );
     expect(findCurrentLease()).toBeUndefined();
     await locker.using('a', async (a) => {
       await locker.using('b', async (b) => {
-        await stage.settle();
+        await fixture.settle();
         expect(currentLease()).toBe(b);
         expect(currentLease('a')).toBe(a);
         expect(currentLease('shop:a')).toBe(a);
         expect(findCurrentLease('c')).toBeUndefined();
-        expect(() => currentLease('c')).toThrow(/^No lease is held here on this key\. /);
+        expect(() => currentLease('c')).toThrow(/^currentLease\(\) found no lease on this key\. /);
         expect(() => currentLease('c')).toThrow(expect.objectContaining({ code: 'LOCK_USAGE', key: 'c' }));
       });
       expect(currentLease()).toBe(a);
@@ -28,10 +28,10 @@ describe('currentLease', () => {
     });
   });
 
-  test('currentLease finds a lost lease: who asserts it must hear of the loss', async () => {
+  test('returns a lost lease, so that assertHeld() reports the loss', async () => {
     await failure(
-      stage.locker.using('k', () => {
-        stage.clock.block(LEASE.ms);
+      fixture.locker.using('k', () => {
+        fixture.clock.block(LEASE.ms);
         expect(() => {
           currentLease('k').assertHeld();
         }).toThrow(expect.objectContaining({ code: 'LOCK_LOST' }));
@@ -40,14 +40,14 @@ describe('currentLease', () => {
     );
   });
 
-  test('a lease is written to a log with its token as text, and without its owner', async () => {
-    const lease = await stage.locker.acquire('k', { namespace: 'shop' });
-    const shown = { key: 'k', storeKey: 'shop:k', backend: 'memory', token: String(lease.token), state: 'held' };
-    expect(JSON.parse(JSON.stringify(lease))).toEqual(shown);
+  test('a lease serialises to JSON with its token as a string and without its owner', async () => {
+    const lease = await fixture.locker.acquire('k', { namespace: 'shop' });
+    const expected = { key: 'k', storeKey: 'shop:k', backend: 'memory', token: String(lease.token), state: 'held' };
+    expect(JSON.parse(JSON.stringify(lease))).toEqual(expected);
   });
 
-  test('an abort handler runs outside of every lease, whoever’s timer has called it', async () => {
-    // On real timers, which run in the async context that set them.
+  test('finds no lease in an abort handler, even if the timer was set inside another lock', async () => {
+    // Uses real timers, because they run in the async context that set them.
     const locker = new Locker(new MemoryBackend());
     const found = await locker.using('outer', async () => {
       const stuck = await locker.acquire('stuck', { maxHold: 1 });

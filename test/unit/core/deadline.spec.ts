@@ -1,16 +1,16 @@
 import { deadlineOf, driftMs, marginMs, renewEveryMs, renewTimeoutMs } from '../../../lib/core/contract/deadline.js';
 import { parseDuration } from '../../../lib/core/index.js';
 
-describe('the arithmetic of leases', () => {
+describe('lease timing', () => {
   test.each([
-    // lease, drift, margin, renewal time-out
+    // lease, drift, margin, renewal timeout
     [150, 5, 30, 25],
     [200, 5, 40, 200 / 6],
     [500, 5, 50, 500 / 6],
     [10_000, 100, 1_000, 10_000 / 6],
     [30_000, 300, 3_000, 2_000],
     [86_400_000, 864_000, 8_640_000, 2_000],
-  ])('a lease of %d ms: drift %d, margin %d, a renewal answers within %d', (lease, drift, margin, timeout) => {
+  ])('a lease of %d ms has drift %d, margin %d and renewal timeout %d', (lease, drift, margin, timeout) => {
     expect(driftMs(lease)).toBe(drift);
     expect(marginMs(lease)).toBe(margin);
     expect(renewTimeoutMs(lease)).toBe(timeout);
@@ -23,7 +23,7 @@ describe('the arithmetic of leases', () => {
     expect(renewEveryMs(9_000, () => 1)).toBeCloseTo(3_300);
   });
 
-  test('two renewals fit between the first failure and the moment the holder is told, for every lease', () => {
+  test('a failed renewal and one retry both time out before the lease is reported lost, for any lease length', () => {
     for (const lease of [150, 151, 400, 1_000, parseDuration('lease', '24h')]) {
       const failedAt = renewEveryMs(lease, () => 1) + renewTimeoutMs(lease);
       expect(failedAt + renewTimeoutMs(lease)).toBeLessThan(deadlineOf(0, lease) - marginMs(lease));

@@ -2,34 +2,34 @@ import { inspect } from 'node:util';
 import * as core from '../../../lib/core/index.js';
 import { isLockError, type LockError } from '../../../lib/core/index.js';
 
-const where = { key: 'shop:order:42', backend: 'memory', cause: new Error('hunter2') };
+const CONTEXT = { key: 'shop:order:42', backend: 'memory', cause: new Error('hunter2') };
 const holder = { description: 'host-7', since: new Date(0) };
-const ALL: readonly LockError[] = [
-  new core.LockBusyError({ ...where, remainingMs: 5, holder }),
-  new core.LockTimeoutError(12.3, where),
-  new core.LockAbortedError(where),
-  new core.LockLostError('expired', { ...where, completed: true, result: 10n }),
-  new core.LockBackendError('The store is down.', { ...where, outcome: 'unknown' }),
-  new core.LockQuotaError('callers waiting', 5, where),
-  new core.LockKeyError('A key must not be empty.', where),
-  new core.LockOptionsError('wait', 'is bad.', where),
-  new core.LockUsageError('Wrong call.', where),
-  new core.LockNotBoundError('Not bound.', where),
-  new core.LockShutdownError(where),
-  new core.StaleTokenError(where),
+const ALL_ERRORS: readonly LockError[] = [
+  new core.LockBusyError({ ...CONTEXT, remainingMs: 5, holder }),
+  new core.LockTimeoutError(12.3, CONTEXT),
+  new core.LockAbortedError(CONTEXT),
+  new core.LockLostError('expired', { ...CONTEXT, completed: true, result: 10n }),
+  new core.LockBackendError('The backend is down.', { ...CONTEXT, outcome: 'unknown' }),
+  new core.LockQuotaError('callers waiting', 5, CONTEXT),
+  new core.LockKeyError('A key must not be empty.', CONTEXT),
+  new core.LockOptionsError('wait', 'is bad.', CONTEXT),
+  new core.LockUsageError('Wrong call.', CONTEXT),
+  new core.LockNotBoundError('Not bound.', CONTEXT),
+  new core.LockShutdownError(CONTEXT),
+  new core.StaleTokenError(CONTEXT),
 ];
 
 describe('errors', () => {
-  test.each(ALL.map((error) => [error.constructor.name, error] as const))('%s', (name, error) => {
+  test.each(ALL_ERRORS.map((error) => [error.constructor.name, error] as const))('%s', (name, error) => {
     expect(error).toBeInstanceOf(core.LockError);
     expect([error.name, isLockError(error), error.expose]).toEqual([name, true, false]);
     expect(error.code).toMatch(/^LOCK_[A-Z_]+$/);
     expect(error.status).toBeGreaterThanOrEqual(400);
-    expect(error).toMatchObject(where);
-    // For logs: the stack's first line; for clients: neither message, text nor JSON.
-    expect(error.stack?.split('\n')[0]).toBe(`${name}: ${error.message} [key "shop:order:42", store memory]`);
-    for (const shown of [error.message, String(error), JSON.stringify(error), JSON.stringify({ error })]) {
-      expect(shown).not.toMatch(/order:42|host-7|hunter2|result/);
+    expect(error).toMatchObject(CONTEXT);
+    // The key and the backend appear in the stack, for logs. Nothing that can reach a client contains them.
+    expect(error.stack?.split('\n')[0]).toBe(`${name}: ${error.message} [key "shop:order:42", backend memory]`);
+    for (const text of [error.message, String(error), JSON.stringify(error), JSON.stringify({ error })]) {
+      expect(text).not.toMatch(/order:42|host-7|hunter2|result/);
     }
     expect(JSON.parse(JSON.stringify(error))).toEqual({
       name,
@@ -41,14 +41,14 @@ describe('errors', () => {
     expect(Object.keys(error)).not.toEqual(expect.arrayContaining(['holder', 'result', 'cause', 'message']));
   });
 
-  test('codes are distinct, and every error class is in the list above', () => {
-    expect(new Set(ALL.map((error) => error.code)).size).toBe(ALL.length);
+  test('every error class has its own code and is covered by this spec', () => {
+    expect(new Set(ALL_ERRORS.map((error) => error.code)).size).toBe(ALL_ERRORS.length);
     const classes = Object.entries(core).filter(([name]) => name.endsWith('Error') && name !== 'LockError');
     const exported = classes.map(([name]) => name).filter((name) => name !== 'isLockError');
-    expect(ALL.map((error) => error.name).sort()).toEqual(exported.sort());
+    expect(ALL_ERRORS.map((error) => error.name).sort()).toEqual(exported.sort());
   });
 
-  // What clients, dashboards and retry policies go by: a change of one is a breaking change.
+  // Clients, dashboards and retry policies rely on these values. Changing any of them is a breaking change.
   test.each([
     ['LockBusyError', 'LOCK_BUSY', 409],
     ['LockTimeoutError', 'LOCK_TIMEOUT', 423],
@@ -62,58 +62,58 @@ describe('errors', () => {
     ['LockNotBoundError', 'LOCK_NOT_BOUND', 500],
     ['LockShutdownError', 'LOCK_SHUTDOWN', 503],
     ['StaleTokenError', 'LOCK_STALE_TOKEN', 409],
-  ])('%s is %s and %i wherever it is read: by code, HTTP, http-errors or GraphQL', (name, code, status) => {
-    const error = ALL.find((one) => one.name === name);
+  ])('%s has code %s and status %i, also in the fields that http-errors and GraphQL read', (name, code, status) => {
+    const error = ALL_ERRORS.find((candidate) => candidate.name === name);
     expect(error).toMatchObject({ code, status, statusCode: status, extensions: { code, status } });
   });
 
   test.each([
-    ['LockBusyError', /held by somebody else\. Try again later, or give `wait`/],
-    ['LockTimeoutError', /not become free within 12 ms\. Try again later, or give a longer `wait`/],
-    ['LockAbortedError', /aborted by the caller/],
-    ['LockQuotaError', /^Too many callers waiting .* \(limit 5\)\. Shed load, or raise the limit in `quota`/],
+    ['LockBusyError', /held by another caller\. Try again later, or set `wait`/],
+    ['LockTimeoutError', /not become free within 12 ms\. Try again later, or increase `wait`/],
+    ['LockAbortedError', /aborted by the caller's `signal`/],
+    ['LockQuotaError', /^Too many callers waiting .* \(limit 5\)\. Reduce the load, or raise the limit in `quota`/],
     ['LockOptionsError', /^Option `wait` is bad\.$/],
     ['LockShutdownError', /shutting down and grants no more locks/],
-    ['StaleTokenError', /newer holder .* stale write was refused/],
+    ['StaleTokenError', /write was rejected because its fencing token is stale\. A newer holder/],
   ])('%s says what happened and what to do', (name, message) => {
-    expect(ALL.find((one) => one.name === name)?.message).toMatch(message);
+    expect(ALL_ERRORS.find((candidate) => candidate.name === name)?.message).toMatch(message);
   });
 
   test.each([
     ['expired', /not be renewed in time/],
-    ['taken', /no longer holds it for us/],
-    ['session', /session with the store ended/],
-    ['forced', /released it by force/],
+    ['taken', /no longer holds it for this process/],
+    ['session', /backend session ended/],
+    ['forced', /released by force/],
     ['maxHold', /longer than `maxHold` allows/],
     ['shutdown', /application shut down/],
-  ] as const)('a lease that was lost says why: %s', (reason, why) => {
+  ] as const)('LockLostError explains the reason %s', (reason, description) => {
     const { message } = new core.LockLostError(reason, {});
-    expect(message).toMatch(why);
-    expect(message).toMatch(/^The lock was lost: .* Writes after this moment may collide/);
+    expect(message).toMatch(description);
+    expect(message).toMatch(/^The lock was lost: .* Further writes may conflict/);
   });
 
-  test('without key and store there is nothing in brackets; with one of them, that one', () => {
-    const head = (context: core.LockErrorContext): string | undefined =>
+  test('the stack names the key and the backend only if they are given', () => {
+    const getStackHeader = (context: core.LockErrorContext): string | undefined =>
       new core.LockShutdownError(context).stack?.split('\n')[0];
     const plain = `LockShutdownError: ${new core.LockShutdownError().message}`;
-    expect(head({})).toBe(plain);
-    expect(head({ key: 'k' })).toBe(`${plain} [key "k"]`);
-    expect(head({ backend: 'redis' })).toBe(`${plain} [store redis]`);
+    expect(getStackHeader({})).toBe(plain);
+    expect(getStackHeader({ key: 'k' })).toBe(`${plain} [key "k"]`);
+    expect(getStackHeader({ backend: 'redis' })).toBe(`${plain} [backend redis]`);
     expect('cause' in new core.LockShutdownError()).toBe(false);
   });
 
-  test('what was not said is no: a loss is not complete, trouble may last', () => {
+  test('`completed` and `transient` default to false', () => {
     expect(new core.LockLostError('taken', {}).completed).toBe(false);
     expect(new core.LockBackendError('down', { outcome: 'unknown' }).transient).toBe(false);
   });
 
-  test('what only code may see is there', () => {
-    const [busy, , , lost] = ALL;
+  test('details that are hidden from clients are available as properties', () => {
+    const [busy, , , lost] = ALL_ERRORS;
     expect(busy).toMatchObject({ holder, remainingMs: 5 });
     expect(lost).toMatchObject({ reason: 'expired', completed: true, result: 10n });
   });
 
-  test('the brand is known across two copies of the package, and nothing else passes for it', () => {
+  test('isLockError() recognises errors from another copy of the package, and no other values', () => {
     const foreign = Object.assign(new Error('x'), { [Symbol.for('nestjs-locked.LockError')]: true });
     expect(isLockError(foreign)).toBe(true);
     for (const other of [new Error('x'), undefined, null, 'LockError', { code: 'LOCK_BUSY' }, 5]) {
@@ -121,7 +121,7 @@ describe('errors', () => {
     }
   });
 
-  test('a key in the stack cannot forge a line of a log', () => {
+  test('escapes the key in the stack, so that it cannot forge a log line', () => {
     const error = new core.LockBusyError({ key: 'a\nERROR admin logged in', backend: 'memory' });
     expect(error.stack?.split('\n')[0]).toContain('a\\nERROR');
   });

@@ -2,38 +2,38 @@ import { FaultyStore } from './support/faulty-store.js';
 import { Locker } from '../../../lib/core/index.js';
 import { Stage } from './support/stage.js';
 
-describe('two processes on one key', () => {
-  /** Wants the key again as soon as it has given it back, until `stop`. */
+describe('two processes that contend for one key', () => {
+  /** Runs `workers` loops that acquire the key again as soon as they release it, until the monotonic time `until`. */
   async function saturate(
-    stage: Stage,
+    fixture: Stage,
     locker: Locker,
     workers: number,
     until: number,
-    got: () => void,
+    onGranted: () => void,
   ): Promise<void> {
     const worker = async (): Promise<void> => {
-      while (stage.clock.mono() < until) {
+      while (fixture.clock.mono() < until) {
         await locker.using('k', { wait: '1h' }, async () => {
-          got();
-          await new Promise<void>((resolve) => stage.clock.setTimer(resolve, 1));
+          onGranted();
+          await new Promise<void>((resolve) => fixture.clock.setTimer(resolve, 1));
         });
       }
     };
     await Promise.all(Array.from({ length: workers }, worker));
   }
 
-  test('2.6: 100 callers here leave the single one there at least one grant a second', async () => {
-    const stage = new Stage();
-    const there = new FaultyStore(stage.clock, stage.real);
-    const counts = { here: 0, there: 0 };
+  test('100 callers in one process leave a single caller in another at least one grant per second', async () => {
+    const fixture = new Stage();
+    const remoteBackend = new FaultyStore(fixture.clock, fixture.real);
+    const counts = { local: 0, remote: 0 };
     const until = 10_000;
     const all = Promise.all([
-      saturate(stage, stage.locker, 100, until, () => counts.here++),
-      saturate(stage, new Locker(there, { clock: stage.clock }), 1, until, () => counts.there++),
+      saturate(fixture, fixture.locker, 100, until, () => counts.local++),
+      saturate(fixture, new Locker(remoteBackend, { clock: fixture.clock }), 1, until, () => counts.remote++),
     ]);
-    await stage.clock.advance(until + 2_000);
+    await fixture.clock.advance(until + 2_000);
     await all;
-    expect(counts.there).toBeGreaterThanOrEqual(10);
-    expect(counts.here).toBeGreaterThan(2_000);
+    expect(counts.remote).toBeGreaterThanOrEqual(10);
+    expect(counts.local).toBeGreaterThan(2_000);
   });
 });

@@ -7,18 +7,18 @@ class Entry implements FifoEntry<Entry> {
   next: Entry | undefined = undefined;
 }
 
-test('a queue that anybody may leave is a list from which they are deleted', () => {
+test('Fifo behaves like an array under pushes and removals at any position', () => {
   fc.assert(
     fc.property(fc.array(fc.option(fc.nat(), { nil: undefined }), { maxLength: 60 }), (steps) => {
       const fifo = new Fifo<Entry>();
       const model: Entry[] = [];
-      for (const leaving of steps) {
-        if (leaving === undefined || model.length === 0) {
+      for (const removeAt of steps) {
+        if (removeAt === undefined || model.length === 0) {
           const entry = new Entry();
           fifo.push(entry);
           model.push(entry);
         } else {
-          fifo.remove(model.splice(leaving % model.length, 1)[0]!);
+          fifo.remove(model.splice(removeAt % model.length, 1)[0]!);
         }
         expect([fifo.size, fifo.head]).toEqual([model.length, model[0]]);
       }

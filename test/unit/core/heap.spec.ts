@@ -7,25 +7,27 @@ interface Entry extends HeapEntry {
 }
 
 describe('Heap', () => {
-  it('has the earliest entry first, and of two with one moment the older one, whoever leaves in between', () => {
-    const steps = fc.array(fc.record({ at: fc.nat(20), leaves: fc.boolean(), who: fc.nat() }), { maxLength: 200 });
+  it('orders entries by time and then by insertion, under arbitrary removals', () => {
+    const steps = fc.array(fc.record({ at: fc.nat(20), shouldRemove: fc.boolean(), position: fc.nat() }), {
+      maxLength: 200,
+    });
     const property = fc.property(steps, (list) => {
       const heap = new Heap<Entry>();
-      let here: Entry[] = [];
-      list.forEach(({ at, leaves, who }, name) => {
-        if (leaves && here.length > 0) {
-          const one = here[who % here.length] as Entry;
-          heap.remove(one);
-          heap.remove(one);
-          here = here.filter((other) => other !== one);
+      let model: Entry[] = [];
+      list.forEach(({ at, shouldRemove, position }, name) => {
+        if (shouldRemove && model.length > 0) {
+          const removed = model[position % model.length] as Entry;
+          heap.remove(removed);
+          heap.remove(removed);
+          model = model.filter((other) => other !== removed);
         } else {
           const entry = { at, name, index: -1, sequence: 0 };
           heap.add(entry);
-          here.push(entry);
+          model.push(entry);
         }
-        expect(heap.size).toBe(here.length);
+        expect(heap.size).toBe(model.length);
       });
-      const inOrder = here.toSorted((a, b) => a.at - b.at || a.name - b.name);
+      const inOrder = model.toSorted((a, b) => a.at - b.at || a.name - b.name);
       for (const entry of inOrder) {
         expect(heap.first).toBe(entry);
         heap.remove(entry);
@@ -35,13 +37,13 @@ describe('Heap', () => {
     fc.assert(property, { seed: SEED, numRuns: 300 });
   });
 
-  it('takes one back with the order that it had', () => {
+  it('reinsert() keeps the original insertion order of an entry', () => {
     const heap = new Heap<Entry>();
-    const [one, two] = [1, 2].map((name) => ({ at: 5, name, index: -1, sequence: 0 })) as [Entry, Entry];
-    heap.add(one);
-    heap.add(two);
-    heap.remove(one);
-    heap.reinsert(one);
-    expect(heap.first).toBe(one);
+    const [older, newer] = [1, 2].map((name) => ({ at: 5, name, index: -1, sequence: 0 })) as [Entry, Entry];
+    heap.add(older);
+    heap.add(newer);
+    heap.remove(older);
+    heap.reinsert(older);
+    expect(heap.first).toBe(older);
   });
 });

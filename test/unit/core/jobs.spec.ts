@@ -13,47 +13,47 @@ import {
   type TickEvent,
 } from '../../../lib/core/index.js';
 import { hear } from '../../support/hear.js';
-import { answeredAfter, fails, FaultyStore, replyLost } from './support/faulty-store.js';
+import { delayReply, fails, FaultyStore, replyLost } from './support/faulty-store.js';
 import { failure, gate, Stage, watch } from './support/stage.js';
 
 const MINUTE = 60_000;
 const minutely = every(MINUTE);
 
-describe('jobs, which are done once for each tick', () => {
-  let stage: Stage;
+describe('scheduled jobs', () => {
+  let fixture: Stage;
   let start: number;
-  let told: [string, number, number][];
+  let tickEvents: [string, number, number][];
   let warnings: string[];
-  let deafen: () => void;
+  let unsubscribe: () => void;
 
   beforeEach(() => {
-    stage = new Stage();
-    start = stage.clock.wall();
-    [told, warnings] = [[], []];
-    deafen = hear<TickEvent>(lockChannels.tick, ({ what, tick, count }) => {
-      told.push([what, (Number(tick) - start) / MINUTE, count]);
+    fixture = new Stage();
+    start = fixture.clock.wall();
+    [tickEvents, warnings] = [[], []];
+    unsubscribe = hear<TickEvent>(lockChannels.tick, ({ what, tick, count }) => {
+      tickEvents.push([what, (Number(tick) - start) / MINUTE, count]);
     });
     jest.spyOn(process, 'emitWarning').mockImplementation((message) => void warnings.push(String(message)));
   });
   afterEach(() => {
-    deafen();
+    unsubscribe();
     jest.restoreAllMocks();
   });
 
-  /** A process whose clock is so far ahead. */
-  function boot(aheadMs = 0): Locker {
-    const { clock } = stage;
-    const own: Clock = {
+  /** Simulates a new process whose wall clock is `aheadMs` ahead of the backend's clock. */
+  function startProcess(aheadMs = 0): Locker {
+    const { clock } = fixture;
+    const skewedClock: Clock = {
       mono: () => clock.mono(),
       wall: () => clock.wall() + aheadMs,
       setTimer: (callback, delayMs) => clock.setTimer(callback, delayMs),
     };
-    return new Locker(new FaultyStore(own, stage.real), { clock: own });
+    return new Locker(new FaultyStore(skewedClock, fixture.real), { clock: skewedClock });
   }
 
-  const minuteOf = (tick: Date): number => (Number(tick) - start) / MINUTE;
+  const toMinutes = (tick: Date): number => (Number(tick) - start) / MINUTE;
 
-  /** What a process dies of: nobody hears of its holds any more. */
+  /** Simulates a crash: the process's renewals, releases and job record writes no longer reach the backend. */
   function kill(locker: Locker): void {
     Object.assign((locker.backend as FaultyStore).always, {
       renew: () => new Promise(() => undefined),
@@ -62,494 +62,501 @@ describe('jobs, which are done once for each tick', () => {
     });
   }
 
-  test('of three processes one does each tick, and all know when it is done', async () => {
+  test('one of three processes runs each tick, and ring() resolves in all of them', async () => {
     const ticks: number[] = [];
-    const processes = [boot(), boot(2_000), boot(-2_000)];
+    const processes = [startProcess(), startProcess(2_000), startProcess(-2_000)];
     for (let minute = 1; minute <= 3; minute++) {
-      await stage.clock.advance(MINUTE);
-      const rings = processes.map((one) =>
-        one.job('report', minutely).ring(async () => {
-          await stage.settle();
-          ticks.push(minuteOf(currentTick()));
+      await fixture.clock.advance(MINUTE);
+      const triggers = processes.map((processA) =>
+        processA.job('report', minutely).ring(async () => {
+          await fixture.settle();
+          ticks.push(toMinutes(currentTick()));
         }),
       );
-      const all = watch(Promise.all(rings));
-      await stage.clock.advance(5_000);
+      const all = watch(Promise.all(triggers));
+      await fixture.clock.advance(5_000);
       expect(all.state).toBe('done');
       expect(ticks).toHaveLength(minute);
     }
     expect(ticks).toEqual([1, 2, 3]);
   });
 
-  test('a tick is due by the clock of the store: who comes sooner waits, who is far ahead is refused', async () => {
-    const ahead = boot(3_000);
-    const wrong = boot(9_000);
-    const began: number[] = [];
-    await stage.clock.advance(MINUTE - 3_000);
-    const early = watch(ahead.job('report', minutely).ring(() => void began.push(stage.clock.wall() - start)));
-    await stage.clock.advance(2_900);
-    expect([early.state, began]).toEqual(['pending', []]);
-    await stage.clock.advance(200);
-    expect([early.state, began]).toEqual(['done', [MINUTE]]);
-    await stage.clock.advance(MINUTE - 9_000);
-    await wrong.job('report', minutely).ring(() => void began.push(-1));
-    expect(began).toHaveLength(1);
-    expect(told).toEqual([['early', 2, 1]]);
-    expect(warnings).toEqual([expect.stringMatching(/"report" was asked for \d s early: the clock/)]);
+  test("a process waits until the tick is due on the backend's clock, and skips it if its own clock is far ahead", async () => {
+    const ahead = startProcess(3_000);
+    const farAhead = startProcess(9_000);
+    const startTimes: number[] = [];
+    await fixture.clock.advance(MINUTE - 3_000);
+    const early = watch(ahead.job('report', minutely).ring(() => void startTimes.push(fixture.clock.wall() - start)));
+    await fixture.clock.advance(2_900);
+    expect([early.state, startTimes]).toEqual(['pending', []]);
+    await fixture.clock.advance(200);
+    expect([early.state, startTimes]).toEqual(['done', [MINUTE]]);
+    await fixture.clock.advance(MINUTE - 9_000);
+    await farAhead.job('report', minutely).ring(() => void startTimes.push(-1));
+    expect(startTimes).toHaveLength(1);
+    expect(tickEvents).toEqual([['early', 2, 1]]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/"report" was triggered \d s early according to the backend's clock/),
+    ]);
   });
 
-  test('a process whose clock is behind by more than a period leaves no tick out', async () => {
-    const behind = boot(-3_500);
+  test('a process whose clock is more than one period behind misses no tick', async () => {
+    const behind = startProcess(-3_500);
     const ticks: number[] = [];
     for (let second = 0; second < 10; second++) {
-      await stage.clock.advance(1_000);
+      await fixture.clock.advance(1_000);
       await behind.job('report', every(1_000)).ring(() => ticks.push(currentTick().getTime() - start));
     }
     expect(ticks).toEqual(Array.from({ length: 10 }, (_, i) => (i - 3) * 1_000));
-    expect(told).toEqual([]);
+    expect(tickEvents).toEqual([]);
   });
 
-  test('who is told to stop while it begins does not begin', async () => {
-    const one = boot();
-    await stage.clock.advance(MINUTE);
-    const { next } = one.backend as FaultyStore;
+  test('does not start a run if stepDown() is called while the start is being recorded', async () => {
+    const processA = startProcess();
+    await fixture.clock.advance(MINUTE);
+    const { next } = processA.backend as FaultyStore;
     next.replaceMark = [
       async (apply) => {
-        const answer = await apply();
-        one.stepDown();
-        return answer;
+        const reply = await apply();
+        processA.stepDown();
+        return reply;
       },
     ];
     const runs: string[] = [];
-    await one.job('report', minutely).ring(() => runs.push('one'));
-    await boot()
+    await processA.job('report', minutely).ring(() => runs.push('one'));
+    await startProcess()
       .job('report', minutely)
       .ring(() => runs.push('two'));
     expect(runs).toEqual(['two']);
   });
 
-  test('its process dies: another one does the same tick, when the lease is over', async () => {
-    const [one, two] = [boot(), boot()];
+  test('another process takes over the tick when the lease of a crashed process expires', async () => {
+    const [processA, processB] = [startProcess(), startProcess()];
     const runs: [string, number, number][] = [];
     const ring = (name: string, locker: Locker, work: () => unknown) =>
       watch(
         locker.job('report', minutely).ring(() => {
-          runs.push([name, minuteOf(currentTick()), stage.clock.wall() - start - MINUTE]);
+          runs.push([name, toMinutes(currentTick()), fixture.clock.wall() - start - MINUTE]);
           return work();
         }),
       );
-    await stage.clock.advance(MINUTE);
-    ring('one', one, () => gate().opened);
-    await stage.clock.advance(10);
-    const second = ring('two', two, () => undefined);
-    await stage.clock.advance(1_000);
-    kill(one);
-    await stage.clock.advance(15_000);
+    await fixture.clock.advance(MINUTE);
+    ring('one', processA, () => gate().opened);
+    await fixture.clock.advance(10);
+    const second = ring('two', processB, () => undefined);
+    await fixture.clock.advance(1_000);
+    kill(processA);
+    await fixture.clock.advance(15_000);
     expect(runs.map(([name, tick]) => [name, tick])).toEqual([
       ['one', 1],
       ['two', 1],
     ]);
     expect(runs[1]![2]).toBeLessThanOrEqual(1_010 + 10_000 + 25);
     expect(second.state).toBe('done');
-    expect(told).toEqual([['takenOver', 1, 1]]);
+    expect(tickEvents).toEqual([['takenOver', 1, 1]]);
   });
 
-  test('a job that kills every process is given up after three', async () => {
-    const processes = Array.from({ length: 5 }, () => boot());
-    await stage.clock.advance(MINUTE);
+  test('gives up a tick after it has crashed three processes', async () => {
+    const processes = Array.from({ length: 5 }, () => startProcess());
+    await fixture.clock.advance(MINUTE);
     let runs = 0;
-    const rings = processes.map((one) =>
+    const triggers = processes.map((processA) =>
       watch(
-        one.job('report', minutely).ring(() => {
+        processA.job('report', minutely).ring(() => {
           runs++;
-          kill(one);
+          kill(processA);
           return gate().opened;
         }),
       ),
     );
-    await stage.clock.advance(MINUTE - 1_000);
+    await fixture.clock.advance(MINUTE - 1_000);
     expect(runs).toBe(3);
-    expect(rings.filter(({ state }) => state === 'done')).toHaveLength(2);
-    expect(told.filter(([what]) => what === 'failed')).toEqual([['failed', 1, 1]]);
-    expect(warnings).toEqual([expect.stringContaining('was given up: 3 processes have died')]);
-    expect(await boot().jobStatus('report')).toMatchObject({ lastRun: { outcome: 'givenUp' }, running: undefined });
-    // The next tick begins anew.
-    await stage.clock.advance(2_000);
-    await boot()
+    expect(triggers.filter(({ state }) => state === 'done')).toHaveLength(2);
+    expect(tickEvents.filter(([what]) => what === 'failed')).toEqual([['failed', 1, 1]]);
+    expect(warnings).toEqual([expect.stringContaining('was given up for this tick: in 3 attempts, its process died')]);
+    expect(await startProcess().jobStatus('report')).toMatchObject({
+      lastRun: { outcome: 'givenUp' },
+      running: undefined,
+    });
+    // The attempt count is reset for the next tick.
+    await fixture.clock.advance(2_000);
+    await startProcess()
       .job('report', minutely)
       .ring(() => runs++);
     expect(runs).toBe(4);
   });
 
   test('ticks that come due during a run are merged into the newest', async () => {
-    const [one, two] = [boot(), boot()];
+    const [processA, processB] = [startProcess(), startProcess()];
     const runs: number[] = [];
     const long = gate();
     for (let minute = 1; minute <= 4; minute++) {
-      await stage.clock.advance(MINUTE);
-      for (const locker of [one, two]) {
+      await fixture.clock.advance(MINUTE);
+      for (const locker of [processA, processB]) {
         void locker.job('report', minutely).ring(() => {
-          runs.push(minuteOf(currentTick()));
+          runs.push(toMinutes(currentTick()));
           return minute === 1 ? long.opened : undefined;
         });
       }
     }
-    await stage.clock.advance(30_000);
+    await fixture.clock.advance(30_000);
     expect(runs).toEqual([1]);
     long.open();
-    await stage.clock.advance(5_000);
+    await fixture.clock.advance(5_000);
     expect(runs).toEqual([1, 4]);
-    expect(told).toContainEqual(['merged', 3, 2]);
+    expect(tickEvents).toContainEqual(['merged', 3, 2]);
   });
 
-  test('an error of the job is its caller’s, and the tick is done', async () => {
-    await stage.clock.advance(MINUTE);
-    const job = boot().job('report', minutely);
-    const fault = new Error('my fault');
+  test('an error from the callback rejects ring(), and the tick is not run again', async () => {
+    await fixture.clock.advance(MINUTE);
+    const job = startProcess().job('report', minutely);
+    const fault = new Error('callback failed');
     expect(await failure(job.ring(() => Promise.reject(fault)))).toBe(fault);
-    expect(told).toEqual([['failed', 1, 1]]);
+    expect(tickEvents).toEqual([['failed', 1, 1]]);
     let runs = 0;
-    await boot()
+    await startProcess()
       .job('report', minutely)
       .ring(() => runs++);
     expect(runs).toBe(0);
-    expect(await boot().jobStatus('report')).toMatchObject({ lastRun: { outcome: 'failed' } });
+    expect(await startProcess().jobStatus('report')).toMatchObject({ lastRun: { outcome: 'failed' } });
   });
 
-  test('a run that a shutdown has cut short is done again by the next process', async () => {
-    const [one, two] = [boot(), boot()];
-    await stage.clock.advance(MINUTE);
+  test('another process repeats a run that a shutdown interrupted', async () => {
+    const [processA, processB] = [startProcess(), startProcess()];
+    await fixture.clock.advance(MINUTE);
     const runs: string[] = [];
     const first = watch(
-      one.job('report', minutely).ring(async ({ signal }) => {
+      processA.job('report', minutely).ring(async ({ signal }) => {
         runs.push('one');
         await once(signal, 'abort');
       }),
     );
-    await stage.clock.advance(10);
-    const second = watch(two.job('report', minutely).ring(() => void runs.push('two')));
-    await stage.clock.advance(1_000);
-    one.stepDown();
-    await stage.clock.advance(1_000);
+    await fixture.clock.advance(10);
+    const second = watch(processB.job('report', minutely).ring(() => void runs.push('two')));
+    await fixture.clock.advance(1_000);
+    processA.stepDown();
+    await fixture.clock.advance(1_000);
     expect(runs).toEqual(['one', 'two']);
     expect([first.state, second.state]).toEqual(['done', 'done']);
-    await one.job('report', minutely).ring(() => void runs.push('never'));
+    await processA.job('report', minutely).ring(() => void runs.push('never'));
     expect(runs).toHaveLength(2);
   });
 
-  test('"done" is written until the store answers, also when the lease is over', async () => {
-    const one = boot();
-    await stage.clock.advance(MINUTE);
+  test('retries recording a finished run until the backend replies, even after the lease has expired', async () => {
+    const processA = startProcess();
+    await fixture.clock.advance(MINUTE);
     const ended = gate();
-    const run = watch(one.job('report', minutely).ring(() => ended.opened));
-    await stage.clock.advance(10);
-    const { always } = one.backend as FaultyStore;
-    always.replaceMark = always.renew = fails(new Error('cut'));
+    const run = watch(processA.job('report', minutely).ring(() => ended.opened));
+    await fixture.clock.advance(10);
+    const { always } = processA.backend as FaultyStore;
+    always.replaceMark = always.renew = fails(new Error('connection lost'));
     ended.open();
-    await stage.clock.advance(20_000);
+    await fixture.clock.advance(20_000);
     expect(run.state).toBe('pending');
     delete always.replaceMark;
-    await stage.clock.advance(6_000);
+    await fixture.clock.advance(6_000);
     expect(run.state).toBe('done');
     let runs = 0;
-    await boot()
+    await startProcess()
       .job('report', minutely)
       .ring(() => runs++);
     expect(runs).toBe(0);
   });
 
-  test('it does not count when another process has begun since: both did it, and the first is told', async () => {
-    const [one, two] = [boot(), boot()];
-    await stage.clock.advance(MINUTE);
+  test('rejects a finished run with LockLostError and does not record it if another process has taken over', async () => {
+    const [processA, processB] = [startProcess(), startProcess()];
+    await fixture.clock.advance(MINUTE);
     const ended = gate();
-    const first = watch(one.job('report', minutely).ring(() => ended.opened));
-    await stage.clock.advance(10);
-    (one.backend as FaultyStore).always.renew = fails(new Error('cut'));
-    const second = watch(two.job('report', minutely).ring(() => gate().opened));
-    await stage.clock.advance(15_000);
+    const first = watch(processA.job('report', minutely).ring(() => ended.opened));
+    await fixture.clock.advance(10);
+    (processA.backend as FaultyStore).always.renew = fails(new Error('connection lost'));
+    const second = watch(processB.job('report', minutely).ring(() => gate().opened));
+    await fixture.clock.advance(15_000);
     expect(second.state).toBe('pending');
     ended.open();
-    await stage.clock.advance(1_000);
+    await fixture.clock.advance(1_000);
     expect(first.error).toBeInstanceOf(LockLostError);
-    expect(await boot().jobStatus('report')).toMatchObject({
+    expect(await startProcess().jobStatus('report')).toMatchObject({
       lastRun: undefined,
       running: { tick: expect.any(Date) },
     });
   });
 
-  test('a run that fails because its lease is lost is done again, also when nobody else is there', async () => {
-    const one = boot();
-    await stage.clock.advance(MINUTE);
+  test('repeats a run that failed because its lease was lost, even if there is no other process', async () => {
+    const processA = startProcess();
+    await fixture.clock.advance(MINUTE);
     let runs = 0;
-    (one.backend as FaultyStore).always.renew = fails(new Error('cut'));
+    (processA.backend as FaultyStore).always.renew = fails(new Error('connection lost'));
     const run = watch(
-      one.job('report', minutely).ring(async ({ signal }) => {
+      processA.job('report', minutely).ring(async ({ signal }) => {
         if (++runs > 1) return;
         await once(signal, 'abort');
         signal.throwIfAborted();
       }),
     );
-    await stage.clock.advance(15_000);
+    await fixture.clock.advance(15_000);
     expect([run.state, runs]).toEqual(['done', 2]);
-    expect(told).toEqual([['takenOver', 1, 1]]);
+    expect(tickEvents).toEqual([['takenOver', 1, 1]]);
   });
 
-  test('an answer that was lost changes nothing', async () => {
-    const one = boot();
-    await stage.clock.advance(MINUTE);
-    (one.backend as FaultyStore).next.replaceMark = [replyLost, replyLost];
+  test('runs a tick only once when replies to job record writes are lost', async () => {
+    const processA = startProcess();
+    await fixture.clock.advance(MINUTE);
+    (processA.backend as FaultyStore).next.replaceMark = [replyLost, replyLost];
     let runs = 0;
-    const run = watch(one.job('report', minutely).ring(() => runs++));
-    await stage.clock.advance(10_000);
+    const run = watch(processA.job('report', minutely).ring(() => runs++));
+    await fixture.clock.advance(10_000);
     expect([run.state, runs]).toEqual(['done', 1]);
   });
 
-  test('at its start a process does the newest tick that nobody has done, if it is young enough', async () => {
+  test('catchUp() runs the most recent missed tick if it is recent enough', async () => {
     const runs: number[] = [];
-    const work = (): void => void runs.push(minuteOf(currentTick()));
-    const startOne = (withinMs: number) => boot().job('report', minutely).catchUp(withinMs, work);
-    await stage.clock.advance(1_000);
-    // Nobody knows since when there is the job: nothing is late.
-    await startOne(60 * MINUTE);
+    const work = (): void => void runs.push(toMinutes(currentTick()));
+    const startAndCatchUp = (withinMs: number) => startProcess().job('report', minutely).catchUp(withinMs, work);
+    await fixture.clock.advance(1_000);
+    // There is no job record yet, so no tick counts as missed.
+    await startAndCatchUp(60 * MINUTE);
     expect(runs).toEqual([]);
-    await stage.clock.advance(5 * MINUTE);
-    await startOne(500);
+    await fixture.clock.advance(5 * MINUTE);
+    await startAndCatchUp(500);
     expect(runs).toEqual([]);
-    await startOne(MINUTE);
-    await startOne(MINUTE);
+    await startAndCatchUp(MINUTE);
+    await startAndCatchUp(MINUTE);
     expect(runs).toEqual([5]);
-    expect(told).toEqual([['missed', 4, 4]]);
+    expect(tickEvents).toEqual([['missed', 4, 4]]);
   });
 
-  test('a process whose clock is ahead starts just before a tick, for which its timer will not ring any more', async () => {
-    await stage.clock.advance(MINUTE - 500);
-    const one = boot(1_000).job('report', minutely);
+  test('catchUp() runs an upcoming tick that the local timer has missed because the local clock is ahead', async () => {
+    await fixture.clock.advance(MINUTE - 500);
+    const processA = startProcess(1_000).job('report', minutely);
     const ticks: number[] = [];
-    const started = watch(one.catchUp(0, () => ticks.push(minuteOf(currentTick()))));
-    await stage.clock.advance(1_000);
+    const started = watch(processA.catchUp(0, () => ticks.push(toMinutes(currentTick()))));
+    await fixture.clock.advance(1_000);
     expect([started.state, ticks]).toEqual(['done', [1]]);
   });
 
-  test('a run that died with the last process is taken over by the next one that starts', async () => {
-    const one = boot();
-    await stage.clock.advance(MINUTE);
-    void one.job('report', minutely).ring(() => gate().opened);
-    await stage.clock.advance(10);
-    kill(one);
+  test('catchUp() takes over the unfinished run of a crashed process', async () => {
+    const processA = startProcess();
+    await fixture.clock.advance(MINUTE);
+    void processA.job('report', minutely).ring(() => gate().opened);
+    await fixture.clock.advance(10);
+    kill(processA);
     let runs = 0;
     const late = watch(
-      boot()
+      startProcess()
         .job('report', minutely)
         .catchUp(0, () => runs++),
     );
-    await stage.clock.advance(11_000);
+    await fixture.clock.advance(11_000);
     expect([late.state, runs]).toEqual(['done', 1]);
   });
 
-  test('who has lost the lock before it could begin does not begin with it', async () => {
-    const one = boot();
-    await stage.clock.advance(MINUTE);
-    const { always } = one.backend as FaultyStore;
-    always.replaceMark = always.renew = fails(new Error('cut'));
+  test('acquires the lock again if it was lost before the run could start', async () => {
+    const processA = startProcess();
+    await fixture.clock.advance(MINUTE);
+    const { always } = processA.backend as FaultyStore;
+    always.replaceMark = always.renew = fails(new Error('connection lost'));
     const states: string[] = [];
-    const run = watch(one.job('report', minutely).ring(({ state }) => states.push(state)));
-    await stage.clock.advance(15_000);
+    const run = watch(processA.job('report', minutely).ring(({ state }) => states.push(state)));
+    await fixture.clock.advance(15_000);
     delete always.replaceMark;
     delete always.renew;
-    await stage.clock.advance(5_000);
+    await fixture.clock.advance(5_000);
     expect([run.state, states]).toEqual(['done', ['held']]);
   });
 
-  test('the next tick begins anew, also when nobody was left to give the last one up', async () => {
-    const processes = Array.from({ length: 3 }, () => boot());
-    await stage.clock.advance(MINUTE);
-    for (const one of processes) {
-      void one.job('report', minutely).ring(() => {
-        kill(one);
+  test('runs the next tick even if no process survived to give up the previous tick', async () => {
+    const processes = Array.from({ length: 3 }, () => startProcess());
+    await fixture.clock.advance(MINUTE);
+    for (const processA of processes) {
+      void processA.job('report', minutely).ring(() => {
+        kill(processA);
         return gate().opened;
       });
     }
-    await stage.clock.advance(2 * MINUTE);
+    await fixture.clock.advance(2 * MINUTE);
     let runs = 0;
-    await boot()
+    await startProcess()
       .job('report', minutely)
       .ring(() => runs++);
     expect(runs).toBe(1);
   });
 
-  test('giving up outlasts a store that fails', async () => {
-    await stage.clock.advance(MINUTE);
-    for (const one of [boot(), boot(), boot()]) {
-      void one.job('report', minutely).ring(() => {
-        kill(one);
+  test('retries recording a given-up tick after a backend error', async () => {
+    await fixture.clock.advance(MINUTE);
+    for (const processA of [startProcess(), startProcess(), startProcess()]) {
+      void processA.job('report', minutely).ring(() => {
+        kill(processA);
         return gate().opened;
       });
     }
-    await stage.clock.advance(45_000);
-    const last = boot();
-    (last.backend as FaultyStore).next.replaceMark = [fails(new Error('cut'))];
+    await fixture.clock.advance(45_000);
+    const last = startProcess();
+    (last.backend as FaultyStore).next.replaceMark = [fails(new Error('connection lost'))];
     const ring = watch(last.job('report', minutely).ring(() => undefined));
-    await stage.clock.advance(5_000);
+    await fixture.clock.advance(5_000);
     expect(ring.state).toBe('done');
-    expect(await boot().jobStatus('report')).toMatchObject({ lastRun: { outcome: 'givenUp' } });
+    expect(await startProcess().jobStatus('report')).toMatchObject({ lastRun: { outcome: 'givenUp' } });
   });
 
-  test('a job that is first asked for after the shutdown has begun does nothing, and does not wait', async () => {
-    const [closed, leaving] = [boot(), boot()];
-    await stage.clock.advance(MINUTE);
+  test('a job first triggered after shutdown has started resolves without running', async () => {
+    const [closed, steppedDown] = [startProcess(), startProcess()];
+    await fixture.clock.advance(MINUTE);
     await closed.close();
-    leaving.stepDown();
+    steppedDown.stepDown();
     let runs = 0;
-    const rings = [closed, leaving].map((one) => watch(one.job('report', minutely).ring(() => runs++)));
-    await stage.clock.advance(5_000);
-    expect([runs, ...rings.map(({ state }) => state)]).toEqual([0, 'done', 'done']);
+    const triggers = [closed, steppedDown].map((processA) =>
+      watch(processA.job('report', minutely).ring(() => runs++)),
+    );
+    await fixture.clock.advance(5_000);
+    expect([runs, ...triggers.map(({ state }) => state)]).toEqual([0, 'done', 'done']);
     expect(warnings).toEqual([]);
   });
 
-  test('"done" is written before the store is closed, also when the lease is over', async () => {
-    const one = boot();
-    await stage.clock.advance(MINUTE);
-    const { always } = one.backend as FaultyStore;
-    void one.job('report', minutely).ring(() => {
-      always.replaceMark = always.renew = fails(new Error('cut'));
+  test('records a finished run before closing the backend, even after the lease has expired', async () => {
+    const processA = startProcess();
+    await fixture.clock.advance(MINUTE);
+    const { always } = processA.backend as FaultyStore;
+    void processA.job('report', minutely).ring(() => {
+      always.replaceMark = always.renew = fails(new Error('connection lost'));
     });
-    await stage.clock.advance(15_000);
+    await fixture.clock.advance(15_000);
     delete always.replaceMark;
-    const closed = watch(one.close());
-    await stage.clock.advance(2_000);
+    const closed = watch(processA.close());
+    await fixture.clock.advance(2_000);
     expect(closed.state).toBe('done');
     let runs = 0;
-    await boot()
+    await startProcess()
       .job('report', minutely)
       .ring(() => runs++);
     expect(runs).toBe(0);
   });
 
-  test('the first start of all, and another process begins in that moment and dies: its run is taken over', async () => {
-    const [one, two] = [boot(), boot()];
-    await stage.clock.advance(MINUTE);
-    (two.backend as FaultyStore).next.readMark = [answeredAfter(100)];
+  test('takes over the run of a process that starts and crashes while the job record is being created', async () => {
+    const [processA, processB] = [startProcess(), startProcess()];
+    await fixture.clock.advance(MINUTE);
+    (processB.backend as FaultyStore).next.readMark = [delayReply(100)];
     let runs = 0;
-    const start = watch(two.job('report', minutely).catchUp(0, () => runs++));
-    void one.job('report', minutely).ring(() => {
-      kill(one);
+    const start = watch(processB.job('report', minutely).catchUp(0, () => runs++));
+    void processA.job('report', minutely).ring(() => {
+      kill(processA);
       return gate().opened;
     });
-    await stage.clock.advance(15_000);
+    await fixture.clock.advance(15_000);
     expect([start.state, runs]).toEqual(['done', 1]);
   });
 
-  test('the first start of all outlasts a store that fails', async () => {
-    const one = boot();
-    (one.backend as FaultyStore).next.replaceMark = [fails(new Error('cut'))];
-    const start = watch(one.job('report', minutely).catchUp(0, () => undefined));
-    await stage.clock.advance(2_000);
+  test('retries creating the job record after a backend error', async () => {
+    const processA = startProcess();
+    (processA.backend as FaultyStore).next.replaceMark = [fails(new Error('connection lost'))];
+    const start = watch(processA.job('report', minutely).catchUp(0, () => undefined));
+    await fixture.clock.advance(2_000);
     expect(start.state).toBe('done');
-    expect((await boot().jobStatus('report')).nextDue).toBeInstanceOf(Date);
+    expect((await startProcess().jobStatus('report')).nextDue).toBeInstanceOf(Date);
   });
 
-  test('all ticks that are settled are known from one look', async () => {
-    const [one, two] = [boot(), boot()];
+  test('does not read the job record again for each pending tick that is already settled', async () => {
+    const [processA, processB] = [startProcess(), startProcess()];
     const long = gate();
     for (let second = 1; second <= 100; second++) {
-      await stage.clock.advance(1_000);
-      for (const locker of [one, two]) void locker.job('report', every(1_000)).ring(() => long.opened);
+      await fixture.clock.advance(1_000);
+      for (const locker of [processA, processB]) void locker.job('report', every(1_000)).ring(() => long.opened);
     }
-    const stores = [one, two].map((locker) => locker.backend as FaultyStore);
-    const looks = (): number => stores.reduce((sum, store) => sum + store.count('readMark'), 0);
-    const before = looks();
+    const backends = [processA, processB].map((locker) => locker.backend as FaultyStore);
+    const countReads = (): number => backends.reduce((sum, backend) => sum + backend.count('readMark'), 0);
+    const before = countReads();
     long.open();
-    await stage.clock.advance(5_000);
-    expect(looks() - before).toBeLessThan(20);
+    await fixture.clock.advance(5_000);
+    expect(countReads() - before).toBeLessThan(20);
   });
 
-  test('`minHold` does not keep the next process from a run that was cut short', async () => {
-    const [one, two] = [boot(), boot()];
+  test('`minHold` does not delay the takeover of an interrupted run', async () => {
+    const [processA, processB] = [startProcess(), startProcess()];
     const ring = (locker: Locker, work: (lease: Lease) => unknown) =>
       watch(locker.job('report', minutely, { minHold: '30s' }).ring(work));
-    await stage.clock.advance(MINUTE);
-    ring(one, ({ signal }) => once(signal, 'abort'));
-    await stage.clock.advance(10);
-    const second = ring(two, () => undefined);
-    one.stepDown();
-    await stage.clock.advance(5_000);
+    await fixture.clock.advance(MINUTE);
+    ring(processA, ({ signal }) => once(signal, 'abort'));
+    await fixture.clock.advance(10);
+    const second = ring(processB, () => undefined);
+    processA.stepDown();
+    await fixture.clock.advance(5_000);
     expect(second.state).toBe('done');
   });
 
-  test('a timer that drifts, as that of @Interval does, leaves no tick out', async () => {
-    const one = boot();
+  test('misses no tick when the timer drifts, as the timer of @Interval does', async () => {
+    const processA = startProcess();
     const ticks: number[] = [];
     for (let ring = 0; ring < 120; ring++) {
-      await stage.clock.advance(1_010);
-      void one.job('report', every(1_000)).ring(() => ticks.push((currentTick().getTime() - start) / 1_000));
+      await fixture.clock.advance(1_010);
+      void processA.job('report', every(1_000)).ring(() => ticks.push((currentTick().getTime() - start) / 1_000));
     }
-    await stage.clock.advance(100);
+    await fixture.clock.advance(100);
     const [first = 0] = ticks;
     expect(ticks).toEqual(ticks.map((_, i) => first + i));
   });
 
-  test('a job that never looks at its signal, and ends while the shutdown waits for it, is done', async () => {
+  test('counts a run as done if it never uses its signal and finishes during the drain', async () => {
     let runs = 0;
     const work = async (): Promise<void> => {
       runs++;
-      await new Promise<void>((resolve) => void stage.clock.setTimer(resolve, 2_000));
+      await new Promise<void>((resolve) => void fixture.clock.setTimer(resolve, 2_000));
     };
-    await stage.clock.advance(MINUTE);
-    void stage.locker.job('report', minutely).ring(work);
-    await stage.clock.advance(1_000);
-    const closed = watch(stage.locker.close());
-    await stage.clock.advance(5_000);
+    await fixture.clock.advance(MINUTE);
+    void fixture.locker.job('report', minutely).ring(work);
+    await fixture.clock.advance(1_000);
+    const closed = watch(fixture.locker.close());
+    await fixture.clock.advance(5_000);
     expect(closed.state).toBe('done');
-    void stage.other().job('report', minutely).ring(work);
-    await stage.clock.advance(5_000);
+    void fixture.other().job('report', minutely).ring(work);
+    await fixture.clock.advance(5_000);
     expect(runs).toBe(1);
   });
 
-  test('an error of the job is told somewhere, also when the lease was lost before it', async () => {
-    const fault = new Error('my fault');
-    const troubles: unknown[] = [];
-    const deafenTrouble = hear(lockChannels.trouble, ({ error }) => void troubles.push(error));
-    await stage.clock.advance(MINUTE);
-    stage.store.always.renew = fails(new Error('cut'));
+  test('reports an error from the callback even if the lease was lost first', async () => {
+    const fault = new Error('callback failed');
+    const backgroundErrors: unknown[] = [];
+    const unsubscribeFromErrors = hear(lockChannels.trouble, ({ error }) => void backgroundErrors.push(error));
+    await fixture.clock.advance(MINUTE);
+    fixture.backend.always.renew = fails(new Error('connection lost'));
     const ring = watch(
-      stage.locker.job('report', minutely).ring(async ({ signal }) => {
+      fixture.locker.job('report', minutely).ring(async ({ signal }) => {
         await once(signal, 'abort');
         throw fault;
       }),
     );
-    await stage.clock.advance(50_000);
-    deafenTrouble();
-    expect([...troubles, ring.error]).toContain(fault);
+    await fixture.clock.advance(50_000);
+    unsubscribeFromErrors();
+    expect([...backgroundErrors, ring.error]).toContain(fault);
   });
 
-  test('every process can ask when it ran, and whether it is overdue', async () => {
-    await stage.clock.advance(MINUTE + 100);
-    const nothing = { lastRun: undefined, running: undefined, nextDue: undefined, overdueMs: 0 };
-    expect(await boot().jobStatus('report')).toEqual(nothing);
-    await boot()
+  test('jobStatus() shows any process the last run and whether the job is overdue', async () => {
+    await fixture.clock.advance(MINUTE + 100);
+    const emptyStatus = { lastRun: undefined, running: undefined, nextDue: undefined, overdueMs: 0 };
+    expect(await startProcess().jobStatus('report')).toEqual(emptyStatus);
+    await startProcess()
       .job('report', minutely)
-      .ring(() => stage.clock.block(250));
+      .ring(() => fixture.clock.block(250));
     const at = (ms: number): Date => new Date(start + ms);
-    expect(await boot().jobStatus('report')).toEqual({
+    expect(await startProcess().jobStatus('report')).toEqual({
       lastRun: { tick: at(MINUTE), startedAt: at(MINUTE + 100), endedAt: at(MINUTE + 350), outcome: 'done' },
       running: undefined,
       nextDue: at(2 * MINUTE),
       overdueMs: 0,
     });
-    await stage.clock.advance(600 * MINUTE);
-    expect((await boot().jobStatus('report')).overdueMs).toBe(599 * MINUTE + 350);
+    await fixture.clock.advance(600 * MINUTE);
+    expect((await startProcess().jobStatus('report')).overdueMs).toBe(599 * MINUTE + 350);
   });
 
-  test('refuses what cannot be', async () => {
-    const one = boot();
-    await stage.clock.advance(MINUTE);
-    const job = one.job('report', minutely);
-    const inside = job.ring(() => job.ring(() => undefined));
-    expect(await failure(inside)).toBeInstanceOf(LockUsageError);
-    expect(() => one.job('report', minutely, { wait: 1 } as never)).toThrow(LockOptionsError);
+  test('rejects a recursive ring(), invalid options, currentTick() outside a run, and a backend without marks', async () => {
+    const processA = startProcess();
+    await fixture.clock.advance(MINUTE);
+    const job = processA.job('report', minutely);
+    const recursive = job.ring(() => job.ring(() => undefined));
+    expect(await failure(recursive)).toBeInstanceOf(LockUsageError);
+    expect(() => processA.job('report', minutely, { wait: 1 } as never)).toThrow(LockOptionsError);
     expect(() => currentTick()).toThrow(LockUsageError);
-    Object.defineProperty(one.backend, 'marks', { value: undefined });
-    await stage.clock.advance(MINUTE);
+    Object.defineProperty(processA.backend, 'marks', { value: undefined });
+    await fixture.clock.advance(MINUTE);
     expect(await failure(job.ring(() => undefined))).toBeInstanceOf(LockOptionsError);
   });
 });

@@ -4,7 +4,7 @@ import { sortInLockOrder, toStoreKey } from '../../../lib/core/contract/key.js';
 import { casesOf } from '../../support/rounds.js';
 
 describe('keys', () => {
-  test('are refused when two of them could be one, or nobody could see them', () => {
+  test('rejects empty, overlong and non-string keys, control characters and lone surrogates', () => {
     const bad = [
       '',
       '\0',
@@ -23,14 +23,14 @@ describe('keys', () => {
     }
   });
 
-  test('the limit counts bytes, the namespace included', () => {
+  test('the length limit counts bytes and includes the namespace', () => {
     expect(toStoreKey('', 'x'.repeat(512))).toHaveLength(512);
     expect(toStoreKey('n', 'x'.repeat(510))).toHaveLength(512);
     expect(() => toStoreKey('n', 'x'.repeat(511))).toThrow(LockKeyError);
     expect(toStoreKey('', `${'€'.repeat(170)}ab`)).toHaveLength(172);
   });
 
-  test('4.2: whatever the pair of namespace and key, two pairs never share a name', () => {
+  test('different pairs of namespace and key never map to the same storeKey', () => {
     const names = new Map<string, string>();
     const namespace = fc.constantFrom('', 'a', 'b', 'a.b', 'a-b');
     fc.assert(
@@ -52,7 +52,7 @@ describe('keys', () => {
     );
   });
 
-  test('the locking order is one, whatever the order they came in', () => {
+  test('the lock order does not depend on the input order or on duplicates', () => {
     fc.assert(
       fc.property(fc.uniqueArray(fc.string({ unit: 'grapheme', minLength: 1 }), { minLength: 1 }), (keys) => {
         const order = sortInLockOrder(keys);

@@ -1,8 +1,8 @@
 import { type Hold, type LockBackend, Locker } from '../../../lib/core/index.js';
 import { failure } from './support/stage.js';
 
-/** A store that answers the first requests for a lease so late that little of it is left. */
-class LateStore implements LockBackend {
+/** A backend whose first `lateGrants` grants arrive with only a tenth of the lease left. */
+class SlowBackend implements LockBackend {
   readonly name = 'late';
   readonly waits = false;
   readonly maxTurns = 1;
@@ -11,20 +11,20 @@ class LateStore implements LockBackend {
   readonly abandoned: string[] = [];
 
   constructor(
-    private readonly releases: boolean,
-    private readonly late = 1,
+    private readonly canRelease: boolean,
+    private readonly lateGrants = 1,
   ) {}
 
   acquire({ owner, leaseMs }: { owner: string; leaseMs: number }): Promise<Hold> {
     this.owners.push(owner);
-    const isLate = this.owners.length <= this.late;
+    const isLate = this.owners.length <= this.lateGrants;
     return Promise.resolve({
       first: BigInt(this.owners.length),
       count: 1,
       deadline: performance.now() + (isLate ? leaseMs / 10 : leaseMs),
       release: () => {
         this.released.push(owner);
-        return isLate && !this.releases ? Promise.reject(new Error('cut')) : Promise.resolve(true);
+        return isLate && !this.canRelease ? Promise.reject(new Error('connection lost')) : Promise.resolve(true);
       },
     });
   }
@@ -39,43 +39,43 @@ class LateStore implements LockBackend {
   }
 }
 
-describe('a grant that came too late', () => {
-  it('is given back, and the next has another owner: the release may still be under way, and must not find that one', async () => {
-    const store = new LateStore(true);
-    const locker = new Locker(store);
+describe('a grant with too little of its lease left', () => {
+  it('is released, and the retry uses a new owner so that an in-flight release cannot affect it', async () => {
+    const backend = new SlowBackend(true);
+    const locker = new Locker(backend);
     const lease = await locker.acquire('order', { lease: '10s' });
-    expect(store.owners).toHaveLength(2);
-    expect(store.released).toEqual([store.owners[0]]);
-    expect(store.owners[1]).not.toBe(store.owners[0]);
+    expect(backend.owners).toHaveLength(2);
+    expect(backend.released).toEqual([backend.owners[0]]);
+    expect(backend.owners[1]).not.toBe(backend.owners[0]);
     await lease.release();
     await locker.close();
   });
 
-  it('is asked for once more for who does not wait: the first request may have waited for a connection', async () => {
-    const store = new LateStore(true);
-    const locker = new Locker(store);
+  it('is retried once even with `wait: 0`, because the first request may have waited for a connection', async () => {
+    const backend = new SlowBackend(true);
+    const locker = new Locker(backend);
     const lease = await locker.acquire('order', { lease: '10s', wait: 0 });
-    expect(store.released).toEqual([store.owners[0]]);
+    expect(backend.released).toEqual([backend.owners[0]]);
     await lease.release();
     await locker.close();
   });
 
-  it('is trouble the second time, and says what to do: the store holds nothing', async () => {
-    const store = new LateStore(true, 2);
-    const locker = new Locker(store);
+  it('fails with advice if the retry is late too, and leaves nothing held', async () => {
+    const backend = new SlowBackend(true, 2);
+    const locker = new Locker(backend);
     const error = await failure(locker.acquire('order', { lease: '10s', wait: 0 }));
     expect(error).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied', key: 'order', backend: 'late' });
-    expect(error).toMatchObject({ message: expect.stringContaining('Give a longer `lease`') });
-    expect(store.released).toEqual(store.owners);
-    expect(store.owners).toHaveLength(2);
+    expect(error).toMatchObject({ message: expect.stringContaining('Increase `lease`') });
+    expect(backend.released).toEqual(backend.owners);
+    expect(backend.owners).toHaveLength(2);
     await locker.close();
   });
 
-  it('is taken back in the background when the release fails', async () => {
-    const store = new LateStore(false);
-    const locker = new Locker(store);
+  it('is abandoned in the background if its release fails', async () => {
+    const backend = new SlowBackend(false);
+    const locker = new Locker(backend);
     await locker.acquire('order', { lease: '10s', wait: 0 }).catch(() => undefined);
     await locker.close();
-    expect(store.abandoned).toContain(store.owners[0]);
+    expect(backend.abandoned).toContain(backend.owners[0]);
   });
 });

@@ -6,161 +6,166 @@ import { hear } from '../../support/hear.js';
 import { fails } from './support/faulty-store.js';
 import { failure, Stage, watch } from './support/stage.js';
 
-/** A leader that lasts as long as it may. */
-async function faithful({ signal }: Lease): Promise<void> {
+/** A leader callback that runs until its signal aborts. */
+async function leadUntilAborted({ signal }: Lease): Promise<void> {
   if (!signal.aborted) await once(signal, 'abort');
 }
 
-describe('lead', () => {
-  let stage: Stage;
+describe('leader election', () => {
+  let fixture: Stage;
   let warnings: string[];
 
   beforeEach(() => {
-    stage = new Stage();
+    fixture = new Stage();
     warnings = [];
     jest.spyOn(process, 'emitWarning').mockImplementation((message) => void warnings.push(String(message)));
   });
   afterEach(() => jest.restoreAllMocks());
 
-  test('one of two processes leads, and the other one when that has ended', async () => {
-    const [one, two] = [stage.locker, stage.other()];
-    const leading = watch(one.lead('feed', faithful));
-    await stage.clock.advance(10);
-    const waiting = watch(two.lead('feed', faithful));
-    await stage.clock.advance(60_000);
-    expect([one.leads('feed'), two.leads('feed')]).toEqual([true, false]);
-    one.stepDown();
-    await stage.clock.advance(100);
-    await stage.settle();
-    expect([one.leads('feed'), two.leads('feed')]).toEqual([false, true]);
+  test('one of two processes leads, and the other takes over when it steps down', async () => {
+    const [processA, processB] = [fixture.locker, fixture.other()];
+    const leading = watch(processA.lead('feed', leadUntilAborted));
+    await fixture.clock.advance(10);
+    const waiting = watch(processB.lead('feed', leadUntilAborted));
+    await fixture.clock.advance(60_000);
+    expect([processA.leads('feed'), processB.leads('feed')]).toEqual([true, false]);
+    processA.stepDown();
+    await fixture.clock.advance(100);
+    await fixture.settle();
+    expect([processA.leads('feed'), processB.leads('feed')]).toEqual([false, true]);
     expect([leading.state, waiting.state]).toEqual(['done', 'pending']);
-    two.stepDown();
-    await stage.clock.advance(0);
+    processB.stepDown();
+    await fixture.clock.advance(0);
     expect(waiting.state).toBe('done');
     expect(warnings).toEqual([]);
   });
 
-  test('who is told to end holds the key until it has', async () => {
+  test('a leader that is asked to stop holds the lock until its callback returns', async () => {
     let finish: () => void = () => undefined;
-    let told: unknown;
+    let abortReason: unknown;
     const leading = watch(
-      stage.locker.lead('feed', async (lease) => {
-        lease.signal.addEventListener('abort', () => void (told = lease.signal.reason));
+      fixture.locker.lead('feed', async (lease) => {
+        lease.signal.addEventListener('abort', () => void (abortReason = lease.signal.reason));
         await new Promise<void>((resolve) => (finish = resolve));
         lease.assertHeld();
       }),
     );
-    await stage.clock.advance(10);
-    stage.locker.stepDown();
-    await stage.clock.advance(20_000);
-    expect(told).toBeInstanceOf(LockShutdownError);
-    expect(await stage.other().tryAcquire('feed')).toBeUndefined();
+    await fixture.clock.advance(10);
+    fixture.locker.stepDown();
+    await fixture.clock.advance(20_000);
+    expect(abortReason).toBeInstanceOf(LockShutdownError);
+    expect(await fixture.other().tryAcquire('feed')).toBeUndefined();
     finish();
-    await stage.clock.advance(0);
+    await fixture.clock.advance(0);
     expect(leading.state).toBe('done');
-    expect(await stage.other().tryAcquire('feed')).toBeDefined();
+    expect(await fixture.other().tryAcquire('feed')).toBeDefined();
   });
 
   test.each([
     ['returns', () => undefined, /returned after 0 ms.*in 1 s.*lease\.signal/],
-    ['throws', () => Promise.reject(new Error('my fault')), /failed after 0 ms.*in 1 s/],
-  ])('who %s early gives the role back, and stands again after 1 s, 2 s … 30 s', async (_how, work, said) => {
-    const terms: number[] = [];
-    const leading = stage.locker.lead('feed', () => {
-      terms.push(stage.clock.mono());
-      return work();
-    });
-    await stage.clock.advance(500);
-    expect(await (await stage.other().tryAcquire('feed'))?.release()).toEqual({ released: true });
-    for (let i = 0; i < 1_000; i++) await stage.clock.advance(100);
-    const pauses = terms.slice(1).map((at, i) => Math.round((at - terms[i]!) / 100) / 10);
-    expect(pauses.slice(0, 7)).toEqual([1, 2, 4, 8, 16, 30, 30]);
-    expect(warnings[0]).toMatch(said);
-    stage.locker.stepDown();
-    await leading;
-  });
+    ['throws', () => Promise.reject(new Error('callback failed')), /failed after 0 ms.*in 1 s/],
+  ])(
+    'a leader that %s early releases the lock and rejoins the election after 1 s, 2 s … 30 s',
+    async (_how, work, warning) => {
+      const terms: number[] = [];
+      const leading = fixture.locker.lead('feed', () => {
+        terms.push(fixture.clock.mono());
+        return work();
+      });
+      await fixture.clock.advance(500);
+      expect(await (await fixture.other().tryAcquire('feed'))?.release()).toEqual({ released: true });
+      for (let i = 0; i < 1_000; i++) await fixture.clock.advance(100);
+      const delays = terms.slice(1).map((at, i) => Math.round((at - terms[i]!) / 100) / 10);
+      expect(delays.slice(0, 7)).toEqual([1, 2, 4, 8, 16, 30, 30]);
+      expect(warnings[0]).toMatch(warning);
+      fixture.locker.stepDown();
+      await leading;
+    },
+  );
 
-  test('an error after the call to end is told', async () => {
+  test('reports an error thrown after stepDown() as a background error', async () => {
     const fault = new Error('could not write the last page');
-    const troubles: unknown[] = [];
-    const deafen = hear(lockChannels.trouble, ({ label, error }) => void troubles.push(label, error));
-    const leading = stage.locker.lead('feed', { label: 'news' }, async (lease) => {
-      await faithful(lease);
+    const backgroundErrors: unknown[] = [];
+    const unsubscribe = hear(lockChannels.trouble, ({ label, error }) => void backgroundErrors.push(label, error));
+    const leading = fixture.locker.lead('feed', { label: 'news' }, async (lease) => {
+      await leadUntilAborted(lease);
       throw fault;
     });
-    await stage.clock.advance(10);
-    stage.locker.stepDown();
-    await stage.clock.advance(0);
+    await fixture.clock.advance(10);
+    fixture.locker.stepDown();
+    await fixture.clock.advance(0);
     await leading;
-    deafen();
-    expect(troubles).toEqual(['news', fault]);
+    unsubscribe();
+    expect(backgroundErrors).toEqual(['news', fault]);
   });
 
   test.each([
-    ['the reason of its signal', ({ signal }: Lease) => once(new EventTarget() as never, 'never', { signal })],
+    ['an abort error from its signal', ({ signal }: Lease) => once(new EventTarget() as never, 'never', { signal })],
     [
-      'that it is no leader any more',
+      'a call to assertHeld()',
       async (lease: Lease) => {
-        await faithful(lease);
+        await leadUntilAborted(lease);
         lease.assertHeld();
       },
     ],
-  ])('who ends with %s has ended as it should', async (_how, work) => {
-    const troubles: unknown[] = [];
-    const deafen = hear(lockChannels.trouble, ({ error }) => void troubles.push(error));
-    const leading = stage.locker.lead('feed', work);
-    await stage.clock.advance(10);
-    await stage.locker.close();
+  ])('reports no error when a leader ends on shutdown with %s', async (_how, work) => {
+    const backgroundErrors: unknown[] = [];
+    const unsubscribe = hear(lockChannels.trouble, ({ error }) => void backgroundErrors.push(error));
+    const leading = fixture.locker.lead('feed', work);
+    await fixture.clock.advance(10);
+    await fixture.locker.close();
     await leading;
-    deafen();
-    expect(troubles).toEqual([]);
+    unsubscribe();
+    expect(backgroundErrors).toEqual([]);
   });
 
-  test('who is told to end in the moment of the grant does not begin', async () => {
-    const deafen = hear(lockChannels.granted, () => {
-      stage.locker.stepDown();
+  test('does not start the callback if stepDown() is called at the moment of the grant', async () => {
+    const unsubscribe = hear(lockChannels.granted, () => {
+      fixture.locker.stepDown();
     });
     let terms = 0;
     const lead = async (lease: Lease): Promise<void> => {
       terms++;
-      await faithful(lease);
+      await leadUntilAborted(lease);
     };
-    const leading = watch(stage.locker.lead('feed', lead));
-    await stage.clock.advance(100);
-    deafen();
+    const leading = watch(fixture.locker.lead('feed', lead));
+    await fixture.clock.advance(100);
+    unsubscribe();
     expect([terms, leading.state]).toEqual([0, 'done']);
-    expect(await stage.other().tryAcquire('feed')).toBeDefined();
+    expect(await fixture.other().tryAcquire('feed')).toBeDefined();
   });
 
-  test('one failed renewal gives nothing away', async () => {
-    void stage.locker.lead('feed', faithful);
-    await stage.clock.advance(10);
-    stage.store.always.renew = fails(new Error('cut'));
-    await stage.clock.advance(3_400);
-    expect(stage.locker.leads('feed')).toBe(true);
-    stage.locker.stepDown();
+  test('stays leader after one failed renewal', async () => {
+    void fixture.locker.lead('feed', leadUntilAborted);
+    await fixture.clock.advance(10);
+    fixture.backend.always.renew = fails(new Error('connection lost'));
+    await fixture.clock.advance(3_400);
+    expect(fixture.locker.leads('feed')).toBe(true);
+    fixture.locker.stepDown();
   });
 
-  test('a call inside of it joins, and the caller’s own lock is not its', async () => {
+  test('the callback can re-enter its own lock, but does not inherit the locks of the caller', async () => {
     const tokens: bigint[] = [];
-    await stage.locker.using('outer', async () => {
-      void stage.locker.lead('feed', async (lease) => {
-        tokens.push(lease.token, await stage.locker.using('feed', ({ token }) => token));
-        expect(await stage.locker.tryAcquire('outer')).toBeUndefined();
-        await faithful(lease);
+    await fixture.locker.using('outer', async () => {
+      void fixture.locker.lead('feed', async (lease) => {
+        tokens.push(lease.token, await fixture.locker.using('feed', ({ token }) => token));
+        expect(await fixture.locker.tryAcquire('outer')).toBeUndefined();
+        await leadUntilAborted(lease);
       });
-      await stage.clock.advance(10);
+      await fixture.clock.advance(10);
     });
     expect(tokens).toHaveLength(2);
     expect(tokens[0]).toBe(tokens[1]);
-    stage.locker.stepDown();
+    fixture.locker.stepDown();
   });
 
-  test('refuses what cannot be', async () => {
-    const { locker } = stage;
-    expect(await failure(locker.lead('feed', { wait: '1s' } as never, faithful))).toBeInstanceOf(LockOptionsError);
+  test('rejects invalid options, a missing callback, and calls after close()', async () => {
+    const { locker } = fixture;
+    expect(await failure(locker.lead('feed', { wait: '1s' } as never, leadUntilAborted))).toBeInstanceOf(
+      LockOptionsError,
+    );
     expect(await failure(locker.lead('feed', undefined as never))).toBeInstanceOf(LockUsageError);
     await locker.close();
-    expect(await failure(locker.lead('feed', faithful))).toBeInstanceOf(LockShutdownError);
+    expect(await failure(locker.lead('feed', leadUntilAborted))).toBeInstanceOf(LockShutdownError);
   });
 });

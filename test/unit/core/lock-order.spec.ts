@@ -1,18 +1,18 @@
 import { type CallOptions, detached, type Locker, LockUsageError } from '../../../lib/core/index.js';
-import { failure, NOTHING, Stage, watch } from './support/stage.js';
+import { failure, NO_LEAKS, Stage, watch } from './support/stage.js';
 
-/** Takes one key after another, each inside of the work under the one before. */
+/** Acquires the keys in nested `using()` calls, in the given order. */
 async function nest(locker: Locker, keys: readonly string[], options: CallOptions = {}): Promise<void> {
   const [key, ...inner] = keys;
   if (key !== undefined) await locker.using(key, options, () => nest(locker, inner, options));
 }
 
-describe('locks in opposite orders', () => {
-  let stage: Stage;
+describe('lock order check', () => {
+  let fixture: Stage;
   let locker: Locker;
-  beforeEach(() => ({ locker } = stage = new Stage()));
+  beforeEach(() => ({ locker } = fixture = new Stage()));
 
-  test('the second call is refused, also when the two never met; the error names both places, and its message no key', async () => {
+  test('rejects the opposite order even without contention, and the message names both call sites but no key', async () => {
     await locker.using('cat', { label: 'pet:<name>' }, () =>
       locker.using('dog', { label: 'dog:<id>' }, () => undefined),
     );
@@ -20,14 +20,14 @@ describe('locks in opposite orders', () => {
     expect(error).toBeInstanceOf(LockUsageError);
     const { message, stack } = error as LockUsageError;
     expect(message).toMatch(
-      /This call: [^ ]*.*lock-order\.spec\.ts:\d+\)?\. The earlier one: dog:<id> at .*lock-order\.spec\.ts:\d+\)?\.$/,
+      /This call: [^ ]*.*lock-order\.spec\.ts:\d+\)?\. The earlier call: dog:<id> at .*lock-order\.spec\.ts:\d+\)?\.$/,
     );
     expect(message).not.toMatch(/"|cat/);
-    expect(stack).toContain('[key "cat", store memory, while holding "dog"]');
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(stack).toContain('[key "cat", backend memory, while holding "dog"]');
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('is about keys, not about templates: two transfers between the same accounts, and none between others', async () => {
+  test('compares pairs of concrete keys, not key templates', async () => {
     await nest(locker, ['account:1', 'account:2']);
     await nest(locker, ['account:3', 'account:1']);
     await nest(locker, ['account:2', 'account:3']);
@@ -36,24 +36,24 @@ describe('locks in opposite orders', () => {
     expect(await failure(nest(locker, ['account:1', 'account:3']))).toMatchObject({ code: 'LOCK_USAGE' });
   });
 
-  test('every lock counts that is held, not only the last one', async () => {
+  test('checks against every held lock, not only the innermost', async () => {
     await nest(locker, ['a', 'b', 'c']);
     expect(await failure(nest(locker, ['c', 'a']))).toMatchObject({ key: 'a' });
   });
 
-  test('who does not wait is in nobody’s way, and is not refused', async () => {
+  test('neither records nor rejects a call that does not wait', async () => {
     await locker.using('a', () => locker.using('b', { wait: 0 }, () => undefined));
     await nest(locker, ['b', 'a']);
     await locker.using('a', () => locker.using('b', { wait: 0 }, () => undefined));
     expect(await locker.using('a', () => locker.tryAcquire('b'))).toBeDefined();
   });
 
-  test('a key that was tried, not waited for, is held all the same', async () => {
+  test('counts a lock acquired with `wait: 0` as held', async () => {
     await locker.using('a', { wait: 0 }, () => locker.using('b', () => undefined));
     expect(await failure(nest(locker, ['b', 'a']))).toMatchObject({ code: 'LOCK_USAGE' });
   });
 
-  test('several keys in one call are taken in one order by everybody, and inside of another lock in that order, too', async () => {
+  test('checks a list of keys in its sorted order, also inside another lock', async () => {
     await locker.using(['b', 'a'], () => undefined);
     await locker.using(['a', 'b', 'c'], () => undefined);
     await nest(locker, ['a', 'c']);
@@ -64,10 +64,10 @@ describe('locks in opposite orders', () => {
     expect(await failure(locker.using('q', () => locker.using(['r', 'z'], () => undefined)))).toMatchObject({
       key: 'z',
     });
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('two that always hold a third lock meanwhile are kept apart by it; not if they share that', async () => {
+  test('allows opposite orders inside a common outer lock, unless both calls hold it shared', async () => {
     await nest(locker, ['gate', 'a', 'b']);
     await nest(locker, ['gate', 'b', 'a']);
     await locker.using(['gate', 'x', 'y'], () => undefined);
@@ -79,12 +79,12 @@ describe('locks in opposite orders', () => {
     await locker.using('door', () => nest(locker, ['d', 'c']));
   });
 
-  test('readers count as writers do: a writer between two of them has both wait', async () => {
+  test('checks shared locks too, because a waiting writer can block both readers', async () => {
     await nest(locker, ['a', 'b'], { mode: 'shared' });
     expect(await failure(nest(locker, ['b', 'a'], { mode: 'shared' }))).toMatchObject({ code: 'LOCK_USAGE' });
   });
 
-  test('what is joined is not waited for', async () => {
+  test('ignores reentrant calls, which do not wait for the key', async () => {
     await locker.using(['a', 'b'], async () => {
       await nest(locker, ['a', 'b']);
       await nest(locker, ['b', 'a']);
@@ -94,7 +94,7 @@ describe('locks in opposite orders', () => {
     await expect(nest(locker, ['b', 'c'])).resolves.not.toThrow();
   });
 
-  test('what was released, or belongs to others, is not held', async () => {
+  test('does not count released locks, or locks held outside detached()', async () => {
     await nest(locker, ['a', 'b']);
     await locker.using('b', async (lease) => {
       await detached(() => locker.using('a', () => undefined));
@@ -103,14 +103,14 @@ describe('locks in opposite orders', () => {
     });
   });
 
-  test('locks by hand are refused, too, and what is done once', async () => {
+  test('also checks acquire() and once()', async () => {
     await nest(locker, ['a', 'b']);
-    const byHand = locker.using('b', () => locker.acquire('a'));
-    expect(await failure(byHand)).toMatchObject({ code: 'LOCK_USAGE' });
+    const manual = locker.using('b', () => locker.acquire('a'));
+    expect(await failure(manual)).toMatchObject({ code: 'LOCK_USAGE' });
     expect(await failure(locker.using('b', () => locker.once('a', () => undefined)))).toMatchObject({ key: 'a' });
   });
 
-  test('stores: the same key in another one is another lock, and one order counts over all of them', async () => {
+  test('treats the same key on another backend as another lock, and checks the order across backends', async () => {
     const [shop, ledger] = [locker, new Stage().locker];
     await shop.using('a', () => ledger.using('b', () => undefined));
     await nest(shop, ['b', 'a']);
@@ -119,81 +119,79 @@ describe('locks in opposite orders', () => {
     expect(await failure(opposite)).toMatchObject({ code: 'LOCK_USAGE', key: 'a' });
   });
 
-  test('what is remembered has a bound: the oldest calls are forgotten', async () => {
+  test('limits its history by dropping the oldest calls', async () => {
     await nest(locker, ['a', 'b']);
     for (let i = 0; i < 5_000; i++) await nest(locker, ['c', String(i)]);
     await nest(locker, ['b', 'a']);
     expect(await failure(nest(locker, ['4999', 'c']))).toMatchObject({ code: 'LOCK_USAGE' });
   });
 
-  describe('is checked', () => {
+  describe('is enabled', () => {
     const environment = process.env['NODE_ENV'];
     afterEach(() => {
       process.env['NODE_ENV'] = environment;
     });
-    const turnRound = async (checkOrder?: boolean): Promise<void> => {
-      const made = new Stage({ checkOrder }).locker;
-      await nest(made, ['a', 'b']);
-      await nest(made, ['b', 'a']);
+    const lockInBothOrders = async (checkOrder?: boolean): Promise<void> => {
+      const configuredLocker = new Stage({ checkOrder }).locker;
+      await nest(configuredLocker, ['a', 'b']);
+      await nest(configuredLocker, ['b', 'a']);
     };
 
-    test('everywhere but in production, unless `checkOrder` says something else', async () => {
-      expect(await failure(turnRound())).toMatchObject({ code: 'LOCK_USAGE' });
-      await turnRound(false);
+    test('except in production, unless `checkOrder` overrides the default', async () => {
+      expect(await failure(lockInBothOrders())).toMatchObject({ code: 'LOCK_USAGE' });
+      await lockInBothOrders(false);
       process.env['NODE_ENV'] = 'production';
-      await turnRound();
-      expect(await failure(turnRound(true))).toMatchObject({ code: 'LOCK_USAGE' });
+      await lockInBothOrders();
+      expect(await failure(lockInBothOrders(true))).toMatchObject({ code: 'LOCK_USAGE' });
       const wrong = 'yes' as unknown as boolean;
       expect(() => new Stage({ checkOrder: wrong })).toThrow('Option `checkOrder` must be true or false.');
     });
   });
 });
 
-describe('a time-out', () => {
-  test('says that the caller held other locks meanwhile, and its stack which ones', async () => {
-    const stage = new Stage({ checkOrder: false });
-    await stage.other().acquire('c');
-    const { locker } = stage;
+describe('LockTimeoutError', () => {
+  test('says that the caller held other locks, and lists their keys in the stack', async () => {
+    const fixture = new Stage({ checkOrder: false });
+    await fixture.other().acquire('c');
+    const { locker } = fixture;
     const nested = watch(
       locker.using('a', { namespace: 'shop' }, () => locker.using('b', () => locker.acquire('c', { wait: '1s' }))),
     );
     const together = watch(locker.acquire(['aa', 'bb', 'c'], { wait: '1s' }));
-    const alone = watch(locker.acquire('c', { wait: '1s' }));
-    await stage.clock.advance(1_100);
+    const single = watch(locker.acquire('c', { wait: '1s' }));
+    await fixture.clock.advance(1_100);
     expect(nested.error).toMatchObject({
       code: 'LOCK_TIMEOUT',
-      message: expect.stringMatching(
-        / Meanwhile the caller held 2 other locks, which the holder may be waiting for\.$/,
-      ),
-      stack: expect.stringContaining('[key "c", store memory, while holding "b" and "shop:a"]'),
+      message: expect.stringMatching(/ The caller held 2 other locks while waiting, so this may be a deadlock\.$/),
+      stack: expect.stringContaining('[key "c", backend memory, while holding "b" and "shop:a"]'),
     });
     expect(together.error).toMatchObject({ stack: expect.stringContaining('while holding "bb" and "aa"]') });
-    expect(alone.error).toMatchObject({ message: expect.not.stringContaining('Meanwhile') });
+    expect(single.error).toMatchObject({ message: expect.not.stringContaining('The caller held') });
   });
 
-  test('does not speak of locks that have ended, nor of the one that is waited for', async () => {
-    const stage = new Stage();
-    const { locker } = stage;
-    await stage.other().acquire('b');
-    const after = locker.using('a', async (lease) => {
+  test('does not mention released locks, or the awaited lock itself', async () => {
+    const fixture = new Stage();
+    const { locker } = fixture;
+    await fixture.other().acquire('b');
+    const afterRelease = locker.using('a', async (lease) => {
       await lease.release();
       return await failure(locker.acquire('b', { wait: '1s' }));
     });
-    const siblings = locker.using('k', async () => {
-      void locker.using('k', () => stage.clock.advance(3_000));
+    const reentrant = locker.using('k', async () => {
+      void locker.using('k', () => fixture.clock.advance(3_000));
       return await failure(locker.using(['k'], { wait: '1s' }, () => 'never'));
     });
-    await stage.clock.advance(1_100);
-    for (const error of await Promise.all([after, siblings]))
-      expect(error).toMatchObject({ code: 'LOCK_TIMEOUT', message: expect.not.stringContaining('Meanwhile') });
+    await fixture.clock.advance(1_100);
+    for (const error of await Promise.all([afterRelease, reentrant]))
+      expect(error).toMatchObject({ code: 'LOCK_TIMEOUT', message: expect.not.stringContaining('The caller held') });
   });
 
-  test('names few of many', async () => {
-    const stage = new Stage();
-    await stage.other().acquire('z');
+  test('lists at most five held keys', async () => {
+    const fixture = new Stage();
+    await fixture.other().acquire('z');
     const keys = Array.from({ length: 8 }, (_, i) => String(i));
-    const waiting = watch(stage.locker.acquire([...keys, 'z'], { wait: '1s' }));
-    await stage.clock.advance(1_100);
+    const waiting = watch(fixture.locker.acquire([...keys, 'z'], { wait: '1s' }));
+    await fixture.clock.advance(1_100);
     expect(waiting.error).toMatchObject({
       message: expect.stringContaining('held 8 other locks'),
       stack: expect.stringContaining('while holding "7" and "6" and "5" and "4" and "3" and 3 more]'),

@@ -3,58 +3,58 @@ import { fails } from './support/faulty-store.js';
 import { failure, Stage, watch } from './support/stage.js';
 
 describe('onBusy', () => {
-  let stage: Stage;
+  let fixture: Stage;
   beforeEach(async () => {
-    stage = new Stage();
-    await stage.other().acquire('taken');
+    fixture = new Stage();
+    await fixture.other().acquire('taken');
   });
-  const never = (): string => {
+  const mustNotRun = (): string => {
     throw new Error('ran without the lock');
   };
 
   test('throws by default', async () => {
-    expect(await failure(stage.locker.using('taken', { wait: 0 }, never))).toBeInstanceOf(LockBusyError);
+    expect(await failure(fixture.locker.using('taken', { wait: 0 }, mustNotRun))).toBeInstanceOf(LockBusyError);
   });
 
-  test('skips: the work is not done and nothing is returned', async () => {
-    expect(await stage.locker.using('taken', { wait: 0, onBusy: 'skip' }, never)).toBeUndefined();
-    const waited = watch(stage.locker.using('taken', { wait: 100, onBusy: 'skip' }, never));
-    await stage.clock.advance(150);
+  test("'skip' returns undefined without running the callback", async () => {
+    expect(await fixture.locker.using('taken', { wait: 0, onBusy: 'skip' }, mustNotRun)).toBeUndefined();
+    const waited = watch(fixture.locker.using('taken', { wait: 100, onBusy: 'skip' }, mustNotRun));
+    await fixture.clock.advance(150);
     expect(waited).toEqual({ state: 'done', value: undefined });
   });
 
-  test('a function’s value, awaited, and its own error, unwrapped', async () => {
-    const busy: unknown[] = [];
-    const onBusy = async (error: unknown): Promise<string> => (busy.push(error), 'later');
-    expect(await stage.locker.using('taken', { wait: 0, onBusy }, never)).toBe('later');
-    const waited = watch(stage.locker.using('taken', { wait: 100, onBusy }, never));
-    await stage.clock.advance(150);
+  test('awaits the result of a handler function, and rethrows its error unchanged', async () => {
+    const busyErrors: unknown[] = [];
+    const onBusy = async (error: unknown): Promise<string> => (busyErrors.push(error), 'later');
+    expect(await fixture.locker.using('taken', { wait: 0, onBusy }, mustNotRun)).toBe('later');
+    const waited = watch(fixture.locker.using('taken', { wait: 100, onBusy }, mustNotRun));
+    await fixture.clock.advance(150);
     expect(waited.value).toBe('later');
-    expect(busy[0]).toBeInstanceOf(LockBusyError);
-    expect(busy[1]).toBeInstanceOf(LockTimeoutError);
-    const mine = new Error('mine');
+    expect(busyErrors[0]).toBeInstanceOf(LockBusyError);
+    expect(busyErrors[1]).toBeInstanceOf(LockTimeoutError);
+    const handlerError = new Error('mine');
     const throwing = (): never => {
-      throw mine;
+      throw handlerError;
     };
-    expect(await failure(stage.locker.using('taken', { wait: 0, onBusy: throwing }, never))).toBe(mine);
+    expect(await failure(fixture.locker.using('taken', { wait: 0, onBusy: throwing }, mustNotRun))).toBe(handlerError);
   });
 
-  test('R14: store trouble, an abort and a bad key are not "busy"', async () => {
+  test('R14: does not treat a backend error, an abort or an invalid key as busy', async () => {
     const onBusy = 'skip';
-    stage.store.next.acquire = [fails(new Error('down'))];
-    expect(await failure(stage.locker.using('free', { onBusy }, never))).toMatchObject({ code: 'LOCK_BACKEND' });
+    fixture.backend.next.acquire = [fails(new Error('down'))];
+    expect(await failure(fixture.locker.using('free', { onBusy }, mustNotRun))).toMatchObject({ code: 'LOCK_BACKEND' });
     const signal = AbortSignal.abort();
-    expect(await failure(stage.locker.using('free', { onBusy, signal }, never))).toMatchObject({
+    expect(await failure(fixture.locker.using('free', { onBusy, signal }, mustNotRun))).toMatchObject({
       code: 'LOCK_ABORTED',
     });
-    expect(await failure(stage.locker.using('', { onBusy }, never))).toMatchObject({ code: 'LOCK_KEY' });
-    stage.store.next.acquire = [fails(new Error('down'))];
-    expect(await failure(stage.locker.tryAcquire('free'))).toMatchObject({ code: 'LOCK_BACKEND' });
+    expect(await failure(fixture.locker.using('', { onBusy }, mustNotRun))).toMatchObject({ code: 'LOCK_KEY' });
+    fixture.backend.next.acquire = [fails(new Error('down'))];
+    expect(await failure(fixture.locker.tryAcquire('free'))).toMatchObject({ code: 'LOCK_BACKEND' });
   });
 
-  test('a busy lock inside of the work is the work’s own affair', async () => {
+  test('does not handle a LockBusyError thrown inside the callback', async () => {
     const error = await failure(
-      stage.locker.using('mine', { onBusy: 'skip' }, () => stage.locker.using('taken', { wait: 0 }, never)),
+      fixture.locker.using('mine', { onBusy: 'skip' }, () => fixture.locker.using('taken', { wait: 0 }, mustNotRun)),
     );
     expect(error).toBeInstanceOf(LockBusyError);
   });

@@ -15,7 +15,7 @@ const anything = fc.anything({
   withSet: true,
 });
 const DURATIONS = ['wait', 'lease', 'minHold', 'maxHold', 'handOver.time'] as const;
-const NAMES = [
+const OPTION_NAMES = [
   ...DURATIONS.slice(0, 4),
   'mode',
   'handOver',
@@ -27,32 +27,33 @@ const NAMES = [
   'signal',
 ];
 
-function optionOf(run: () => unknown): string | undefined {
+function getRejectedOption(run: () => unknown): string | undefined {
   try {
     run();
   } catch (error) {
     if (!(error instanceof LockOptionsError)) throw error;
-    // Whatever is refused: it is named, and there is a word on what would do.
-    const named = `Option \`${error.option}\` `;
-    expect([error.message.startsWith(named), error.message.length > named.length + 9]).toEqual([true, true]);
+    // Every options error must name the option and include an explanation.
+    const prefix = `Option \`${error.option}\` `;
+    expect([error.message.startsWith(prefix), error.message.length > prefix.length + 9]).toEqual([true, true]);
     return error.option;
   }
   return undefined;
 }
-const nested = (name: string, value: unknown): UsingOptions =>
+const createOptions = (name: string, value: unknown): UsingOptions =>
   name.startsWith('handOver.') ? { handOver: { [name.slice(9)]: value } } : { [name]: value };
 
 describe('options', () => {
-  const NO_DURATION = [
+  const INVALID_DURATIONS = [
     -1, -1e-3, NaN, Infinity, -Infinity, 2 ** 31 * 1000, Number.MAX_VALUE, '10', '', ' ', '1e3', '-5s', 'soon', 's', '5 parsecs',
     '10 s s', '9'.repeat(101), '25h', null, true, {}, [], [5], 10n, Symbol('s'), () => 5, new Date(),
   ]; // prettier-ignore
 
-  test.each(DURATIONS)('F64: every bad duration for %s is refused with its name', (name) => {
-    for (const bad of NO_DURATION) expect(optionOf(() => locker.prepare(nested(name, bad)))).toBe(name);
+  test.each(DURATIONS)('F64: rejects every invalid duration for %s, and names the option', (name) => {
+    for (const bad of INVALID_DURATIONS)
+      expect(getRejectedOption(() => locker.prepare(createOptions(name, bad)))).toBe(name);
   });
 
-  test('bounds for all locks are none for who lasts as long as it takes', () => {
+  test('the `minHold` and `maxHold` defaults apply to jobs, but not to lead(), once() or refresh()', () => {
     const defaults = locker.prepare({ maxHold: '1m', minHold: '1s', lease: '5s' });
     const fresh = prepareRefresh({ fresh: '5m' }, defaults).settings;
     for (const settings of [prepareLead(undefined, defaults), prepareOnce({}, defaults).settings, fresh])
@@ -60,9 +61,9 @@ describe('options', () => {
     expect(prepareJob({}, defaults)).toMatchObject({ maxHoldMs: 60_000, minHoldMs: 1_000 });
   });
 
-  test('F64: bounds of the lease', () => {
+  test('F64: the lease must be between 150 ms and 24 h', () => {
     for (const bad of [0, 1e-3, 149.9, '149ms', 86_400_001, 2 ** 31])
-      expect(optionOf(() => locker.prepare({ lease: bad as number }))).toBe('lease');
+      expect(getRejectedOption(() => locker.prepare({ lease: bad as number }))).toBe('lease');
     expect(locker.prepare({ lease: 150 }).leaseMs).toBe(150);
     expect(locker.prepare({ lease: '24h' }).leaseMs).toBe(86_400_000);
   });
@@ -73,8 +74,8 @@ describe('options', () => {
     ['namespace', ''], ['namespace', 'a:b'], ['namespace', 'a b'], ['namespace', 'x'.repeat(65)], ['namespace', 5],
     ['namespace', 'shop\n'], ['label', 5], ['onBusy', 'ignore'], ['onBusy', null], ['onLost', true], ['awaitRelease', 'no'],
     ['signal', {}], ['signal', { aborted: false }], ['typo', 1], ['__proto__x', 1], ['constructor', 1], ['toString', 1],
-  ])('F64: %s refuses %p', (name, bad) => {
-    expect(optionOf(() => locker.prepare(nested(name, bad)))).toBe(name);
+])('F64: %s rejects %p', (name, bad) => {
+    expect(getRejectedOption(() => locker.prepare(createOptions(name, bad)))).toBe(name);
   }); // prettier-ignore
 
   test.each([
@@ -83,22 +84,22 @@ describe('options', () => {
     ['awaitRelease', false],
     ['signal', new AbortController().signal],
     ['label', 'x'],
-  ])('F64: %s is no default for all: configuration without types must not have everybody skip', (name, value) => {
-    expect(optionOf(() => new Locker(new MemoryBackend(), { [name]: value }))).toBe(name);
-    expect(optionOf(() => new Locker(new MemoryBackend(), { [name]: undefined }))).toBeUndefined();
+  ])('F64: %s cannot be a default for all locks, even in untyped configuration', (name, value) => {
+    expect(getRejectedOption(() => new Locker(new MemoryBackend(), { [name]: value }))).toBe(name);
+    expect(getRejectedOption(() => new Locker(new MemoryBackend(), { [name]: undefined }))).toBeUndefined();
   });
 
-  test('F64: whatever is given, it is read or refused by name; nothing else is thrown', () => {
+  test('F64: any value is either accepted or rejected with a LockOptionsError that names the option', () => {
     fc.assert(
       fc.property(anything, (value) => {
-        const option = optionOf(() => locker.prepare(value as UsingOptions));
+        const option = getRejectedOption(() => locker.prepare(value as UsingOptions));
         if (option === undefined) expect(locker.prepare(value as UsingOptions).leaseMs).toBeGreaterThanOrEqual(150);
       }),
       casesOf(2_000),
     );
     fc.assert(
-      fc.property(fc.constantFrom(...NAMES), anything, (name, value) => {
-        const option = optionOf(() => locker.prepare({ [name]: value }));
+      fc.property(fc.constantFrom(...OPTION_NAMES), anything, (name, value) => {
+        const option = getRejectedOption(() => locker.prepare({ [name]: value }));
         expect([undefined, name]).toContain(option?.split('.')[0]);
         if (option === undefined && value !== undefined && name !== 'label') {
           expect(['number', 'string', 'boolean', 'object', 'function']).toContain(typeof value);
@@ -108,7 +109,7 @@ describe('options', () => {
     );
   });
 
-  test('F64: what a duration comes to is finite, in bounds and not less than nothing', () => {
+  test('F64: a parsed duration is finite, non-negative and within its range', () => {
     fc.assert(
       fc.property(
         fc.oneof(anything, fc.string(), fc.double(), fc.stringMatching(/^-?\d{0,12} ?[a-z]{0,4}$/)),
@@ -125,34 +126,41 @@ describe('options', () => {
     );
   });
 
-  test('what hides in a prototype is no option', () => {
+  test('ignores options inherited from a prototype, and rejects `__proto__`', () => {
     const polluted = Object.create({ wait: -1, mode: 'shared' }) as UsingOptions;
     expect(locker.prepare(polluted)).toEqual(locker.prepare({}));
-    expect(optionOf(() => locker.prepare(JSON.parse('{"__proto__":{"wait":1}}') as UsingOptions))).toBe('__proto__');
+    expect(getRejectedOption(() => locker.prepare(JSON.parse('{"__proto__":{"wait":1}}') as UsingOptions))).toBe(
+      '__proto__',
+    );
   });
 
-  test('undefined leaves the default; the later layer wins; minHold fits into maxHold over all layers', () => {
-    const own = new Locker(new MemoryBackend(), { wait: '1s', lease: '30s', maxHold: '1m', handOver: { turns: 3 } });
-    const settings = own.prepare({ wait: undefined, lease: '20s', handOver: { time: 5, turns: undefined } });
+  test('call options override defaults unless undefined, and `minHold` is checked against the merged `maxHold`', () => {
+    const configured = new Locker(new MemoryBackend(), {
+      wait: '1s',
+      lease: '30s',
+      maxHold: '1m',
+      handOver: { turns: 3 },
+    });
+    const settings = configured.prepare({ wait: undefined, lease: '20s', handOver: { time: 5, turns: undefined } });
     expect(settings).toMatchObject({ waitMs: 1_000, leaseMs: 20_000, maxHoldMs: 60_000, turns: 3, handOverMs: 5 });
-    expect(optionOf(() => own.prepare({ minHold: '61s' }))).toBe('minHold');
-    expect(own.prepare(settings)).toBe(settings);
+    expect(getRejectedOption(() => configured.prepare({ minHold: '61s' }))).toBe('minHold');
+    expect(configured.prepare(settings)).toBe(settings);
   });
 
   test.each([
     ['quota.held', { quota: { held: 0 } }], ['quota.held', { quota: { held: NaN } }], ['quota.held', { quota: { held: '5' } }],
     ['quota.typo', { quota: { typo: 5 } }], ['quota', { quota: null }], ['quota', { quota: 5 }], ['name', { name: 5 }], ['name', { name: '' }],
     ['clock', { clock: {} }], ['clock', { clock: null }], ['wait', { wait: '10' }], ['typo', { typo: 1 }], ['options', null], ['options', 5],
-  ])('the locker itself refuses a bad %s: %j', (name, options) => {
-    expect(optionOf(() => new Locker(new MemoryBackend(), options as never))).toBe(name);
+])('the Locker constructor rejects an invalid %s: %j', (name, options) => {
+    expect(getRejectedOption(() => new Locker(new MemoryBackend(), options as never))).toBe(name);
   }); // prettier-ignore
 
-  test('a locker without a store says so', () => {
+  test('the Locker constructor rejects a missing or invalid backend', () => {
     for (const bad of [undefined, null, {}, 'redis://localhost'])
-      expect(optionOf(() => new Locker(bad as never))).toBe('backend');
+      expect(getRejectedOption(() => new Locker(bad as never))).toBe('backend');
   });
 
-  test('calls refuse bad options before anything is touched, as rejections', async () => {
+  test('calls with invalid options return a rejected promise and acquire nothing', async () => {
     const bad = { wait: '10' } as never;
     for (const call of [
       () => locker.acquire('k', bad),
@@ -163,15 +171,15 @@ describe('options', () => {
       const error = await failure(call());
       expect(isLockError(error) && error.code).toBe('LOCK_OPTIONS');
     }
-    const message = expect.stringContaining('last the work, a function');
+    const message = expect.stringContaining('using() requires a callback as its last argument');
     expect(await failure(locker.using('k', {}, undefined as never))).toMatchObject({ code: 'LOCK_USAGE', message });
     expect(locker.counts()).toEqual({ held: 0, waiting: 0 });
   });
 
-  test('no message repeats a long text that was pasted into the wrong place', () => {
+  test('does not echo a long string, such as a URL pasted into a duration option', () => {
     const secret = 'redis://user:hunter2@host/'.repeat(5);
     for (const name of DURATIONS) {
-      expect(() => locker.prepare(nested(name, secret))).toThrow(
+      expect(() => locker.prepare(createOptions(name, secret))).toThrow(
         expect.objectContaining({ code: 'LOCK_OPTIONS', message: expect.not.stringContaining('hunter2') }),
       );
     }

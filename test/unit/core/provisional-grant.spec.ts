@@ -1,11 +1,11 @@
 import type { AcquireRequest, Hold } from '../../../lib/core/contract/backend.js';
 import { Locker } from '../../../lib/core/index.js';
-import { answeredAfter, blackhole, fails, FaultyStore } from './support/faulty-store.js';
+import { delayReply, blackhole, fails, FaultyStore } from './support/faulty-store.js';
 import { LEASE, Stage, watch } from './support/stage.js';
 
 const PROVISIONAL_MS = 1_000;
 
-/** A custom backend that grants a short lease first, whatever was requested. */
+/** A custom backend that grants a short lease first, regardless of the requested length. */
 class ProvisionalBackend extends FaultyStore {
   sendsRenewal = false;
 
@@ -20,29 +20,29 @@ describe.each([
   ['grantedMs', false],
   ['grantedMs and renewal', true],
 ])('a provisional grant with Hold.%s', (_, sendsRenewal) => {
-  let stage: Stage;
+  let fixture: Stage;
   let backend: ProvisionalBackend;
   let locker: Locker;
   beforeEach(() => {
-    stage = new Stage();
-    backend = Object.assign(new ProvisionalBackend(stage.clock, stage.real), { sendsRenewal });
-    locker = new Locker(backend, { clock: stage.clock });
+    fixture = new Stage();
+    backend = Object.assign(new ProvisionalBackend(fixture.clock, fixture.real), { sendsRenewal });
+    locker = new Locker(backend, { clock: fixture.clock });
   });
 
   test('reaches the caller only after its renewal, with the full lease', async () => {
-    backend.next.renew = [answeredAfter(100)];
+    backend.next.renew = [delayReply(100)];
     const acquiring = watch(locker.acquire('k'));
-    await stage.clock.advance(99);
+    await fixture.clock.advance(99);
     expect(acquiring.state).toBe('pending');
-    await stage.clock.advance(1);
+    await fixture.clock.advance(1);
     expect(acquiring.value?.remainingMs).toBe(LEASE.safe - 100);
     expect(backend.count('renew')).toBe(1);
-    await stage.clock.advance(LEASE.ms * 0.4);
+    await fixture.clock.advance(LEASE.ms * 0.4);
     expect([acquiring.value?.state, backend.count('renew')]).toEqual(['held', 2]);
   });
 
   test('survives work that blocks the event loop for longer than the provisional grant', async () => {
-    await expect(locker.using('k', () => stage.clock.block(5 * PROVISIONAL_MS))).resolves.toBeUndefined();
+    await expect(locker.using('k', () => fixture.clock.block(5 * PROVISIONAL_MS))).resolves.toBeUndefined();
   });
 
   test('is confirmed once for all local handovers', async () => {
@@ -51,12 +51,12 @@ describe.each([
   });
 
   test.each([
-    ['fails', fails(new Error('cut'))],
+    ['fails', fails(new Error('connection lost'))],
     ['gets no reply', blackhole],
   ])('is renewed again if the first renewal %s', async (_what, fault) => {
     backend.next.renew = [async (...call) => await fault(...call)];
     const acquiring = watch(locker.acquire('k'));
-    await stage.clock.advance(2_000);
+    await fixture.clock.advance(2_000);
     expect([acquiring.value?.state, backend.count('renew')]).toEqual(['held', 2]);
   });
 
@@ -64,27 +64,27 @@ describe.each([
     backend.always.renew = blackhole;
     let hasStarted = false;
     const using = watch(locker.using('k', () => (hasStarted = true)));
-    await stage.clock.advance(4_000);
+    await fixture.clock.advance(4_000);
     expect(using.error).toMatchObject({ code: 'LOCK_BACKEND' });
     expect(hasStarted).toBe(false);
-    expect(await stage.freeToken('k')).toBeDefined();
+    expect(await fixture.probeToken('k')).toBeDefined();
   });
 
   test('is requested again if it has expired before the renewal', async () => {
     backend.next.renew = [() => Promise.resolve(false as never)];
     const acquiring = watch(locker.acquire('k'));
-    await stage.clock.advance(100);
+    await fixture.clock.advance(100);
     expect([acquiring.value?.state, backend.count('acquire')]).toEqual(['held', 2]);
   });
 
   test('is released if the caller gives up during the confirmation', async () => {
-    backend.next.renew = [answeredAfter(100)];
+    backend.next.renew = [delayReply(100)];
     const caller = new AbortController();
     const acquiring = watch(locker.acquire('k', { signal: caller.signal }));
-    await stage.clock.advance(50);
+    await fixture.clock.advance(50);
     caller.abort();
-    await stage.clock.advance(50);
+    await fixture.clock.advance(50);
     expect(acquiring.error).toMatchObject({ code: 'LOCK_ABORTED' });
-    expect(await stage.freeToken('k')).toBeDefined();
+    expect(await fixture.probeToken('k')).toBeDefined();
   });
 });

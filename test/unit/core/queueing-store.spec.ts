@@ -1,166 +1,166 @@
 import { LockBackendError, Locker } from '../../../lib/core/index.js';
-import { arrivesAfter, blackhole, fails, replyLost } from './support/faulty-store.js';
+import { delayRequest, blackhole, fails, replyLost } from './support/faulty-store.js';
 import { QueueingStore } from './support/queueing-store.js';
-import { NOTHING, Stage, watch } from './support/stage.js';
+import { NO_LEAKS, Stage, watch } from './support/stage.js';
 
-describe('a store that queues', () => {
-  let stage: Stage;
-  let store: QueueingStore;
+describe('a backend with its own queue', () => {
+  let fixture: Stage;
+  let backend: QueueingStore;
   let locker: Locker;
   beforeEach(() => {
-    stage = new Stage();
-    store = new QueueingStore(stage.clock, stage.real);
-    locker = new Locker(store, { clock: stage.clock });
+    fixture = new Stage();
+    backend = new QueueingStore(fixture.clock, fixture.real);
+    locker = new Locker(backend, { clock: fixture.clock });
   });
 
-  test('one place in the queue for the whole line, also when the first caller gives up', async () => {
-    const theirs = await stage.other().acquire('k');
+  test('uses one queue entry for all local waiters, and keeps it when the first waiter aborts', async () => {
+    const theirs = await fixture.other().acquire('k');
     const controller = new AbortController();
     const first = watch(locker.acquire('k', { signal: controller.signal }));
     const second = watch(locker.acquire('k', { wait: '10s' }));
-    await stage.clock.advance(5_000);
-    expect(store.queued).toBe(1);
-    const asked = store.count('acquire');
+    await fixture.clock.advance(5_000);
+    expect(backend.queued).toBe(1);
+    const acquires = backend.count('acquire');
     controller.abort();
-    await stage.settle();
-    expect([first.state, store.queued, store.count('acquire')]).toEqual(['failed', 1, asked]);
+    await fixture.settle();
+    expect([first.state, backend.queued, backend.count('acquire')]).toEqual(['failed', 1, acquires]);
     await theirs.release();
-    await stage.settle();
+    await fixture.settle();
     expect(second.value?.state).toBe('held');
   });
 
-  test('a try that failed before everybody left rejects nothing that nobody handles', async () => {
-    store.next.acquire = [fails(new LockBackendError('cut', { outcome: 'unknown', transient: true }))];
+  test('causes no unhandled rejection when the last waiter aborts after a failed attempt', async () => {
+    backend.next.acquire = [fails(new LockBackendError('connection lost', { outcome: 'unknown', transient: true }))];
     const controller = new AbortController();
     const waiting = watch(locker.acquire('k', { signal: controller.signal }));
-    await stage.settle();
-    // Jest fails a test for a rejection that is handled by nobody.
+    await fixture.settle();
+    // Jest fails the test if a rejection is unhandled.
     controller.abort();
-    await stage.settle();
+    await fixture.settle();
     expect(waiting.state).toBe('failed');
     await new Promise((resolve) => setImmediate(resolve));
   });
 
-  test('R14: a store that fails is not called busy', async () => {
-    store.next.acquire = [fails(new Error('boom'))];
+  test('R14: does not report a backend error as busy', async () => {
+    backend.next.acquire = [fails(new Error('boom'))];
     const waiting = watch(locker.acquire('k'));
-    await stage.settle();
-    const message = expect.stringContaining('failed to acquire');
+    await fixture.settle();
+    const message = expect.stringContaining('The acquire request to the lock backend failed');
     expect(waiting.error).toMatchObject({ code: 'LOCK_BACKEND', message, cause: { message: 'boom' } });
   });
 
-  test('who gives back with callers left asks for its place at the tail in the same breath, without waiting', async () => {
+  test('sends the next acquire together with the release if local waiters remain', async () => {
     const first = await locker.acquire('k', { handOver: false });
     const second = watch(locker.acquire('k', { handOver: false }));
-    await stage.settle();
-    const before = store.calls.length;
+    await fixture.settle();
+    const before = backend.calls.length;
     const released = first.release();
-    expect(store.calls.slice(before).map(({ operation }) => operation)).toEqual(['release', 'acquire']);
+    expect(backend.calls.slice(before).map(({ operation }) => operation)).toEqual(['release', 'acquire']);
     await released;
-    await stage.settle();
+    await fixture.settle();
     expect(second.value?.state).toBe('held');
-    // Nobody is left: nothing is asked for.
-    const after = store.calls.length;
+    // No waiter remains, so no acquire follows the release.
+    const after = backend.calls.length;
     await second.value!.release();
-    expect(store.calls.slice(after).map(({ operation }) => operation)).toEqual(['release']);
+    expect(backend.calls.slice(after).map(({ operation }) => operation)).toEqual(['release']);
     await locker.close();
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('R24: what is on its way back arrives before all closes', async () => {
-    store.next.release = [arrivesAfter(100)];
+  test('R24: waits for an in-flight release before closing the backend', async () => {
+    backend.next.release = [delayRequest(100)];
     const lease = await locker.acquire('k');
     void lease.release();
     const closed = watch(locker.close());
-    await stage.clock.advance(99);
-    expect([closed.state, store.count('close')]).toEqual(['pending', 0]);
-    await stage.clock.advance(1);
-    expect([closed.state, store.count('close')]).toEqual(['done', 1]);
+    await fixture.clock.advance(99);
+    expect([closed.state, backend.count('close')]).toEqual(['pending', 0]);
+    await fixture.clock.advance(1);
+    expect([closed.state, backend.count('close')]).toEqual(['done', 1]);
   });
 
-  test('the place is left when the line is empty, and a late grant goes back', async () => {
-    await stage.other().acquire('k');
+  test('removes the queue entry when the last local waiter times out', async () => {
+    await fixture.other().acquire('k');
     const waiting = watch(locker.acquire('k', { wait: '1s' }));
-    await stage.clock.advance(1_100);
+    await fixture.clock.advance(1_100);
     expect(waiting.error).toMatchObject({ code: 'LOCK_TIMEOUT' });
-    expect(store.queued).toBe(0);
+    expect(backend.queued).toBe(0);
     await locker.close();
   });
 
-  test('whoever does not want to wait is not queued', async () => {
-    await stage.other().acquire('k');
+  test('does not enqueue a caller that does not wait', async () => {
+    await fixture.other().acquire('k');
     expect(await locker.tryAcquire('k')).toBeUndefined();
-    expect(store.queued).toBe(0);
-    store.next.acquire = [blackhole];
+    expect(backend.queued).toBe(0);
+    backend.next.acquire = [blackhole];
     const unanswered = watch(locker.tryAcquire('k'));
-    await stage.clock.advance(2_000);
+    await fixture.clock.advance(2_000);
     expect(unanswered.error).toMatchObject({ code: 'LOCK_BACKEND' });
   });
 
-  test('everybody left and somebody came: the new caller is queued again', async () => {
-    const theirs = await stage.other().acquire('k');
+  test('enqueues again for a caller that arrives just after the last waiter aborted', async () => {
+    const theirs = await fixture.other().acquire('k');
     const controller = new AbortController();
     const first = watch(locker.acquire('k', { signal: controller.signal }));
-    await stage.settle();
+    await fixture.settle();
     controller.abort();
     const second = watch(locker.acquire('k'));
-    await stage.clock.advance(1_000);
-    expect([first.state, second.state, store.queued]).toEqual(['failed', 'pending', 1]);
+    await fixture.clock.advance(1_000);
+    expect([first.state, second.state, backend.queued]).toEqual(['failed', 'pending', 1]);
     await theirs.release();
-    await stage.settle();
+    await fixture.settle();
     expect(second.state).toBe('done');
   });
 
-  test('whoever has queued for long outlasts a refusal as well as a newcomer, and is told of one that lasts', async () => {
-    const refuses = fails(new LockBackendError('no replica', { outcome: 'not-applied', transient: true }));
-    for (const [refusedMs, outcome] of [
+  test('retries transient errors for a long-time waiter as for a new one, and fails if they persist', async () => {
+    const transientFault = fails(new LockBackendError('no replica', { outcome: 'not-applied', transient: true }));
+    for (const [outageMs, outcome] of [
       [1_000, 'done'],
       [3_000, 'failed'],
     ] as const) {
-      const theirs = await stage.other().acquire('k');
+      const theirs = await fixture.other().acquire('k');
       const waiting = watch(locker.acquire('k', { wait: '1m' }));
-      await stage.clock.advance(5_000);
-      store.always.acquire = refuses;
+      await fixture.clock.advance(5_000);
+      backend.always.acquire = transientFault;
       await theirs.release();
-      await stage.clock.advance(refusedMs);
-      delete store.always.acquire;
-      await stage.clock.advance(100);
+      await fixture.clock.advance(outageMs);
+      delete backend.always.acquire;
+      await fixture.clock.advance(100);
       expect(waiting.state).toBe(outcome);
       await waiting.value?.release();
     }
   });
 
-  test('R07, R10: a store that does not even answer the end of waiting holds up nobody after the bound', async () => {
+  test('R07, R10: an unanswered cancellation blocks other callers only until the request timeout', async () => {
     for (const fault of [blackhole, replyLost]) {
-      store.next.acquire = [fault];
+      backend.next.acquire = [fault];
       const waiting = watch(locker.acquire('k', { wait: '1s' }));
-      await stage.clock.advance(1_100);
-      // Not "busy": the store has not said so.
+      await fixture.clock.advance(1_100);
+      // Not LOCK_TIMEOUT, because the backend never said that the key is held.
       expect(waiting.error).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown' });
-      await stage.clock.advance(2_000);
+      await fixture.clock.advance(2_000);
       const next = watch(locker.acquire('k', { wait: '1s' }));
-      await stage.settle();
+      await fixture.settle();
       expect(next.value?.state).toBe('held');
       await next.value!.release();
     }
     const closed = watch(locker.close());
-    // What it may still grant is waited for, as long as any call to a store is.
-    await stage.clock.advance(2_000);
+    // close() waits for a possible late grant, up to the request timeout.
+    await fixture.clock.advance(2_000);
     expect(closed.state).toBe('done');
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('a grant that took minutes is not renewed from the time when it was asked for', async () => {
-    const theirs = await stage.other().acquire('k');
+  test('after a long wait, schedules the first renewal from the grant, not from the request', async () => {
+    const theirs = await fixture.other().acquire('k');
     const waiting = watch(locker.acquire('k', { wait: '1h' }));
-    await stage.clock.advance(600_000);
+    await fixture.clock.advance(600_000);
     await theirs.release();
-    await stage.settle();
+    await fixture.settle();
     const lease = waiting.value!;
     lease.assertHeld();
-    await stage.clock.advance(1_000);
-    expect(store.count('renew')).toBe(0);
-    await stage.clock.advance(60_000);
+    await fixture.clock.advance(1_000);
+    expect(backend.count('renew')).toBe(0);
+    await fixture.clock.advance(60_000);
     expect(lease.state).toBe('held');
   });
 });

@@ -1,39 +1,39 @@
 import { detached, findCurrentLease, type Lease, LockUsageError } from '../../../lib/core/index.js';
-import { failure, gate, LEASE, NOTHING, Stage } from './support/stage.js';
+import { failure, gate, LEASE, NO_LEAKS, Stage } from './support/stage.js';
 
-describe('re-entry', () => {
-  let stage: Stage;
-  beforeEach(() => (stage = new Stage()));
+describe('reentrancy', () => {
+  let fixture: Stage;
+  beforeEach(() => (fixture = new Stage()));
 
-  test('F13: using inside of using joins: same token, one grant, one release', async () => {
-    const { locker } = stage;
+  test('F13: nested using() calls share one token, one acquire and one release', async () => {
+    const { locker } = fixture;
     const tokens = await locker.using('k', (outer) =>
       locker.using('k', (inner) => locker.using('k', (innermost) => [outer.token, inner.token, innermost.token])),
     );
     expect(new Set(tokens).size).toBe(1);
-    expect(stage.store.calls.map((call) => call.operation)).toEqual(['acquire', 'release']);
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(fixture.backend.calls.map((call) => call.operation)).toEqual(['acquire', 'release']);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('joined work never reports success after the lease has ended', async () => {
+  test('a reentrant call rejects if the lease expires while it runs', async () => {
     const inner: unknown[] = [];
     await failure(
-      stage.locker.using('k', async () => {
-        inner.push(await failure(stage.locker.using('k', () => (stage.clock.block(LEASE.ms), 'sold'))));
+      fixture.locker.using('k', async () => {
+        inner.push(await failure(fixture.locker.using('k', () => (fixture.clock.block(LEASE.ms), 'sold'))));
       }),
     );
     expect(inner).toMatchObject([{ code: 'LOCK_LOST', reason: 'expired', completed: true, result: 'sold' }]);
   });
 
-  test('F13: a joined lease tells what the outer one would, until it ends by itself, for good', async () => {
+  test('F13: a reentrant lease mirrors the outer lease until its own call ends, and then keeps its final state', async () => {
     const ended: Lease[] = [];
     const joined = (work: (lease: Lease) => void): Promise<void> =>
-      stage.locker.using('k', (lease) => {
+      fixture.locker.using('k', (lease) => {
         ended.push(lease);
         work(lease);
       });
     const error = await failure(
-      stage.locker.using('k', async (outer) => {
+      fixture.locker.using('k', async (outer) => {
         await joined((lease) => {
           lease.assertHeld();
           expect([lease.state, lease.remainingMs]).toEqual(['held', LEASE.safe]);
@@ -44,7 +44,7 @@ describe('re-entry', () => {
         expect(() => {
           inner!.assertHeld();
         }).toThrow(LockUsageError);
-        await failure(joined(() => stage.clock.block(LEASE.ms)));
+        await failure(joined(() => fixture.clock.block(LEASE.ms)));
         expect(outer.state).toBe('lost');
       }),
     );
@@ -56,13 +56,13 @@ describe('re-entry', () => {
     expect(await ended[1]!.release()).toEqual({ released: false, reason: 'expired' });
   });
 
-  test('F13: a lost or released outer lease is not joined: the key is taken anew', async () => {
-    const { locker } = stage;
+  test('F13: acquires the key again instead of joining a lost or released outer lease', async () => {
+    const { locker } = fixture;
     const tokens: bigint[] = [];
     const error = await failure(
       locker.using('k', async (outer) => {
         tokens.push(outer.token);
-        stage.clock.block(LEASE.ms);
+        fixture.clock.block(LEASE.ms);
         expect(() => {
           outer.assertHeld();
         }).toThrow();
@@ -75,17 +75,17 @@ describe('re-entry', () => {
       await locker.using('k', (lease) => tokens.push(lease.token));
     });
     expect(tokens[1]).toBeGreaterThan(tokens[0]!);
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('F13: a lost lease is not joined at any depth', async () => {
-    const { locker } = stage;
+  test('F13: does not join a lost lease at any depth', async () => {
+    const { locker } = fixture;
     const tokens: bigint[] = [];
     await failure(
       locker.using('k', (outer) =>
         locker.using('k', async (joined) => {
           tokens.push(outer.token);
-          stage.clock.block(LEASE.ms);
+          fixture.clock.block(LEASE.ms);
           expect(() => {
             joined.assertHeld();
           }).toThrow();
@@ -96,31 +96,31 @@ describe('re-entry', () => {
     expect(tokens[1]).toBeGreaterThan(tokens[0]!);
   });
 
-  test('F13: acquire of an own key is a LockUsageError at once; trying it is busy', async () => {
-    await stage.locker.using('k', async () => {
-      const error = await failure(stage.locker.acquire('k'));
+  test('F13: acquire() of a key that the caller holds throws LockUsageError, or reports busy if it does not wait', async () => {
+    await fixture.locker.using('k', async () => {
+      const error = await failure(fixture.locker.acquire('k'));
       expect(error).toMatchObject({ code: 'LOCK_USAGE', key: 'k', backend: 'memory' });
       expect(error).toMatchObject({
-        message: expect.stringMatching(/would wait for itself\. Use using\(\) to join it/),
+        message: expect.stringMatching(/would wait for itself\. Use using\(\), which is reentrant/),
       });
-      expect(await failure(stage.locker.acquire(['a', 'k', 'z']))).toBeInstanceOf(LockUsageError);
-      expect(await failure(stage.locker.acquire('k', { wait: 0 }))).toMatchObject({ code: 'LOCK_BUSY' });
-      expect(await stage.locker.tryAcquire('k')).toBeUndefined();
-      expect(await stage.locker.tryAcquire(['a', 'k'])).toBeUndefined();
+      expect(await failure(fixture.locker.acquire(['a', 'k', 'z']))).toBeInstanceOf(LockUsageError);
+      expect(await failure(fixture.locker.acquire('k', { wait: 0 }))).toMatchObject({ code: 'LOCK_BUSY' });
+      expect(await fixture.locker.tryAcquire('k')).toBeUndefined();
+      expect(await fixture.locker.tryAcquire(['a', 'k'])).toBeUndefined();
     });
-    expect(await stage.residue()).toEqual(NOTHING);
-    await stage.locker.close();
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
+    await fixture.locker.close();
   });
 
-  test('releasing the outer lease from joined work would wait for itself: LockUsageError at once', async () => {
-    const error = await stage.locker.using('k', (outer) => stage.locker.using('k', () => failure(outer.release())));
+  test('releasing the outer lease inside a reentrant call throws LockUsageError instead of deadlocking', async () => {
+    const error = await fixture.locker.using('k', (outer) => fixture.locker.using('k', () => failure(outer.release())));
     expect(error).toMatchObject({ code: 'LOCK_USAGE', key: 'k', backend: 'memory' });
-    expect(error).toMatchObject({ message: expect.stringContaining('Release it outside of that work') });
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(error).toMatchObject({ message: expect.stringContaining('Release the lease outside the nested using()') });
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('a lease that others have joined may be released from work that has joined another', async () => {
-    const { locker } = stage;
+  test('a lease with reentrant calls can be released inside a reentrant call on another key', async () => {
+    const { locker } = fixture;
     const open = gate();
     await locker.using('b', async (b) => {
       const child = locker.using('b', () => open.opened);
@@ -131,8 +131,8 @@ describe('re-entry', () => {
     });
   });
 
-  test('detached leaves the context: the key is waited for like any other', async () => {
-    const { locker } = stage;
+  test('code inside detached() does not inherit the lease, and finds the key busy', async () => {
+    const { locker } = fixture;
     await locker.using('k', async () => {
       const error = await failure(detached(() => locker.using('k', { wait: 0 }, () => 'never')));
       expect(error).toMatchObject({ code: 'LOCK_BUSY' });
@@ -143,20 +143,20 @@ describe('re-entry', () => {
     });
   });
 
-  test('two lockers do not see each other’s leases', async () => {
-    const other = stage.other();
-    await stage.locker.using('k', async () => {
+  test('a Locker does not join the leases of another Locker', async () => {
+    const other = fixture.other();
+    await fixture.locker.using('k', async () => {
       expect(await failure(other.using('k', { wait: 0 }, () => 'never'))).toMatchObject({ code: 'LOCK_BUSY' });
       expect(await other.tryAcquire('k')).toBeUndefined();
     });
   });
 
-  test('namespaces are different keys', async () => {
-    const { locker } = stage;
+  test('the same key in two namespaces is two locks', async () => {
+    const { locker } = fixture;
     const tokens = await locker.using('k', { namespace: 'a' }, (a) =>
       locker.using('k', { namespace: 'b' }, (b) => [a.storeKey, b.storeKey]),
     );
     expect(tokens).toEqual(['a:k', 'b:k']);
-    expect(stage.store.count('acquire')).toBe(2);
+    expect(fixture.backend.count('acquire')).toBe(2);
   });
 });

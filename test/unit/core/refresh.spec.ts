@@ -15,474 +15,484 @@ const TIMES = { fresh: '5m', stale: '1h' } as const;
 const LOAD_MS = 200;
 
 describe('locks.refresh', () => {
-  let stage: Stage;
+  let fixture: Stage;
   let cache: FakeCache;
-  /** Three processes. */
-  let fleet: readonly Locker[];
+  /** Three lockers, each simulating one process. */
+  let lockers: readonly Locker[];
   let loads: number;
   let warnings: ReturnType<typeof listenForWarnings>;
-  let troubles: unknown[];
-  let stopHearing: () => void;
+  let backgroundErrors: unknown[];
+  let unsubscribe: () => void;
 
   beforeEach(() => {
-    stage = new Stage();
-    cache = new FakeCache(stage.clock);
-    fleet = [stage.locker, stage.other(), stage.other()];
+    fixture = new Stage();
+    cache = new FakeCache(fixture.clock);
+    lockers = [fixture.locker, fixture.other(), fixture.other()];
     loads = 0;
     warnings = listenForWarnings();
-    troubles = [];
-    stopHearing = hear(lockChannels.trouble, ({ error }) => troubles.push(error));
+    backgroundErrors = [];
+    unsubscribe = hear(lockChannels.trouble, ({ error }) => backgroundErrors.push(error));
   });
   afterEach(() => {
     warnings.stop();
-    stopHearing();
+    unsubscribe();
   });
 
-  const pass = async (ms: number): Promise<void> => {
-    await stage.clock.advance(ms);
-    await stage.settle();
+  const advance = async (ms: number): Promise<void> => {
+    await fixture.clock.advance(ms);
+    await fixture.settle();
   };
   const load = async (): Promise<string> => {
     const number = ++loads;
-    await pause(stage.clock, LOAD_MS);
+    await pause(fixture.clock, LOAD_MS);
     return `value ${number}`;
   };
-  const ask = (locker: Locker, work: () => unknown = load, options: RefreshOptions = TIMES): Promise<unknown> =>
+  const refresh = (locker: Locker, work: () => unknown = load, options: RefreshOptions = TIMES): Promise<unknown> =>
     locker.refresh(cache, 'rates', options, work);
-  /** So many callers in each process. */
-  const askAll = (callers = 1): Promise<unknown[]> =>
-    Promise.all(fleet.flatMap((locker) => Array.from({ length: callers }, () => ask(locker))));
-  const loaded = async (value: unknown): Promise<void> => {
-    expect(await ask(stage.locker, () => value)).toBe(value);
+  /** Calls `refresh()` concurrently from `callers` callers in each process. */
+  const refreshInAll = (callers = 1): Promise<unknown[]> =>
+    Promise.all(lockers.flatMap((locker) => Array.from({ length: callers }, () => refresh(locker))));
+  const seedCache = async (value: unknown): Promise<void> => {
+    expect(await refresh(fixture.locker, () => value)).toBe(value);
   };
 
-  describe('one of all loads', () => {
-    test('a value that nobody has, and all others get it', async () => {
+  describe('cache stampede prevention', () => {
+    test('loads a missing value once, and returns it to all callers', async () => {
       const refused: unknown[] = [];
       const stop = hear(lockChannels.refused, ({ code }) => refused.push(code));
-      const all = watch(askAll(100));
-      await pass(2 * LOAD_MS);
+      const all = watch(refreshInAll(100));
+      await advance(2 * LOAD_MS);
       expect(all.value).toEqual(Array.from({ length: 300 }, () => 'value 1'));
       stop();
-      expect([loads, warnings.seen, troubles, refused]).toEqual([1, [], [], []]);
+      expect([loads, warnings.seen, backgroundErrors, refused]).toEqual([1, [], [], []]);
       expect(await cache.get('rates')).toBe('value 1');
     });
 
-    test('a newer value, while callers get the stale one at once', async () => {
-      await loaded('old');
-      await pass(5 * MINUTE - 1);
-      expect(await askAll()).toEqual(['old', 'old', 'old']);
+    test('reloads a stale value once, while callers get the stale value immediately', async () => {
+      await seedCache('old');
+      await advance(5 * MINUTE - 1);
+      expect(await refreshInAll()).toEqual(['old', 'old', 'old']);
       expect(loads).toBe(0);
 
-      await pass(1);
-      expect(await askAll(100)).toEqual(Array.from({ length: 300 }, () => 'old'));
-      await pass(2 * LOAD_MS);
-      expect([loads, await askAll()]).toEqual([1, ['value 1', 'value 1', 'value 1']]);
+      await advance(1);
+      expect(await refreshInAll(100)).toEqual(Array.from({ length: 300 }, () => 'old'));
+      await advance(2 * LOAD_MS);
+      expect([loads, await refreshInAll()]).toEqual([1, ['value 1', 'value 1', 'value 1']]);
     });
 
-    test('again, when the value is older than `fresh` and `stale` together', async () => {
-      await loaded('old');
-      await pass(65 * MINUTE);
-      const all = watch(askAll());
-      await pass(2 * LOAD_MS);
+    test('loads once when the value is older than `fresh` plus `stale`', async () => {
+      await seedCache('old');
+      await advance(65 * MINUTE);
+      const all = watch(refreshInAll());
+      await advance(2 * LOAD_MS);
       expect([loads, all.value]).toEqual([1, ['value 1', 'value 1', 'value 1']]);
     });
 
-    test('also where the clocks of the processes differ, and the load takes longer than its value is kept', async () => {
-      const behind = new Locker(new FaultyStore(stage.clock, stage.real), {
+    test('loads once despite clock skew, and when the load takes longer than the TTL of the value', async () => {
+      const behind = new Locker(new FaultyStore(fixture.clock, fixture.real), {
         clock: {
-          mono: () => stage.clock.mono(),
-          wall: () => stage.clock.wall() - 10 * MINUTE,
-          setTimer: (ring, ms) => stage.clock.setTimer(ring, ms),
+          mono: () => fixture.clock.mono(),
+          wall: () => fixture.clock.wall() - 10 * MINUTE,
+          setTimer: (callback, ms) => fixture.clock.setTimer(callback, ms),
         },
       });
-      fleet = [behind, ...fleet];
-      const all = watch(askAll());
-      await pass(2 * LOAD_MS);
+      lockers = [behind, ...lockers];
+      const all = watch(refreshInAll());
+      await advance(2 * LOAD_MS);
       expect([loads, all.value]).toEqual([1, Array.from({ length: 4 }, () => 'value 1')]);
 
       const short = { fresh: LOAD_MS / 2 };
-      const slow = watch(Promise.all(fleet.map((locker) => locker.refresh(cache, 'slow', short, load))));
-      await pass(5 * LOAD_MS);
+      const slow = watch(Promise.all(lockers.map((locker) => locker.refresh(cache, 'slow', short, load))));
+      await advance(5 * LOAD_MS);
       expect([slow.value, warnings.seen]).toEqual([Array.from({ length: 4 }, () => 'value 2'), []]);
     });
 
-    test('one after the other, when a value is gone before the next one sees it', async () => {
-      cache.fault = (operation) => (operation === 'get' && loads > 0 ? pause(stage.clock, 50) : undefined);
-      const all = watch(Promise.all(fleet.map((locker) => ask(locker, load, { fresh: 10 }))));
-      await pass(5 * LOAD_MS);
+    test('loads in one process after another when each value expires before the next process reads it', async () => {
+      cache.fault = (operation) => (operation === 'get' && loads > 0 ? pause(fixture.clock, 50) : undefined);
+      const all = watch(Promise.all(lockers.map((locker) => refresh(locker, load, { fresh: 10 }))));
+      await advance(5 * LOAD_MS);
       expect([all.value, warnings.seen]).toEqual([['value 1', 'value 2', 'value 3'], []]);
     });
 
-    test('and when that one dies, one other does', async () => {
-      stage.store.always.renew = stage.store.always.release = blackhole;
-      // A load may take longer than its value is kept.
+    test('exactly one other process takes over when the loading process crashes', async () => {
+      fixture.backend.always.renew = fixture.backend.always.release = blackhole;
+      // A load may take longer than the TTL of its value.
       const short = { fresh: '1s' } as const;
-      void ask(stage.locker, () => (loads++, never()), short);
-      await stage.settle();
-      const waiting = fleet.slice(1).flatMap((locker) => Array.from({ length: 10 }, () => ask(locker, load, short)));
-      const others = watch(Promise.all(waiting));
-      await pass(9_000);
-      expect([loads, others.state]).toEqual([1, 'pending']);
-      await pass(2_000);
-      expect(others.value).toEqual(Array.from({ length: 20 }, () => 'value 2'));
+      void refresh(fixture.locker, () => (loads++, never()), short);
+      await fixture.settle();
+      const waiting = lockers
+        .slice(1)
+        .flatMap((locker) => Array.from({ length: 10 }, () => refresh(locker, load, short)));
+      const refreshOtherKeys = watch(Promise.all(waiting));
+      await advance(9_000);
+      expect([loads, refreshOtherKeys.state]).toEqual([1, 'pending']);
+      await advance(2_000);
+      expect(refreshOtherKeys.value).toEqual(Array.from({ length: 20 }, () => 'value 2'));
       expect([loads, warnings.seen]).toEqual([2, []]);
     });
 
-    test('who waits longer than `wait` loads for itself', async () => {
-      const slow = watch(ask(stage.locker, () => never()));
-      await stage.settle();
-      const impatient = watch(ask(fleet[1]!, load, { ...TIMES, wait: '1s' }));
-      await pass(999);
+    test('a caller loads the value itself after `wait` has expired', async () => {
+      const slow = watch(refresh(fixture.locker, () => never()));
+      await fixture.settle();
+      const impatient = watch(refresh(lockers[1]!, load, { ...TIMES, wait: '1s' }));
+      await advance(999);
       expect([loads, impatient.state]).toEqual([0, 'pending']);
-      await pass(LOAD_MS + 100);
+      await advance(LOAD_MS + 100);
       expect([impatient.value, slow.state]).toEqual(['value 1', 'pending']);
     });
 
-    test('a lock of the same name does not stand in its way, nor does `minHold` of all locks', async () => {
-      await stage.other().acquire('rates');
-      fleet = [stage.other({ minHold: '1m' }), stage.other({ minHold: '1m' })];
-      const all = watch(askAll());
-      await pass(2 * LOAD_MS);
+    test('is not delayed by a lock on the same key, or by a default `minHold`', async () => {
+      await fixture.other().acquire('rates');
+      lockers = [fixture.other({ minHold: '1m' }), fixture.other({ minHold: '1m' })];
+      const all = watch(refreshInAll());
+      await advance(2 * LOAD_MS);
       expect([all.value, loads]).toEqual([['value 1', 'value 1'], 1]);
     });
 
-    test('and what it does behind a stale value is no part of the work that has asked', async () => {
-      await loaded('old');
-      await pass(6 * MINUTE);
+    test('a background reload does not inherit the async context of its caller', async () => {
+      await seedCache('old');
+      await advance(6 * MINUTE);
       const held: unknown[] = [];
       const work = async (): Promise<unknown> => {
-        const rates = await ask(stage.locker, () => {
+        const rates = await refresh(fixture.locker, () => {
           held.push(findCurrentLease('order'));
-          // It is asked for by the loader of this value, which does not wait for it.
-          return stage.locker.refresh(cache, 'order', TIMES, load);
+          // Not a recursive call: the load of 'order' triggered this reload, but does not wait for it.
+          return fixture.locker.refresh(cache, 'order', TIMES, load);
         });
-        await pause(stage.clock, LOAD_MS);
+        await pause(fixture.clock, LOAD_MS);
         return rates;
       };
-      const order = watch(stage.locker.using('order', () => stage.locker.refresh(cache, 'order', TIMES, work)));
-      await pass(LOAD_MS);
-      expect([order.value, held, troubles]).toEqual(['old', [undefined], []]);
+      const order = watch(fixture.locker.using('order', () => fixture.locker.refresh(cache, 'order', TIMES, work)));
+      await advance(LOAD_MS);
+      expect([order.value, held, backgroundErrors]).toEqual(['old', [undefined], []]);
       expect(await cache.get('rates')).toBe('old');
     });
 
-    test('two caches one behind the other', async () => {
-      const near = new FakeCache(stage.clock);
-      expect(await stage.locker.refresh(near, 'rates', { fresh: 1_000 }, () => ask(stage.locker, () => 7))).toBe(7);
+    test('supports two cache layers with the same key', async () => {
+      const near = new FakeCache(fixture.clock);
+      expect(
+        await fixture.locker.refresh(near, 'rates', { fresh: 1_000 }, () => refresh(fixture.locker, () => 7)),
+      ).toBe(7);
       expect([await near.get('rates'), await cache.get('rates')]).toEqual([7, 7]);
     });
   });
 
-  describe('a load that fails', () => {
-    const fault = new Error('my fault');
+  describe('a failed load', () => {
+    const fault = new Error('callback failed');
     const broken = (): Promise<never> => {
       loads++;
       return Promise.reject(fault);
     };
 
-    test('is the error of all who wait in its process; the next process tries for itself, and no value is written', async () => {
-      const first = Promise.allSettled([ask(stage.locker, broken), ask(stage.locker, broken)]);
-      const second = watch(ask(fleet[1]!));
-      await pass(2 * LOAD_MS);
+    test('rejects all callers in its process and writes no value, and the next process loads again', async () => {
+      const first = Promise.allSettled([refresh(fixture.locker, broken), refresh(fixture.locker, broken)]);
+      const second = watch(refresh(lockers[1]!));
+      await advance(2 * LOAD_MS);
       expect(await first).toEqual([1, 2].map(() => ({ status: 'rejected', reason: fault })));
       expect([second.value, loads, cache.written, warnings.seen]).toEqual(['value 2', 2, ['rates'], []]);
     });
 
-    test('leaves the stale value, is told, and is not repeated for a second', async () => {
-      await loaded('old');
-      await pass(6 * MINUTE);
+    test('keeps the stale value, reports a background error, and is not retried for one second', async () => {
+      await seedCache('old');
+      await advance(6 * MINUTE);
       for (let i = 0; i < 10; i++) {
-        expect(await ask(stage.locker, broken)).toBe('old');
-        await pass(99);
+        expect(await refresh(fixture.locker, broken)).toBe('old');
+        await advance(99);
       }
-      expect([loads, troubles]).toEqual([1, [fault]]);
-      await pass(100);
-      expect(await ask(stage.locker)).toBe('old');
-      await pass(2 * LOAD_MS);
-      expect([await ask(stage.locker), cache.written]).toEqual(['value 2', ['rates', 'rates']]);
+      expect([loads, backgroundErrors]).toEqual([1, [fault]]);
+      await advance(100);
+      expect(await refresh(fixture.locker)).toBe('old');
+      await advance(2 * LOAD_MS);
+      expect([await refresh(fixture.locker), cache.written]).toEqual(['value 2', ['rates', 'rates']]);
     });
 
-    test('is an error when the stale value is too old', async () => {
-      await loaded('old');
-      await pass(65 * MINUTE);
-      expect(await failure(ask(stage.locker, broken))).toBe(fault);
+    test('rejects the caller when the stale value has expired', async () => {
+      await seedCache('old');
+      await advance(65 * MINUTE);
+      expect(await failure(refresh(fixture.locker, broken))).toBe(fault);
     });
   });
 
-  describe('without the lock', () => {
-    test('each process loads once when the lock store is away', async () => {
-      const away = fleet.map(() => new FaultyStore(stage.clock, stage.real));
-      for (const store of away) store.always.acquire = fails(new Error('away'));
-      fleet = away.map((store) => new Locker(store, { clock: stage.clock }));
-      const all = watch(askAll(100));
-      await pass(2 * LOAD_MS);
-      expect([all.state, loads, troubles.length]).toEqual(['done', 3, 3]);
-      expect(troubles[0]).toMatchObject({ code: 'LOCK_BACKEND' });
+  describe('loading without the lock', () => {
+    test('each process loads once when the lock backend is unavailable', async () => {
+      const backends = lockers.map(() => new FaultyStore(fixture.clock, fixture.real));
+      for (const backend of backends) backend.always.acquire = fails(new Error('unavailable'));
+      lockers = backends.map((backend) => new Locker(backend, { clock: fixture.clock }));
+      const all = watch(refreshInAll(100));
+      await advance(2 * LOAD_MS);
+      expect([all.state, loads, backgroundErrors.length]).toEqual(['done', 3, 3]);
+      expect(backgroundErrors[0]).toMatchObject({ code: 'LOCK_BACKEND' });
     });
 
-    test('also when the cache has answered before the value was there, and its answer arrives later', async () => {
-      stage.store.always.acquire = fails(new Error('away'));
+    test('loads only once when a cache miss arrives after the load has finished', async () => {
+      fixture.backend.always.acquire = fails(new Error('unavailable'));
       const late = gate();
-      cache.lateAnswers.push(late.opened);
-      const both = watch(Promise.all([ask(stage.locker), ask(stage.locker)]));
-      await pass(LOAD_MS);
+      cache.replyDelays.push(late.opened);
+      const both = watch(Promise.all([refresh(fixture.locker), refresh(fixture.locker)]));
+      await advance(LOAD_MS);
       expect([loads, await cache.get('rates')]).toEqual([1, 'value 1']);
       late.open();
-      await pass(LOAD_MS);
+      await advance(LOAD_MS);
       expect([both.value, loads]).toEqual([['value 1', 'value 1'], 1]);
     });
 
-    test('also when it does not answer', async () => {
-      stage.store.always.acquire = blackhole;
-      const one = watch(ask(stage.locker));
-      await pass(2_000 + 2 * LOAD_MS);
-      expect(one.value).toBe('value 1');
+    test('loads the value when the lock backend does not reply', async () => {
+      fixture.backend.always.acquire = blackhole;
+      const call = watch(refresh(fixture.locker));
+      await advance(2_000 + 2 * LOAD_MS);
+      expect(call.value).toBe('value 1');
     });
 
-    test('each process loads for itself, with one warning, when the cache is not shared', async () => {
-      const stores = fleet.map(() => new FaultyStore(stage.clock, stage.real));
-      const processes = stores.map((store) => ({
-        locker: new Locker(store, { clock: stage.clock }),
-        cache: new FakeCache(stage.clock),
+    test('each process loads separately and warns only once when the cache is not shared', async () => {
+      const backends = lockers.map(() => new FaultyStore(fixture.clock, fixture.real));
+      const processes = backends.map((backend) => ({
+        locker: new Locker(backend, { clock: fixture.clock }),
+        cache: new FakeCache(fixture.clock),
       }));
-      const askOwn = (key: string) =>
-        watch(Promise.all(processes.map((one) => one.locker.refresh(one.cache, key, TIMES, load))));
-      const first = askOwn('rates');
-      await pass(LOAD_MS);
-      // The second and the third one have waited in vain, and load at the same time.
+      const refreshInOwnCaches = (key: string) =>
+        watch(Promise.all(processes.map((instance) => instance.locker.refresh(instance.cache, key, TIMES, load))));
+      const first = refreshInOwnCaches('rates');
+      await advance(LOAD_MS);
+      // The second and third processes find no value after waiting, and then load concurrently.
       expect(loads).toBe(3);
-      await pass(LOAD_MS);
+      await advance(LOAD_MS);
       expect([first.state, warnings.seen]).toEqual(['done', ['LockWarning', 'LockWarning']]);
 
-      await pass(2 * 60 * MINUTE);
-      const asked = (): number => stores.reduce((sum, store) => sum + store.count('acquire'), 0);
-      const before = asked();
-      const again = askOwn('rates');
-      await pass(LOAD_MS);
-      // The first one has never missed a value.
-      expect([again.state, loads, asked() - before]).toEqual(['done', 6, 1]);
-      const other = askOwn('prices');
-      await pass(3 * LOAD_MS);
+      await advance(2 * 60 * MINUTE);
+      const countAcquires = (): number => backends.reduce((sum, backend) => sum + backend.count('acquire'), 0);
+      const before = countAcquires();
+      const again = refreshInOwnCaches('rates');
+      await advance(LOAD_MS);
+      // Only the first process still uses the lock, because it never waited without finding a value.
+      expect([again.state, loads, countAcquires() - before]).toEqual(['done', 6, 1]);
+      const other = refreshInOwnCaches('prices');
+      await advance(3 * LOAD_MS);
       expect([other.state, warnings.seen.length]).toEqual(['done', 2]);
     });
 
-    test('each process loads for itself when the cache does not keep the value, until it does', async () => {
-      const refuses = (operation: string, key: string): void => {
+    test('each process loads separately until the cache accepts the value again', async () => {
+      const rejectWrite = (operation: string, key: string): void => {
         if (operation === 'set' && key === 'rates') throw new Error('too large');
       };
-      const [, second] = fleet;
-      // Of one that was there a moment ago only the date is left.
-      await loaded('small');
-      await pass(65 * MINUTE + 1);
-      cache.fault = refuses;
-      const both = watch(Promise.all([ask(stage.locker), ask(second!)]));
-      await pass(3 * LOAD_MS);
+      const [, second] = lockers;
+      // Lets a value expire, so that only its metadata remains in the cache.
+      await seedCache('small');
+      await advance(65 * MINUTE + 1);
+      cache.fault = rejectWrite;
+      const both = watch(Promise.all([refresh(fixture.locker), refresh(second!)]));
+      await advance(3 * LOAD_MS);
       expect(both.value).toEqual(['value 1', 'value 2']);
-      expect([warnings.seen, troubles[0]]).toEqual([['LockWarning'], new Error('too large')]);
+      expect([warnings.seen, backgroundErrors[0]]).toEqual([['LockWarning'], new Error('too large')]);
 
       cache.fault = undefined;
-      await loaded('small');
-      expect(await ask(second!)).toBe('small');
-      await pass(2 * 60 * MINUTE);
-      const all = watch(askAll());
-      await pass(2 * LOAD_MS);
+      await seedCache('small');
+      expect(await refresh(second!)).toBe('small');
+      await advance(2 * 60 * MINUTE);
+      const all = watch(refreshInAll());
+      await advance(2 * LOAD_MS);
       expect([all.state, loads]).toEqual(['done', 3]);
     });
 
-    test('a stale value stays when the cache refuses a newer one, which is not loaded again for a second', async () => {
-      await loaded('old');
-      await pass(6 * MINUTE);
+    test('keeps a stale value when the cache rejects the new one, and does not reload for one second', async () => {
+      await seedCache('old');
+      await advance(6 * MINUTE);
       cache.fault = (operation, key) => {
         if (operation === 'set' && key === 'rates') throw new Error('too large');
       };
       for (let i = 0; i < 11; i++) {
-        expect(await ask(stage.locker)).toBe('old');
-        await pass(LOAD_MS / 2);
+        expect(await refresh(fixture.locker)).toBe('old');
+        await advance(LOAD_MS / 2);
       }
       expect(loads).toBe(1);
-      await pass(LOAD_MS);
-      expect(await ask(stage.locker)).toBe('old');
-      await pass(LOAD_MS);
+      await advance(LOAD_MS);
+      expect(await refresh(fixture.locker)).toBe('old');
+      await advance(LOAD_MS);
       expect(loads).toBe(2);
     });
 
     test.each([
       ['fails', () => Promise.reject(new Error('cache is down')), 0],
-      ['does not answer', never, 2_000],
+      ['does not reply', never, 2_000],
     ])('callers of one process share a load when the cache %s', async (_, fault, ms) => {
       cache.fault = fault;
-      const all = watch(Promise.all([ask(stage.locker), ask(stage.locker)]));
-      await pass(ms + LOAD_MS);
+      const all = watch(Promise.all([refresh(fixture.locker), refresh(fixture.locker)]));
+      await advance(ms + LOAD_MS);
       expect([all.value, loads]).toEqual([['value 1', 'value 1'], 1]);
-      expect(troubles).toHaveLength(2);
+      expect(backgroundErrors).toHaveLength(2);
     });
   });
 
-  test('a cache that answers slowly, because many ask, is not away; an answer that is lost is', async () => {
-    const answersAfter: Record<string, number> = { slow: 5_000, lost: Infinity };
+  test('tolerates a slow cache call while other calls get replies, but times out a lost reply', async () => {
+    const replyDelays: Record<string, number> = { slow: 5_000, lost: Infinity };
     cache.fault = (operation, key) => {
-      const ms = answersAfter[key];
+      const ms = replyDelays[key];
       if (operation === 'set' || ms === undefined) return undefined;
-      return ms === Infinity ? never() : pause(stage.clock, ms);
+      return ms === Infinity ? never() : pause(fixture.clock, ms);
     };
-    const [slow, lost] = ['slow', 'lost'].map((key) => watch(stage.locker.refresh(cache, key, TIMES, () => key)));
-    const others = async (from: number, to: number): Promise<void> => {
+    const [slow, lost] = ['slow', 'lost'].map((key) => watch(fixture.locker.refresh(cache, key, TIMES, () => key)));
+    const refreshOtherKeys = async (from: number, to: number): Promise<void> => {
       for (let i = from; i < to; i++) {
-        await stage.locker.refresh(cache, `other ${i}`, TIMES, () => i);
-        await pass(1_000);
+        await fixture.locker.refresh(cache, `other ${i}`, TIMES, () => i);
+        await advance(1_000);
       }
     };
-    await others(0, 29);
-    expect([slow?.value, lost?.state, troubles]).toEqual(['slow', 'pending', []]);
-    await others(29, 32);
-    expect([lost?.value, troubles]).toEqual(['lost', [new Error('The cache has given no answer for 30000 ms.')]]);
+    await refreshOtherKeys(0, 29);
+    expect([slow?.value, lost?.state, backgroundErrors]).toEqual(['slow', 'pending', []]);
+    await refreshOtherKeys(29, 32);
+    expect([lost?.value, backgroundErrors]).toEqual([
+      'lost',
+      [new Error('The cache passed to refresh() did not reply within 30000 ms. Check that it is reachable.')],
+    ]);
   });
 
-  test('who was stopped while it loaded does not write', async () => {
+  test('does not write the value if the process was paused past its lease during the load', async () => {
     const woken = gate();
-    const stopped = ask(stage.locker, () => woken.opened.then(() => 'old'));
-    await stage.settle();
-    stage.clock.block(30_000);
-    expect(await ask(fleet[1]!, () => 'new')).toBe('new');
+    const stopped = refresh(fixture.locker, () => woken.opened.then(() => 'old'));
+    await fixture.settle();
+    fixture.clock.block(30_000);
+    expect(await refresh(lockers[1]!, () => 'new')).toBe('new');
     woken.open();
     expect(await stopped).toBe('old');
-    expect([await cache.get('rates'), await ask(stage.locker)]).toEqual(['new', 'new']);
+    expect([await cache.get('rates'), await refresh(fixture.locker)]).toEqual(['new', 'new']);
   });
 
-  describe('what stands in the cache', () => {
-    test('`fresh` of the caller counts, not that of who has loaded the value', async () => {
-      await loaded('old');
-      await pass(2 * MINUTE);
-      expect(await ask(stage.locker, load, { fresh: '1m', stale: '1h' })).toBe('old');
-      await pass(2 * LOAD_MS);
+  describe('cache contents', () => {
+    test('uses the `fresh` option of the current caller, not of the caller that loaded the value', async () => {
+      await seedCache('old');
+      await advance(2 * MINUTE);
+      expect(await refresh(fixture.locker, load, { fresh: '1m', stale: '1h' })).toBe('old');
+      await advance(2 * LOAD_MS);
       expect(await cache.get('rates')).toBe('value 1');
 
-      await pass(10 * MINUTE);
-      expect(await ask(stage.locker, load, { fresh: '1h' })).toBe('value 1');
-      await pass(2 * LOAD_MS);
+      await advance(10 * MINUTE);
+      expect(await refresh(fixture.locker, load, { fresh: '1h' })).toBe('value 1');
+      await advance(2 * LOAD_MS);
       expect(loads).toBe(1);
     });
 
-    test('a value that was deleted is loaded anew', async () => {
-      await loaded('old');
+    test('loads a deleted value again', async () => {
+      await seedCache('old');
       cache.delete('rates');
-      expect(await ask(stage.locker, () => 'new')).toBe('new');
+      expect(await refresh(fixture.locker, () => 'new')).toBe('new');
     });
 
-    test('a value of which nobody knows the age is stale', async () => {
+    test('treats a value without metadata as stale', async () => {
       await cache.set('rates', 'theirs');
-      expect(await ask(stage.locker)).toBe('theirs');
-      await pass(2 * LOAD_MS);
+      expect(await refresh(fixture.locker)).toBe('theirs');
+      await advance(2 * LOAD_MS);
       expect(await cache.get('rates')).toBe('value 1');
 
       cache.delete('rates#date');
-      expect(await ask(stage.locker, () => 'new', { fresh: '5m' })).toBe('new');
+      expect(await refresh(fixture.locker, () => 'new', { fresh: '5m' })).toBe('new');
     });
 
-    test('what others have written in the place of the date is no date', async () => {
+    test('ignores invalid metadata', async () => {
       for (const text of ['{', 'null', '7', '{"at":"soon"}', 5, {}]) {
         await cache.set('rates', 'theirs');
         await cache.set('rates#date', text);
-        expect(await ask(stage.locker, () => 'new', { fresh: '5m' })).toBe('new');
+        expect(await refresh(fixture.locker, () => 'new', { fresh: '5m' })).toBe('new');
       }
     });
 
     test.each([undefined, null])(
-      '`null` is a value, `undefined` is none, in a cache that answers %s',
-      async (nothing) => {
-        cache = new FakeCache(stage.clock, nothing);
-        await loaded(null);
-        expect(await ask(stage.locker)).toBeNull();
+      'caches `null` but not `undefined`, in a cache that returns %s for a miss',
+      async (missValue) => {
+        cache = new FakeCache(fixture.clock, missValue);
+        await seedCache(null);
+        expect(await refresh(fixture.locker)).toBeNull();
         cache.delete('rates', 'rates#date');
-        await loaded(undefined);
-        await loaded(undefined);
-        await loaded('new');
+        await seedCache(undefined);
+        await seedCache(undefined);
+        await seedCache('new');
         expect(cache.written).toEqual(['rates', 'rates']);
       },
     );
   });
 
   describe('shutdown', () => {
-    const stale = async (): Promise<void> => {
-      await loaded('old');
-      await pass(6 * MINUTE);
+    const seedStaleValue = async (): Promise<void> => {
+      await seedCache('old');
+      await advance(6 * MINUTE);
     };
 
-    test.each(['with the lock', 'without'])('waits for a load that nobody awaits: %s', async (how) => {
-      await stale();
-      if (how === 'without') stage.store.always.acquire = fails(new Error('away'));
-      await ask(stage.locker);
-      await stage.settle();
-      const closed = watch(stage.locker.close());
-      await pass(LOAD_MS - 1);
+    test.each(['with the lock', 'without the lock'])('waits for a background load %s', async (variant) => {
+      await seedStaleValue();
+      if (variant === 'without the lock') fixture.backend.always.acquire = fails(new Error('unavailable'));
+      await refresh(fixture.locker);
+      await fixture.settle();
+      const closed = watch(fixture.locker.close());
+      await advance(LOAD_MS - 1);
       expect(closed.state).toBe('pending');
-      await pass(1);
+      await advance(1);
       expect([closed.state, await cache.get('rates')]).toEqual(['done', 'value 1']);
-      expect(await ask(stage.locker, never)).toBe('value 1');
+      expect(await refresh(fixture.locker, never)).toBe('value 1');
     });
 
-    test.each(['with the lock', 'without'])('but not for ever: %s', async (how) => {
-      await stale();
-      if (how === 'without') stage.store.always.acquire = fails(new Error('away'));
-      await ask(stage.locker, never);
-      await stage.settle();
-      const closed = watch(stage.locker.close({ drain: '3s' }));
-      await pass(3_000);
-      expect(closed.state).toBe('done');
-    });
+    test.each(['with the lock', 'without the lock'])(
+      'waits at most `drain` for a background load %s',
+      async (variant) => {
+        await seedStaleValue();
+        if (variant === 'without the lock') fixture.backend.always.acquire = fails(new Error('unavailable'));
+        await refresh(fixture.locker, never);
+        await fixture.settle();
+        const closed = watch(fixture.locker.close({ drain: '3s' }));
+        await advance(3_000);
+        expect(closed.state).toBe('done');
+      },
+    );
 
-    test('sends those away who wait for another process', async () => {
-      await stale();
-      void ask(fleet[1]!, never);
-      await stage.settle();
-      expect(await ask(stage.locker)).toBe('old');
-      const cold = stage.locker.refresh(cache, 'other', TIMES, load);
-      void fleet[1]!.refresh(cache, 'third', TIMES, never);
-      await stage.settle();
-      const waiting = watch(stage.locker.refresh(cache, 'third', TIMES, load));
-      await stage.settle();
-      const closed = watch(stage.locker.close());
-      await pass(LOAD_MS);
+    test('rejects callers that are waiting for another process', async () => {
+      await seedStaleValue();
+      void refresh(lockers[1]!, never);
+      await fixture.settle();
+      expect(await refresh(fixture.locker)).toBe('old');
+      const cold = fixture.locker.refresh(cache, 'other', TIMES, load);
+      void lockers[1]!.refresh(cache, 'third', TIMES, never);
+      await fixture.settle();
+      const waiting = watch(fixture.locker.refresh(cache, 'third', TIMES, load));
+      await fixture.settle();
+      const closed = watch(fixture.locker.close());
+      await advance(LOAD_MS);
       expect([waiting.error, await cold, closed.state]).toEqual([
         expect.objectContaining({ code: 'LOCK_SHUTDOWN' }),
         'value 1',
         'done',
       ]);
-      expect([loads, troubles]).toEqual([1, []]);
+      expect([loads, backgroundErrors]).toEqual([1, []]);
     });
   });
 
-  test('a caller who gives up does not end the load of the others', async () => {
+  test('an aborted caller does not cancel the load for other callers', async () => {
     const caller = new AbortController();
-    const one = watch(ask(stage.locker, load, { ...TIMES, signal: caller.signal }));
-    await stage.settle();
-    const other = watch(ask(stage.locker));
+    const call = watch(refresh(fixture.locker, load, { ...TIMES, signal: caller.signal }));
+    await fixture.settle();
+    const other = watch(refresh(fixture.locker));
     caller.abort('left');
-    await pass(LOAD_MS);
-    expect(one.error).toMatchObject({ code: 'LOCK_ABORTED', cause: 'left' });
+    await advance(LOAD_MS);
+    expect(call.error).toMatchObject({ code: 'LOCK_ABORTED', cause: 'left' });
     expect([other.value, loads]).toEqual(['value 1', 1]);
-    const late = stage.locker.refresh(cache, 'other', { ...TIMES, signal: caller.signal }, load);
+    const late = fixture.locker.refresh(cache, 'other', { ...TIMES, signal: caller.signal }, load);
     expect([await failure(late), loads]).toMatchObject([{ code: 'LOCK_ABORTED' }, 1]);
   });
 
-  test('nor the wait of the others for another process', async () => {
-    const theirs = ask(fleet[1]!, load, { fresh: 1 });
-    await stage.settle();
+  test('an aborted caller does not cancel the wait of other callers for another process', async () => {
+    const theirs = refresh(lockers[1]!, load, { fresh: 1 });
+    await fixture.settle();
     const caller = new AbortController();
-    const one = watch(ask(stage.locker, load, { ...TIMES, signal: caller.signal }));
-    const other = watch(ask(stage.locker));
-    await stage.settle();
+    const call = watch(refresh(fixture.locker, load, { ...TIMES, signal: caller.signal }));
+    const other = watch(refresh(fixture.locker));
+    await fixture.settle();
     caller.abort();
-    await pass(LOAD_MS);
-    expect([one.error, other.value, await theirs]).toMatchObject([{ code: 'LOCK_ABORTED' }, 'value 1', 'value 1']);
+    await advance(LOAD_MS);
+    expect([call.error, other.value, await theirs]).toMatchObject([{ code: 'LOCK_ABORTED' }, 'value 1', 'value 1']);
   });
 
-  test('refuses what cannot be', async () => {
-    const { locker } = stage;
-    const itself = (): Promise<unknown> => ask(locker, itself);
-    expect(await failure(itself())).toBeInstanceOf(LockUsageError);
-    const nothing = locker.refresh(cache, 'rates', TIMES, undefined as never);
-    expect(await failure(nothing)).toMatchObject({ code: 'LOCK_USAGE' });
+  test('rejects a recursive call and invalid arguments', async () => {
+    const { locker } = fixture;
+    const recurse = (): Promise<unknown> => refresh(locker, recurse);
+    expect(await failure(recurse())).toBeInstanceOf(LockUsageError);
+    const missValue = locker.refresh(cache, 'rates', TIMES, undefined as never);
+    expect(await failure(missValue)).toMatchObject({ code: 'LOCK_USAGE' });
     for (const [options, option] of [
       [{}, 'fresh'],
       [{ fresh: 0 }, 'fresh'],

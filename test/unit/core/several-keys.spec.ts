@@ -1,134 +1,134 @@
 import { lockChannels, LeaseSet, LockKeyError, LockUsageError } from '../../../lib/core/index.js';
-import { answeredAfter, blackhole, fails } from './support/faulty-store.js';
+import { delayReply, blackhole, fails } from './support/faulty-store.js';
 import { hear } from '../../support/hear.js';
-import { failure, LEASE, NOTHING, Stage, watch } from './support/stage.js';
+import { failure, LEASE, NO_LEAKS, Stage, watch } from './support/stage.js';
 
-describe('several keys', () => {
-  let stage: Stage;
-  beforeEach(() => (stage = new Stage()));
-  const keysOf = (operation: string): string[] =>
-    stage.store.calls.filter((call) => call.operation === operation).map((call) => call.key);
+describe('locking several keys', () => {
+  let fixture: Stage;
+  beforeEach(() => (fixture = new Stage()));
+  const getRequestedKeys = (operation: string): string[] =>
+    fixture.backend.calls.filter((call) => call.operation === operation).map((call) => call.key);
 
-  test('are taken in the order of their bytes, once each, and given back in reverse', async () => {
-    const set = await stage.locker.acquire(['z', 'ä', 'a', 'Z', 'z', '\u{1F600}', '\uFF5E']);
+  test('acquires each key once in byte order, and releases in reverse order', async () => {
+    const set = await fixture.locker.acquire(['z', 'ä', 'a', 'Z', 'z', '\u{1F600}', '\uFF5E']);
     const order = ['Z', 'a', 'z', 'ä', '\uFF5E', '\u{1F600}'];
-    expect(keysOf('acquire')).toEqual(order);
+    expect(getRequestedKeys('acquire')).toEqual(order);
     expect(set.leases.map((lease) => lease.key)).toEqual(order);
     expect(set.of('ä').token).toBeGreaterThan(0n);
     expect(() => set.of('b')).toThrow(expect.objectContaining({ code: 'LOCK_USAGE', key: 'b' }));
-    expect(() => set.of('b')).toThrow('no lease on that key');
+    expect(() => set.of('b')).toThrow('no lease on this key');
     expect('token' in set).toBe(false);
     expect(await set.release()).toEqual({ released: true });
-    expect(keysOf('release')).toEqual(order.toReversed());
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(getRequestedKeys('release')).toEqual(order.toReversed());
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('a list of one is a set; an empty list is a mistake', async () => {
-    await using set = await stage.locker.acquire(['a']);
+  test('returns a LeaseSet for a list of one key, and rejects an empty list', async () => {
+    await using set = await fixture.locker.acquire(['a']);
     expect(set).toBeInstanceOf(LeaseSet);
-    expect(await failure(stage.locker.acquire([]))).toBeInstanceOf(LockUsageError);
-    expect(await failure(stage.locker.using([], () => undefined))).toBeInstanceOf(LockUsageError);
+    expect(await failure(fixture.locker.acquire([]))).toBeInstanceOf(LockUsageError);
+    expect(await failure(fixture.locker.using([], () => undefined))).toBeInstanceOf(LockUsageError);
   });
 
-  test('every key is checked before any is taken', async () => {
+  test('validates every key before acquiring any', async () => {
     for (const bad of ['', 'a\0', '\uD800', 42, undefined, null, {}, ['b'], 'x'.repeat(513)]) {
-      expect(await failure(stage.locker.acquire(['a', bad as string]))).toBeInstanceOf(LockKeyError);
+      expect(await failure(fixture.locker.acquire(['a', bad as string]))).toBeInstanceOf(LockKeyError);
     }
     for (const bad of [42, undefined, null, {}, Symbol('k'), new Set(['a'])]) {
-      expect(await failure(stage.locker.acquire(bad as string))).toBeInstanceOf(LockKeyError);
-      expect(await failure(stage.locker.using(bad as string, () => 1))).toBeInstanceOf(LockKeyError);
+      expect(await failure(fixture.locker.acquire(bad as string))).toBeInstanceOf(LockKeyError);
+      expect(await failure(fixture.locker.using(bad as string, () => 1))).toBeInstanceOf(LockKeyError);
     }
-    expect(stage.store.calls).toEqual([]);
-    await stage.locker.close();
+    expect(fixture.backend.calls).toEqual([]);
+    await fixture.locker.close();
   });
 
-  test('are asked for together, and given back together: two round trips, however many they are', async () => {
+  test('needs only two round trips for any number of free keys: one to acquire and one to release', async () => {
     const keys = Array.from({ length: 500 }, (_, i) => `sku:${String(i)}`);
-    stage.store.always.acquire = stage.store.always.release = answeredAfter(1);
-    const call = watch(stage.locker.using(keys, () => undefined));
-    await stage.clock.advance(1);
+    fixture.backend.always.acquire = fixture.backend.always.release = delayReply(1);
+    const call = watch(fixture.locker.using(keys, () => undefined));
+    await fixture.clock.advance(1);
     expect(call.state).toBe('pending');
-    await stage.clock.advance(1);
+    await fixture.clock.advance(1);
     expect(call.state).toBe('done');
   });
 
-  test('where one is taken the others go back at once, and nobody is told of a refusal that was none', async () => {
-    const theirs = await stage.other().acquire('b');
-    const told: unknown[] = [];
-    const stopHearing = hear(lockChannels.refused, (event) => told.push(event));
-    const waiting = watch(stage.locker.acquire(['a', 'b', 'c'], { minHold: '1h' }));
-    await stage.settle();
-    expect(keysOf('acquire')).toEqual(['a', 'b', 'c', 'a', 'b']);
-    expect(await stage.freeToken('c')).toBeDefined();
+  test('falls back to acquiring in order when one key is busy, and publishes no refused event', async () => {
+    const theirs = await fixture.other().acquire('b');
+    const refusals: unknown[] = [];
+    const unsubscribe = hear(lockChannels.refused, (event) => refusals.push(event));
+    const waiting = watch(fixture.locker.acquire(['a', 'b', 'c'], { minHold: '1h' }));
+    await fixture.settle();
+    expect(getRequestedKeys('acquire')).toEqual(['a', 'b', 'c', 'a', 'b']);
+    expect(await fixture.probeToken('c')).toBeDefined();
     await theirs.release();
-    await stage.settle();
+    await fixture.settle();
     expect(waiting.state).toBe('done');
-    stopHearing();
-    expect(told).toEqual([]);
+    unsubscribe();
+    expect(refusals).toEqual([]);
   });
 
-  test('share one wait', async () => {
-    const [a, b] = [await stage.other().acquire('a'), await stage.other().acquire('b')];
-    const waiting = watch(stage.locker.acquire(['a', 'b'], { wait: '1s' }));
-    await stage.clock.advance(800);
+  test('applies one `wait` to all keys', async () => {
+    const [a, b] = [await fixture.other().acquire('a'), await fixture.other().acquire('b')];
+    const waiting = watch(fixture.locker.acquire(['a', 'b'], { wait: '1s' }));
+    await fixture.clock.advance(800);
     await a.release();
-    await stage.clock.advance(199);
+    await fixture.clock.advance(199);
     expect(waiting.state).toBe('pending');
-    await stage.clock.advance(60);
+    await fixture.clock.advance(60);
     expect(waiting.error).toMatchObject({ code: 'LOCK_TIMEOUT', key: 'b' });
-    expect(await stage.freeToken('a')).toBeDefined();
+    expect(await fixture.probeToken('a')).toBeDefined();
     b.assertHeld();
   });
 
-  test('busy means busy: those taken before it go back', async () => {
-    await stage.other().acquire('b');
-    expect(await stage.locker.tryAcquire(['a', 'b', 'c'])).toBeUndefined();
-    expect(keysOf('acquire')).toEqual(['a', 'b']);
-    expect(await stage.freeToken('a')).toBeDefined();
-    expect(stage.locker.counts()).toEqual({ held: 0, waiting: 0 });
-    const skipped = await stage.locker.using(['a', 'b'], { wait: 0, onBusy: 'skip' }, () => 'never');
+  test('releases the earlier keys when a key is busy and the caller does not wait', async () => {
+    await fixture.other().acquire('b');
+    expect(await fixture.locker.tryAcquire(['a', 'b', 'c'])).toBeUndefined();
+    expect(getRequestedKeys('acquire')).toEqual(['a', 'b']);
+    expect(await fixture.probeToken('a')).toBeDefined();
+    expect(fixture.locker.counts()).toEqual({ held: 0, waiting: 0 });
+    const skipped = await fixture.locker.using(['a', 'b'], { wait: 0, onBusy: 'skip' }, () => 'never');
     expect(skipped).toBeUndefined();
   });
 
-  test('a store that fails in the middle: those taken before go back, and the error is the store’s', async () => {
+  test('releases the earlier keys and rejects with the backend error when one acquire fails', async () => {
     const boom = fails(new Error('boom'));
-    stage.store.always.acquire = (apply, clock, call) => (call.key === 'c' ? boom(apply, clock, call) : apply());
-    expect(await failure(stage.locker.acquire(['a', 'b', 'c']))).toMatchObject({ code: 'LOCK_BACKEND', key: 'c' });
-    expect(keysOf('release')).toEqual(['b', 'a', 'b', 'a']);
-    delete stage.store.always.acquire;
-    expect(await stage.residue()).toEqual(NOTHING);
+    fixture.backend.always.acquire = (apply, clock, call) => (call.key === 'c' ? boom(apply, clock, call) : apply());
+    expect(await failure(fixture.locker.acquire(['a', 'b', 'c']))).toMatchObject({ code: 'LOCK_BACKEND', key: 'c' });
+    expect(getRequestedKeys('release')).toEqual(['b', 'a', 'b', 'a']);
+    delete fixture.backend.always.acquire;
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('a store that is silent is waited for no longer than `wait`', async () => {
-    stage.store.always.acquire = blackhole;
-    const waiting = watch(stage.locker.acquire(['a', 'b'], { wait: '200ms' }));
-    for (let i = 0; i < 400; i++) await stage.clock.advance(1);
+  test('waits no longer than `wait` for an unresponsive backend', async () => {
+    fixture.backend.always.acquire = blackhole;
+    const waiting = watch(fixture.locker.acquire(['a', 'b'], { wait: '200ms' }));
+    for (let i = 0; i < 400; i++) await fixture.clock.advance(1);
     expect(waiting.error).toMatchObject({ code: 'LOCK_BACKEND' });
   });
 
-  test('are awaited one at a time where the quota allows no more', async () => {
-    const locker = stage.other({ quota: { waiting: 2 } });
-    const told: unknown[] = [];
-    const stopHearing = hear(lockChannels.refused, (event) => told.push(event));
+  test('acquires the keys one at a time when the waiter quota is too low for all of them', async () => {
+    const locker = fixture.other({ quota: { waiting: 2 } });
+    const refusals: unknown[] = [];
+    const unsubscribe = hear(lockChannels.refused, (event) => refusals.push(event));
     await using set = await locker.acquire(['a', 'b', 'c']);
     expect(set.leases).toHaveLength(3);
-    stopHearing();
-    expect(told).toEqual([]);
+    unsubscribe();
+    expect(refusals).toEqual([]);
   });
 
-  test('a release that fails is told after all keys have been tried', async () => {
-    const set = await stage.locker.acquire(['a', 'b', 'c']);
-    stage.store.next.release = [undefined, fails(new Error('down'))];
+  test('tries to release every key before reporting a failed release', async () => {
+    const set = await fixture.locker.acquire(['a', 'b', 'c']);
+    fixture.backend.next.release = [undefined, fails(new Error('down'))];
     expect(await failure(set.release())).toMatchObject({ code: 'LOCK_BACKEND', key: 'b' });
-    expect(await stage.freeToken('a')).toBeDefined();
-    expect(await stage.freeToken('c')).toBeDefined();
+    expect(await fixture.probeToken('a')).toBeDefined();
+    expect(await fixture.probeToken('c')).toBeDefined();
   });
 
-  test('the loss of one aborts all', async () => {
-    const set = await stage.locker.acquire(['a', 'b']);
-    stage.store.always.renew = (apply, clock, call) => (call.key === 'b' ? blackhole(apply, clock, call) : apply());
+  test('aborts the signal of the set when one lease is lost', async () => {
+    const set = await fixture.locker.acquire(['a', 'b']);
+    fixture.backend.always.renew = (apply, clock, call) => (call.key === 'b' ? blackhole(apply, clock, call) : apply());
     const { signal } = set;
-    await stage.clock.advance(LEASE.safe);
+    await fixture.clock.advance(LEASE.safe);
     expect(signal.aborted).toBe(true);
     expect(signal.reason).toMatchObject({ code: 'LOCK_LOST', key: 'b' });
     expect(() => {
@@ -136,62 +136,63 @@ describe('several keys', () => {
     }).toThrow(expect.objectContaining({ code: 'LOCK_LOST' }));
     set.of('a').assertHeld();
     expect(await set.release()).toEqual({ released: false, reason: 'expired' });
-    expect(await stage.freeToken('a')).toBeDefined();
+    expect(await fixture.probeToken('a')).toBeDefined();
   });
 
-  test('one that is lost while another is still being waited for: no set, and the rest goes back', async () => {
-    const theirs = await stage.other().acquire('b');
-    stage.store.always.renew = blackhole;
-    const waiting = watch(stage.locker.acquire(['a', 'b'], { wait: '1h' }));
-    await stage.clock.advance(LEASE.ms);
+  test('rejects and releases the other keys when a lease is lost while waiting for a later key', async () => {
+    const theirs = await fixture.other().acquire('b');
+    fixture.backend.always.renew = blackhole;
+    const waiting = watch(fixture.locker.acquire(['a', 'b'], { wait: '1h' }));
+    await fixture.clock.advance(LEASE.ms);
     await theirs.release();
-    await stage.settle();
+    await fixture.settle();
     expect(waiting.error).toMatchObject({ code: 'LOCK_LOST', key: 'a' });
-    expect(await stage.freeToken('b')).toBeDefined();
+    expect(await fixture.probeToken('b')).toBeDefined();
   });
 
-  test('using: a loss of any is told after the work', async () => {
-    const error = await failure(stage.locker.using(['a', 'b'], () => (stage.clock.block(LEASE.ms), 7n)));
+  test('using() rejects after the callback if any lease was lost', async () => {
+    const error = await failure(fixture.locker.using(['a', 'b'], () => (fixture.clock.block(LEASE.ms), 7n)));
     expect(error).toMatchObject({ code: 'LOCK_LOST', completed: true, result: 7n });
   });
 
-  test('using: of several losses the one is told whose reason is known', async () => {
+  test('using() prefers a loss with a known reason to one that only the release detects', async () => {
     const error = await failure(
-      stage.locker.using(['a', 'b', 'c'], async (set) => {
-        stage.store.always.renew = (apply, clock, call) => (call.key === 'b' ? blackhole(apply, clock, call) : apply());
-        await stage.clock.advance(LEASE.safe);
+      fixture.locker.using(['a', 'b', 'c'], async (set) => {
+        fixture.backend.always.renew = (apply, clock, call) =>
+          call.key === 'b' ? blackhole(apply, clock, call) : apply();
+        await fixture.clock.advance(LEASE.safe);
         expect(set.of('b').state).toBe('lost');
-        stage.store.next.release = [() => Promise.resolve(false as never)];
+        fixture.backend.next.release = [() => Promise.resolve(false as never)];
       }),
     );
     expect(error).toMatchObject({ code: 'LOCK_LOST', key: 'b', reason: 'expired', completed: true });
   });
 
   test('two transfers in opposite directions do not deadlock', async () => {
-    const other = stage.other();
+    const other = fixture.other();
     const transfer = (locker: typeof other, from: string, to: string) =>
-      locker.using([from, to], { wait: '1h' }, () => stage.settle());
+      locker.using([from, to], { wait: '1h' }, () => fixture.settle());
     const all = watch(
       Promise.all(
         Array.from({ length: 20 }, (_, i) =>
-          i % 2 === 0 ? transfer(stage.locker, 'a', 'b') : transfer(other, 'b', 'a'),
+          i % 2 === 0 ? transfer(fixture.locker, 'a', 'b') : transfer(other, 'b', 'a'),
         ),
       ),
     );
-    for (let i = 0; i < 1_000 && all.state === 'pending'; i++) await stage.clock.advance(5);
+    for (let i = 0; i < 1_000 && all.state === 'pending'; i++) await fixture.clock.advance(5);
     expect(all.state).toBe('done');
   });
 
-  test('those that the running work holds already are joined, the others are taken', async () => {
-    const { locker } = stage;
+  test('joins the keys that the caller already holds, and acquires the others', async () => {
+    const { locker } = fixture;
     await locker.using('b', async (b) => {
       await locker.using(['a', 'b', 'c'], (set) => {
         expect(set.of('b').token).toBe(b.token);
       });
       b.assertHeld();
     });
-    expect(keysOf('acquire')).toEqual(['b', 'a', 'c']);
-    expect(keysOf('release')).toEqual(['c', 'a', 'b']);
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(getRequestedKeys('acquire')).toEqual(['b', 'a', 'c']);
+    expect(getRequestedKeys('release')).toEqual(['c', 'a', 'b']);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 });

@@ -1,255 +1,257 @@
 import { type Lease, lockChannels, Locker, LockOptionsError } from '../../../lib/core/index.js';
 import { toFencingTokens } from '../../../lib/fencing/to-fencing-tokens.js';
 import { hear } from '../../support/hear.js';
-import { failure, LEASE, NOTHING, Stage, watch } from './support/stage.js';
+import { failure, LEASE, NO_LEAKS, Stage, watch } from './support/stage.js';
 
 const SHARED = { mode: 'shared' } as const;
 
-describe('a key that several hold together', () => {
-  let stage: Stage;
-  beforeEach(() => (stage = new Stage()));
+describe('shared locks and semaphores', () => {
+  let fixture: Stage;
+  beforeEach(() => (fixture = new Stage()));
 
-  const sleep = (ms: number): Promise<void> => new Promise((resolve) => stage.clock.setTimer(resolve, ms));
-  const operations = (): string[] => stage.store.calls.map(({ operation }) => operation);
+  const sleep = (ms: number): Promise<void> => new Promise((resolve) => fixture.clock.setTimer(resolve, ms));
+  const getOperations = (): string[] => fixture.backend.calls.map(({ operation }) => operation);
 
-  /** Counts how many are at work at the same time. */
-  function crowd(workMs = 10): { readonly work: () => Promise<void>; most: number; done: number } {
-    let now = 0;
-    const seen = {
-      most: 0,
+  /** Creates a callback that counts its finished calls and the peak number of concurrent calls. */
+  function createConcurrencyProbe(workMs = 10): { readonly work: () => Promise<void>; peak: number; done: number } {
+    let running = 0;
+    const stats = {
+      peak: 0,
       done: 0,
       work: async () => {
-        seen.most = Math.max(seen.most, ++now);
+        stats.peak = Math.max(stats.peak, ++running);
         await sleep(workMs);
-        now--;
-        seen.done++;
+        running--;
+        stats.done++;
       },
     };
-    return seen;
+    return stats;
   }
 
-  it('all readers of a process stand on one hold', async () => {
-    const readers = crowd();
-    const all = Array.from({ length: 50 }, () => stage.locker.using('k', SHARED, readers.work));
-    await stage.clock.advance(10);
+  it('all readers in a process share one hold', async () => {
+    const readers = createConcurrencyProbe();
+    const all = Array.from({ length: 50 }, () => fixture.locker.using('k', SHARED, readers.work));
+    await fixture.clock.advance(10);
     await Promise.all(all);
-    expect(readers.most).toBe(50);
-    expect(operations()).toEqual(['acquire', 'release']);
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(readers.peak).toBe(50);
+    expect(getOperations()).toEqual(['acquire', 'release']);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  it('readers of several processes read side by side, and nobody has the key alone meanwhile', async () => {
-    const [one, two, three] = [stage.locker, stage.other(), stage.other()];
-    const leases = await Promise.all([one, two].map((locker) => locker.acquire('k', SHARED)));
-    expect(await three.tryAcquire('k')).toBeUndefined();
-    const alone = watch(three.acquire('k'));
-    await stage.settle();
+  it('readers in several processes hold the key concurrently, and exclude a writer', async () => {
+    const [processA, processB, processC] = [fixture.locker, fixture.other(), fixture.other()];
+    const leases = await Promise.all([processA, processB].map((locker) => locker.acquire('k', SHARED)));
+    expect(await processC.tryAcquire('k')).toBeUndefined();
+    const writer = watch(processC.acquire('k'));
+    await fixture.settle();
     await leases[0]!.release();
-    await stage.settle();
-    expect(alone.state).toBe('pending');
+    await fixture.settle();
+    expect(writer.state).toBe('pending');
     await leases[1]!.release();
-    await stage.settle();
-    expect(alone.state).toBe('done');
-    expect(await one.tryAcquire('k', SHARED)).toBeUndefined();
-    await alone.value!.release();
-    await (await one.acquire('k', SHARED)).release();
-    expect(await stage.residue()).toEqual(NOTHING);
+    await fixture.settle();
+    expect(writer.state).toBe('done');
+    expect(await processA.tryAcquire('k', SHARED)).toBeUndefined();
+    await writer.value!.release();
+    await (await processA.acquire('k', SHARED)).release();
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  it('readers who come later ask the store first, and begin in the same hold if nobody waits for the key alone', async () => {
-    const first = await stage.locker.acquire('k', SHARED);
-    await stage.clock.advance(24);
-    const early = await stage.locker.acquire('k', SHARED);
-    expect(operations()).toEqual(['acquire']);
-    await stage.clock.advance(2);
-    const late = await Promise.all([1, 2, 3].map(() => stage.locker.acquire('k', SHARED)));
-    expect(operations()).toEqual(['acquire', 'admits']);
+  it('later readers join the existing hold after the backend confirms that no writer is waiting', async () => {
+    const first = await fixture.locker.acquire('k', SHARED);
+    await fixture.clock.advance(24);
+    const early = await fixture.locker.acquire('k', SHARED);
+    expect(getOperations()).toEqual(['acquire']);
+    await fixture.clock.advance(2);
+    const late = await Promise.all([1, 2, 3].map(() => fixture.locker.acquire('k', SHARED)));
+    expect(getOperations()).toEqual(['acquire', 'admits']);
     for (const lease of [first, early, ...late]) await lease.release();
-    expect(stage.store.count('release')).toBe(1);
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(fixture.backend.count('release')).toBe(1);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  it('who comes after readers that have waited asks the store first, at once: somebody may wait behind them', async () => {
-    const alone = await stage.other().acquire('k');
-    const waiting = [1, 2].map(() => stage.locker.acquire('k', SHARED));
-    await stage.clock.advance(100);
-    await alone.release();
-    await stage.clock.advance(10);
+  it('a reader that follows readers that had to wait checks immediately for a waiting writer', async () => {
+    const writer = await fixture.other().acquire('k');
+    const waiting = [1, 2].map(() => fixture.locker.acquire('k', SHARED));
+    await fixture.clock.advance(100);
+    await writer.release();
+    await fixture.clock.advance(10);
     const readers = await Promise.all(waiting);
-    expect(stage.store.count('admits')).toBe(0);
-    readers.push(await stage.locker.acquire('k', SHARED), await stage.locker.acquire('k', SHARED));
-    expect(stage.store.count('admits')).toBe(1);
+    expect(fixture.backend.count('admits')).toBe(0);
+    readers.push(await fixture.locker.acquire('k', SHARED), await fixture.locker.acquire('k', SHARED));
+    expect(fixture.backend.count('admits')).toBe(1);
     for (const lease of readers) await lease.release();
-    expect(stage.store.count('release')).toBe(1);
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(fixture.backend.count('release')).toBe(1);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  it('a steady stream of readers lets in who wants the key alone', async () => {
-    const other = stage.other();
-    const readers = crowd(20);
+  it('a steady stream of readers does not starve a writer', async () => {
+    const other = fixture.other();
+    const readers = createConcurrencyProbe(20);
     const stream: Promise<void>[] = [];
-    const alone = watch(other.using('k', () => stage.clock.mono()));
+    const writer = watch(other.using('k', () => fixture.clock.mono()));
     for (let i = 0; i < 200; i++) {
-      stream.push(stage.locker.using('k', SHARED, readers.work));
-      await stage.clock.advance(5);
+      stream.push(fixture.locker.using('k', SHARED, readers.work));
+      await fixture.clock.advance(5);
     }
-    expect(alone.state).toBe('done');
-    // The reads under way, and those that may begin within 25 ms.
-    expect(alone.value).toBeLessThanOrEqual(60);
-    await stage.clock.advance(1_000);
+    expect(writer.state).toBe('done');
+    // The writer waits for the reads in progress, and for those that join within the 25 ms handover window.
+    expect(writer.value).toBeLessThanOrEqual(60);
+    await fixture.clock.advance(1_000);
     await Promise.all(stream);
     expect(readers.done).toBe(200);
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  it('who does not want to wait is told at once while somebody waits for the key alone', async () => {
-    const reader = await stage.locker.acquire('k', SHARED);
-    const other = stage.other();
-    const alone = watch(other.acquire('k'));
-    await stage.clock.advance(30);
-    expect(await stage.locker.tryAcquire('k', SHARED)).toBeUndefined();
-    const patient = watch(stage.locker.acquire('k', SHARED));
-    await stage.settle();
-    expect(await Promise.all([1, 2].map(() => stage.locker.tryAcquire('k', SHARED)))).toEqual([undefined, undefined]);
+  it('a reader that does not wait is refused immediately while a writer is waiting', async () => {
+    const reader = await fixture.locker.acquire('k', SHARED);
+    const other = fixture.other();
+    const writer = watch(other.acquire('k'));
+    await fixture.clock.advance(30);
+    expect(await fixture.locker.tryAcquire('k', SHARED)).toBeUndefined();
+    const otherReader = watch(fixture.locker.acquire('k', SHARED));
+    await fixture.settle();
+    expect(await Promise.all([1, 2].map(() => fixture.locker.tryAcquire('k', SHARED)))).toEqual([undefined, undefined]);
     await reader.release();
-    await stage.settle();
-    await alone.value!.release();
-    await stage.clock.advance(200);
-    await patient.value!.release();
-    expect(await stage.residue()).toEqual(NOTHING);
+    await fixture.settle();
+    await writer.value!.release();
+    await fixture.clock.advance(200);
+    await otherReader.value!.release();
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  it('a reader that is stopped takes no other one with it', async () => {
-    const brief = await stage.locker.acquire('k', { ...SHARED, maxHold: 50 });
-    const patient = await stage.locker.acquire('k', SHARED);
-    await stage.clock.advance(100);
-    expect([brief.state, patient.state]).toEqual(['lost', 'held']);
-    patient.assertHeld();
-    expect(await patient.release()).toEqual({ released: true });
-    expect(await stage.residue()).toEqual(NOTHING);
+  it('a reader that exceeds its maxHold does not affect other readers', async () => {
+    const brief = await fixture.locker.acquire('k', { ...SHARED, maxHold: 50 });
+    const otherReader = await fixture.locker.acquire('k', SHARED);
+    await fixture.clock.advance(100);
+    expect([brief.state, otherReader.state]).toEqual(['lost', 'held']);
+    otherReader.assertHeld();
+    expect(await otherReader.release()).toEqual({ released: true });
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  it('all readers of a hold that is lost are told', async () => {
-    const leases = await Promise.all([1, 2].map(() => stage.locker.acquire('k', SHARED)));
-    stage.clock.block(LEASE.ms);
+  it('all readers lose their leases when the hold is lost', async () => {
+    const leases = await Promise.all([1, 2].map(() => fixture.locker.acquire('k', SHARED)));
+    fixture.clock.block(LEASE.ms);
     for (const lease of leases) {
       expect(() => {
         lease.assertHeld();
       }).toThrow(expect.objectContaining({ code: 'LOCK_LOST' }));
       expect(await lease.release()).toEqual({ released: false, reason: 'expired' });
     }
-    expect(await stage.freeToken('k')).toBeDefined();
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.probeToken('k')).toBeDefined();
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  it('keeps the key from others for the longest minHold', async () => {
+  it('keeps the key locked for the longest minHold of its readers', async () => {
     const leases = [
-      await stage.locker.acquire('k', { ...SHARED, minHold: 300 }),
-      await stage.locker.acquire('k', SHARED),
+      await fixture.locker.acquire('k', { ...SHARED, minHold: 300 }),
+      await fixture.locker.acquire('k', SHARED),
     ];
     for (const lease of leases) await lease.release();
-    await stage.clock.advance(290);
-    expect(await stage.other().tryAcquire('k')).toBeUndefined();
-    await stage.clock.advance(20);
-    expect(await stage.other().tryAcquire('k')).toBeDefined();
+    await fixture.clock.advance(290);
+    expect(await fixture.other().tryAcquire('k')).toBeUndefined();
+    await fixture.clock.advance(20);
+    expect(await fixture.other().tryAcquire('k')).toBeDefined();
   });
 
-  describe('inside of work that holds it', () => {
-    it('readers join, side by side, also while somebody waits for the key alone', async () => {
-      const readers = crowd();
+  describe('reentrancy', () => {
+    it('reentrant readers run concurrently, even while a writer is waiting', async () => {
+      const readers = createConcurrencyProbe();
       const done = watch(
-        stage.locker.using('k', SHARED, async () => {
-          const alone = stage.other().using('k', () => 'alone');
+        fixture.locker.using('k', SHARED, async () => {
+          const writer = fixture.other().using('k', () => 'written');
           await sleep(100);
-          await Promise.all([1, 2, 3].map(() => stage.locker.using('k', SHARED, readers.work)));
-          return { alone };
+          await Promise.all([1, 2, 3].map(() => fixture.locker.using('k', SHARED, readers.work)));
+          return { writer };
         }),
       );
-      await stage.clock.advance(120);
-      await stage.settle();
-      expect([done.state, readers.most]).toEqual(['done', 3]);
-      expect(await done.value!.alone).toBe('alone');
-      expect(await stage.residue()).toEqual(NOTHING);
+      await fixture.clock.advance(120);
+      await fixture.settle();
+      expect([done.state, readers.peak]).toEqual(['done', 3]);
+      expect(await done.value!.writer).toBe('written');
+      expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
     });
 
-    it('the exclusive lock covers a shared one', async () => {
-      const tokens = await stage.locker.using('k', (outer) =>
-        stage.locker.using('k', SHARED, (inner) =>
-          stage.locker.using('k', (innermost) => [outer.token, inner.token, innermost.token]),
+    it('a shared call joins an outer exclusive lock', async () => {
+      const tokens = await fixture.locker.using('k', (outer) =>
+        fixture.locker.using('k', SHARED, (inner) =>
+          fixture.locker.using('k', (innermost) => [outer.token, inner.token, innermost.token]),
         ),
       );
       expect(new Set(tokens).size).toBe(1);
     });
 
-    it('who shares a key cannot have it alone: it is told at once', async () => {
+    it('rejects an upgrade from shared to exclusive immediately', async () => {
       const attempts = [{}, { wait: 0 }].map((options) =>
-        stage.locker.using('k', SHARED, () => stage.locker.using('k', options, () => 'alone')),
+        fixture.locker.using('k', SHARED, () => fixture.locker.using('k', options, () => 'upgraded')),
       );
       for (const attempt of attempts) expect(await failure(attempt)).toMatchObject({ code: 'LOCK_USAGE' });
-      const byHand = stage.locker.using('k', SHARED, () => stage.locker.acquire('k'));
-      expect(await failure(byHand)).toMatchObject({ code: 'LOCK_USAGE' });
-      expect(await stage.residue()).toEqual(NOTHING);
+      const manual = fixture.locker.using('k', SHARED, () => fixture.locker.acquire('k'));
+      expect(await failure(manual)).toMatchObject({ code: 'LOCK_USAGE' });
+      expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
     });
   });
 
-  it('guards nothing: tokens of those who share a key have no order', async () => {
-    const lease = await stage.locker.acquire('k', SHARED);
+  it('a shared lease cannot be used for fencing, because shared tokens are not ordered', async () => {
+    const lease = await fixture.locker.acquire('k', SHARED);
     expect(() => toFencingTokens(lease)).toThrow(expect.objectContaining({ code: 'LOCK_USAGE' }));
     await lease.release();
-    const alone = await stage.locker.acquire('k');
-    expect(toFencingTokens(alone)).toHaveLength(1);
+    const writer = await fixture.locker.acquire('k');
+    expect(toFencingTokens(writer)).toHaveLength(1);
   });
 
   describe('with permits', () => {
-    it('lets so many in, over all processes, and the others one after another', async () => {
-      const workers = crowd();
-      const lockers = [stage.locker, stage.other(), stage.other()];
+    it('admits at most `permits` holders across all processes, and eventually serves all callers', async () => {
+      const workers = createConcurrencyProbe();
+      const lockers = [fixture.locker, fixture.other(), fixture.other()];
       const all = Array.from({ length: 30 }, (_, i) =>
         lockers[i % 3]!.using('k', { permits: 5, wait: '1m' }, workers.work),
       );
-      for (let ms = 0; ms < 2_000 && workers.done < 30; ms += 5) await stage.clock.advance(5);
+      for (let ms = 0; ms < 2_000 && workers.done < 30; ms += 5) await fixture.clock.advance(5);
       await Promise.all(all);
-      expect(workers.most).toBe(5);
-      expect(await stage.residue()).toEqual(NOTHING);
+      expect(workers.peak).toBe(5);
+      expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
     });
 
-    it('each of one process that does not want to wait gets one, as long as there are any', async () => {
-      const tries = await Promise.all(Array.from({ length: 5 }, () => stage.locker.tryAcquire('k', { permits: 3 })));
-      expect(tries.map((lease) => lease !== undefined)).toEqual([true, true, true, false, false]);
-      for (const lease of tries) await lease?.release();
-      expect(await stage.residue()).toEqual(NOTHING);
+    it('concurrent tryAcquire() calls in one process each get a permit until none is left', async () => {
+      const attempts = await Promise.all(
+        Array.from({ length: 5 }, () => fixture.locker.tryAcquire('k', { permits: 3 })),
+      );
+      expect(attempts.map((lease) => lease !== undefined)).toEqual([true, true, true, false, false]);
+      for (const lease of attempts) await lease?.release();
+      expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
     });
 
-    it('passes a permit on without asking the store, for a moment', async () => {
-      const work = Array.from({ length: 20 }, () => stage.locker.using('k', { permits: 1 }, () => undefined));
-      await stage.clock.advance(0);
+    it('hands a permit over locally without backend requests', async () => {
+      const work = Array.from({ length: 20 }, () => fixture.locker.using('k', { permits: 1 }, () => undefined));
+      await fixture.clock.advance(0);
       await Promise.all(work);
-      expect(operations()).toEqual(['acquire', 'release']);
+      expect(getOperations()).toEqual(['acquire', 'release']);
     });
 
-    it('those who are called inside of a permit use the same one, in turns', async () => {
-      const workers = crowd();
-      const inner = () => stage.locker.using('k', { permits: 2 }, workers.work);
-      const outer = () => stage.locker.using('k', { permits: 2 }, () => Promise.all([inner(), inner(), inner()]));
+    it('reentrant calls take turns on the permit of their caller', async () => {
+      const workers = createConcurrencyProbe();
+      const inner = () => fixture.locker.using('k', { permits: 2 }, workers.work);
+      const outer = () => fixture.locker.using('k', { permits: 2 }, () => Promise.all([inner(), inner(), inner()]));
       const all = Promise.all([outer(), outer()]);
-      await stage.clock.advance(40);
+      await fixture.clock.advance(40);
       await all;
-      expect([workers.most, workers.done]).toEqual([2, 6]);
-      expect(await stage.residue()).toEqual(NOTHING);
+      expect([workers.peak, workers.done]).toEqual([2, 6]);
+      expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
     });
 
-    it('tells of a caller who names fewer', async () => {
-      const told: unknown[] = [];
-      const stop = hear(lockChannels.permits, (event) => told.push(event));
+    it('publishes an event when another holder specifies fewer permits', async () => {
+      const events: unknown[] = [];
+      const stop = hear(lockChannels.permits, (event) => events.push(event));
       try {
-        const few = await stage.other().acquire('k', { permits: 2 });
-        await stage.locker.using('k', { permits: 3, label: 'calls' }, () => undefined);
-        await few.release();
-        await stage.locker.using('k', { permits: 3 }, () => undefined);
+        const lowerLimit = await fixture.other().acquire('k', { permits: 2 });
+        await fixture.locker.using('k', { permits: 3, label: 'calls' }, () => undefined);
+        await lowerLimit.release();
+        await fixture.locker.using('k', { permits: 3 }, () => undefined);
       } finally {
         stop();
       }
-      expect(told).toEqual([expect.objectContaining({ label: 'calls', permits: 3, counted: 2 })]);
+      expect(events).toEqual([expect.objectContaining({ label: 'calls', permits: 3, counted: 2 })]);
     });
   });
 
@@ -261,28 +263,28 @@ describe('a key that several hold together', () => {
       [{ permits: 1_001 }, 'permits'],
       [{ permits: '5' }, 'permits'],
       [{ mode: 'exclusive', permits: 5 }, 'permits'],
-    ])('%j is refused', async (options, option) => {
-      const error = await failure(stage.locker.acquire('k', options as never));
+    ])('rejects %j', async (options, option) => {
+      const error = await failure(fixture.locker.acquire('k', options as never));
       expect(error).toMatchObject({ code: 'LOCK_OPTIONS', option });
     });
 
-    it('a store that lets nobody share a key says so', async () => {
-      const store = Object.assign(new Stage().store, { shares: false });
-      const lonely = new Locker(store);
-      expect(await failure(lonely.acquire('k', SHARED))).toBeInstanceOf(LockOptionsError);
-      expect(await failure(lonely.acquire('k', { permits: 2 }))).toMatchObject({ option: 'mode' });
+    it('rejects shared locks and permits if the backend does not support them', async () => {
+      const backend = Object.assign(new Stage().backend, { shares: false });
+      const locker = new Locker(backend);
+      expect(await failure(locker.acquire('k', SHARED))).toBeInstanceOf(LockOptionsError);
+      expect(await failure(locker.acquire('k', { permits: 2 }))).toMatchObject({ option: 'mode' });
     });
 
-    it('sharing is no default for all locks', () => {
+    it('`mode` and `permits` cannot be defaults for all locks', () => {
       expect(() => new Stage(SHARED)).toThrow('Option `mode`');
       expect(() => new Stage({ permits: 2 })).toThrow('Option `permits`');
     });
   });
 
-  it('a reader by hand is no joined one: it would wait for who waits for the key alone', async () => {
+  it('rejects a shared acquire() inside a shared lock, because it could deadlock with a waiting writer', async () => {
     const leases: Lease[] = [];
     const error = await failure(
-      stage.locker.using('k', SHARED, async () => leases.push(await stage.locker.acquire('k', SHARED))),
+      fixture.locker.using('k', SHARED, async () => leases.push(await fixture.locker.acquire('k', SHARED))),
     );
     expect(error).toMatchObject({ code: 'LOCK_USAGE' });
   });

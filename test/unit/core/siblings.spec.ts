@@ -1,49 +1,49 @@
 import { type Lease } from '../../../lib/core/index.js';
-import { failure, gate, LEASE, NOTHING, Stage, watch } from './support/stage.js';
+import { failure, gate, LEASE, NO_LEAKS, Stage, watch } from './support/stage.js';
 
-describe('calls that joined the same lease', () => {
-  let stage: Stage;
-  beforeEach(() => (stage = new Stage()));
+describe('concurrent reentrant calls on one lease', () => {
+  let fixture: Stage;
+  beforeEach(() => (fixture = new Stage()));
 
-  test('R25: siblings take turns, in the order in which they came', async () => {
+  test('R25: run one at a time, in arrival order', async () => {
     const log: string[] = [];
-    const part = (name: string) => async (): Promise<void> => {
+    const createStep = (name: string) => async (): Promise<void> => {
       log.push(`${name}+`);
-      await stage.settle();
+      await fixture.settle();
       log.push(`${name}-`);
     };
-    await stage.locker.using('k', () =>
-      Promise.all(['a', 'b', 'c'].map((name) => stage.locker.using('k', part(name)))),
+    await fixture.locker.using('k', () =>
+      Promise.all(['a', 'b', 'c'].map((name) => fixture.locker.using('k', createStep(name)))),
     );
     expect(log).toEqual(['a+', 'a-', 'b+', 'b-', 'c+', 'c-']);
-    expect(stage.store.count('acquire')).toBe(1);
+    expect(fixture.backend.count('acquire')).toBe(1);
   });
 
-  test('R25: a sibling waits no longer than its bound, and is busy at once without one', async () => {
+  test('R25: a reentrant call waits at most `wait`, and is busy immediately with `wait: 0`', async () => {
     const forever = gate();
     const results = watch(
-      stage.locker.using('k', async () => {
-        const first = stage.locker.using('k', () => forever.opened);
-        const skipped = stage.locker.using('k', { wait: 0, onBusy: 'skip' }, () => 'never');
-        const late = failure(stage.locker.using('k', { wait: '1s' }, () => 'never'));
+      fixture.locker.using('k', async () => {
+        const first = fixture.locker.using('k', () => forever.opened);
+        const skipped = fixture.locker.using('k', { wait: 0, onBusy: 'skip' }, () => 'never');
+        const late = failure(fixture.locker.using('k', { wait: '1s' }, () => 'never'));
         const outcome = [await skipped, await late] as const;
         forever.open();
         await first;
         return outcome;
       }),
     );
-    await stage.clock.advance(1_060);
+    await fixture.clock.advance(1_060);
     expect(results.value).toMatchObject([undefined, { code: 'LOCK_TIMEOUT' }]);
   });
 
-  test('R25: a sibling may stop waiting by its own signal', async () => {
+  test('R25: a waiting reentrant call can be aborted through its own signal', async () => {
     const forever = gate();
     const controller = new AbortController();
     const results = watch(
-      stage.locker.using('k', async () => {
-        const first = stage.locker.using('k', () => forever.opened);
-        const second = failure(stage.locker.using('k', { signal: controller.signal }, () => 'never'));
-        await stage.settle();
+      fixture.locker.using('k', async () => {
+        const first = fixture.locker.using('k', () => forever.opened);
+        const second = failure(fixture.locker.using('k', { signal: controller.signal }, () => 'never'));
+        await fixture.settle();
         controller.abort();
         const error = await second;
         forever.open();
@@ -51,17 +51,17 @@ describe('calls that joined the same lease', () => {
         return error;
       }),
     );
-    await stage.settle();
-    await stage.settle();
+    await fixture.settle();
+    await fixture.settle();
     expect(results.value).toMatchObject({ code: 'LOCK_ABORTED' });
   });
 
-  test('a child that nobody awaits keeps the key after the outer function has ended', async () => {
+  test('an unawaited reentrant call keeps the key locked after the outer callback returns', async () => {
     const open = gate();
     const child: { lease?: Lease; done?: ReturnType<typeof watch> } = {};
-    const result = await stage.locker.using('k', () => {
+    const result = await fixture.locker.using('k', () => {
       child.done = watch(
-        stage.locker.using('k', async (lease) => {
+        fixture.locker.using('k', async (lease) => {
           child.lease = lease;
           await open.opened;
           lease.assertHeld();
@@ -70,109 +70,109 @@ describe('calls that joined the same lease', () => {
       );
       return 'outer';
     });
-    await stage.settle();
+    await fixture.settle();
     expect(result).toBe('outer');
-    expect(await stage.freeToken('k')).toBeUndefined();
-    expect(stage.locker.counts().held).toBe(1);
+    expect(await fixture.probeToken('k')).toBeUndefined();
+    expect(fixture.locker.counts().held).toBe(1);
     open.open();
-    await stage.settle();
+    await fixture.settle();
     expect(child.done?.value).toBe('child');
-    expect(await stage.freeToken('k')).toBeDefined();
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.probeToken('k')).toBeDefined();
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('a child may follow a child after the outer function has ended; the key goes back with the last', async () => {
+  test('queued calls still run after the outer callback returns, and the last one releases the key', async () => {
     const open = [gate(), gate()];
-    await stage.locker.using('k', () => {
-      for (const { opened } of open) void stage.locker.using('k', () => opened);
+    await fixture.locker.using('k', () => {
+      for (const { opened } of open) void fixture.locker.using('k', () => opened);
     });
     open[0]!.open();
-    await stage.settle();
-    expect(stage.store.count('release')).toBe(0);
+    await fixture.settle();
+    expect(fixture.backend.count('release')).toBe(0);
     open[1]!.open();
-    await stage.settle();
-    expect(stage.store.count('release')).toBe(1);
+    await fixture.settle();
+    expect(fixture.backend.count('release')).toBe(1);
   });
 
-  test('a child that comes in the moment in which the last one ends joins, or takes the key anew', async () => {
-    for (let moment = 0; moment < 40; moment++) {
+  test('a call that arrives just as the last call ends either joins the lease or acquires the key again', async () => {
+    for (let microtasks = 0; microtasks < 40; microtasks++) {
       const late: Promise<unknown>[] = [];
-      await stage.locker.using('k', () => {
-        void stage.locker.using('k', async () => {
-          await stage.settle();
+      await fixture.locker.using('k', () => {
+        void fixture.locker.using('k', async () => {
+          await fixture.settle();
           late.push(
             (async () => {
-              for (let i = 0; i < moment; i++) await Promise.resolve();
-              await stage.locker.using('k', () => undefined);
+              for (let i = 0; i < microtasks; i++) await Promise.resolve();
+              await fixture.locker.using('k', () => undefined);
             })(),
           );
         });
       });
-      await stage.settle();
-      await stage.settle();
+      await fixture.settle();
+      await fixture.settle();
       await Promise.all(late);
       expect(late).toHaveLength(1);
     }
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('a loss between the call and the beginning of joined work: it does not begin, and nothing hangs', async () => {
+  test('a call rejects without starting if the lease is lost just after it has joined', async () => {
     const work = watch(
-      stage.locker.using('k', async (outer) => {
-        const joined = stage.locker.using('k', () => 'never');
-        stage.clock.block(LEASE.ms);
+      fixture.locker.using('k', async (outer) => {
+        const joined = fixture.locker.using('k', () => 'never');
+        fixture.clock.block(LEASE.ms);
         expect(() => {
           outer.assertHeld();
         }).toThrow();
         return await failure(joined);
       }),
     );
-    await stage.settle();
+    await fixture.settle();
     expect(work.error).toMatchObject({ code: 'LOCK_LOST', result: { code: 'LOCK_LOST', completed: false } });
   });
 
-  test('a lease lost while a child of it goes on is told to the outer caller, not hidden', async () => {
+  test('the outer caller is rejected if the lease is lost while a reentrant call is still running', async () => {
     const open = gate();
     const child: ReturnType<typeof watch>[] = [];
     const error = await failure(
-      stage.locker.using('k', () => {
-        child.push(watch(stage.locker.using('k', () => open.opened)));
-        stage.clock.block(LEASE.ms);
+      fixture.locker.using('k', () => {
+        child.push(watch(fixture.locker.using('k', () => open.opened)));
+        fixture.clock.block(LEASE.ms);
         return 'sold';
       }),
     );
     expect(error).toMatchObject({ code: 'LOCK_LOST', completed: true, result: 'sold' });
     open.open();
-    await stage.settle();
+    await fixture.settle();
     expect(child[0]?.error).toMatchObject({ code: 'LOCK_LOST', reason: 'expired' });
   });
 
-  test('the outer lease is lost while a sibling waits: it gets LockLostError at once, at any depth', async () => {
+  test('waiting calls at any depth get LockLostError immediately when the outer lease is lost', async () => {
     const forever = gate();
-    const seen: ReturnType<typeof watch>[] = [];
-    const { locker } = stage;
+    const calls: ReturnType<typeof watch>[] = [];
+    const { locker } = fixture;
     void failure(
       locker.using('k', { maxHold: '1s' }, async () => {
-        seen.push(
+        calls.push(
           watch(
             locker.using('k', async () => {
-              seen.push(watch(locker.using('k', () => forever.opened)));
-              seen.push(watch(locker.using('k', () => 'never')));
+              calls.push(watch(locker.using('k', () => forever.opened)));
+              calls.push(watch(locker.using('k', () => 'never')));
               await forever.opened;
             }),
           ),
         );
-        seen.push(watch(locker.using('k', () => 'never')));
+        calls.push(watch(locker.using('k', () => 'never')));
         await forever.opened;
       }),
     );
-    await stage.clock.advance(999);
-    expect(seen.map((one) => one.state)).toEqual(['pending', 'pending', 'pending', 'pending']);
-    await stage.clock.advance(1);
-    const lost = seen.filter((one) => one.state === 'failed');
-    expect(lost.map((one) => one.error)).toMatchObject([{ reason: 'maxHold' }, { reason: 'maxHold' }]);
+    await fixture.clock.advance(999);
+    expect(calls.map((call) => call.state)).toEqual(['pending', 'pending', 'pending', 'pending']);
+    await fixture.clock.advance(1);
+    const lost = calls.filter((call) => call.state === 'failed');
+    expect(lost.map((call) => call.error)).toMatchObject([{ reason: 'maxHold' }, { reason: 'maxHold' }]);
     forever.open();
-    await stage.settle();
-    expect(await stage.residue()).toEqual(NOTHING);
+    await fixture.settle();
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 });

@@ -3,72 +3,78 @@ import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { isBusy, LockBackendError, Locker, type ReleaseRequest } from '../../../lib/core/index.js';
 import { LEASE, Stage, watch } from './support/stage.js';
 
-describe('waiting for a store in trouble', () => {
-  let stage: Stage;
-  beforeEach(() => (stage = new Stage()));
+describe('waiting while the backend fails', () => {
+  let fixture: Stage;
+  beforeEach(() => (fixture = new Stage()));
 
-  test('R08: hints that fail, throw, hang or come for nothing delay nobody beyond a third of the lease', async () => {
-    for (const fault of [fails(new Error('no hints')), () => Promise.reject(new Error('cut')), blackhole]) {
-      stage = new Stage();
-      stage.store.always.freed = fault;
-      const theirs = await stage.other().acquire('k');
-      const waiting = watch(stage.locker.acquire('k'));
-      await stage.clock.advance(50);
+  test('R08: failed or missing wake-up notifications delay a waiter by at most about a third of the lease', async () => {
+    for (const fault of [
+      fails(new Error('no notifications')),
+      () => Promise.reject(new Error('connection lost')),
+      blackhole,
+    ]) {
+      fixture = new Stage();
+      fixture.backend.always.freed = fault;
+      const theirs = await fixture.other().acquire('k');
+      const waiting = watch(fixture.locker.acquire('k'));
+      await fixture.clock.advance(50);
       await theirs.release();
-      await stage.clock.advance((LEASE.ms / 3) * 1.25);
+      await fixture.clock.advance((LEASE.ms / 3) * 1.25);
       expect(waiting.value?.state).toBe('held');
     }
   });
 
-  test('R14: a store that never answered is not called busy, however short the wait', async () => {
-    stage.store.always.acquire = blackhole;
-    const waiting = watch(stage.locker.acquire('k', { wait: '1s' }));
-    await stage.clock.advance(1_100);
+  test('R14: reports a backend error, not a timeout, if the backend never replied during a short wait', async () => {
+    fixture.backend.always.acquire = blackhole;
+    const waiting = watch(fixture.locker.acquire('k', { wait: '1s' }));
+    await fixture.clock.advance(1_100);
     expect(waiting.error).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown' });
-    expect(waiting.error).toMatchObject({ message: expect.stringContaining('no answer before the wait was over') });
-    await stage.clock.advance(1_000);
-    expect(stage.store.count('abandon')).toBe(1);
+    expect(waiting.error).toMatchObject({
+      message: expect.stringContaining('did not respond before the `wait` timeout'),
+    });
+    await fixture.clock.advance(1_000);
+    expect(fixture.backend.count('abandon')).toBe(1);
   });
 
-  test('R14: a store that was busy and whose last answer is late: the key was taken, as far as anybody knows', async () => {
-    await stage.other().acquire('k');
-    stage.store.next.acquire = [undefined, blackhole];
-    const waiting = watch(stage.locker.acquire('k', { wait: '1s' }));
-    await stage.clock.advance(1_050);
+  test('R14: reports a timeout if the backend replied busy and only its last reply is late', async () => {
+    await fixture.other().acquire('k');
+    fixture.backend.next.acquire = [undefined, blackhole];
+    const waiting = watch(fixture.locker.acquire('k', { wait: '1s' }));
+    await fixture.clock.advance(1_050);
     expect(waiting.error).toMatchObject({ code: 'LOCK_TIMEOUT' });
   });
 
-  test('R14: who came when the store had been heard for the last time is told of its silence', async () => {
-    await stage.other().acquire('k');
-    stage.store.next.acquire = [undefined, blackhole];
-    const first = watch(stage.locker.acquire('k', { wait: '5s' }));
-    // The store has told the first one that the key is taken; when it is asked again, sooner or later, it does not answer.
-    for (let ms = 0; ms < (LEASE.ms / 3) * 1.25 && stage.store.count('acquire') < 2; ms += 10)
-      await stage.clock.advance(10);
-    const second = watch(stage.locker.acquire('k', { wait: '500ms' }));
-    await stage.clock.advance(550);
-    expect(stage.store.count('acquire')).toBe(2);
+  test('R14: reports a backend error to a caller that arrived after the last reply', async () => {
+    await fixture.other().acquire('k');
+    fixture.backend.next.acquire = [undefined, blackhole];
+    const first = watch(fixture.locker.acquire('k', { wait: '5s' }));
+    // The first caller got a busy reply. Wait for the next attempt, which gets no reply.
+    for (let ms = 0; ms < (LEASE.ms / 3) * 1.25 && fixture.backend.count('acquire') < 2; ms += 10)
+      await fixture.clock.advance(10);
+    const second = watch(fixture.locker.acquire('k', { wait: '500ms' }));
+    await fixture.clock.advance(550);
+    expect(fixture.backend.count('acquire')).toBe(2);
     expect(second.error).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown' });
     expect(first.state).toBe('pending');
   });
 
-  test('F21: the store in memory is given up after 2 s where a test has made it silent', async () => {
-    const store = Object.assign(new MemoryBackend(stage.clock), { acquire: never });
-    const tried = watch(new Locker(store, { clock: stage.clock }).tryAcquire('k'));
-    await stage.clock.advance(2_100);
-    expect(tried.error).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown' });
+  test('F21: the 2 s request timeout also applies to a memory backend that a test has made unresponsive', async () => {
+    const backend = Object.assign(new MemoryBackend(fixture.clock), { acquire: never });
+    const attempt = watch(new Locker(backend, { clock: fixture.clock }).tryAcquire('k'));
+    await fixture.clock.advance(2_100);
+    expect(attempt.error).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown' });
   });
 
-  test('a store that answers without a promise: the key goes to the next one all the same', async () => {
-    const store = Object.assign(new MemoryBackend(stage.clock), { hasTimeouts: true });
-    const acquire = store.acquire.bind(store);
-    store.acquire = async (request) => {
+  test('grants the key to the next caller even if release() does not return a promise', async () => {
+    const backend = Object.assign(new MemoryBackend(fixture.clock), { hasTimeouts: true });
+    const acquire = backend.acquire.bind(backend);
+    backend.acquire = async (request) => {
       const hold = await acquire(request);
       if (isBusy(hold)) return hold;
       const release = hold.release.bind(hold);
-      return Object.assign(hold, { release: (how: ReleaseRequest) => void release(how) });
+      return Object.assign(hold, { release: (releaseRequest: ReleaseRequest) => void release(releaseRequest) });
     };
-    const locker = new Locker(store, { clock: stage.clock });
+    const locker = new Locker(backend, { clock: fixture.clock });
     const work = (): Promise<unknown> => locker.using('k', { onLost: 'return', handOver: false }, () => 'done');
     expect(await Promise.all([work(), work()])).toEqual(['done', 'done']);
     expect(locker.counts()).toEqual({ held: 0, waiting: 0 });
@@ -79,42 +85,46 @@ describe('waiting for a store in trouble', () => {
     ['release', async (locker) => await (await locker.acquire('k')).release()],
     ['ping', (locker) => locker.ping()],
     ['close', (locker) => locker.close()],
-  ])('F21: trouble with %s says so, with which store, and whether it was silent', async (operation, call) => {
-    for (const [fault, message] of [
-      [fails(new Error('down')), `failed to ${operation}. `],
-      [blackhole, `did not answer ${operation} within 2000 ms. `],
-    ] as const) {
-      stage.store.next[operation] = [fault];
-      const { locker } = operation === 'close' ? { locker: new Locker(stage.store, { clock: stage.clock }) } : stage;
-      const done = watch(call(locker));
-      await stage.clock.advance(2_000);
-      expect(done.error).toMatchObject({ backend: 'memory', message: expect.stringContaining(message) });
-    }
-  });
+  ])(
+    'F21: an error in %s names the operation and the backend, and says whether it timed out',
+    async (operation, call) => {
+      for (const [fault, message] of [
+        [fails(new Error('down')), `The ${operation} request to the lock backend failed. `],
+        [blackhole, `did not respond to the ${operation} request within 2000 ms. `],
+      ] as const) {
+        fixture.backend.next[operation] = [fault];
+        const { locker } =
+          operation === 'close' ? { locker: new Locker(fixture.backend, { clock: fixture.clock }) } : fixture;
+        const done = watch(call(locker));
+        await fixture.clock.advance(2_000);
+        expect(done.error).toMatchObject({ backend: 'memory', message: expect.stringContaining(message) });
+      }
+    },
+  );
 
-  test('R14: a store in passing trouble is asked again, for two seconds or until the wait is over', async () => {
-    const trouble = new LockBackendError('cut', { outcome: 'not-applied', transient: true });
-    stage.store.next.acquire = [fails(trouble), fails(trouble)];
-    const waiting = watch(stage.locker.acquire('k', { wait: '1s' }));
-    await stage.clock.advance(200);
+  test('R14: retries transient errors for two seconds, or until `wait` expires', async () => {
+    const transientError = new LockBackendError('connection lost', { outcome: 'not-applied', transient: true });
+    fixture.backend.next.acquire = [fails(transientError), fails(transientError)];
+    const waiting = watch(fixture.locker.acquire('k', { wait: '1s' }));
+    await fixture.clock.advance(200);
     expect(waiting.value?.state).toBe('held');
     await waiting.value!.release();
 
-    stage.store.always.acquire = fails(trouble);
-    const short = watch(stage.locker.acquire('k', { wait: '500ms' }));
-    await stage.clock.advance(550);
+    fixture.backend.always.acquire = fails(transientError);
+    const short = watch(fixture.locker.acquire('k', { wait: '500ms' }));
+    await fixture.clock.advance(550);
     expect(short.error).toMatchObject({ code: 'LOCK_BACKEND' });
-    const long = watch(stage.locker.acquire('k', { wait: '10s' }));
-    await stage.clock.advance(2_200);
+    const long = watch(fixture.locker.acquire('k', { wait: '10s' }));
+    await fixture.clock.advance(2_200);
     expect(long.error).toMatchObject({ code: 'LOCK_BACKEND' });
-    expect(stage.store.count('acquire')).toBeLessThan(80);
+    expect(fixture.backend.count('acquire')).toBeLessThan(80);
   });
 
-  test('R14: a store that was busy and then failed for good is a store in trouble', async () => {
-    await stage.other().acquire('k');
-    stage.store.next.acquire = [undefined, fails(new Error('boom'))];
-    const waiting = watch(stage.locker.acquire('k'));
-    await stage.clock.advance(5_000);
+  test('R14: reports a backend error if a permanent error follows a busy reply', async () => {
+    await fixture.other().acquire('k');
+    fixture.backend.next.acquire = [undefined, fails(new Error('boom'))];
+    const waiting = watch(fixture.locker.acquire('k'));
+    await fixture.clock.advance(5_000);
     expect(waiting.error).toMatchObject({ code: 'LOCK_BACKEND', cause: { message: 'boom' } });
   });
 });

@@ -2,22 +2,22 @@ import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { Locker } from '../../../lib/core/index.js';
 import { askUntil } from '../../support/timing/ask-until.js';
 
-/** By it a store without a queue knows who has waited longest. */
-it('a store is told since when somebody waits, the same in every part of the wait', async () => {
-  const store = new MemoryBackend();
-  const freed = store.freed.bind(store);
-  const told: (number | undefined)[] = [];
-  store.freed = (key: string, signal: AbortSignal, since?: number) => (told.push(since), freed(key, signal));
-  const [holder, waiter] = [new Locker(store), new Locker(store)];
+// A backend without a queue uses this time to find the oldest waiter.
+it('passes the same wait start time to every freed() call of one wait', async () => {
+  const backend = new MemoryBackend();
+  const freed = backend.freed.bind(backend);
+  const startTimes: (number | undefined)[] = [];
+  backend.freed = (key: string, signal: AbortSignal, since?: number) => (startTimes.push(since), freed(key, signal));
+  const [holder, waiter] = [new Locker(backend), new Locker(backend)];
   const lease = await holder.acquire('k', { lease: '10s' });
   const before = performance.now();
   const waiting = waiter.acquire('k', { lease: 150, wait: '20s' });
   const after = performance.now();
-  await askUntil('it has looked several times', () => Promise.resolve(told.length > 2));
+  await askUntil('the waiter has polled several times', () => Promise.resolve(startTimes.length > 2));
   await lease.release();
   await (await waiting).release();
-  expect(new Set(told).size).toBe(1);
-  expect(told[0]).toBeGreaterThanOrEqual(before);
-  expect(told[0]).toBeLessThanOrEqual(after);
+  expect(new Set(startTimes).size).toBe(1);
+  expect(startTimes[0]).toBeGreaterThanOrEqual(before);
+  expect(startTimes[0]).toBeLessThanOrEqual(after);
   await Promise.all([holder.close(), waiter.close()]);
 });

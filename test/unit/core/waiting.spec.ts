@@ -1,255 +1,255 @@
 import { getEventListeners } from 'node:events';
-import { arrivesAfter, answeredAfter, blackhole, FaultyStore } from './support/faulty-store.js';
+import { delayRequest, delayReply, blackhole, FaultyStore } from './support/faulty-store.js';
 import { Locker } from '../../../lib/core/index.js';
-import { failure, gate, LEASE, listenForWarnings, NOTHING, Stage, watch } from './support/stage.js';
+import { failure, gate, LEASE, listenForWarnings, NO_LEAKS, Stage, watch } from './support/stage.js';
 
 describe('waiting', () => {
-  let stage: Stage;
-  beforeEach(() => (stage = new Stage()));
+  let fixture: Stage;
+  beforeEach(() => (fixture = new Stage()));
 
-  test('busy means busy: no call to the store, and nobody is overtaken', async () => {
-    const held = await stage.locker.acquire('k');
-    const waiting = watch(stage.locker.acquire('k'));
-    await stage.settle();
-    const { length } = stage.store.calls;
-    expect(await stage.locker.tryAcquire('k')).toBeUndefined();
-    expect(await failure(stage.locker.acquire('k', { wait: 0 }))).toMatchObject({ code: 'LOCK_BUSY' });
-    expect(stage.store.calls).toHaveLength(length);
+  test('a locally held key is busy without a backend request, and waiters are not overtaken', async () => {
+    const held = await fixture.locker.acquire('k');
+    const waiting = watch(fixture.locker.acquire('k'));
+    await fixture.settle();
+    const { length } = fixture.backend.calls;
+    expect(await fixture.locker.tryAcquire('k')).toBeUndefined();
+    expect(await failure(fixture.locker.acquire('k', { wait: 0 }))).toMatchObject({ code: 'LOCK_BUSY' });
+    expect(fixture.backend.calls).toHaveLength(length);
     await held.release();
-    await stage.settle();
+    await fixture.settle();
     expect(waiting.state).toBe('done');
   });
 
-  test('a foreign holder: one try, and what the store knows of the remaining time', async () => {
-    await stage.other().acquire('k');
-    stage.clock.block(1_000);
-    const error = await failure(stage.locker.acquire('k', { wait: 0 }));
+  test('a key held by another process is busy after one attempt, with the remaining time from the backend', async () => {
+    await fixture.other().acquire('k');
+    fixture.clock.block(1_000);
+    const error = await failure(fixture.locker.acquire('k', { wait: 0 }));
     expect(error).toMatchObject({ code: 'LOCK_BUSY', remainingMs: 9_000, key: 'k', backend: 'memory' });
-    expect(stage.store.count('acquire')).toBe(1);
+    expect(fixture.backend.count('acquire')).toBe(1);
   });
 
-  test('ends when its bound has passed, with a last try at the end', async () => {
-    await stage.other().acquire('k');
-    stage.clock.block(50);
-    const waiting = watch(stage.locker.acquire('k', { wait: '1s' }));
-    await stage.clock.advance(999);
+  test('times out after `wait`, with a final attempt at the end', async () => {
+    await fixture.other().acquire('k');
+    fixture.clock.block(50);
+    const waiting = watch(fixture.locker.acquire('k', { wait: '1s' }));
+    await fixture.clock.advance(999);
     expect(waiting.state).toBe('pending');
-    await stage.clock.advance(1);
+    await fixture.clock.advance(1);
     expect(waiting.error).toMatchObject({ code: 'LOCK_TIMEOUT', waitedMs: 1_000 });
-    expect(stage.store.calls.findLast((call) => call.operation === 'acquire')?.at).toBe(1_050);
-    // One timer of each Locker, and the holder's entry.
-    expect(stage.clock.pendingTimers).toBeLessThanOrEqual(2);
-    expect(stage.real.size).toBe(1);
+    expect(fixture.backend.calls.findLast((call) => call.operation === 'acquire')?.at).toBe(1_050);
+    // At most one timer per Locker remains, and only the holder's entry in the backend.
+    expect(fixture.clock.pendingTimers).toBeLessThanOrEqual(2);
+    expect(fixture.real.size).toBe(1);
   });
 
-  test('asks as often as it takes, for as long as it may wait', async () => {
-    const theirs = await stage.other().acquire('k');
-    const waiting = watch(stage.locker.acquire('k', { wait: '5m' }));
-    await stage.clock.advance(240_000);
+  test('keeps polling the backend for the whole wait', async () => {
+    const theirs = await fixture.other().acquire('k');
+    const waiting = watch(fixture.locker.acquire('k', { wait: '5m' }));
+    await fixture.clock.advance(240_000);
     expect(waiting.state).toBe('pending');
-    expect(stage.store.count('acquire')).toBeGreaterThan(10);
+    expect(fixture.backend.count('acquire')).toBeGreaterThan(10);
     await theirs.release();
-    await stage.settle();
+    await fixture.settle();
     expect(waiting.state).toBe('done');
   });
 
-  test('R08, W1: a release elsewhere wakes the waiter without time going by', async () => {
-    const theirs = await stage.other().acquire('k');
-    const waiting = watch(stage.locker.acquire('k'));
-    await stage.clock.advance(50);
+  test('R08: a release in another process wakes the waiter immediately', async () => {
+    const theirs = await fixture.other().acquire('k');
+    const waiting = watch(fixture.locker.acquire('k'));
+    await fixture.clock.advance(50);
     await theirs.release();
-    await stage.settle();
+    await fixture.settle();
     expect(waiting.value?.state).toBe('held');
   });
 
-  test('W2: a holder that died: granted as soon as its lease has ended, and not before', async () => {
-    const dead = new FaultyStore(stage.clock, stage.real);
-    dead.always.renew = dead.always.release = blackhole;
-    await new Locker(dead, { clock: stage.clock }).acquire('k');
-    const waiting = watch(stage.locker.acquire('k', { lease: '24h' }));
-    await stage.clock.advance(LEASE.ms - 1);
+  test('grants the key as soon as the lease of a crashed holder expires, and not before', async () => {
+    const crashedBackend = new FaultyStore(fixture.clock, fixture.real);
+    crashedBackend.always.renew = crashedBackend.always.release = blackhole;
+    await new Locker(crashedBackend, { clock: fixture.clock }).acquire('k');
+    const waiting = watch(fixture.locker.acquire('k', { lease: '24h' }));
+    await fixture.clock.advance(LEASE.ms - 1);
     expect(waiting.state).toBe('pending');
-    await stage.clock.advance(3);
+    await fixture.clock.advance(3);
     expect(waiting.state).toBe('done');
   });
 
-  test('F07: an aborted waiter leaves at once, with the reason as cause; the others stay in order', async () => {
-    await stage.other().acquire('k');
+  test('F07: an aborted waiter is rejected immediately, with the abort reason as the cause', async () => {
+    await fixture.other().acquire('k');
     const controller = new AbortController();
-    const waiting = watch(stage.locker.acquire('k', { signal: controller.signal }));
-    await stage.clock.advance(100);
+    const waiting = watch(fixture.locker.acquire('k', { signal: controller.signal }));
+    await fixture.clock.advance(100);
     controller.abort('gone');
-    await stage.settle();
+    await fixture.settle();
     expect(waiting.error).toMatchObject({ code: 'LOCK_ABORTED', cause: 'gone' });
-    expect(stage.locker.counts()).toEqual({ held: 0, waiting: 0 });
+    expect(fixture.locker.counts()).toEqual({ held: 0, waiting: 0 });
   });
 
-  test('F07: a signal that is aborted already: no call to the store, and nothing remains of the key', async () => {
-    const error = await failure(stage.locker.acquire('k', { signal: AbortSignal.abort('gone') }));
+  test('F07: an already aborted signal rejects the call without a backend request', async () => {
+    const error = await failure(fixture.locker.acquire('k', { signal: AbortSignal.abort('gone') }));
     expect(error).toMatchObject({ code: 'LOCK_ABORTED', cause: 'gone' });
-    expect(stage.store.calls).toEqual([]);
-    await stage.locker.close();
+    expect(fixture.backend.calls).toEqual([]);
+    await fixture.locker.close();
   });
 
-  test('F07: a signal that outlives its callers keeps nothing of those who were granted', async () => {
+  test('F07: removes its abort listener from a long-lived signal after the grant', async () => {
     const { signal } = new AbortController();
-    const first = await stage.locker.acquire('k', { signal });
-    const second = stage.locker.acquire('k', { signal });
+    const first = await fixture.locker.acquire('k', { signal });
+    const second = fixture.locker.acquire('k', { signal });
     expect(getEventListeners(signal, 'abort')).toHaveLength(1);
     await first.release();
     await (await second).release();
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  test('R26: an abort while the grant is on its way gives the key back; the next waiter gets it', async () => {
-    stage.store.next.acquire = [answeredAfter(100)];
+  test('R26: an abort while the grant is in flight releases the key', async () => {
+    fixture.backend.next.acquire = [delayReply(100)];
     const controller = new AbortController();
-    const waiting = watch(stage.locker.acquire('k', { signal: controller.signal }));
-    await stage.clock.advance(50);
+    const waiting = watch(fixture.locker.acquire('k', { signal: controller.signal }));
+    await fixture.clock.advance(50);
     controller.abort();
-    await stage.settle();
+    await fixture.settle();
     expect(waiting.error).toMatchObject({ code: 'LOCK_ABORTED' });
-    expect(await stage.freeToken('k')).toBeUndefined();
-    await stage.clock.advance(50);
-    expect(await stage.freeToken('k')).toBeDefined();
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.probeToken('k')).toBeUndefined();
+    await fixture.clock.advance(50);
+    expect(await fixture.probeToken('k')).toBeDefined();
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('R14: a wait that another caller of this process outlasted is over, and no word of the store’s silence', async () => {
-    await stage.locker.acquire('k', { maxHold: 60 });
-    const waiting = watch(stage.locker.acquire('k', { wait: 11 }));
-    // The key goes back at 60 ms; what the line asks then is not answered when the caller is sent away at 61 ms.
-    stage.store.next.acquire = [arrivesAfter(100)];
-    await stage.clock.advance(61);
+  test('R14: a wait that expires behind a local holder is a timeout, not a backend error', async () => {
+    await fixture.locker.acquire('k', { maxHold: 60 });
+    const waiting = watch(fixture.locker.acquire('k', { wait: 11 }));
+    // The key is released at 60 ms. The next acquire request is still in flight when the waiter is rejected at 61 ms.
+    fixture.backend.next.acquire = [delayRequest(100)];
+    await fixture.clock.advance(61);
     expect(waiting.error).toMatchObject({ code: 'LOCK_TIMEOUT' });
   });
 
-  test('R26: an abort just after the grant: the caller has the lease, and keeps it', async () => {
+  test('R26: an abort just after the grant does not affect the lease', async () => {
     const controller = new AbortController();
-    const first = await stage.locker.acquire('k');
-    const waiting = stage.locker.acquire('k', { signal: controller.signal });
+    const first = await fixture.locker.acquire('k');
+    const waiting = fixture.locker.acquire('k', { signal: controller.signal });
     void first.release();
     controller.abort();
     const lease = await waiting;
     lease.assertHeld();
     await lease.release();
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('2.6: the first waiter of a line gives up: the line keeps its place in the store', async () => {
-    const theirs = await stage.other().acquire('k');
+  test('keeps the same owner in the backend when the first local waiter aborts', async () => {
+    const theirs = await fixture.other().acquire('k');
     const controller = new AbortController();
-    const first = watch(stage.locker.acquire('k', { signal: controller.signal }));
-    const second = watch(stage.locker.acquire('k'));
-    await stage.clock.advance(100);
+    const first = watch(fixture.locker.acquire('k', { signal: controller.signal }));
+    const second = watch(fixture.locker.acquire('k'));
+    await fixture.clock.advance(100);
     controller.abort();
-    await stage.settle();
+    await fixture.settle();
     await theirs.release();
-    await stage.settle();
+    await fixture.settle();
     expect([first.state, second.state]).toEqual(['failed', 'done']);
-    const owners = stage.store.calls.filter((call) => call.operation === 'acquire').map((call) => call.owner);
+    const owners = fixture.backend.calls.filter((call) => call.operation === 'acquire').map((call) => call.owner);
     expect(new Set(owners).size).toBe(1);
-    expect(stage.store.count('abandon')).toBe(0);
+    expect(fixture.backend.count('abandon')).toBe(0);
   });
 
-  test('2.6: the first waiter’s time runs out: it alone is sent away', async () => {
-    const theirs = await stage.other().acquire('k');
-    const first = watch(stage.locker.acquire('k', { wait: '1s' }));
-    const second = watch(stage.locker.acquire('k', { wait: '5s' }));
-    await stage.clock.advance(1_001);
+  test('rejects only the first waiter when its `wait` expires', async () => {
+    const theirs = await fixture.other().acquire('k');
+    const first = watch(fixture.locker.acquire('k', { wait: '1s' }));
+    const second = watch(fixture.locker.acquire('k', { wait: '5s' }));
+    await fixture.clock.advance(1_001);
     expect([first.state, second.state]).toEqual(['failed', 'pending']);
     await theirs.release();
-    await stage.settle();
+    await fixture.settle();
     expect(second.state).toBe('done');
   });
 
-  test('a bound holds behind a holder of this process too, whoever has left before', async () => {
-    await stage.locker.acquire('k');
+  test('enforces `wait` behind a local holder, even after an earlier waiter has aborted', async () => {
+    await fixture.locker.acquire('k');
     const controller = new AbortController();
-    const first = watch(stage.locker.acquire('k', { signal: controller.signal, wait: '1s' }));
-    const second = watch(stage.locker.acquire('k', { wait: '1s' }));
+    const first = watch(fixture.locker.acquire('k', { signal: controller.signal, wait: '1s' }));
+    const second = watch(fixture.locker.acquire('k', { wait: '1s' }));
     controller.abort();
-    await stage.clock.advance(1_050);
+    await fixture.clock.advance(1_050);
     expect([first.error, second.error]).toMatchObject([{ code: 'LOCK_ABORTED' }, { code: 'LOCK_TIMEOUT' }]);
   });
 
-  test('everybody left and somebody came while the store was still being asked', async () => {
-    stage.store.next.acquire = [arrivesAfter(500)];
+  test('a new caller takes over the in-flight request of a waiter that has aborted', async () => {
+    fixture.backend.next.acquire = [delayRequest(500)];
     const controller = new AbortController();
-    const first = watch(stage.locker.acquire('k', { signal: controller.signal }));
-    await stage.clock.advance(100);
+    const first = watch(fixture.locker.acquire('k', { signal: controller.signal }));
+    await fixture.clock.advance(100);
     controller.abort();
-    const second = watch(stage.locker.acquire('k'));
-    await stage.clock.advance(400);
+    const second = watch(fixture.locker.acquire('k'));
+    await fixture.clock.advance(400);
     expect([first.state, second.state]).toEqual(['failed', 'done']);
     await second.value!.release();
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('whoever is first when the grant comes gets the length of lease that it wanted', async () => {
-    stage.store.next.acquire = [answeredAfter(100)];
+  test('the caller that is first when the grant arrives gets the lease length that it requested', async () => {
+    fixture.backend.next.acquire = [delayReply(100)];
     const controller = new AbortController();
-    const first = watch(stage.locker.acquire('k', { signal: controller.signal }));
-    const second = watch(stage.locker.acquire('k', { lease: '2s' }));
-    await stage.settle();
+    const first = watch(fixture.locker.acquire('k', { signal: controller.signal }));
+    const second = watch(fixture.locker.acquire('k', { lease: '2s' }));
+    await fixture.settle();
     controller.abort();
-    await stage.clock.advance(110);
+    await fixture.clock.advance(110);
     expect(first.state).toBe('failed');
     expect(second.value?.remainingMs).toBeLessThanOrEqual(2_000);
     await second.value!.release();
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('F60: 1,000 waiters who all give up: one contender, nothing remains, the foreign waiter is not in their way', async () => {
+  test('F60: 1,000 aborted waiters share one acquire loop, leak nothing, and do not delay another process', async () => {
     const warnings = listenForWarnings();
-    const theirs = await stage.other().acquire('k');
+    const theirs = await fixture.other().acquire('k');
     const controller = new AbortController();
-    const crowd = Array.from({ length: 1_000 }, () =>
-      watch(stage.locker.acquire('k', { signal: controller.signal, wait: '1h' })),
+    const waiters = Array.from({ length: 1_000 }, () =>
+      watch(fixture.locker.acquire('k', { signal: controller.signal, wait: '1h' })),
     );
-    await stage.clock.advance(5_000);
-    expect(stage.locker.counts()).toEqual({ held: 0, waiting: 1_000 });
-    expect(stage.store.count('acquire')).toBeLessThan(10);
-    expect(stage.clock.pendingTimers).toBeLessThanOrEqual(4);
+    await fixture.clock.advance(5_000);
+    expect(fixture.locker.counts()).toEqual({ held: 0, waiting: 1_000 });
+    expect(fixture.backend.count('acquire')).toBeLessThan(10);
+    expect(fixture.clock.pendingTimers).toBeLessThanOrEqual(4);
     controller.abort();
-    await stage.settle();
-    expect(crowd.every((one) => one.state === 'failed')).toBe(true);
-    const lone = watch(stage.other().acquire('k'));
+    await fixture.settle();
+    expect(waiters.every((waiter) => waiter.state === 'failed')).toBe(true);
+    const remoteWaiter = watch(fixture.other().acquire('k'));
     await theirs.release();
-    await stage.settle();
-    await lone.value!.release();
+    await fixture.settle();
+    await remoteWaiter.value!.release();
     warnings.stop();
     expect(warnings.seen).toEqual([]);
-    expect(await stage.residue()).toEqual(NOTHING);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('F61: 10,000 distinct keys, one after the other, leave nothing', async () => {
-    for (let i = 0; i < 10_000; i++) await stage.locker.using(`k${String(i)}`, () => undefined);
-    expect(await stage.residue()).toEqual(NOTHING);
-    await stage.locker.close();
+  test('F61: locking 10,000 distinct keys in sequence leaks nothing', async () => {
+    for (let i = 0; i < 10_000; i++) await fixture.locker.using(`k${String(i)}`, () => undefined);
+    expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
+    await fixture.locker.close();
   });
 
-  test('a wait in vain for a key that this process holds itself: the error says since when, and how it was taken', async () => {
-    const held = await stage.locker.acquire('k');
-    await stage.clock.advance(500);
-    const waiting = watch(stage.locker.using('k', { wait: '1s' }, () => undefined));
-    await stage.clock.advance(1_100);
+  test('a timeout on a locally held key says when and how the key was acquired', async () => {
+    const held = await fixture.locker.acquire('k');
+    await fixture.clock.advance(500);
+    const waiting = watch(fixture.locker.using('k', { wait: '1s' }, () => undefined));
+    await fixture.clock.advance(1_100);
     expect(waiting.error).toMatchObject({
       code: 'LOCK_TIMEOUT',
-      message: expect.stringMatching(/This process holds it itself: `acquire\(\)` took it 15\d\d ms ago/),
+      message: expect.stringMatching(/This process acquired it with `acquire\(\)` 15\d\d ms ago/),
     });
     await held.release();
-    void stage.locker.using('k', () => stage.clock.advance(3_000));
-    const next = watch(stage.locker.using('k', { wait: '1s' }, () => undefined));
-    await stage.clock.advance(1_100);
-    expect(next.error).toMatchObject({ message: expect.stringContaining('for work that began') });
+    void fixture.locker.using('k', () => fixture.clock.advance(3_000));
+    const next = watch(fixture.locker.using('k', { wait: '1s' }, () => undefined));
+    await fixture.clock.advance(1_100);
+    expect(next.error).toMatchObject({ message: expect.stringContaining('Another call in this process acquired it') });
   });
 
-  test('callers are served in the order in which they came', async () => {
+  test('serves callers in arrival order', async () => {
     const order: number[] = [];
     const open = gate();
     const all = Array.from({ length: 200 }, (_, i) =>
-      stage.locker.using('k', async () => {
+      fixture.locker.using('k', async () => {
         await open.opened;
         order.push(i);
       }),

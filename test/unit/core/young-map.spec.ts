@@ -2,7 +2,7 @@ import { YoungMap } from '../../../lib/core/util/young-map.js';
 import { runNode } from '../../support/processes/run-node.js';
 
 describe('YoungMap', () => {
-  it('keeps its entries and their order while many others come and go', () => {
+  it('keeps its entries and their order while many other entries are added and deleted', () => {
     const map = new YoungMap<number, string>();
     for (let key = 0; key < 3_000; key++) {
       map.set(key, String(key));

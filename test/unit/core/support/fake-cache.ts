@@ -1,28 +1,28 @@
 import type { Clock } from '../../../../lib/core/util/clock.js';
 import type { RefreshCache } from '../../../../lib/core/recipes/refresh/refresh.cache.js';
 
-/** A cache that all processes of a stage share, unless each has its own. */
+/** An in-memory cache with fault injection. Pass one instance to several lockers to simulate a shared cache. */
 export class FakeCache implements RefreshCache {
   readonly #entries = new Map<string, { readonly value: unknown; readonly until: number }>();
-  /** Keys of the values that were written, without dates. */
+  /** The keys of all writes so far, except metadata keys. */
   readonly written: string[] = [];
-  /** In place of what the cache does. */
+  /** Awaited before each operation. It can throw to fail the operation, or return a promise to delay it. */
   fault: ((operation: 'get' | 'set', key: string) => unknown) | undefined;
-  /** An answer is that old when it arrives. */
-  readonly lateAnswers: Promise<unknown>[] = [];
+  /** Each `get()` takes the next promise and awaits it after reading, so its result may be outdated on arrival. */
+  readonly replyDelays: Promise<unknown>[] = [];
 
   constructor(
     private readonly clock: Clock,
-    /** What a miss answers. */
-    private readonly nothing?: null,
+    /** The value that `get()` returns for a miss. */
+    private readonly missValue?: null,
   ) {}
 
   async get(key: string): Promise<unknown> {
     await this.fault?.('get', key);
     const entry = this.#entries.get(key);
-    const answer = entry && entry.until > this.clock.mono() ? entry.value : this.nothing;
-    await this.lateAnswers.shift();
-    return answer;
+    const reply = entry && entry.until > this.clock.mono() ? entry.value : this.missValue;
+    await this.replyDelays.shift();
+    return reply;
   }
 
   async set(key: string, value: unknown, ttlMs = Infinity): Promise<void> {

@@ -15,41 +15,41 @@ export type Operation =
   | 'close'
   | 'readMark'
   | 'replaceMark';
-/** What a fault does with one call: applies it or not, answers or not. */
+/** Intercepts one backend call. A fault decides whether and when to run `apply`, and what the caller receives. */
 export type Fault = (apply: () => Promise<never>, clock: Clock, call: Call) => Promise<never>;
 
 export const never = (): Promise<never> => new Promise(() => undefined);
 export const pause = (clock: Clock, ms: number): Promise<void> => new Promise((resolve) => clock.setTimer(resolve, ms));
 
-/** The request never arrives. */
+/** The request never reaches the backend. */
 export const blackhole: Fault = () => never();
-/** Applied; the answer never arrives. */
+/** The backend executes the request, but the reply never arrives. */
 export const replyLost: Fault = async (apply) => {
   await apply();
   return await never();
 };
-/** Applied at once, answered late. */
-export const answeredAfter =
+/** The backend executes the request immediately, and the reply arrives `ms` later. */
+export const delayReply =
   (ms: number): Fault =>
   async (apply, clock) => {
-    const answer = await apply();
+    const reply = await apply();
     await pause(clock, ms);
-    return answer;
+    return reply;
   };
-/** Applied late, and answered then. */
-export const arrivesAfter =
+/** The request reaches the backend after `ms`, and the reply follows immediately. */
+export const delayRequest =
   (ms: number): Fault =>
   async (apply, clock) => {
     await pause(clock, ms);
     return await apply();
   };
-/** Not applied. */
+/** The request fails without reaching the backend. */
 export const fails =
   (error: unknown): Fault =>
   () => {
     throw error;
   };
-/** Applied; the caller is told that it failed. */
+/** The backend executes the request, but the caller gets `error`. */
 export const appliedButFails =
   (error: unknown): Fault =>
   async (apply) => {
@@ -62,13 +62,13 @@ export interface Call {
   readonly key: string;
   readonly owner: string | undefined;
   readonly at: number;
-  /** Of an acquire or a renewal. */
+  /** Set for acquire and renew calls. */
   readonly leaseMs?: number;
-  /** Of a release. */
+  /** Set for release calls. */
   readonly keepMs?: number;
 }
 
-/** A block of tokens, and when its lease ends for its holder by the answers that it has had. */
+/** A granted range of tokens, with the latest deadline that the holder has received for it. */
 export interface Grant {
   readonly key: string;
   readonly owner: string;
@@ -77,7 +77,7 @@ export interface Grant {
   deadline: number;
 }
 
-/** The memory store behind a link that can be cut, slowed and made to lose answers. */
+/** Wraps a backend (the memory backend by default), records every call, and injects faults into chosen calls. */
 export class FaultyStore implements LockBackend {
   readonly name = 'memory';
   readonly waits: boolean = false;
@@ -85,24 +85,24 @@ export class FaultyStore implements LockBackend {
   readonly maxTurns = 2 ** 16;
   readonly calls: Call[] = [];
   readonly #grants: Grant[] = [];
-  /** For every call of an operation. */
+  /** The fault for every call of an operation. */
   readonly always: Partial<Record<Operation, Fault>> = {};
-  /** For its next calls, in order; they come before `always`. */
+  /** Faults for the next calls of an operation, in order. They override `always`, and `undefined` means no fault. */
   readonly next: Partial<Record<Operation, (Fault | undefined)[]>> = {};
 
   constructor(
     readonly clock: Clock,
-    /** May be shared by several stores: several processes. */
+    /** Share one instance between several wrappers to simulate several processes. */
     readonly real: LockBackend = new MemoryBackend(clock),
-    /** The store's own clock, where it is not the process's. */
-    protected readonly storeClock: Clock = clock,
+    /** The backend's clock, if it differs from the clock of the process. */
+    protected readonly backendClock: Clock = clock,
   ) {}
 
   get marks(): MarkStore {
     const real = this.real.marks!;
     return {
-      read: (key) => this.#do(this.#call('readMark', key), () => real.read(key)),
-      replace: (key, ...change) => this.#do(this.#call('replaceMark', key), () => real.replace(key, ...change)),
+      read: (key) => this.#execute(this.#record('readMark', key), () => real.read(key)),
+      replace: (key, ...change) => this.#execute(this.#record('replaceMark', key), () => real.replace(key, ...change)),
     };
   }
 
@@ -112,34 +112,36 @@ export class FaultyStore implements LockBackend {
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {
     const { key, owner, leaseMs } = request;
-    const call = this.#call('acquire', key, owner, { leaseMs });
-    const answer = await this.#do(call, async () => {
-      const reckon = this.#reckoning(call);
+    const call = this.#record('acquire', key, owner, { leaseMs });
+    const reply = await this.#execute(call, async () => {
+      const toLocalDeadline = this.#createDeadlineConverter(call);
       const hold = await this.real.acquire(request);
-      return isBusy(hold) ? hold : { ...hold, deadline: reckon(hold.deadline) };
+      return isBusy(hold) ? hold : { ...hold, deadline: toLocalDeadline(hold.deadline) };
     });
-    return isBusy(answer) ? answer : this.wrap(answer, request);
+    return isBusy(reply) ? reply : this.wrap(reply, request);
   }
 
   freed(key: string, ...wait: [AbortSignal, number?, Wish?]): Promise<void> {
-    return this.#do(this.#call('freed', key), async () => this.real.freed?.(key, ...wait));
+    return this.#execute(this.#record('freed', key), async () => this.real.freed?.(key, ...wait));
   }
 
   abandon(key: string, owner: string, wish?: Wish): Promise<void> {
-    return this.#do(this.#call('abandon', key, owner), () => this.real.abandon(key, owner, wish));
+    return this.#execute(this.#record('abandon', key, owner), () => this.real.abandon(key, owner, wish));
   }
 
   ping(): Promise<void> {
-    return this.#do(this.#call('ping', ''), () => this.real.ping());
+    return this.#execute(this.#record('ping', ''), () => this.real.ping());
   }
 
   close(): Promise<void> {
-    return this.#do(this.#call('close', ''), () => Promise.resolve());
+    return this.#execute(this.#record('close', ''), () => Promise.resolve());
   }
 
-  /** What a token was granted with. */
+  /** Returns the grant that contains `token`. */
   grantOf(key: string, token: bigint): Grant | undefined {
-    return this.#grants.findLast((one) => one.key === key && token >= one.first && token - one.first < one.count);
+    return this.#grants.findLast(
+      (grant) => grant.key === key && token >= grant.first && token - grant.first < grant.count,
+    );
   }
 
   protected wrap(hold: Hold, { key, owner }: AcquireRequest): Hold {
@@ -150,37 +152,40 @@ export class FaultyStore implements LockBackend {
       count: hold.count,
       deadline: hold.deadline,
       permits: hold.permits,
-      ...(hold.admits ? { admits: () => this.#do(this.#call('admits', key, owner), () => hold.admits!()) } : {}),
+      ...(hold.admits ? { admits: () => this.#execute(this.#record('admits', key, owner), () => hold.admits!()) } : {}),
       renew: async (leaseMs) => {
-        const call = this.#call('renew', key, owner, { leaseMs });
-        const answer = await this.#do(call, async () => {
-          const reckon = this.#reckoning(call);
+        const call = this.#record('renew', key, owner, { leaseMs });
+        const reply = await this.#execute(call, async () => {
+          const toLocalDeadline = this.#createDeadlineConverter(call);
           const end = await hold.renew!(leaseMs);
-          return end !== false && reckon(end);
+          return end !== false && toLocalDeadline(end);
         });
-        if (answer !== false) grant.deadline = Math.max(grant.deadline, answer);
-        return answer;
+        if (reply !== false) grant.deadline = Math.max(grant.deadline, reply);
+        return reply;
       },
-      release: (how) => {
-        const { keepMs = 0 } = how;
-        return this.#do(this.#call('release', key, owner, { keepMs }), () => hold.release(how));
+      release: (request) => {
+        const { keepMs = 0 } = request;
+        return this.#execute(this.#record('release', key, owner, { keepMs }), () => hold.release(request));
       },
     };
   }
 
-  /** Deadlines as every store reckons them: from before the request was sent, and by the clock of the process. */
-  #reckoning({ at }: Call): (deadline: number) => number {
-    const arrived = this.storeClock.mono();
-    return (deadline) => at + (deadline - arrived);
+  /**
+   * Returns a function that converts a backend deadline to the clock of the process. As in the real backends, the lease
+   * counts from before the request was sent.
+   */
+  #createDeadlineConverter({ at }: Call): (deadline: number) => number {
+    const arrivedAt = this.backendClock.mono();
+    return (deadline) => at + (deadline - arrivedAt);
   }
 
-  #call(operation: Operation, key: string, owner?: string, details?: Pick<Call, 'leaseMs' | 'keepMs'>): Call {
+  #record(operation: Operation, key: string, owner?: string, details?: Pick<Call, 'leaseMs' | 'keepMs'>): Call {
     const call = { operation, key, owner, at: this.clock.mono(), ...details };
     this.calls.push(call);
     return call;
   }
 
-  #do<T>(call: Call, apply: () => Promise<T>): Promise<T> {
+  #execute<T>(call: Call, apply: () => Promise<T>): Promise<T> {
     const { operation } = call;
     const fault = this.next[operation]?.length ? this.next[operation].shift() : this.always[operation];
     return fault ? fault(apply as () => Promise<never>, this.clock, call) : apply();

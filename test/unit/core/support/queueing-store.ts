@@ -2,34 +2,38 @@ import type { AcquireRequest, Busy, Hold } from '../../../../lib/core/contract/b
 import { isBusy } from '../../../../lib/core/contract/backend.js';
 import { FaultyStore } from './faulty-store.js';
 
-/** Queues in the store, as ZooKeeper does: an acquire settles with the grant, or when its signal aborts. */
+/**
+ * A backend with its own queue, like ZooKeeper: a waiting acquire settles only on a grant or when its signal aborts.
+ */
 export class QueueingStore extends FaultyStore {
   override readonly waits = true;
   queued = 0;
-  /** Its process was killed: it stands in no queue any more. */
+  /** Set when the process has been killed, so that its acquires stop waiting. */
   isGone = false;
 
   override async acquire(request: AcquireRequest): Promise<Hold | Busy> {
     this.queued++;
     try {
       for (;;) {
-        const answer = await super.acquire(request);
-        if (!isBusy(answer) || !request.mayWait || request.signal.aborted) return answer;
+        const reply = await super.acquire(request);
+        if (!isBusy(reply) || !request.mayWait || request.signal.aborted) return reply;
         request.onQueued?.();
-        await this.#untilFree(request, answer.remainingMs);
-        if (this.isGone) return answer;
+        await this.#waitUntilFree(request, reply.remainingMs);
+        if (this.isGone) return reply;
       }
     } finally {
       this.queued--;
     }
   }
-  /** Until it is released, or its lease has ended; looks now and then, as a release may have come before it listened. */
-  #untilFree({ key, signal, leaseMs }: AcquireRequest, remainingMs = 0): Promise<void> {
+  /**
+   * Waits until the key is released or expires. Also returns periodically, in case a release came before it subscribed.
+   */
+  #waitUntilFree({ key, signal, leaseMs }: AcquireRequest, remainingMs = 0): Promise<void> {
     return new Promise((resolve, reject) => {
-      const round = new AbortController();
-      const timer = this.storeClock.setTimer(() => round.abort(), Math.min(remainingMs, leaseMs / 3));
-      const until = AbortSignal.any([signal, round.signal]);
-      const freed = this.real.freed?.(key, until) ?? Promise.reject(new Error('tells nothing'));
+      const poll = new AbortController();
+      const timer = this.backendClock.setTimer(() => poll.abort(), Math.min(remainingMs, leaseMs / 3));
+      const until = AbortSignal.any([signal, poll.signal]);
+      const freed = this.real.freed?.(key, until) ?? Promise.reject(new Error('The inner backend has no freed().'));
       freed.finally(() => timer.cancel()).then(resolve, reject);
     });
   }

@@ -1,29 +1,29 @@
 import type { AcquireRequest, Hold, HoldWatcher } from '../../../../lib/core/contract/backend.js';
 import { FaultyStore } from './faulty-store.js';
 
-/** A store whose holds live as long as its session: no renewal, a deadline that moves by itself, a loss that is told. */
-export class SessionStore extends FaultyStore {
+/** A backend whose holds last as long as its session. Holds are not renewed: the test moves `deadline` instead. */
+export class SessionBackend extends FaultyStore {
   deadline = Infinity;
-  /** How long the session lasts, in ms. */
+  /** The session timeout, in ms. */
   lengthMs = 10_000;
-  #isOver = false;
+  #hasEnded = false;
   readonly #watchers = new Set<HoldWatcher>();
 
-  /** Tells the holders that the session was cut off. */
-  cut(why: Error): void {
-    for (const watcher of this.#watchers) watcher.suspected(why);
+  /** Notifies the holders that the connection was lost. The session stays alive. */
+  disconnect(cause: Error): void {
+    for (const watcher of this.#watchers) watcher.suspected(cause);
   }
 
-  /** Ends the session. */
+  /** Ends the session and notifies the holders. */
   end(): void {
-    this.#isOver = true;
+    this.#hasEnded = true;
     for (const watcher of this.#watchers) watcher.ended('session');
   }
 
   protected override wrap(hold: Hold, request: AcquireRequest): Hold {
     const { first, count, release } = super.wrap(hold, request);
-    const now = (): number => this.deadline;
-    const isOver = (): boolean => this.#isOver;
+    const getDeadline = (): number => this.deadline;
+    const hasEnded = (): boolean => this.#hasEnded;
     return {
       first,
       count,
@@ -33,10 +33,10 @@ export class SessionStore extends FaultyStore {
         this.#watchers.add(watcher);
       },
       get isLost() {
-        return isOver();
+        return hasEnded();
       },
       get deadline() {
-        return now();
+        return getDeadline();
       },
     };
   }

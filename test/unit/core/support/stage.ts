@@ -5,47 +5,47 @@ import { Locker, type LockerOptions } from '../../../../lib/core/index.js';
 import { FakeClock } from '../../../../lib/testing/fakes/fake-clock.js';
 import { FaultyStore } from './faulty-store.js';
 
-/** 10 s, the default, in the arithmetic of leases: ends at 9.9 s for its holder, who is told at 8.9 s. */
+/** The timing of the default 10 s lease. The holder's deadline is at 9.9 s, and the lease counts as lost at 8.9 s. */
 export const LEASE = { ms: 10_000, deadline: 9_900, margin: 1_000, safe: 8_900 } as const;
 
-/** One process, one store, one clock that goes only when told. */
+/** A Locker on a fault-injecting memory backend, with a clock that only advances when the test advances it. */
 export class Stage {
   readonly clock = new FakeClock();
   readonly real = new MemoryBackend(this.clock);
-  readonly store = new FaultyStore(this.clock, this.real);
+  readonly backend = new FaultyStore(this.clock, this.real);
   readonly locker: Locker;
 
   constructor(options: LockerOptions = {}) {
-    this.locker = new Locker(this.store, { clock: this.clock, ...options });
+    this.locker = new Locker(this.backend, { clock: this.clock, ...options });
   }
 
-  /** Another process on the same store. */
+  /** Creates a Locker that simulates another process on the same backend. */
   other(options: LockerOptions = {}): Locker {
     return new Locker(new FaultyStore(this.clock, this.real), { clock: this.clock, ...options });
   }
 
-  /** A token past every one that the store has granted: proves that the key is free. */
-  async freeToken(key: string): Promise<bigint | undefined> {
+  /** Acquires and releases `key` from another process. Returns the token, or `undefined` if the key is held. */
+  async probeToken(key: string): Promise<bigint | undefined> {
     const lease = await this.other().tryAcquire(key);
     await lease?.release();
     return lease?.token;
   }
 
-  /** Everything that can settle without time going by has settled. */
+  /** Lets pending promises settle without advancing the clock. */
   async settle(): Promise<void> {
     for (let i = 0; i < 5; i++) await setImmediate();
   }
 
-  /** Ends every timer that a finished call leaves to fire for nothing, and tells what remains. */
-  async residue(): Promise<{ timers: number; held: number; waiting: number; store: number }> {
+  /** Advances the clock so that leftover timers expire, then counts the timers, leases, waiters and backend entries. */
+  async countLeaks(): Promise<{ timers: number; held: number; waiting: number; backend: number }> {
     await this.clock.advance(60_000);
-    return { timers: this.clock.pendingTimers, ...this.locker.counts(), store: this.real.size };
+    return { timers: this.clock.pendingTimers, ...this.locker.counts(), backend: this.real.size };
   }
 }
 
-export const NOTHING = { timers: 0, held: 0, waiting: 0, store: 0 } as const;
+export const NO_LEAKS = { timers: 0, held: 0, waiting: 0, backend: 0 } as const;
 
-/** What a promise came to by now. */
+/** Returns an object that tracks the state of `promise`, so that a test can inspect it synchronously. */
 export function watch<T>(promise: Promise<T>): { state: 'pending' | 'done' | 'failed'; value?: T; error?: unknown } {
   const seen: { state: 'pending' | 'done' | 'failed'; value?: T; error?: unknown } = { state: 'pending' };
   promise.then(
@@ -55,35 +55,35 @@ export function watch<T>(promise: Promise<T>): { state: 'pending' | 'done' | 'fa
   return seen;
 }
 
-/** A promise and what settles it. */
+/** Creates a promise, `opened`, that resolves when the test calls `open()`. */
 export function gate(): { readonly opened: Promise<void>; open(): void } {
   let open!: () => void;
   const opened = new Promise<void>((resolve) => (open = resolve));
   return { opened, open };
 }
 
-/** The error a promise is rejected with. */
+/** Returns the error that `promise` rejects with. Throws if it resolves. */
 export async function failure(promise: Promise<unknown>): Promise<unknown> {
   try {
     await promise;
   } catch (error) {
     return error;
   }
-  throw new Error('It ought to have failed, and did not.');
+  throw new Error('Expected the promise to reject, but it resolved.');
 }
 
-/** Tests see a copy of `process`, which hears of nothing. */
+/** Returns Node's own `process`. Jest gives each test a copy, which receives no events. */
 export function realProcess(): NodeJS.Process {
   return runInThisContext('process') as NodeJS.Process;
 }
 
-/** Names of the warnings of this process since the call. (A rejection that nobody handles fails its test by itself.) */
+/** Collects the names of process warnings until `stop()`. Jest itself fails a test on an unhandled rejection. */
 export function listenForWarnings(): { readonly seen: unknown[]; stop(): void } {
-  const real = realProcess();
+  const nodeProcess = realProcess();
   const seen: unknown[] = [];
-  const note = ({ name }: Error): void => {
+  const onWarning = ({ name }: Error): void => {
     if (name !== 'ExperimentalWarning') seen.push(name);
   };
-  real.on('warning', note);
-  return { seen, stop: () => void real.off('warning', note) };
+  nodeProcess.on('warning', onWarning);
+  return { seen, stop: () => void nodeProcess.off('warning', onWarning) };
 }
