@@ -8,13 +8,14 @@ const FIRST_RECONNECT_DELAY_MS = 10;
 const MAX_RECONNECT_DELAY_MS = 250;
 
 /**
- * Waits before a retry after a conflict (`rival`) or a connection failure (`link`). Keeps the process alive, because a
+ * Waits before a retry after a conflict (`conflict`) or a connection failure (`connection`). Keeps the process alive, because a
  * caller awaits the outcome.
  */
-export function backOff(failedAttempts: number, kind: 'rival' | 'link' = 'rival'): Promise<void> {
-  if (kind === 'rival' && failedAttempts <= IMMEDIATE_RETRIES) return new Promise((resolve) => setImmediate(resolve));
+export function backOff(failedAttempts: number, kind: 'conflict' | 'connection' = 'conflict'): Promise<void> {
+  if (kind === 'conflict' && failedAttempts <= IMMEDIATE_RETRIES)
+    return new Promise((resolve) => setImmediate(resolve));
   const delayMs =
-    kind === 'link'
+    kind === 'connection'
       ? exponentialDelay(failedAttempts - 1, FIRST_RECONNECT_DELAY_MS, MAX_RECONNECT_DELAY_MS)
       : exponentialDelay(failedAttempts - IMMEDIATE_RETRIES - 1, 1, MAX_CONFLICT_DELAY_MS);
   return sleep(jittered(delayMs), { keepAlive: true });

@@ -1,13 +1,13 @@
 /** The classification of a database error. */
 export interface Diagnosis {
   /**
-   * - `rival`: a conflict with another transaction (busy, deadlock, serialisation failure). An immediate retry may
+   * - `conflict`: a conflict with another transaction (busy, deadlock, serialisation failure). An immediate retry may
    *   succeed.
-   * - `link`: the server or the connection is unavailable, and may recover soon.
+   * - `connection`: the server or the connection is unavailable, and may recover soon.
    * - `unprepared`: the table does not exist yet.
-   * - `fault`: a permanent failure that a retry cannot fix.
+   * - `permanent`: a permanent failure that a retry cannot fix.
    */
-  readonly kind: 'rival' | 'link' | 'unprepared' | 'fault';
+  readonly kind: 'conflict' | 'connection' | 'unprepared' | 'permanent';
   /**
    * Whether the statement certainly had no effect, or may have been applied. Conflicts and permanent failures usually
    * had none.
@@ -42,23 +42,23 @@ export class RowChangedError extends Error {
 const COMMON_RULES: DiagnosisRules = [
   [
     'RowChangedError',
-    'rival',
+    'conflict',
     'not-applied',
     'The update of a shared lock kept conflicting with other processes until it timed out. Retry, or reduce the contention for this key.',
   ],
   [
     'ECONNREFUSED ENOTFOUND EAI_AGAIN EHOSTUNREACH ENETUNREACH EHOSTDOWN',
-    'link',
+    'connection',
     'not-applied',
     'The database cannot be reached. Check the host, the port and the network.',
   ],
   [
     'ECONNRESET EPIPE ETIMEDOUT ECONNABORTED',
-    'link',
+    'connection',
     'unknown',
     'The connection to the database was lost. Check the server and the network.',
   ],
-  ['CERT ERR_TLS DEPTH_ZERO SELF_SIGNED UNABLE_TO_ ERR_SSL', 'fault', 'not-applied', UNTRUSTED_TLS_MESSAGE],
+  ['CERT ERR_TLS DEPTH_ZERO SELF_SIGNED UNABLE_TO_ ERR_SSL', 'permanent', 'not-applied', UNTRUSTED_TLS_MESSAGE],
 ];
 
 /**
@@ -74,7 +74,7 @@ export function diagnose(error: unknown, rules: DiagnosisRules): Diagnosis {
   const rule = [...rules, ...COMMON_RULES].find(([pattern]) => matches(pattern));
   if (rule === undefined) {
     return {
-      kind: 'fault',
+      kind: 'permanent',
       outcome: 'not-applied',
       message: `The database operation failed with ${String(codes[0])}. See the error's \`cause\` for details.`,
     };

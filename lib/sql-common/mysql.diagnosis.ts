@@ -7,44 +7,49 @@ const CONNECTION_LOST = 'The connection to the database was lost. Check the serv
 
 /** By mysql2's error code, or by the server's error number if mysql2 has no code for it. */
 const RULES: DiagnosisRules = [
-  ['ER_LOCK_DEADLOCK ER_LOCK_WAIT_TIMEOUT ER_CHECKREAD ER_XA_RBDEADLOCK', 'rival', 'not-applied', CONFLICT],
+  ['ER_LOCK_DEADLOCK ER_LOCK_WAIT_TIMEOUT ER_CHECKREAD ER_XA_RBDEADLOCK', 'conflict', 'not-applied', CONFLICT],
   // 1927: MariaDB has killed the connection. 4031: MySQL has closed it, because it was idle for too long.
-  ['PROTOCOL_CONNECTION_LOST ER_SERVER_SHUTDOWN ER_QUERY_INTERRUPTED 1927 4031', 'link', 'unknown', CONNECTION_LOST],
+  [
+    'PROTOCOL_CONNECTION_LOST ER_SERVER_SHUTDOWN ER_QUERY_INTERRUPTED 1927 4031',
+    'connection',
+    'unknown',
+    CONNECTION_LOST,
+  ],
   // mysql2 gives all TLS handshake errors the same code, even when the server has just gone down.
-  [/disconnected before secure TLS|\b(ECONNRESET|EPIPE|ETIMEDOUT)\b/, 'link', 'unknown', CONNECTION_LOST],
-  ['HANDSHAKE_SSL_ERROR', 'fault', 'not-applied', UNTRUSTED_TLS_MESSAGE],
+  [/disconnected before secure TLS|\b(ECONNRESET|EPIPE|ETIMEDOUT)\b/, 'connection', 'unknown', CONNECTION_LOST],
+  ['HANDSHAKE_SSL_ERROR', 'permanent', 'not-applied', UNTRUSTED_TLS_MESSAGE],
   [
     /needs the server's RSA public key/,
-    'fault',
+    'permanent',
     'not-applied',
     'MySQL cannot check the password without TLS. Enable TLS or, on a trusted network, set `allowPublicKeyRetrieval=true`.',
   ],
   // Matched by message, because Galera reuses the error code for an unknown command.
   [
     /^WSREP has not yet prepared node/,
-    'link',
+    'connection',
     'not-applied',
     'This Galera node is not ready: it is starting, or has lost quorum. Retry, or connect to another node.',
   ],
   [
     'PROTOCOL_SEQUENCE_TIMEOUT',
-    'link',
+    'connection',
     'unknown',
     'The database did not reply in time. Check its load and the network.',
   ],
   [
     'ER_CON_COUNT_ERROR ER_TOO_MANY_USER_CONNECTIONS ER_USER_LIMIT_REACHED',
-    'link',
+    'connection',
     'not-applied',
     'The database is not accepting more connections. Raise its connection limit, or lower `poolSize`.',
   ],
   [
     'ER_OPTION_PREVENTS_STATEMENT ER_READ_ONLY_MODE ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION',
-    'link',
+    'connection',
     'not-applied',
     'The database is read-only: it is a replica, or a failover is in progress. Connect to the primary.',
   ],
-  ['ER_RECORD_FILE_FULL ER_DISK_FULL', 'fault', 'not-applied', "The database's disk is full. Free some space."],
+  ['ER_RECORD_FILE_FULL ER_DISK_FULL', 'permanent', 'not-applied', "The database's disk is full. Free some space."],
   [
     'ER_NO_SUCH_TABLE',
     'unprepared',
@@ -53,38 +58,38 @@ const RULES: DiagnosisRules = [
   ],
   [
     'ER_BAD_FIELD_ERROR',
-    'fault',
+    'permanent',
     'not-applied',
     'The lock table does not have the expected columns. Check the `table` option, or recreate the table with the SQL from lockTableDdl().',
   ],
   [
     'ER_DATA_TOO_LONG',
-    'fault',
+    'permanent',
     'not-applied',
     'The `mark` column of the marks table is too short for the list of shared holders. Change its type to mediumtext, as in markTableDdl().',
   ],
   [
     'ER_TABLEACCESS_DENIED_ERROR',
-    'fault',
+    'permanent',
     'not-applied',
     'The database user may not use the lock table or the marks table. Grant SELECT, INSERT, UPDATE and DELETE on the table, and check that it exists.',
   ],
   [
     'ER_ACCESS_DENIED_ERROR ER_DBACCESS_DENIED_ERROR ER_NOT_SUPPORTED_AUTH_MODE ER_HOST_NOT_PRIVILEGED',
-    'fault',
+    'permanent',
     'not-applied',
     "The database rejected the credentials. Check the user name, the password and the user's privileges on the database.",
   ],
-  ['ER_BAD_DB_ERROR', 'fault', 'not-applied', 'The database does not exist. Check its name.'],
+  ['ER_BAD_DB_ERROR', 'permanent', 'not-applied', 'The database does not exist. Check its name.'],
   [
     'HANDSHAKE_NO_SSL_SUPPORT',
-    'fault',
+    'permanent',
     'not-applied',
     'The options require TLS, but the database does not support it. Enable TLS on the server, or change `sslmode` or `ssl`.',
   ],
   [
     'DriverPackageNotInstalledError',
-    'fault',
+    'permanent',
     'not-applied',
     'The MySQL driver is not installed. Run: npm install mysql2',
   ],

@@ -10,27 +10,27 @@ const TIMED_OUT = 'PostgreSQL did not reply in time. Check its load and the netw
 
 /** By SQLSTATE or SQLSTATE class. The errors of pg itself have no code, and are matched by message. */
 const RULES: DiagnosisRules = [
-  [/^Query read timeout/, 'link', 'unknown', TIMED_OUT],
-  [/^timeout exceeded when trying to connect|connection timeout/, 'link', 'not-applied', TIMED_OUT],
-  [/^Connection terminated/, 'link', 'unknown', CONNECTION_LOST],
+  [/^Query read timeout/, 'connection', 'unknown', TIMED_OUT],
+  [/^timeout exceeded when trying to connect|connection timeout/, 'connection', 'not-applied', TIMED_OUT],
+  [/^Connection terminated/, 'connection', 'unknown', CONNECTION_LOST],
   // pg throws these before it sends the statement.
-  [/^Client has encountered a connection error|^Client was closed/, 'link', 'not-applied', CONNECTION_LOST],
+  [/^Client has encountered a connection error|^Client was closed/, 'connection', 'not-applied', CONNECTION_LOST],
   [
     /does not support SSL/,
-    'fault',
+    'permanent',
     'not-applied',
     'The options require TLS, but the PostgreSQL server does not support it. Enable TLS on the server, or change `sslmode` or `ssl`.',
   ],
-  ['40001 40P01 55P03', 'rival', 'not-applied', CONFLICT],
-  ['57P01 57P02 08006 08003 08P01', 'link', 'unknown', CONNECTION_LOST],
-  ['57P03 57P05 08 53300', 'link', 'not-applied', NOT_ACCEPTING],
+  ['40001 40P01 55P03', 'conflict', 'not-applied', CONFLICT],
+  ['57P01 57P02 08006 08003 08P01', 'connection', 'unknown', CONNECTION_LOST],
+  ['57P03 57P05 08 53300', 'connection', 'not-applied', NOT_ACCEPTING],
   [
     '25006',
-    'link',
+    'connection',
     'not-applied',
     'PostgreSQL is read-only: it is a standby, or a failover is in progress. Connect to the primary.',
   ],
-  ['53100', 'fault', 'not-applied', "The PostgreSQL server's disk is full. Free some space."],
+  ['53100', 'permanent', 'not-applied', "The PostgreSQL server's disk is full. Free some space."],
   [
     '42P01',
     'unprepared',
@@ -39,38 +39,38 @@ const RULES: DiagnosisRules = [
   ],
   [
     '3F000',
-    'fault',
+    'permanent',
     'not-applied',
     'The schema of the lock table does not exist. Create it, or check the `schema` option.',
   ],
   [
     '42703',
-    'fault',
+    'permanent',
     'not-applied',
     'The lock table does not have the expected columns. Check the `table` option, or recreate the table with the SQL from lockTableDdl().',
   ],
   [
     '42501',
-    'fault',
+    'permanent',
     'not-applied',
     'The database role may not use the lock table or the marks table. Grant SELECT, INSERT, UPDATE and DELETE on the table.',
   ],
   [
     '28',
-    'fault',
+    'permanent',
     'not-applied',
     'PostgreSQL rejected the credentials. Check the user name, the password and pg_hba.conf.',
   ],
-  ['3D000', 'fault', 'not-applied', 'The database does not exist. Check its name.'],
+  ['3D000', 'permanent', 'not-applied', 'The database does not exist. Check its name.'],
   [
     '22021 22P05',
-    'fault',
+    'permanent',
     'not-applied',
     'The database cannot store this key because its encoding is not UTF8. Use a UTF8 database.',
   ],
   [
     'DriverPackageNotInstalledError',
-    'fault',
+    'permanent',
     'not-applied',
     'The PostgreSQL driver is not installed. Run: npm install pg',
   ],
@@ -78,7 +78,7 @@ const RULES: DiagnosisRules = [
   // error.
   [
     /max client(s| connections) reached|circuit ?breaker|unable to check out connection from the pool/i,
-    'link',
+    'connection',
     'not-applied',
     NOT_ACCEPTING,
   ],

@@ -8,58 +8,58 @@ const CANNOT_OPEN = 'The lock file cannot be opened. Check its path, and the per
 
 /** By error code. SQLite's extended codes start with their primary code, so they match too. */
 const RULES: DiagnosisRules = [
-  ['SQLITE_BUSY SQLITE_LOCKED', 'rival', 'not-applied', BUSY],
+  ['SQLITE_BUSY SQLITE_LOCKED', 'conflict', 'not-applied', BUSY],
   // After an I/O error, the commit may still have reached the disk. Every other error rolls the statement back.
   [
     'SQLITE_IOERR',
-    'fault',
+    'permanent',
     'unknown',
     'The lock file cannot be read or written because of an I/O error. Check the disk.',
   ],
-  ['SQLITE_FULL', 'fault', 'not-applied', 'The disk that holds the lock file is full. Free some space.'],
+  ['SQLITE_FULL', 'permanent', 'not-applied', 'The disk that holds the lock file is full. Free some space.'],
   [
     'SQLITE_READONLY',
-    'fault',
+    'permanent',
     'not-applied',
     'The lock file cannot be written. Check the permissions of the file and its folder.',
   ],
   [
     'SQLITE_PERM',
-    'fault',
+    'permanent',
     'not-applied',
     'The lock file cannot be opened. Check the permissions of the file and its folder.',
   ],
-  ['SQLITE_CANTOPEN', 'fault', 'not-applied', CANNOT_OPEN],
+  ['SQLITE_CANTOPEN', 'permanent', 'not-applied', CANNOT_OPEN],
   // libsql reports this failure without a code.
-  [/^ConnectionFailed\b/, 'fault', 'not-applied', CANNOT_OPEN],
+  [/^ConnectionFailed\b/, 'permanent', 'not-applied', CANNOT_OPEN],
   // The backend creates its own tables, so a missing one was dropped, and waiting for a migration would not help.
   [
     /no such table/,
-    'fault',
+    'permanent',
     'not-applied',
     (driverMessage) => describeMissingTable(driverMessage, { hasCreateOption: false }),
   ],
   [
     'SQLITE_CORRUPT',
-    'fault',
+    'permanent',
     'not-applied',
     'The lock file is damaged. Stop every process that uses it, and delete it.',
   ],
   [
     'ENOENT',
-    'fault',
+    'permanent',
     'not-applied',
     'The folder of the lock file does not exist. Check the path, or create the folder.',
   ],
   [
     'NO_ENGINE DriverPackageNotInstalledError',
-    'fault',
+    'permanent',
     'not-applied',
     'No SQLite driver is available. Use Node.js 22.13 or later, which has one built in, or run `npm install better-sqlite3` or `npm install libsql` (which needs no compiler).',
   ],
   [
     'SQLITE_NOTADB',
-    'fault',
+    'permanent',
     'not-applied',
     'The lock file is not a SQLite database. Check the path, and use a separate file for locks.',
   ],

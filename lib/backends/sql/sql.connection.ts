@@ -65,7 +65,7 @@ export class SqlConnection {
         const { kind, outcome, message } = this.#dialect.diagnose(cause);
         // Nothing was sent if the table could not be opened.
         mayBeDone ||= table !== undefined && outcome === 'unknown';
-        const transient = kind === 'rival' || kind === 'link';
+        const transient = kind === 'conflict' || kind === 'connection';
         if (!transient || systemClock.mono() >= deadline) {
           throw new LockBackendError(message, {
             outcome: mayBeDone ? 'unknown' : 'not-applied',

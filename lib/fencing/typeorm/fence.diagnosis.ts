@@ -29,7 +29,7 @@ export function toFenceError(error: unknown, fenceTable: FenceTable, context: Lo
   return new LockBackendError(findFenceMessage(error, fenceTable) ?? message, {
     ...context,
     outcome,
-    transient: kind !== 'fault',
+    transient: kind !== 'permanent',
     cause: error,
   });
 }

@@ -83,7 +83,7 @@ export class FencedTransactionStarter {
   }
 
   #isConflict(error: unknown): boolean {
-    return diagnoseFenceError(this.adapter.engine, error).kind === 'rival';
+    return diagnoseFenceError(this.adapter.engine, error).kind === 'conflict';
   }
 
   async #attempt(source: DataSource): Promise<OpenFencedTransaction> {

@@ -102,7 +102,7 @@ async function retryWhileBusy<T>(mayWait: () => boolean, operation: () => Promis
     try {
       return await operation();
     } catch (error) {
-      if (diagnoseSqlite(error).kind !== 'rival' || !mayWait()) throw error;
+      if (diagnoseSqlite(error).kind !== 'conflict' || !mayWait()) throw error;
     }
     await backOff(attempt);
   }

@@ -36,12 +36,12 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
   it('has room for 1,000 permits, and for no more', async () => {
     const first = await table.acquireShared(key, encodeFirstHolder(randomUUID(), 1_000), 1, LEASE_MS, false);
     expect(first && isGrant(first)).toBe(true);
-    const seen = await table.readSnapshot(key, 'seeker');
+    const seen = await table.readSnapshot(key, 'acquirer');
     if (!seen) throw new Error('nothing stands there');
     let all = SharedHolderList.fromRow(seen);
     for (let i = 2; i < 1_000; i++) all = all.withHolder(randomUUID(), 1_000, LEASE_MS);
-    const next = { ...all.columns, turns: 1, isDurable: true, isTold: false };
-    expect(await table.swapHolders(key, seen, next, 'seeker')).toBe(true);
+    const next = { ...all.columns, turns: 1, isDurable: true, shouldNotify: false };
+    expect(await table.swapHolders(key, seen, next, 'acquirer')).toBe(true);
 
     const wish = { key, ...SHARED, permits: 1_000 };
     const last = await granted(one!, wish);
@@ -96,13 +96,13 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
   it('is changed only as it was seen, also when the same one has it again', async () => {
     const owner = encodeFirstHolder(randomUUID(), undefined);
     await table.acquireShared(key, owner, 1, 20, false);
-    const seen = await table.readSnapshot(key, 'seeker');
+    const seen = await table.readSnapshot(key, 'acquirer');
     if (!seen) throw new Error('nothing stands there');
     await sleep(30);
     await table.acquireShared(key, owner, 1, LEASE_MS, false);
     const { columns: holders } = SharedHolderList.fromRow(seen).withHolder('other', 2, 50);
-    const next = { ...holders, turns: 1, isDurable: true, isTold: false };
-    expect(await table.swapHolders(key, seen, next, 'seeker')).toBe(false);
+    const next = { ...holders, turns: 1, isDurable: true, shouldNotify: false };
+    expect(await table.swapHolders(key, seen, next, 'acquirer')).toBe(false);
     expect(isBusy(await one!.acquire(request({ key })))).toBe(true);
   });
 
@@ -148,7 +148,7 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
 
   it('keeps the word of who wants it alone, although somebody leaves another one who had not seen it', async () => {
     const held = await granted(one!, { key });
-    const seen = await table.readSnapshot(key, 'seeker');
+    const seen = await table.readSnapshot(key, 'acquirer');
     await table.waitExclusive(key, { ttlMs: 5_000, refreshBelowMs: 2_500 });
     expect(await table.waitShared(key, seen!, 5_100)).toBe(true);
     expect(await table.readStatus(key)).toMatchObject({ isWriterWaiting: true });
@@ -157,7 +157,7 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
 
   it('keeps the word of who waits for a place, when somebody gives up who wanted it alone and left none', async () => {
     const holder = await granted(one!, { key, ...SHARED, permits: 1 });
-    const seen = await table.readSnapshot(key, 'seeker');
+    const seen = await table.readSnapshot(key, 'acquirer');
     expect(await table.waitShared(key, seen!, 1_000)).toBe(true);
     await two!.abandon(key, randomUUID());
     const after = await table.readStatus(key);
@@ -170,17 +170,17 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
     await granted(one!, { key, ...SHARED });
     const wish = { key, ...SHARED, owner: randomUUID() };
     await granted(two!, wish);
-    const before = await table.readSnapshot(key, 'seeker');
+    const before = await table.readSnapshot(key, 'acquirer');
     await sleep(5);
     await granted(two!, wish);
-    const after = await table.readSnapshot(key, 'seeker');
+    const after = await table.readSnapshot(key, 'acquirer');
     expect(after?.expiresAt).toBeGreaterThan(before!.expiresAt);
     expect(SharedHolderList.fromRow(after!).size).toBe(2);
   });
 
   it('is kept from readers by the word of version 0.1.0, which may be an even number', async () => {
     const reader = await granted(one!, { key, ...SHARED });
-    const seen = await table.readSnapshot(key, 'seeker');
+    const seen = await table.readSnapshot(key, 'acquirer');
     const word = async (ms: number) => [
       await table.waitShared(key, seen!, ms),
       (await table.readStatus(key))?.isWriterWaiting,

@@ -1,3 +1,4 @@
+import { getEditDistance } from '../../../core/util/edit-distance.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { assertKnownOptions } from '../../../core/contract/known-options.js';
 
@@ -34,18 +35,4 @@ function findNearestName(name: string, known: readonly string[]): string | undef
     .map((candidate) => ({ candidate, distance: getEditDistance(normalise(name), normalise(candidate)) }))
     .sort((a, b) => a.distance - b.distance);
   return nearest && nearest.distance <= name.length / 3 ? nearest.candidate : undefined;
-}
-
-/** The Levenshtein distance. */
-function getEditDistance(a: string, b: string): number {
-  let previous = Array.from({ length: b.length + 1 }, (_, index) => index);
-  for (let i = 0; i < a.length; i++) {
-    const row = [i + 1];
-    for (let j = 0; j < b.length; j++) {
-      const substitution = (previous[j] ?? 0) + (a[i] === b[j] ? 0 : 1);
-      row.push(Math.min(substitution, (previous[j + 1] ?? 0) + 1, (row[j] ?? 0) + 1));
-    }
-    previous = row;
-  }
-  return previous[b.length] ?? 0;
 }

@@ -33,7 +33,7 @@ export class MariadbBatches {
   /** @param table the quoted name of the lock table */
   constructor(pool: MysqlPool, scheduler: ConnectionScheduler, table: string) {
     const { takeMany, freeMany } = mariadbBatchStatements(table);
-    this.#takeBatcher = new Batcher(scheduler, 'seeker', createBatchStatement(pool, takeMany));
+    this.#takeBatcher = new Batcher(scheduler, 'acquirer', createBatchStatement(pool, takeMany));
     this.#freeBatcher = new Batcher(scheduler, 'holder', createBatchStatement(pool, freeMany));
   }
 

@@ -76,7 +76,7 @@ export class MysqlPool {
           timer.cancel();
           // After a failover, this connection may point to a read-only replica. Only a new connection reaches the new
           // primary.
-          if (error && diagnoseMysql(error).kind === 'link') this.#destroy(acquired);
+          if (error && diagnoseMysql(error).kind === 'connection') this.#destroy(acquired);
           else acquired.release();
           if (error) {
             reject(error);

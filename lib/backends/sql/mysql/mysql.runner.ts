@@ -20,7 +20,7 @@ export class MysqlRunner {
     leaseMs: number,
     hasWaited = false,
   ): Promise<Grant | undefined> {
-    const { id: first, sent } = await this.update('seeker', statement, params, hasWaited);
+    const { id: first, sent } = await this.update('acquirer', statement, params, hasWaited);
     return first > 1n ? createGrant(first, sent, params.turns, leaseMs) : undefined;
   }
 

@@ -77,8 +77,8 @@ export class MysqlTable implements LockTable {
       const skipsAcquire = attempt === 0 && isUncontended && !joinsQueue;
       const grant = !skipsAcquire && (await this.runner.grant(this.sql.acquire, params, leaseMs));
       if (grant) return grant;
-      const { row } = await this.runner.select('seeker', this.sql.readStatus, { key });
-      if (row === undefined) await this.runner.update('seeker', this.sql.insertFreeRow, { key });
+      const { row } = await this.runner.select('acquirer', this.sql.readStatus, { key });
+      if (row === undefined) await this.runner.update('acquirer', this.sql.insertFreeRow, { key });
       // Report a row that another owner holds. Otherwise retry: the key has become free, or it was already granted to
       // this owner, for example by an attempt whose reply was lost.
       else if (!getOwnerColumn(row).startsWith(entry) && Number(row.remainingMs) > 0) return parseRow(row);
@@ -115,13 +115,13 @@ export class MysqlTable implements LockTable {
   }
 
   async readStatus(key: string): Promise<RowStatus | undefined> {
-    const { row } = await this.runner.select('seeker', this.sql.readStatus, { key });
+    const { row } = await this.runner.select('acquirer', this.sql.readStatus, { key });
     return row && parseRow(row);
   }
 
   async waitExclusive(key: string, marker: WaitMarker, owner?: string): Promise<RowStatus | undefined> {
     this.#contendedKeys.add(key);
-    const { row: columns } = await this.runner.select('seeker', this.sql.readStatus, { key });
+    const { row: columns } = await this.runner.select('acquirer', this.sql.readStatus, { key });
     const row = columns && parseRow(columns);
     if (columns === undefined || row === undefined || row.remainingMs <= 0) return undefined;
     const names = getOwnerColumn(columns);
@@ -134,14 +134,14 @@ export class MysqlTable implements LockTable {
     }
     const { ttlMs, refreshBelowMs } = capMarkerForRow(row, marker);
     if (row.wantedMs >= refreshBelowMs && row.isWriterWaiting) return row;
-    return (await this.runner.update('seeker', this.sql.waitExclusive, { key, ttlMs: Math.ceil(ttlMs) })).id === 1n
+    return (await this.runner.update('acquirer', this.sql.waitExclusive, { key, ttlMs: Math.ceil(ttlMs) })).id === 1n
       ? row
       : undefined;
   }
 
   async dequeue(key: string, owner: string): Promise<boolean> {
     const delimited = ENTRY_END + toShortName(owner) + ENTRY_END;
-    return (await this.runner.update('seeker', this.sql.dequeue, { key, delimited })).id === 1n;
+    return (await this.runner.update('acquirer', this.sql.dequeue, { key, delimited })).id === 1n;
   }
 
   async acquireShared(
@@ -157,9 +157,10 @@ export class MysqlTable implements LockTable {
     const params = { key, name: owner, turns, leaseMs: Math.ceil(leaseMs), yieldsToWriters: Number(yieldsToWriters) };
     for (let attempt = 0; attempt < MAX_ACQUIRE_ATTEMPTS; attempt++) {
       const result =
-        (await this.runner.grant(this.sql.acquireShared, params, leaseMs)) ?? (await this.readSnapshot(key, 'seeker'));
+        (await this.runner.grant(this.sql.acquireShared, params, leaseMs)) ??
+        (await this.readSnapshot(key, 'acquirer'));
       if (result) return result;
-      await this.runner.update('seeker', this.sql.insertFreeRow, { key });
+      await this.runner.update('acquirer', this.sql.insertFreeRow, { key });
     }
     return undefined;
   }
@@ -195,11 +196,11 @@ export class MysqlTable implements LockTable {
 
   async waitShared(key: string, { owner }: HolderColumns, ttlMs: number): Promise<boolean> {
     const params = { key, expectedOwner: toOwnerColumn(owner), ttlMs: Math.ceil(ttlMs) };
-    return (await this.runner.update('seeker', this.sql.waitShared, params)).id === 1n;
+    return (await this.runner.update('acquirer', this.sql.waitShared, params)).id === 1n;
   }
 
   async expireWriterMarker(key: string, graceMs: number): Promise<void> {
-    await this.runner.update('seeker', this.sql.expireWriterMarker, { key, graceMs });
+    await this.runner.update('acquirer', this.sql.expireWriterMarker, { key, graceMs });
   }
 
   listen(): Listener {
@@ -207,14 +208,14 @@ export class MysqlTable implements LockTable {
   }
 
   async purge(after: string): Promise<string | undefined> {
-    const { row } = await this.runner.select('seeker', this.sql.slice, { after });
+    const { row } = await this.runner.select('acquirer', this.sql.slice, { after });
     const to = (row?.to as Buffer | undefined)?.toString();
-    await this.runner.update('seeker', this.sql.purge, { after, to: to ?? null });
+    await this.runner.update('acquirer', this.sql.purge, { after, to: to ?? null });
     return to;
   }
 
   async ping(): Promise<void> {
-    await this.runner.select('seeker', this.sql.ping, {});
+    await this.runner.select('acquirer', this.sql.ping, {});
   }
 
   async close(): Promise<void> {

@@ -3,18 +3,18 @@ import { LockBackendError } from '../../../core/contract/errors.js';
 import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';
 
 /**
- * `holder` is for urgent statements, such as renewals and releases. `seeker` is for acquire attempts, polls and
+ * `holder` is for urgent statements, such as renewals and releases. `acquirer` is for acquire attempts, polls and
  * maintenance.
  */
-export type Priority = 'holder' | 'seeker';
+export type Priority = 'holder' | 'acquirer';
 
 /**
  * Shares the backend's small connection pool between two priority classes, so that a release never queues behind the
- * polls of many waiters. `holder` statements go first, and `seeker` statements never occupy the last connection.
+ * polls of many waiters. `holder` statements go first, and `acquirer` statements never occupy the last connection.
  */
 export class ConnectionScheduler {
-  readonly #waiting: Readonly<Record<Priority, Fifo<ConnectionRequest>>> = { holder: new Fifo(), seeker: new Fifo() };
-  readonly #busy: Record<Priority, number> = { holder: 0, seeker: 0 };
+  readonly #waiting: Readonly<Record<Priority, Fifo<ConnectionRequest>>> = { holder: new Fifo(), acquirer: new Fifo() };
+  readonly #busy: Record<Priority, number> = { holder: 0, acquirer: 0 };
 
   /**
    * @param connections the size of the pool, at least 2
@@ -47,8 +47,8 @@ export class ConnectionScheduler {
   }
 
   #hasCapacity(priority: Priority): boolean {
-    const { holder, seeker } = this.#busy;
-    return holder + seeker < this.connections && (priority === 'holder' || seeker < this.connections - 1);
+    const { holder, acquirer } = this.#busy;
+    return holder + acquirer < this.connections && (priority === 'holder' || acquirer < this.connections - 1);
   }
 
   #waitForConnection(priority: Priority, hasWaited: boolean): Promise<void> {
@@ -75,7 +75,7 @@ export class ConnectionScheduler {
   }
 
   #startNext(): void {
-    for (const priority of ['holder', 'seeker'] as const) {
+    for (const priority of ['holder', 'acquirer'] as const) {
       const next = this.#waiting[priority].head;
       if (next && this.#hasCapacity(priority)) {
         next.start();

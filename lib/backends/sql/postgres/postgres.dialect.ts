@@ -57,7 +57,7 @@ export class PostgresDialect implements Dialect {
       channel: table,
       createClient: listen === false || !canNotify ? undefined : () => this.#createListenClient(pool),
       onConnectError: this.#createListenErrorHandler(),
-      notify: (payload) => scheduler.run('seeker', () => prepared.run(sql.notify, { channel: table, payload })),
+      notify: (payload) => scheduler.run('acquirer', () => prepared.run(sql.notify, { channel: table, payload })),
     });
     return new PostgresTable(pool, sql, prepared, scheduler, wakeChannel, this.#createMarkTable(pool, scheduler));
   }
@@ -103,7 +103,7 @@ export class PostgresDialect implements Dialect {
     let isSilenced = typeof listen !== 'string';
     return (error) => {
       const { kind, message } = diagnosePostgres(error);
-      if (isSilenced || kind !== 'fault') return;
+      if (isSilenced || kind !== 'permanent') return;
       isSilenced = true;
       onWarning(`Cannot listen for notifications at the \`listen\` URL, so waiters poll instead. ${message}`);
     };
@@ -119,7 +119,7 @@ export class PostgresDialect implements Dialect {
       await sendQuery(pool, { text: 'SELECT pg_notify($1, $2)', values: [table, ''] });
       return true;
     } catch (error) {
-      if (diagnosePostgres(error).kind !== 'fault') throw error;
+      if (diagnosePostgres(error).kind !== 'permanent') throw error;
       if (listen !== false) {
         onWarning(
           'The database role cannot call pg_notify, so waiters poll instead of being notified of a release. Grant EXECUTE on pg_notify if the server has it, or set `listen: false` to silence this warning.',

@@ -83,7 +83,7 @@ export function postgresStatements(table: string, canNotify: boolean) {
   // The snapshot columns for a row that the statement has written. `wantedMs` is NULL for a grant.
   const writtenColumns = {
     ...snapshot,
-    ...{ remainingMs: 'remaining', wantedMs: 'wanted', isShared: 'NULL::boolean', isWantedAlone: 'NULL::boolean' },
+    ...{ remainingMs: 'remaining', wantedMs: 'wanted', isShared: 'NULL::boolean', isWriterWaiting: 'NULL::boolean' },
     ...{ expiresAt: 'NULL::bigint', owner: 'NULL::text' },
   };
   // Builds the upsert for `acquire` and `acquireShared`. Given the row's `owner` column, `joinsQueue` returns the

@@ -56,7 +56,7 @@ export class PostgresTable implements LockTable {
     const freeMany = createPostgresBatch(([keys = [], owners = [], used = []]) =>
       prepared.run(sql.freeMany, { keys, owners, used }),
     );
-    this.#takeBatcher = new Batcher(scheduler, 'seeker', takeMany);
+    this.#takeBatcher = new Batcher(scheduler, 'acquirer', takeMany);
     this.#freeBatcher = new Batcher(scheduler, 'holder', freeMany);
   }
 
@@ -71,7 +71,7 @@ export class PostgresTable implements LockTable {
     const taking = this.#take(key, owner, turns, params.leaseMs);
     const taken = taking && (await taking);
     if (taken) return createGrant(parseToken(taken.row.first), taken.sent, turns, leaseMs);
-    const result = parseAcquireResult(await this.#run('seeker', this.sql.acquire, params, taking !== undefined));
+    const result = parseAcquireResult(await this.#run('acquirer', this.sql.acquire, params, taking !== undefined));
     if (!isGrant(result)) this.#contendedKeys.add(key);
     return result;
   }
@@ -96,14 +96,14 @@ export class PostgresTable implements LockTable {
   }
 
   async readStatus(key: string): Promise<RowStatus | undefined> {
-    const [row] = (await this.#run('seeker', this.sql.readStatus, { key })).rows;
+    const [row] = (await this.#run('acquirer', this.sql.readStatus, { key })).rows;
     return row && parseRow(row);
   }
 
   async waitExclusive(key: string, { ttlMs, refreshBelowMs }: WaitMarker, owner = ''): Promise<RowStatus | undefined> {
     this.#contendedKeys.add(key);
     const params = { key, ttlMs: Math.ceil(ttlMs), refreshBelowMs: Math.ceil(refreshBelowMs), owner };
-    const [columns] = (await this.#run('seeker', this.sql.waitExclusive, params)).rows;
+    const [columns] = (await this.#run('acquirer', this.sql.waitExclusive, params)).rows;
     if (columns?.isRegistered !== true) return undefined;
     const [row, names] = [parseRow(columns), String(columns.owner)];
     if (row.remainingMs <= 0) return undefined;
@@ -113,7 +113,7 @@ export class PostgresTable implements LockTable {
   }
 
   async dequeue(key: string, owner: string): Promise<boolean> {
-    return (await this.#run('seeker', this.sql.dequeue, { key, owner })).rowCount === 1;
+    return (await this.#run('acquirer', this.sql.dequeue, { key, owner })).rowCount === 1;
   }
 
   acquireShared(
@@ -124,7 +124,7 @@ export class PostgresTable implements LockTable {
     yieldsToWriters: boolean,
   ): Promise<Grant | RowSnapshot | undefined> {
     const params = { key, owner, turns, leaseMs: Math.ceil(leaseMs), yieldsToWriters };
-    return this.#run('seeker', this.sql.acquireShared, params).then(parseAcquireResult);
+    return this.#run('acquirer', this.sql.acquireShared, params).then(parseAcquireResult);
   }
 
   async readSnapshot(key: string, priority: Priority): Promise<RowSnapshot | undefined> {
@@ -135,7 +135,7 @@ export class PostgresTable implements LockTable {
   async swapHolders(key: string, expected: HolderColumns, next: HolderUpdate, priority: Priority): Promise<boolean> {
     const params = {
       ...{ key, expectedOwner: expected.owner, expectedExpiresAt: expected.expiresAt, ...next },
-      ...{ isAsyncCommit: !next.isDurable, shouldNotify: next.isTold },
+      ...{ isAsyncCommit: !next.isDurable, shouldNotify: next.shouldNotify },
       ...{ channel: this.wakeChannel.channel, hash: keyHash(key) },
     };
     return (await this.#run(priority, this.sql.swapHolders, params)).rowCount === 1;
@@ -143,14 +143,14 @@ export class PostgresTable implements LockTable {
 
   async waitShared(key: string, { owner }: HolderColumns, ttlMs: number): Promise<boolean> {
     return (
-      (await this.#run('seeker', this.sql.waitShared, { key, expectedOwner: owner, ttlMs: Math.ceil(ttlMs) }))
+      (await this.#run('acquirer', this.sql.waitShared, { key, expectedOwner: owner, ttlMs: Math.ceil(ttlMs) }))
         .rowCount === 1
     );
   }
 
   async expireWriterMarker(key: string, graceMs: number): Promise<void> {
     const { channel } = this.wakeChannel;
-    await this.#run('seeker', this.sql.expireWriterMarker, { key, graceMs, channel, hash: keyHash(key) });
+    await this.#run('acquirer', this.sql.expireWriterMarker, { key, graceMs, channel, hash: keyHash(key) });
   }
 
   listen(key: string, wake: WakeCallback): Listener {
@@ -161,13 +161,13 @@ export class PostgresTable implements LockTable {
   }
 
   async purge(after: string): Promise<string | undefined> {
-    const to = (await this.#run('seeker', this.sql.slice, { after })).rows[0]?.to as string | undefined;
-    await this.#run('seeker', this.sql.purge, { after, to: to ?? null });
+    const to = (await this.#run('acquirer', this.sql.slice, { after })).rows[0]?.to as string | undefined;
+    await this.#run('acquirer', this.sql.purge, { after, to: to ?? null });
     return to;
   }
 
   async ping(): Promise<void> {
-    await this.#run('seeker', this.sql.ping, {});
+    await this.#run('acquirer', this.sql.ping, {});
   }
 
   async close(): Promise<void> {
@@ -179,7 +179,7 @@ export class PostgresTable implements LockTable {
   #take(key: string, owner: string, turns: number, leaseMs: number): Promise<TakeResult | undefined> | undefined {
     if (this.#takeBatcher.shouldBatch) return this.#takeBatcher.add(key, owner, turns, leaseMs);
     if (this.#contendedKeys.has(key)) return undefined;
-    const taking = this.#run('seeker', this.sql.take, { key, owner, turns, leaseMs });
+    const taking = this.#run('acquirer', this.sql.take, { key, owner, turns, leaseMs });
     return taking.then(({ rows: [row], sent }) => row && { row, sent });
   }
 

@@ -42,7 +42,7 @@ export async function acquireShared(
   const deadline = systemClock.mono() + CONFLICT_TIMEOUT_MS;
   // A caller that will not wait does not yield a free key to the next writer.
   const yieldMs = (): number => (mayWait ? remainingYieldMs(since) : 0);
-  const joinChange: RowChange<SharedGrant | Busy> = new RowChange('seeker', (draft) =>
+  const joinChange: RowChange<SharedGrant | Busy> = new RowChange('acquirer', (draft) =>
     addHolder(draft, request, yieldMs(), joinChange.conflicts > 0 && systemClock.mono() > deadline),
   );
   const result = await run(async (table): Promise<SharedGrant | Busy> => {

@@ -100,7 +100,7 @@ async function applyBatch(
   batch: readonly PendingChange[],
   known: RowSnapshot | undefined,
 ): Promise<(() => void)[]> {
-  const priority = batch.some(({ change }) => change.priority === 'holder') ? 'holder' : 'seeker';
+  const priority = batch.some(({ change }) => change.priority === 'holder') ? 'holder' : 'acquirer';
   const draft = new RowDraft(known ?? (await table.readSnapshot(key, priority)) ?? EMPTY_ROW);
   const before = draft.holders;
   // Joins are applied before releases, so that a released permit goes to an existing waiter and not to a caller in this
@@ -123,7 +123,7 @@ async function applyBatch(
   // The row is no longer shared: an exclusive holder has taken the key meanwhile.
   if (snapshot.isShared !== true) throw new RowChangedError();
   const startedAt = systemClock.mono();
-  if (await table.swapHolders(key, snapshot, { ...holders.columns, turns, isDurable, isTold: shouldNotify }, priority))
+  if (await table.swapHolders(key, snapshot, { ...holders.columns, turns, isDurable, shouldNotify }, priority))
     return settlers;
   for (const { change } of batch) change.conflicts++;
   const conflicts = Math.max(...batch.map(({ change }) => change.conflicts));
@@ -143,7 +143,7 @@ function estimateContenders(conflicts: number, holders: number): number {
   return Math.min(2 ** (conflicts - 1) - 1, 2 * holders + EXTRA_CONTENDERS);
 }
 
-const APPLY_ORDER: Readonly<Record<Priority, number>> = { seeker: 0, holder: 1 };
+const APPLY_ORDER: Readonly<Record<Priority, number>> = { acquirer: 0, holder: 1 };
 
 /** The snapshot of a key that has no row. */
 const EMPTY_ROW: RowSnapshot = {

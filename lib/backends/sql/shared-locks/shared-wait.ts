@@ -25,7 +25,7 @@ export function createSharedWait(key: string, permits: number, run: RunOperation
   return {
     poll: (marker) =>
       run(async (table) => {
-        const snapshot = await table.readSnapshot(key, 'seeker');
+        const snapshot = await table.readSnapshot(key, 'acquirer');
         if (snapshot === undefined) return undefined;
         const remainingMs = blockedForMs(
           snapshot,

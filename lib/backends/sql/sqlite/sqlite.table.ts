@@ -80,7 +80,7 @@ export class SqliteTable implements LockTable {
       expectedExpiresAt: expected.expiresAt,
       ...next,
     });
-    if (next.isTold && row?.hasWaiters === 1) this.wakeFiles.notify(key);
+    if (next.shouldNotify && row?.hasWaiters === 1) this.wakeFiles.notify(key);
     return row !== undefined;
   }
 

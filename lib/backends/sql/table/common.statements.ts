@@ -26,7 +26,7 @@ export function rowColumns(now: string) {
     wantedMs: `wanted_until - ${now}`,
     last: 'last_token',
     isShared: isSharedSql('owner'),
-    isWantedAlone: isWriterWaitingSql(now),
+    isWriterWaiting: isWriterWaitingSql(now),
   };
 }
 
@@ -43,7 +43,7 @@ export function parseRow(row: Columns<keyof ReturnType<typeof rowColumns>>): Row
     wantedMs: Number(row.wantedMs),
     last: parseToken(row.last),
     isShared: Number(row.isShared) === 1,
-    isWriterWaiting: Number(row.isWantedAlone) === 1,
+    isWriterWaiting: Number(row.isWriterWaiting) === 1,
   };
 }
 

@@ -143,7 +143,7 @@ export interface HolderUpdate extends HolderColumns {
   /** Whether the write must survive a server crash. */
   readonly isDurable: boolean;
   /** Whether to notify the waiters, if the row has a live wait marker. */
-  readonly isTold: boolean;
+  readonly shouldNotify: boolean;
 }
 
 /** The full state of a row when it was read. */

@@ -15,7 +15,7 @@ describe.each([
   it.each(rivals)(
     'R20, F52: %s: somebody else was quicker, nothing was done, and the same again may succeed',
     (code) => {
-      const expected = { kind: 'rival', outcome: 'not-applied' };
+      const expected = { kind: 'conflict', outcome: 'not-applied' };
       expect(diagnose(errorOf(code))).toMatchObject(expected);
       expect(diagnose(new QueryFailedError('SELECT 1', [], errorOf(code)))).toMatchObject(expected);
     },
@@ -23,7 +23,7 @@ describe.each([
 
   it('an error that nobody knows is no reason to try again, and is not repeated to others', () => {
     const { kind: trouble, message } = diagnose(errorOf('XX999'));
-    expect(trouble).toBe('fault');
+    expect(trouble).toBe('permanent');
     expect(message).not.toContain('secret');
   });
 });
@@ -49,12 +49,12 @@ const TOLD = {
 
 describe('mariadb: errors whose name says too little', () => {
   it.each([
-    ['a connection that was killed', TOLD.killed, 'link', 'unknown', /was cut/],
-    ['one that was idle for too long', TOLD.idle, 'link', 'unknown', /was cut/],
-    ['a node of Galera that is not ready', TOLD.unready, 'link', 'not-applied', /not ready/],
-    ['a command that the server does not know', TOLD.unknown, 'fault', 'not-applied', /ER_UNKNOWN_COM_ERROR/],
-    ['a server that goes during the TLS handshake', TOLD.gone, 'link', 'unknown', /was cut/],
-    ['a certificate that nobody vouches for', TOLD.untrusted, 'fault', 'not-applied', /certificate authority/],
+    ['a connection that was killed', TOLD.killed, 'connection', 'unknown', /was cut/],
+    ['one that was idle for too long', TOLD.idle, 'connection', 'unknown', /was cut/],
+    ['a node of Galera that is not ready', TOLD.unready, 'connection', 'not-applied', /not ready/],
+    ['a command that the server does not know', TOLD.unknown, 'permanent', 'not-applied', /ER_UNKNOWN_COM_ERROR/],
+    ['a server that goes during the TLS handshake', TOLD.gone, 'connection', 'unknown', /was cut/],
+    ['a certificate that nobody vouches for', TOLD.untrusted, 'permanent', 'not-applied', /certificate authority/],
   ])('%s', (_what, told, trouble, outcome, message) => {
     const error = Object.assign(new Error(), told);
     const expected = { trouble, outcome, message: expect.stringMatching(message) };

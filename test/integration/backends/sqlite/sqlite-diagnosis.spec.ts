@@ -4,17 +4,17 @@ import { SQLITE_DRIVER_NAMES, sqliteDriver } from '../../../support/clients/sqli
 
 describe.each(SQLITE_DRIVER_NAMES)('sqlite on %s: what an error means', (engine) => {
   it.each([
-    ['SQLITE_BUSY', 'rival', 'not-applied', /busy/],
-    ['SQLITE_BUSY_SNAPSHOT', 'rival', 'not-applied', /busy/],
-    ['SQLITE_BUSY_RECOVERY', 'rival', 'not-applied', /busy/],
-    ['SQLITE_LOCKED_SHAREDCACHE', 'rival', 'not-applied', /busy/],
-    ['SQLITE_FULL', 'fault', 'not-applied', /full/],
-    ['SQLITE_READONLY_DBMOVED', 'fault', 'not-applied', /written/],
-    ['SQLITE_CANTOPEN', 'fault', 'not-applied', /opened/],
-    ['SQLITE_CORRUPT_VTAB', 'fault', 'not-applied', /damaged/],
-    ['SQLITE_NOTADB', 'fault', 'not-applied', /no SQLite database/],
-    ['SQLITE_IOERR_FSYNC', 'fault', 'unknown', /disk fails/],
-    ['SQLITE_ERROR', 'fault', 'not-applied', /SQLITE_ERROR/],
+    ['SQLITE_BUSY', 'conflict', 'not-applied', /busy/],
+    ['SQLITE_BUSY_SNAPSHOT', 'conflict', 'not-applied', /busy/],
+    ['SQLITE_BUSY_RECOVERY', 'conflict', 'not-applied', /busy/],
+    ['SQLITE_LOCKED_SHAREDCACHE', 'conflict', 'not-applied', /busy/],
+    ['SQLITE_FULL', 'permanent', 'not-applied', /full/],
+    ['SQLITE_READONLY_DBMOVED', 'permanent', 'not-applied', /written/],
+    ['SQLITE_CANTOPEN', 'permanent', 'not-applied', /opened/],
+    ['SQLITE_CORRUPT_VTAB', 'permanent', 'not-applied', /damaged/],
+    ['SQLITE_NOTADB', 'permanent', 'not-applied', /no SQLite database/],
+    ['SQLITE_IOERR_FSYNC', 'permanent', 'unknown', /disk fails/],
+    ['SQLITE_ERROR', 'permanent', 'not-applied', /SQLITE_ERROR/],
   ])('%s: a %s, %s', (code, trouble, outcome, message) => {
     const error = new (sqliteDriver(engine).SqliteError)('secret/path/locks.db', code);
     const expected = { trouble, outcome, message: expect.stringMatching(message) };
@@ -26,7 +26,7 @@ describe.each(SQLITE_DRIVER_NAMES)('sqlite on %s: what an error means', (engine)
   it.each([undefined, null, 'text', new TypeError('The database connection is not open')])(
     '%s: not applied',
     (error) => {
-      expect(diagnoseSqlite(error)).toMatchObject({ kind: 'fault', outcome: 'not-applied' });
+      expect(diagnoseSqlite(error)).toMatchObject({ kind: 'permanent', outcome: 'not-applied' });
     },
   );
 });

@@ -13,7 +13,7 @@ describe('lanes to the lock store', () => {
   /** Work that has begun when its name stands in `order`, and ends when its gate opens. */
   function start(
     lanes: ConnectionScheduler,
-    lane: 'holder' | 'seeker',
+    lane: 'holder' | 'acquirer',
     name: string,
   ): { done: Promise<void>; gate: Gate } {
     const gate = new Gate();
@@ -28,7 +28,7 @@ describe('lanes to the lock store', () => {
 
   it('keep a connection free for holders, however many seek', async () => {
     const lanes = new ConnectionScheduler(3, 1_000);
-    const seekers = [1, 2, 3, 4].map((n) => start(lanes, 'seeker', `seek ${String(n)}`));
+    const seekers = [1, 2, 3, 4].map((n) => start(lanes, 'acquirer', `seek ${String(n)}`));
     await settle();
     expect(order).toEqual(['seek 1', 'seek 2']);
     const release = start(lanes, 'holder', 'release');
@@ -43,8 +43,8 @@ describe('lanes to the lock store', () => {
     const lanes = new ConnectionScheduler(2, 1_000);
     const first = [start(lanes, 'holder', 'renew 1'), start(lanes, 'holder', 'renew 2')];
     const later = [
-      start(lanes, 'seeker', 'seek 1'),
-      start(lanes, 'seeker', 'seek 2'),
+      start(lanes, 'acquirer', 'seek 1'),
+      start(lanes, 'acquirer', 'seek 2'),
       start(lanes, 'holder', 'release 1'),
       start(lanes, 'holder', 'release 2'),
     ];
@@ -56,14 +56,14 @@ describe('lanes to the lock store', () => {
   it('let work that has waited before go first in its lane', async () => {
     const lanes = new ConnectionScheduler(2, 1_000);
     const seek = (name: string, hasWaited = false) =>
-      lanes.run('seeker', () => Promise.resolve(order.push(name)), hasWaited);
+      lanes.run('acquirer', () => Promise.resolve(order.push(name)), hasWaited);
     await Promise.all([seek('running'), seek('new'), seek('again', true)]);
     expect(order).toEqual(['running', 'again', 'new']);
   });
 
   it('use all connections while a holder has one of them', async () => {
     const lanes = new ConnectionScheduler(2, 1_000);
-    const all = [start(lanes, 'holder', 'release'), start(lanes, 'seeker', 'seek')];
+    const all = [start(lanes, 'holder', 'release'), start(lanes, 'acquirer', 'seek')];
     expect(order).toEqual(['release', 'seek']);
     for (const { gate } of all) gate.open();
     await Promise.all(all.map(({ done }) => done));
@@ -71,7 +71,7 @@ describe('lanes to the lock store', () => {
 
   it('let work go first that has waited before', async () => {
     const lanes = new ConnectionScheduler(2, 1_000);
-    const run = (name: string) => lanes.run('seeker', () => Promise.resolve(order.push(name)), name === 'again');
+    const run = (name: string) => lanes.run('acquirer', () => Promise.resolve(order.push(name)), name === 'again');
     await Promise.all(['running', 'again', 'waiting', 'again'].map(run));
     expect(order).toEqual(['running', 'again', 'again', 'waiting']);
   });
@@ -79,16 +79,16 @@ describe('lanes to the lock store', () => {
   it('go on when work fails', async () => {
     const lanes = new ConnectionScheduler(2, 1_000);
     for (let round = 0; round < 5; round++) {
-      await expect(lanes.run('seeker', () => Promise.reject(new Error('refused')))).rejects.toThrow('refused');
+      await expect(lanes.run('acquirer', () => Promise.reject(new Error('refused')))).rejects.toThrow('refused');
     }
-    await expect(lanes.run('seeker', () => Promise.resolve('served'))).resolves.toBe('served');
+    await expect(lanes.run('acquirer', () => Promise.resolve('served'))).resolves.toBe('served');
   });
 
   it('send away who has waited long enough, and never begin its work', async () => {
     jest.useFakeTimers({ doNotFake: ['setImmediate'] });
     const lanes = new ConnectionScheduler(2, 1_000);
-    const busy = start(lanes, 'seeker', 'busy');
-    const late = start(lanes, 'seeker', 'late');
+    const busy = start(lanes, 'acquirer', 'busy');
+    const late = start(lanes, 'acquirer', 'late');
     // oxlint-disable-next-line jest/valid-expect -- awaited below
     const refused = expect(late.done).rejects.toMatchObject({
       code: 'LOCK_BACKEND',
@@ -101,7 +101,7 @@ describe('lanes to the lock store', () => {
     await busy.done;
     await settle();
     expect(order).toEqual(['busy']);
-    await expect(lanes.run('seeker', () => Promise.resolve('next'))).resolves.toBe('next');
+    await expect(lanes.run('acquirer', () => Promise.resolve('next'))).resolves.toBe('next');
     expect(jest.getTimerCount()).toBe(0);
     jest.useRealTimers();
   });

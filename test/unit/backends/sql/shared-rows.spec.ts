@@ -36,7 +36,7 @@ class Row {
       this.rival = undefined;
       if (seen.owner !== this.owner || seen.expiresAt !== this.expiresAt) return Promise.resolve(false);
       this.writes++;
-      this.told.push(next.isTold);
+      this.told.push(next.shouldNotify);
       ({ owner: this.owner, expiresAt: this.expiresAt } = next);
       return Promise.resolve(true);
     },
@@ -44,7 +44,7 @@ class Row {
 }
 
 function joining(owner: string, permits = Infinity): RowChange<boolean> {
-  return new RowChange('seeker', (draft: RowDraft) => {
+  return new RowChange('acquirer', (draft: RowDraft) => {
     const hasRoom = draft.holders.msUntilVacancy(permits) <= 0;
     if (hasRoom) draft.holders = draft.holders.withHolder(owner, permits, LEASE_MS);
     return hasRoom;

@@ -16,14 +16,14 @@ describe('batches of SQL statements', () => {
   /** Occupies the lane until the gate opens. */
   function crowd(): Gate {
     const gate = new Gate();
-    for (let i = 0; i < 2; i++) void lanes.run('seeker', () => gate.pass());
+    for (let i = 0; i < 2; i++) void lanes.run('acquirer', () => gate.pass());
     return gate;
   }
 
   function failingWith(code: string) {
     const batches = new Batcher(
       lanes,
-      'seeker',
+      'acquirer',
       createPostgresBatch(() => Promise.reject(Object.assign(new Error('failed'), { code }))),
     );
     crowd().open();
@@ -48,7 +48,7 @@ describe('batches of SQL statements', () => {
 
   it('the pause doubles with each failure up to 10 s, and a success resets it', async () => {
     const run = jest.fn(() => Promise.reject<Map<string, never>>(new Error('failed')));
-    const batches = new Batcher(lanes, 'seeker', { run, isRolledBack: () => false });
+    const batches = new Batcher(lanes, 'acquirer', { run, isRolledBack: () => false });
     const nextPause = async (): Promise<number> => {
       crowd().open();
       await Promise.allSettled([batches.add('k')]);
@@ -67,7 +67,7 @@ describe('batches of SQL statements', () => {
     const sent: string[][] = [];
     const batches = new Batcher(
       lanes,
-      'seeker',
+      'acquirer',
       createPostgresBatch(([keys]) => {
         sent.push(keys as string[]);
         return Promise.resolve({ rows: [], rowCount: 0, sent: 0 });
