@@ -22,7 +22,9 @@ const only = (name, from, to, { pure = false } = {}) => ({
 module.exports = {
   forbidden: [
     only('core-stands-alone', CORE, [CORE, ...npm('ms')]),
-    only('keys-are-pure', '^lib/keys/', ['^lib/keys/', '^lib/core/contract/errors\\.ts$'], { pure: true }),
+    only('keys-are-pure', '^lib/keys/', ['^lib/keys/', '^lib/core/(contract/errors|util/edit-distance)\\.ts$'], {
+      pure: true,
+    }),
     only('sql-needs-only-core', '^lib/sql-common/', ['^lib/sql-common/', CORE], { pure: true }),
     only('fencing-needs-no-driver', FENCING, [FENCING, '^lib/sql-common/', CORE]),
     only('fenced-transactions-need-no-backend', FENCED, ['^lib/(fencing|sql-common)/', CORE, ...npm('typeorm')]),

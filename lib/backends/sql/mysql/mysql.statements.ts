@@ -58,7 +58,7 @@ export function lockTableDdl(table: string): string {
 
 /**
  * Builds the lock table's statements for MySQL ≥ 8 and MariaDB ≥ 10.6. Both table names are already quoted.
- * docs/storage-formats.md specifies the rows. `:name` is the owner's short name, and `:entry` is that name followed by
+ * docs/internals/storage-formats.md specifies the rows. `:name` is the owner's short name, and `:entry` is that name followed by
  * `ENTRY_END`.
  *
  * Each statement is its own transaction. InnoDB locks the row before a write evaluates its conditions, so concurrent

@@ -1,4 +1,4 @@
-/* How owners are encoded in MySQL's `owner` column, which is only 64 characters long. See docs/storage-formats.md. */
+/* How owners are encoded in MySQL's `owner` column, which is only 64 characters long. See docs/internals/storage-formats.md. */
 
 import { hash } from 'node:crypto';
 import { ENTRY_END, SHARED_PREFIX } from '../table/lock-row.js';

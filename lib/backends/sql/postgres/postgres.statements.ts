@@ -61,7 +61,7 @@ export function lockTableDdl(table: string): string {
 }
 
 /**
- * Builds the lock table's statements for PostgreSQL ≥ 13. docs/storage-formats.md specifies the rows.
+ * Builds the lock table's statements for PostgreSQL ≥ 13. docs/internals/storage-formats.md specifies the rows.
  *
  * Each statement is its own transaction, and each write carries its own condition. If a concurrent transaction changes
  * the row first, PostgreSQL checks the condition again on the new row version. Above READ COMMITTED it reports a

@@ -12,7 +12,7 @@
  * - A waiting writer's wait marker keeps new holders out, except in the first few ms of a shared hold. Readers
  *   therefore cannot starve a writer.
  *
- * docs/storage-formats.md describes the stored data.
+ * docs/internals/storage-formats.md describes the stored data.
  */
 
 import type { AcquireRequest, Busy, Hold } from '../../../core/contract/backend.js';

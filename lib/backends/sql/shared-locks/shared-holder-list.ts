@@ -25,7 +25,7 @@ const MAX_JOIN_WINDOW_MS = 50;
 const MAX_YIELD_MS = 100;
 
 /**
- * An immutable list of a key's shared holders, as stored in the `owner` column. docs/storage-formats.md has the
+ * An immutable list of a key's shared holders, as stored in the `owner` column. docs/internals/storage-formats.md has the
  * grammar.
  */
 export class SharedHolderList {

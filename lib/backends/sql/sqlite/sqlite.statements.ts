@@ -38,7 +38,7 @@ export function lockTableDdl(table: string): string {
 }
 
 /**
- * Builds the lock table's statements for SQLite ≥ 3.42. docs/storage-formats.md specifies the rows. SQLite rows have no
+ * Builds the lock table's statements for SQLite ≥ 3.42. docs/internals/storage-formats.md specifies the rows. SQLite rows have no
  * queue.
  *
  * Each statement is its own transaction, and SQLite allows only one writer per file at a time. No other process can

@@ -1,5 +1,5 @@
 /*
- * The row protocol of the lock table. It is frozen: docs/storage-formats.md specifies it, with the invariants between
+ * The row protocol of the lock table. It is frozen: docs/internals/storage-formats.md specifies it, with the invariants between
  * these constants.
  *
  * Wait markers. A waiter that has no queue entry writes an expiry time to `wanted_until`, and refreshes it while it

@@ -13,7 +13,7 @@
  *   marker instead. A release that finds such a marker erases the queue and frees the key, so those waiters are not
  *   starved.
  *
- * The statements are in each engine's folder. docs/storage-formats.md describes the stored data.
+ * The statements are in each engine's folder. docs/internals/storage-formats.md describes the stored data.
  */
 
 import { ENTRY_END } from './lock-row.js';

@@ -37,7 +37,7 @@ const CHILDREN_MAX_AGE_MS = 20;
  *   the znode is found by that ID.
  * - A request that ends without a grant deletes its znode, so that it blocks no other request.
  *
- * docs/storage-formats.md describes the znodes.
+ * docs/internals/storage-formats.md describes the znodes.
  */
 export class Acquisition {
   readonly result: Promise<Hold | Busy>;
