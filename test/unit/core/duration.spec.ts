@@ -1,7 +1,7 @@
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { Locker, parseDuration } from '../../../lib/core/index.js';
 
-const optionsError = (option: string, message: string): unknown =>
+const optionsError = (option: string, message: string): Error =>
   expect.objectContaining({ code: 'LOCK_OPTIONS', option, message });
 
 describe('the hint for a number that was probably meant as seconds', () => {

@@ -67,8 +67,8 @@ describe('scheduled jobs', () => {
     const processes = [startProcess(), startProcess(2_000), startProcess(-2_000)];
     for (let minute = 1; minute <= 3; minute++) {
       await fixture.clock.advance(MINUTE);
-      const triggers = processes.map((processA) =>
-        processA.job('report', minutely).ring(async () => {
+      const triggers = processes.map((locker) =>
+        locker.job('report', minutely).ring(async () => {
           await fixture.settle();
           ticks.push(toMinutes(currentTick()));
         }),
@@ -123,11 +123,11 @@ describe('scheduled jobs', () => {
       },
     ];
     const runs: string[] = [];
-    await processA.job('report', minutely).ring(() => runs.push('one'));
+    await processA.job('report', minutely).ring(() => runs.push('A'));
     await startProcess()
       .job('report', minutely)
-      .ring(() => runs.push('two'));
-    expect(runs).toEqual(['two']);
+      .ring(() => runs.push('B'));
+    expect(runs).toEqual(['B']);
   });
 
   test('another process takes over the tick when the lease of a crashed process expires', async () => {
@@ -141,15 +141,15 @@ describe('scheduled jobs', () => {
         }),
       );
     await fixture.clock.advance(MINUTE);
-    ring('one', processA, () => gate().opened);
+    ring('A', processA, () => gate().opened);
     await fixture.clock.advance(10);
-    const second = ring('two', processB, () => undefined);
+    const second = ring('B', processB, () => undefined);
     await fixture.clock.advance(1_000);
     kill(processA);
     await fixture.clock.advance(15_000);
     expect(runs.map(([name, tick]) => [name, tick])).toEqual([
-      ['one', 1],
-      ['two', 1],
+      ['A', 1],
+      ['B', 1],
     ]);
     expect(runs[1]![2]).toBeLessThanOrEqual(1_010 + 10_000 + 25);
     expect(second.state).toBe('done');
@@ -160,11 +160,11 @@ describe('scheduled jobs', () => {
     const processes = Array.from({ length: 5 }, () => startProcess());
     await fixture.clock.advance(MINUTE);
     let runs = 0;
-    const triggers = processes.map((processA) =>
+    const triggers = processes.map((locker) =>
       watch(
-        processA.job('report', minutely).ring(() => {
+        locker.job('report', minutely).ring(() => {
           runs++;
-          kill(processA);
+          kill(locker);
           return gate().opened;
         }),
       ),
@@ -227,28 +227,28 @@ describe('scheduled jobs', () => {
     const runs: string[] = [];
     const first = watch(
       processA.job('report', minutely).ring(async ({ signal }) => {
-        runs.push('one');
+        runs.push('A');
         await once(signal, 'abort');
       }),
     );
     await fixture.clock.advance(10);
-    const second = watch(processB.job('report', minutely).ring(() => void runs.push('two')));
+    const second = watch(processB.job('report', minutely).ring(() => void runs.push('B')));
     await fixture.clock.advance(1_000);
     processA.stepDown();
     await fixture.clock.advance(1_000);
-    expect(runs).toEqual(['one', 'two']);
+    expect(runs).toEqual(['A', 'B']);
     expect([first.state, second.state]).toEqual(['done', 'done']);
     await processA.job('report', minutely).ring(() => void runs.push('never'));
     expect(runs).toHaveLength(2);
   });
 
   test('retries recording a finished run until the backend replies, even after the lease has expired', async () => {
-    const processA = startProcess();
+    const locker = startProcess();
     await fixture.clock.advance(MINUTE);
     const ended = gate();
-    const run = watch(processA.job('report', minutely).ring(() => ended.opened));
+    const run = watch(locker.job('report', minutely).ring(() => ended.opened));
     await fixture.clock.advance(10);
-    const { always } = processA.backend as FaultyStore;
+    const { always } = locker.backend as FaultyStore;
     always.replaceMark = always.renew = fails(new Error('connection lost'));
     ended.open();
     await fixture.clock.advance(20_000);
@@ -283,12 +283,12 @@ describe('scheduled jobs', () => {
   });
 
   test('repeats a run that failed because its lease was lost, even if there is no other process', async () => {
-    const processA = startProcess();
+    const locker = startProcess();
     await fixture.clock.advance(MINUTE);
     let runs = 0;
-    (processA.backend as FaultyStore).always.renew = fails(new Error('connection lost'));
+    (locker.backend as FaultyStore).always.renew = fails(new Error('connection lost'));
     const run = watch(
-      processA.job('report', minutely).ring(async ({ signal }) => {
+      locker.job('report', minutely).ring(async ({ signal }) => {
         if (++runs > 1) return;
         await once(signal, 'abort');
         signal.throwIfAborted();
@@ -300,11 +300,11 @@ describe('scheduled jobs', () => {
   });
 
   test('runs a tick only once when replies to job record writes are lost', async () => {
-    const processA = startProcess();
+    const locker = startProcess();
     await fixture.clock.advance(MINUTE);
-    (processA.backend as FaultyStore).next.replaceMark = [replyLost, replyLost];
+    (locker.backend as FaultyStore).next.replaceMark = [replyLost, replyLost];
     let runs = 0;
-    const run = watch(processA.job('report', minutely).ring(() => runs++));
+    const run = watch(locker.job('report', minutely).ring(() => runs++));
     await fixture.clock.advance(10_000);
     expect([run.state, runs]).toEqual(['done', 1]);
   });
@@ -328,19 +328,19 @@ describe('scheduled jobs', () => {
 
   test('catchUp() runs an upcoming tick that the local timer has missed because the local clock is ahead', async () => {
     await fixture.clock.advance(MINUTE - 500);
-    const processA = startProcess(1_000).job('report', minutely);
+    const job = startProcess(1_000).job('report', minutely);
     const ticks: number[] = [];
-    const started = watch(processA.catchUp(0, () => ticks.push(toMinutes(currentTick()))));
+    const started = watch(job.catchUp(0, () => ticks.push(toMinutes(currentTick()))));
     await fixture.clock.advance(1_000);
     expect([started.state, ticks]).toEqual(['done', [1]]);
   });
 
   test('catchUp() takes over the unfinished run of a crashed process', async () => {
-    const processA = startProcess();
+    const locker = startProcess();
     await fixture.clock.advance(MINUTE);
-    void processA.job('report', minutely).ring(() => gate().opened);
+    void locker.job('report', minutely).ring(() => gate().opened);
     await fixture.clock.advance(10);
-    kill(processA);
+    kill(locker);
     let runs = 0;
     const late = watch(
       startProcess()
@@ -352,12 +352,12 @@ describe('scheduled jobs', () => {
   });
 
   test('acquires the lock again if it was lost before the run could start', async () => {
-    const processA = startProcess();
+    const locker = startProcess();
     await fixture.clock.advance(MINUTE);
-    const { always } = processA.backend as FaultyStore;
+    const { always } = locker.backend as FaultyStore;
     always.replaceMark = always.renew = fails(new Error('connection lost'));
     const states: string[] = [];
-    const run = watch(processA.job('report', minutely).ring(({ state }) => states.push(state)));
+    const run = watch(locker.job('report', minutely).ring(({ state }) => states.push(state)));
     await fixture.clock.advance(15_000);
     delete always.replaceMark;
     delete always.renew;
@@ -368,9 +368,9 @@ describe('scheduled jobs', () => {
   test('runs the next tick even if no process survived to give up the previous tick', async () => {
     const processes = Array.from({ length: 3 }, () => startProcess());
     await fixture.clock.advance(MINUTE);
-    for (const processA of processes) {
-      void processA.job('report', minutely).ring(() => {
-        kill(processA);
+    for (const locker of processes) {
+      void locker.job('report', minutely).ring(() => {
+        kill(locker);
         return gate().opened;
       });
     }
@@ -384,9 +384,9 @@ describe('scheduled jobs', () => {
 
   test('retries recording a given-up tick after a backend error', async () => {
     await fixture.clock.advance(MINUTE);
-    for (const processA of [startProcess(), startProcess(), startProcess()]) {
-      void processA.job('report', minutely).ring(() => {
-        kill(processA);
+    for (const locker of [startProcess(), startProcess(), startProcess()]) {
+      void locker.job('report', minutely).ring(() => {
+        kill(locker);
         return gate().opened;
       });
     }
@@ -405,24 +405,22 @@ describe('scheduled jobs', () => {
     await closed.close();
     steppedDown.stepDown();
     let runs = 0;
-    const triggers = [closed, steppedDown].map((processA) =>
-      watch(processA.job('report', minutely).ring(() => runs++)),
-    );
+    const triggers = [closed, steppedDown].map((locker) => watch(locker.job('report', minutely).ring(() => runs++)));
     await fixture.clock.advance(5_000);
     expect([runs, ...triggers.map(({ state }) => state)]).toEqual([0, 'done', 'done']);
     expect(warnings).toEqual([]);
   });
 
   test('records a finished run before closing the backend, even after the lease has expired', async () => {
-    const processA = startProcess();
+    const locker = startProcess();
     await fixture.clock.advance(MINUTE);
-    const { always } = processA.backend as FaultyStore;
-    void processA.job('report', minutely).ring(() => {
+    const { always } = locker.backend as FaultyStore;
+    void locker.job('report', minutely).ring(() => {
       always.replaceMark = always.renew = fails(new Error('connection lost'));
     });
     await fixture.clock.advance(15_000);
     delete always.replaceMark;
-    const closed = watch(processA.close());
+    const closed = watch(locker.close());
     await fixture.clock.advance(2_000);
     expect(closed.state).toBe('done');
     let runs = 0;
@@ -447,9 +445,9 @@ describe('scheduled jobs', () => {
   });
 
   test('retries creating the job record after a backend error', async () => {
-    const processA = startProcess();
-    (processA.backend as FaultyStore).next.replaceMark = [fails(new Error('connection lost'))];
-    const start = watch(processA.job('report', minutely).catchUp(0, () => undefined));
+    const locker = startProcess();
+    (locker.backend as FaultyStore).next.replaceMark = [fails(new Error('connection lost'))];
+    const start = watch(locker.job('report', minutely).catchUp(0, () => undefined));
     await fixture.clock.advance(2_000);
     expect(start.state).toBe('done');
     expect((await startProcess().jobStatus('report')).nextDue).toBeInstanceOf(Date);
@@ -484,11 +482,11 @@ describe('scheduled jobs', () => {
   });
 
   test('misses no tick when the timer drifts, as the timer of @Interval does', async () => {
-    const processA = startProcess();
+    const locker = startProcess();
     const ticks: number[] = [];
     for (let ring = 0; ring < 120; ring++) {
       await fixture.clock.advance(1_010);
-      void processA.job('report', every(1_000)).ring(() => ticks.push((currentTick().getTime() - start) / 1_000));
+      void locker.job('report', every(1_000)).ring(() => ticks.push((currentTick().getTime() - start) / 1_000));
     }
     await fixture.clock.advance(100);
     const [first = 0] = ticks;
@@ -548,14 +546,14 @@ describe('scheduled jobs', () => {
   });
 
   test('rejects a recursive ring(), invalid options, currentTick() outside a run, and a backend without marks', async () => {
-    const processA = startProcess();
+    const locker = startProcess();
     await fixture.clock.advance(MINUTE);
-    const job = processA.job('report', minutely);
+    const job = locker.job('report', minutely);
     const recursive = job.ring(() => job.ring(() => undefined));
     expect(await failure(recursive)).toBeInstanceOf(LockUsageError);
-    expect(() => processA.job('report', minutely, { wait: 1 } as never)).toThrow(LockOptionsError);
+    expect(() => locker.job('report', minutely, { wait: 1 } as never)).toThrow(LockOptionsError);
     expect(() => currentTick()).toThrow(LockUsageError);
-    Object.defineProperty(processA.backend, 'marks', { value: undefined });
+    Object.defineProperty(locker.backend, 'marks', { value: undefined });
     await fixture.clock.advance(MINUTE);
     expect(await failure(job.ring(() => undefined))).toBeInstanceOf(LockOptionsError);
   });

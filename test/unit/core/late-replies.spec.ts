@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { lockChannels, Locker } from '../../../lib/core/index.js';
 import { hear } from '../../support/hear.js';
 import { delayReply, blackhole, fails } from './support/faulty-store.js';
-import { SessionBackend } from './support/session-store.js';
+import { SessionBackend } from './support/session-backend.js';
 import { failure, NO_LEAKS, Stage, watch } from './support/stage.js';
 
 describe('late replies and races', () => {

@@ -1,7 +1,7 @@
 import { Locker, LockLostError } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { delayReply, blackhole, fails } from './support/faulty-store.js';
-import { SessionBackend } from './support/session-store.js';
+import { SessionBackend } from './support/session-backend.js';
 import { failure } from './support/stage.js';
 
 describe('a backend with sessions', () => {

@@ -8,7 +8,7 @@ describe('a lease that has expired without its timers having fired', () => {
   let fixture: Stage;
   beforeEach(() => (fixture = new Stage()));
 
-  /** The machine sleeps, and the backend meanwhile drops the first key that was requested. */
+  /** The machine sleeps past the deadline, and the backend drops the first requested key during the sleep. */
   async function sleepPastDeadline(): Promise<void> {
     const [{ key, owner } = { key: '', owner: '' }] = fixture.backend.calls;
     fixture.clock.sleep(2 * LEASE.ms);

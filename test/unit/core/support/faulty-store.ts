@@ -125,8 +125,8 @@ export class FaultyStore implements LockBackend {
     return this.#execute(this.#record('freed', key), async () => this.real.freed?.(key, ...wait));
   }
 
-  abandon(key: string, owner: string, wish?: Wish): Promise<void> {
-    return this.#execute(this.#record('abandon', key, owner), () => this.real.abandon(key, owner, wish));
+  abandon(key: string, owner: string, access?: Wish): Promise<void> {
+    return this.#execute(this.#record('abandon', key, owner), () => this.real.abandon(key, owner, access));
   }
 
   ping(): Promise<void> {
