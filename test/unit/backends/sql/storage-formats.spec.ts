@@ -22,17 +22,17 @@ describe('the constants in docs/internals/storage-formats.md', () => {
   it('have the documented values', () => {
     const rows = readFileSync('docs/internals/storage-formats.md', 'utf8').matchAll(/^\| `([A-Z][\w.]+)` +\| (\d+) /gm);
     expect(Object.fromEntries([...rows].map(([, name, value]) => [name, Number(value)]))).toEqual({
-      ...{
-        GRANT_MS: PROVISIONAL_GRANT_MS,
-        MAX_TURNS,
-        ECHO_MS: MARKER_GRACE_MS,
-        HEARD_MS: MIN_WRITER_MARKER_MS,
-        LONGEST_PLACE_WORD_MS: MAX_PERMIT_MARKER_MS,
-        LEFT_AGAIN_MS: STALE_WRITER_MARKER_MS,
-      },
-      ...{ WANTED_MS: MARKER_TTL_MS, LOOK_EVERY_MS: FALLBACK_POLL_MS, OPERATION_TIMEOUT_MS },
-      'SHARED_WORD.enoughMs': WRITER_MARKER.refreshBelowMs,
-      'SHARED_WORD.ms': WRITER_MARKER.ttlMs,
+      PROVISIONAL_GRANT_MS,
+      MAX_TURNS,
+      MARKER_GRACE_MS,
+      MIN_WRITER_MARKER_MS,
+      MAX_PERMIT_MARKER_MS,
+      STALE_WRITER_MARKER_MS,
+      'WRITER_MARKER.refreshBelowMs': WRITER_MARKER.refreshBelowMs,
+      'WRITER_MARKER.ttlMs': WRITER_MARKER.ttlMs,
+      MARKER_TTL_MS,
+      FALLBACK_POLL_MS,
+      OPERATION_TIMEOUT_MS,
     });
   });
 
@@ -41,14 +41,14 @@ describe('the constants in docs/internals/storage-formats.md', () => {
     ['the writers of an erased queue block readers', MIN_WRITER_MARKER_MS, 3 * MARKER_GRACE_MS],
     ['a format 1 writer is not mistaken for a permit waiter', MAX_PERMIT_MARKER_MS, STALE_WRITER_MARKER_MS],
     ["a writer's marker in a shared row outlasts a poll interval", POLL_MS, WRITER_MARKER.refreshBelowMs],
-    ['a fresh marker in a shared row is not written again', WRITER_MARKER.refreshBelowMs, WRITER_MARKER.ttlMs],
+    ['a fresh marker in a shared row is not rewritten', WRITER_MARKER.refreshBelowMs, WRITER_MARKER.ttlMs],
     ['a provisional grant outlasts its confirmation', OPERATION_TIMEOUT_MS, PROVISIONAL_GRANT_MS],
     ['a provisional grant outlasts a poll interval', POLL_MS, PROVISIONAL_GRANT_MS],
   ])('ensure that %s', (_, shorter, longer) => {
     expect(shorter).toBeLessThan(longer);
   });
 
-  it("ensure that a live writer's marker never looks abandoned", () => {
+  it("ensure that a live writer's marker never looks stale", () => {
     expect(STALE_WRITER_MARKER_MS).toBeLessThanOrEqual(MARKER_TTL_MS / 2 - POLL_MS);
   });
 
