@@ -2,7 +2,7 @@ import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { Locker, parseDuration } from '../../../lib/core/index.js';
 
 const optionsError = (option: string, message: string): Error =>
-  expect.objectContaining({ code: 'LOCK_OPTIONS', option, message });
+  expect.objectContaining({ code: 'LOCK_OPTIONS', option, message }) as Error;
 
 describe('the hint for a number that was probably meant as seconds', () => {
   const locker = new Locker(new MemoryBackend());
