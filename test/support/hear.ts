@@ -1,17 +1,18 @@
 import type { Channel } from 'node:diagnostics_channel';
 
 /**
- * Listens on the channel object that the code under test publishes on. By name another object may be found: a channel of
- * that name from an earlier spec file's modules, whose collection as garbage takes the present one's entry with it.
+ * Subscribes to the channel object on which the code under test publishes. A lookup by name may return a different
+ * object: when an earlier spec file's channel of the same name is garbage-collected, Node also removes the current
+ * channel from its registry.
  *
- * @returns stops listening
+ * @returns a function that unsubscribes
  */
 export function hear<T>(channel: Channel<unknown, T>, listener: (event: T) => void): () => void {
-  const note = (event: unknown): void => {
+  const onMessage = (event: unknown): void => {
     listener(event as T);
   };
-  channel.subscribe(note);
+  channel.subscribe(onMessage);
   return () => {
-    channel.unsubscribe(note);
+    channel.unsubscribe(onMessage);
   };
 }

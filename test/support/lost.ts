@@ -1,10 +1,10 @@
 import type { Lease } from '../../lib/core/index.js';
 
-/** Settles with what a lease was lost by, as its holder is told. */
+/** Resolves with the abort reason of the lease's signal when the lease is lost. */
 export function lost(lease: Lease): Promise<unknown> {
   return new Promise((resolve) => {
-    const tell = (): void => resolve(lease.signal.reason);
-    if (lease.signal.aborted) tell();
-    else lease.signal.addEventListener('abort', tell);
+    const onAbort = (): void => resolve(lease.signal.reason);
+    if (lease.signal.aborted) onAbort();
+    else lease.signal.addEventListener('abort', onAbort);
   });
 }

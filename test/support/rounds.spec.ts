@@ -1,20 +1,22 @@
 import { cellsOf } from './rounds.js';
 
 const FAULTS = ['cut', 'stop', 'clock', 'full'];
-const STORES = ['redis', 'postgres', 'sqlite'];
-const applies = (fault: string, store: string): boolean => fault !== 'clock' || store === 'postgres';
+const BACKENDS = ['redis', 'postgres', 'sqlite'];
+const applies = (fault: string, backend: string): boolean => fault !== 'clock' || backend === 'postgres';
 
-const cells = (isWhole: boolean): string[] => {
-  const isRun = cellsOf(FAULTS, STORES, applies, isWhole);
-  return STORES.flatMap((store) => FAULTS.filter((fault) => isRun(fault, store)).map((fault) => `${store} ${fault}`));
+const cells = (isFullRun: boolean): string[] => {
+  const isSelected = cellsOf(FAULTS, BACKENDS, applies, isFullRun);
+  return BACKENDS.flatMap((backend) =>
+    FAULTS.filter((fault) => isSelected(fault, backend)).map((fault) => `${backend} ${fault}`),
+  );
 };
 
-describe('the cells of a matrix that are run', () => {
-  it('are each fault once, spread over the stores that can suffer it', () => {
+describe('selection of cells from the fault matrix', () => {
+  it('runs each fault once in the quick run, spread over the backends to which it applies', () => {
     expect(cells(false)).toEqual(['redis cut', 'postgres stop', 'postgres clock', 'sqlite full']);
   });
 
-  it('are all in the whole run', () => {
+  it('runs all applicable cells in the full run', () => {
     expect(cells(true)).toHaveLength(10);
   });
 });

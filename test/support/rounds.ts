@@ -1,63 +1,68 @@
 import { randomInt } from 'node:crypto';
 import type { SuiteRunner } from '../../lib/testing/conformance/describe-lock-backend.js';
 
-/** How often tests repeat their work: the first number is the default, the second one for `npm run test:all`. */
+/**
+ * The sizes of repeated tests: `[quick run, full run]`. The quick run is the default, and `npm run test:all` is the
+ * full run.
+ */
 const ROUNDS = {
-  /** Holders that are killed on each store. */
+  /** Holders that are killed, per backend. */
   killedHolders: [3, 100],
-  /** Terms of leaders, a multiple of 4. */
+  /** Leadership terms. Must be a multiple of 4. */
   terms: [8, 100],
-  /** Ticks of jobs whose processes are killed and stopped. */
+  /** Ticks of jobs whose processes are killed and paused. */
   ticks: [14, 100],
-  /** Cached values that many callers ask for at once, and processes that are killed while they load one. */
+  /** Cache expiries with many concurrent callers, and processes that are killed while they load a value. */
   expiries: [1, 20],
   killedLoaders: [1, 5],
-  /** Times that another server takes over from the one before. */
+  /** Failovers from one server to another. */
   failOvers: [2, 10],
-  /** Replies lost of each operation on each store; a multiple of 10. */
+  /** Lost replies per operation and backend. Must be a multiple of 10. */
   lostReplies: [10, 200],
-  /** Processes that are stopped beyond their lease, on each store. */
+  /** Processes that are paused for longer than their lease, per backend. */
   stoppedHolders: [5, 50],
   /** Sessions whose holder is killed. */
   killedSessions: [3, 20],
-  /** Answers that are spoilt on their way, for each store. */
+  /** Replies that are corrupted in transit, per backend. */
   spoiltAnswers: [60, 240],
-  /** Lost replies of a kind that has a spec of its own. */
+  /** Lost replies in the SQL-specific spec. */
   lostSqlReplies: [4, 20],
-  /** A connection is cut after so many bytes, and twice as many, and so on. */
+  /** The step, in bytes, between the offsets at which a connection is cut. */
   bytesBetweenCuts: [7, 1],
-  /** Grants that reach a process after it was stopped. */
+  /** Grants that are pushed to a process while it is paused. */
   stalePushes: [8, 50],
-  /** Random histories of the model of the core: with a store that is polled, and with one that queues. */
+  /** Random histories for the model test of the core, with a polled backend and with a queueing backend. */
   polledHistories: [500, 10_000],
   queuedHistories: [200, 2_000],
-  /** Transactions beside which a newer holder writes; a multiple of 16. */
+  /** Fenced transactions that race with a newer holder's write. Must be a multiple of 16. */
   guardedRuns: [64, 256],
-  /** The same against each real store. */
+  /** Random histories for the model test against each real backend. */
   realHistories: [4, 20],
   /** Keys with 100 waiters each. */
   crowdedKeys: [20, 100],
-  /** Cycles of taking, waiting, giving up and losing, on each store. */
+  /** Cycles of acquiring, waiting, giving up and losing a lock, per backend. */
   leakCycles: [600, 5_000],
-  /** Families of keys that somebody takes for the same. */
+  /** Families of distinct keys that a backend might treat as equal. */
   keyFamilies: [40, 160],
-  /** Other clients of the same locks, against ours. */
+  /** Runs in which other lock clients contend with nestjs-locked. */
   foreignRounds: [2, 10],
   /** How long processes contend, in seconds. */
   foreignSeconds: [3, 5],
   countingSeconds: [2, 4],
-  /** The same, where it does not matter whose turn it is. */
+  /** The same, for tests that do not check fairness. */
   countingAnyhowSeconds: [1, 4],
   fencedSeconds: [2, 8],
   /** Turns that every process of a mixed fleet must get in each lock mode. */
   mixedFleetTurns: [10, 100],
   /** Tasks and ticks that all processes of a mixed fleet try to run concurrently. */
   mixedFleetJobs: [10, 100],
-  /** Workers that are killed, and workers that are stopped, in each sale under faults. */
+  /** Workers that are killed, and workers that are paused, in each sale under faults. */
   saleAccidents: [1, 2],
-  /** Workers of a queue that go down in the middle of it, for each order of imports. */
+  /** BullMQ workers that shut down while their queue still has jobs, per order of module imports. */
   closedWorkers: [1, 10],
-  /** Of the laboratory: how many processes contend, and how long each fault torments each store, in ms. */
+  /**
+   * For the fault harness: the number of contending processes, and the duration of each fault on each backend, in ms.
+   */
   laboratoryProcesses: [2, 4],
   laboratoryMs: [700, 3_000],
   /** The same for the queue faults. An injection takes 4 to 7 s, and each run has at least one. */
@@ -65,42 +70,48 @@ const ROUNDS = {
   queueFaultMs: [700, 10_000],
 } as const;
 
-/** Whether all rounds are wanted: `npm run test:all`, or LOCKED_ALL_ROUNDS=1 before a single spec. */
+/** Whether this is the full run: `npm run test:all`, or any run with LOCKED_ALL_ROUNDS=1. */
 export const isWhole = Boolean(process.env['LOCKED_ALL_ROUNDS']);
 
-export function rounds(what: keyof typeof ROUNDS): number {
-  return ROUNDS[what][isWhole ? 1 : 0];
+export function rounds(name: keyof typeof ROUNDS): number {
+  return ROUNDS[name][isWhole ? 1 : 0];
 }
 
-/** How long a test of such rounds may take before it is taken to hang, in ms; `quick` is the limit with the default rounds. */
-export function boundOfRounds(quick: number): number {
-  return isWhole ? 5 * quick : quick;
+/** Returns the timeout of a test that uses `rounds()`, in ms. `quickMs` is its timeout in the quick run. */
+export function boundOfRounds(quickMs: number): number {
+  return isWhole ? 5 * quickMs : quickMs;
 }
 
-/** Of everything random: the quick run always tests the same cases, the whole run new ones each time. */
+/** The seed for all random tests. The quick run always tests the same cases, and the full run new ones each time. */
 export const SEED = isWhole ? randomInt(2 ** 31) : 1;
 
-/** Random cases of a property, for fast-check: the quick run has a tenth of them. */
-export function casesOf(all: number): { readonly numRuns: number; readonly seed: number } {
-  return { numRuns: isWhole ? all : Math.ceil(all / 10), seed: SEED };
+/** Returns the fast-check parameters for a property. The quick run has a tenth of the cases. */
+export function casesOf(cases: number): { readonly numRuns: number; readonly seed: number } {
+  return { numRuns: isWhole ? cases : Math.ceil(cases / 10), seed: SEED };
 }
 
-/** For cases that test nearly the same thing: the quick run takes only the first one. */
-export function some<T>(all: readonly T[]): readonly T[] {
-  return isWhole ? all : all.slice(0, 1);
+/** For cases that test nearly the same thing. The quick run takes only the first case. */
+export function some<T>(cases: readonly T[]): readonly T[] {
+  return isWhole ? cases : cases.slice(0, 1);
 }
 
-/** For cases of which two specs, or two tests, take turns: each of them has half of the cases in the quick run. */
-export function everySecond<T>(from: 0 | 1, all: readonly T[]): readonly T[] {
-  return isWhole ? all : all.filter((_, i) => i % 2 === from);
+/** For cases that two specs or tests share. In the quick run, each takes half of the cases. */
+export function everySecond<T>(from: 0 | 1, cases: readonly T[]): readonly T[] {
+  return isWhole ? cases : cases.filter((_, i) => i % 2 === from);
 }
 
-/** For cases that run on each of several stores: in the quick run the store of this index has one of them, the next store another one. */
-export function oneEach<T>(index: number, all: readonly T[]): readonly T[] {
-  return isWhole ? all : all.slice(index % all.length, (index % all.length) + 1);
+/**
+ * For cases that run on several backends. In the quick run, each backend takes one case, selected by the backend's
+ * index.
+ */
+export function oneEach<T>(index: number, cases: readonly T[]): readonly T[] {
+  return isWhole ? cases : cases.slice(index % cases.length, (index % cases.length) + 1);
 }
 
-/** For `describeLockBackend` on a store whose rules are all checked in another spec: the quick run checks every third one. */
+/**
+ * A runner for `describeLockBackend` when another spec checks all rules on that backend. The quick run checks every
+ * third rule.
+ */
 export function everyThird(from: 0 | 1 | 2, runner: SuiteRunner = { describe, it }): SuiteRunner {
   let rule = from;
   return {
@@ -109,24 +120,32 @@ export function everyThird(from: 0 | 1 | 2, runner: SuiteRunner = { describe, it
   };
 }
 
-/** For `describeLockBackend`: rules whose time passes in waiting, each on a store of its own, are checked side by side. */
+/**
+ * A runner for `describeLockBackend` that checks rules concurrently. They mostly wait, and each has its own backend.
+ */
 export const AT_ONCE: SuiteRunner = { describe, it: it.concurrent };
 
-/** Which cells of a matrix are run: all, or, in the quick run, each fault once, on the store that has the fewest so far. */
-export function cellsOf<Fault, Store>(
+/**
+ * Selects the cells of a fault matrix to run. The full run takes all that apply. The quick run takes each fault once,
+ * on the backend that has the fewest faults so far.
+ */
+export function cellsOf<Fault, Backend>(
   faults: readonly Fault[],
-  stores: readonly Store[],
-  applies: (fault: Fault, store: Store) => boolean,
-  whole = isWhole,
-): (fault: Fault, store: Store) => boolean {
-  if (whole) return applies;
-  const chosen = new Map<Store, Set<Fault>>(stores.map((store) => [store, new Set()]));
-  const had = (store: Store): number => chosen.get(store)?.size ?? 0;
+  backends: readonly Backend[],
+  applies: (fault: Fault, backend: Backend) => boolean,
+  selectAll = isWhole,
+): (fault: Fault, backend: Backend) => boolean {
+  if (selectAll) return applies;
+  const chosen = new Map<Backend, Set<Fault>>(backends.map((backend) => [backend, new Set()]));
+  const faultCount = (backend: Backend): number => chosen.get(backend)?.size ?? 0;
   for (const fault of faults) {
-    const [first, ...others] = stores.filter((store) => applies(fault, store));
+    const [first, ...others] = backends.filter((backend) => applies(fault, backend));
     if (first === undefined) continue;
-    const rarest = others.reduce((best, store) => (had(store) < had(best) ? store : best), first);
-    chosen.get(rarest)?.add(fault);
+    const leastUsed = others.reduce(
+      (best, backend) => (faultCount(backend) < faultCount(best) ? backend : best),
+      first,
+    );
+    chosen.get(leastUsed)?.add(fault);
   }
-  return (fault, store) => chosen.get(store)?.has(fault) ?? false;
+  return (fault, backend) => chosen.get(backend)?.has(fault) ?? false;
 }

@@ -1,6 +1,9 @@
 const { TestEnvironment } = require('jest-environment-node');
 
-/** One test that fails kills a mutant: those after it are skipped, and of many that would hang one has hung. */
+/**
+ * Skips all tests after the first failure. One failure kills a mutant, and a mutant that hangs then costs only one
+ * timeout.
+ */
 module.exports = class extends TestEnvironment {
   hasFailed = false;
 

@@ -1,6 +1,6 @@
 import type { RedisServer } from '../servers/redis-server.js';
 
-/** All that a server stores but the token floors, which are kept on purpose. */
+/** Lists all keys on the server except the token floors, which are kept on purpose. */
 export function leftovers(server: RedisServer): Promise<string[]> {
   return server.administer(async (admin) => {
     const keys = await admin.keys('*');

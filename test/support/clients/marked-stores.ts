@@ -6,56 +6,56 @@ import { memory } from '../../../lib/index.js';
 import { serveMarks } from '../processes/marks-server.js';
 import { STORE_NAMES, STORES, type StoreName } from '../../integration/security/stores.js';
 
-const LONGEST_WAY_MS = 5;
+const MAX_LATENCY_MS = 5;
 
-/** A store of one spec's own, as two processes see it. */
+/** Two clients of one dedicated `MarkStore`, as two processes would have. */
 export interface MarkedStore {
   readonly one: MarkStore;
   readonly two: MarkStore;
-  /** For further processes: marks-counter.child.mjs. */
+  /** The URL for child processes (marks-counter.child.mjs). */
   readonly url: string;
   stop(): Promise<void>;
 }
 
-/** For `describe.each`. */
+/** One entry per backend, for `describe.each`. */
 export const MARKED_STORES = (['memory', ...STORE_NAMES] as const).map((name) => ({ name, start: () => start(name) }));
 
 async function start(name: StoreName | 'memory'): Promise<MarkedStore> {
   if (name === 'memory') {
-    const marks = late(marksOf(memory()));
+    const marks = withLatency(getMarkStore(memory()));
     return { one: marks, two: marks, ...(await serveMarks(marks)) };
   }
-  const store = await STORES[name]();
-  const [one, two] = [await loadBackend(store.url), await loadBackend(store.url)];
+  const server = await STORES[name]();
+  const [one, two] = [await loadBackend(server.url), await loadBackend(server.url)];
   const stop = async (): Promise<void> => {
     await Promise.all([one.close?.(), two.close?.()]);
-    await store.stop();
+    await server.stop();
   };
-  return { one: marksOf(one), two: marksOf(two), url: store.url, stop };
+  return { one: getMarkStore(one), two: getMarkStore(two), url: server.url, stop };
 }
 
-function marksOf({ name, marks }: LockBackend): MarkStore {
+function getMarkStore({ name, marks }: LockBackend): MarkStore {
   if (marks) return marks;
-  throw new Error(`${name} has no marks`);
+  throw new Error(`The ${name} backend does not support marks.`);
 }
 
 /**
- * As over a network: otherwise all callers of one moment would take each step together, and nobody would be overtaken. As a
- * database does, it looks at the mark again for its answer.
+ * Adds random network latency. Without it, concurrent callers would run in lockstep and never overtake each other. Like
+ * a database backend, `replace` reads the mark again to determine its result.
  */
-function late(marks: MarkStore): MarkStore {
-  const travel = (): Promise<void> => sleep(LONGEST_WAY_MS * Math.random());
+function withLatency(marks: MarkStore): MarkStore {
+  const delay = (): Promise<void> => sleep(MAX_LATENCY_MS * Math.random());
   return {
     read: async (key) => {
-      await travel();
+      await delay();
       const mark = await marks.read(key);
-      await travel();
+      await delay();
       return mark;
     },
     replace: async (key, expected, text, keepMs) => {
-      await travel();
+      await delay();
       await marks.replace(key, expected, text, keepMs);
-      await travel();
+      await delay();
       return (await marks.read(key)).text === text;
     },
   };

@@ -2,45 +2,47 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
 
-/** `source`: the address of the client, or `lua` where a script has called the command. */
+/** `source` is the client's address, or `lua` if a script issued the command. */
 export type HearCommand = (name: string, args: readonly string[], source: string) => void;
 
 /**
- * Has the server tell every command from now on. It talks to the server itself, because ioredis fails when a command is told
- * together with the answer to MONITOR.
+ * Reports every command that the server executes from now on. Uses a raw socket, because ioredis fails when a reported
+ * command arrives in the same chunk as the reply to MONITOR.
  *
- * @returns ends it
+ * @returns a function that stops monitoring
  */
-export async function monitorRedis(url: string, hear: HearCommand): Promise<() => void> {
+export async function monitorRedis(url: string, onCommand: HearCommand): Promise<() => void> {
   const { hostname, port, username, password } = new URL(url);
   const socket = connect(Number(port), hostname);
   const lines = createInterface({ input: socket });
-  const wanted = [...(password ? [`AUTH ${username || 'default'} ${password}`] : []), 'MONITOR'];
-  socket.write(wanted.map((command) => `${command}\r\n`).join(''));
-  let missing = wanted.length;
-  const begun = new Promise<void>((resolve, reject) => {
+  const commands = [...(password ? [`AUTH ${username || 'default'} ${password}`] : []), 'MONITOR'];
+  socket.write(commands.map((command) => `${command}\r\n`).join(''));
+  let pendingReplies = commands.length;
+  const started = new Promise<void>((resolve, reject) => {
     socket.once('error', reject);
     lines.on('line', (line) => {
-      if (line.startsWith('-')) reject(new Error(`Redis refused to be monitored: ${line}`));
-      else if (missing === 0) tell(line, hear);
-      else if (--missing === 0) resolve();
+      if (line.startsWith('-')) reject(new Error(`Redis refused AUTH or MONITOR: ${line}`));
+      else if (pendingReplies === 0) reportCommand(line, onCommand);
+      else if (--pendingReplies === 0) resolve();
     });
   });
-  await Promise.race([begun, once(socket, 'close')]);
+  await Promise.race([started, once(socket, 'close')]);
   return () => socket.destroy();
 }
 
-/** Such as `+1797609362.452759 [0 127.0.0.1:41242] "set" "key" "a \"value\""`. */
-function tell(line: string, hear: HearCommand): void {
+/** Parses a line such as `+1797609362.452759 [0 127.0.0.1:41242] "set" "key" "a \"value\""`. */
+function reportCommand(line: string, onCommand: HearCommand): void {
   const source = /\[\d+ ([^\]]*)\]/.exec(line)?.[1] ?? '';
-  const [name = '', ...args] = Array.from(line.matchAll(/"((?:[^"\\]|\\.)*)"/g), ([, text = '']) => unescaped(text));
-  hear(name, args, source);
+  const [name = '', ...args] = Array.from(line.matchAll(/"((?:[^"\\]|\\.)*)"/g), ([, text = '']) =>
+    unescapeArgument(text),
+  );
+  onCommand(name, args, source);
 }
 
 const ESCAPED: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', a: '\x07', b: '\b' };
 
-function unescaped(text: string): string {
-  return text.replace(/\\(?:x([0-9a-f]{2})|(.))/g, (_all, code: string | undefined, one: string) =>
-    code === undefined ? (ESCAPED[one] ?? one) : String.fromCharCode(Number.parseInt(code, 16)),
+function unescapeArgument(text: string): string {
+  return text.replace(/\\(?:x([0-9a-f]{2})|(.))/g, (_all, code: string | undefined, character: string) =>
+    code === undefined ? (ESCAPED[character] ?? character) : String.fromCharCode(Number.parseInt(code, 16)),
   );
 }

@@ -3,30 +3,30 @@ import { join } from 'node:path';
 import type { SqlServer } from '../servers/sql-server.js';
 import { sqliteDriver } from './sqlite-engines.js';
 
-/** What the database of a sale of one item says, read past the sample. */
+/** The totals of a sale of one item, read directly from the database rather than through the sample app. */
 export interface Books {
   readonly sold: number;
   readonly duplicates: number;
   readonly left: number;
 }
 
-/** The sample sells another item first, to warm up its processes. */
-const OF_THE_SALE = `sku NOT LIKE 'warm-up-%'`;
-const BOOKS = `SELECT count(*) AS sold, count(*) - count(DISTINCT buyer) AS duplicates,
-  (SELECT remaining FROM flash_sale_stock WHERE ${OF_THE_SALE}) AS remaining FROM flash_sale_orders WHERE ${OF_THE_SALE}`;
+/** Excludes the item that the sample app sells first to warm up its processes. */
+const NOT_WARM_UP = `sku NOT LIKE 'warm-up-%'`;
+const SELECT_TOTALS = `SELECT count(*) AS sold, count(*) - count(DISTINCT buyer) AS duplicates,
+  (SELECT remaining FROM flash_sale_stock WHERE ${NOT_WARM_UP}) AS remaining FROM flash_sale_orders WHERE ${NOT_WARM_UP}`;
 
-/** Where a sale writes its orders. */
+/** The database in which a sale stores its orders. */
 export class ShopDatabase {
   private constructor(
     readonly url: string,
-    private readonly ask: (sql: string) => Promise<Record<string, unknown>[]>,
+    private readonly query: (sql: string) => Promise<Record<string, unknown>[]>,
   ) {}
 
-  /** A file in this folder. */
+  /** Uses an SQLite file in the given folder. */
   static in(folder: string): ShopDatabase {
     const file = join(folder, 'shop.db');
     return new ShopDatabase(`sqlite:${file}`, async (sql) => {
-      if (!isPrepared(file)) throw new Error('The sale has not prepared its database yet.');
+      if (!isInWalMode(file)) throw new Error('The sale has not prepared its database yet.');
       const database = new (sqliteDriver())(file, { readonly: true });
       try {
         return database.prepare<[], Record<string, unknown>>(sql).all();
@@ -41,13 +41,16 @@ export class ShopDatabase {
   }
 
   async books(): Promise<Books> {
-    const [row = {}] = await this.ask(BOOKS);
+    const [row = {}] = await this.query(SELECT_TOTALS);
     return { sold: Number(row['sold']), duplicates: Number(row['duplicates']), left: Number(row['remaining']) };
   }
 }
 
-/** Whether a file of SQLite has its write-ahead log: a reader would keep the sale from giving it one. */
-function isPrepared(file: string): boolean {
+/**
+ * Checks whether the SQLite file is in WAL mode. A reader that connects earlier would keep the sale from enabling that
+ * mode.
+ */
+function isInWalMode(file: string): boolean {
   const header = Buffer.alloc(20);
   const fd = openSync(file, 'r');
   readSync(fd, header);

@@ -20,19 +20,22 @@ export const SQLITE_DRIVER_NAMES: readonly SqliteDriverName[] = HAS_BETTER_SQLIT
 /** The driver that the library itself selects. A process must open each file with one driver only. */
 export const DEFAULT_SQLITE_DRIVER: SqliteDriverName = HAS_BETTER_SQLITE3 ? 'better-sqlite3' : 'libsql';
 
-/** The value for TypeORM's `driver` option. libsql implements every part of better-sqlite3's interface that the tests use. */
+/**
+ * The value for TypeORM's `driver` option. libsql implements every part of better-sqlite3's interface that the tests
+ * use.
+ */
 export function sqliteDriver(name: SqliteDriverName = DEFAULT_SQLITE_DRIVER): typeof BetterSqlite3 {
   return (name === 'libsql' ? Libsql : require(name)) as typeof BetterSqlite3;
 }
 
-/** Node 20 has none of its own; `test/faults/sqlite/sqlite-of-node.spec.ts` runs what is missing here. */
+/** Node 20 has no `node:sqlite`. A spec in test/faults/sqlite then runs those cases on a newer Node version. */
 export const SQLITE_ENGINES: readonly SqliteEngineName[] = nodeSqlite()
   ? [...SQLITE_DRIVER_NAMES, 'node:sqlite']
   : SQLITE_DRIVER_NAMES;
 
 export function sqliteEngine(name: SqliteEngineName): SqliteEngine {
   const engine = name === 'node:sqlite' ? nodeSqlite() : createDriverEngine(sqliteDriver(name));
-  if (engine === undefined) throw new Error(`${name} is not there`);
+  if (engine === undefined) throw new Error(`${name} is not available in this Node version.`);
   return engine;
 }
 

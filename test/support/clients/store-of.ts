@@ -1,6 +1,6 @@
 import type { LockBackend } from 'nestjs-locked/core';
 
-/** The store of a URL, with its table, if it needs one. Loads the code of that store only. */
+/** Creates the backend for a URL, and its table if it needs one. Loads only the code of that backend. */
 export async function storeOf(url: string): Promise<LockBackend> {
   const [protocol] = url.split(':', 1);
   switch (protocol) {

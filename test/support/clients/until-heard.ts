@@ -2,15 +2,15 @@ import type { Redis } from 'ioredis';
 import { askUntil } from '../timing/ask-until.js';
 
 /**
- * Settles when all who wait for the lock hear of their grants. Before that they ask again and again, and Redis cannot tell
- * whether they are alive.
+ * Resolves when all waiters for the lock are subscribed to their wake-up notifications. Until then they poll, and Redis
+ * cannot check whether they are alive.
  *
- * @param lock the name of the lock in Redis
+ * @param lock the lock's Redis key
  */
 export function untilHeard(admin: Redis, lock: string): Promise<void> {
-  return askUntil(`all who wait for ${lock} hear of their grants`, async () => {
+  return askUntil(`all waiters for ${lock} are subscribed`, async () => {
     const waiters = await admin.hvals(`nestjs-locked:waiters{${lock}}`);
-    // Nobody at all would be a wrong name.
+    // An empty list must not pass: it may mean that the key is wrong.
     return waiters.length > 0 && waiters.every((waiter) => waiter.endsWith(':counted'));
   });
 }

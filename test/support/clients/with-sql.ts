@@ -1,21 +1,21 @@
 import { createConnection, createPool } from 'mysql2/promise';
 import { Client, Pool } from 'pg';
 
-/** A statement with the placeholders of its server, `$1` or `?`; answers its rows. */
+/** Runs a statement and returns its rows. Placeholders are in the server's syntax: `$1` or `?`. */
 export type Query = (sql: string, values?: unknown[]) => Promise<Record<string, unknown>[]>;
 
-/** Does something on a connection for this only. */
+/** Runs the callback on a temporary connection. */
 export function withSql<T>(url: string, work: (query: Query) => Promise<T>): Promise<T> {
   return url.startsWith('postgres:') ? withPostgres(url, work) : withMariadb(url, work);
 }
 
-/** Connections that are kept, for looks that follow each other: each one anew would keep the server busy. */
+/** Reusable connections for polling. Opening a connection per query would keep the server busy. */
 export interface SqlPool {
   readonly query: Query;
   end(): Promise<void>;
 }
 
-/** A connection that broke is replaced when it is needed. */
+/** Creates a pool that replaces broken connections on demand. */
 export function sqlPool(url: string): SqlPool {
   if (url.startsWith('postgres:')) {
     const pool = new Pool({ connectionString: url });
@@ -24,12 +24,12 @@ export function sqlPool(url: string): SqlPool {
     return { query, end: () => pool.end() };
   }
   const pool = createPool(url);
-  return { query: async (sql, values) => rowsOf(await pool.query(sql, values)), end: () => pool.end() };
+  return { query: async (sql, values) => toRows(await pool.query(sql, values)), end: () => pool.end() };
 }
 
 async function withPostgres<T>(url: string, work: (query: Query) => Promise<T>): Promise<T> {
   const client = new Client(url);
-  // What it would say is what the work's statements are rejected with.
+  // The callback's statements reject with the same errors.
   client.on('error', () => undefined);
   await client.connect();
   try {
@@ -43,12 +43,12 @@ async function withMariadb<T>(url: string, work: (query: Query) => Promise<T>): 
   const connection = await createConnection(url);
   connection.on('error', () => undefined);
   try {
-    return await work(async (sql, values) => rowsOf(await connection.query(sql, values)));
+    return await work(async (sql, values) => toRows(await connection.query(sql, values)));
   } finally {
     connection.destroy();
   }
 }
 
-function rowsOf([rows]: readonly unknown[]): Record<string, unknown>[] {
+function toRows([rows]: readonly unknown[]): Record<string, unknown>[] {
   return Array.isArray(rows) ? (rows as Record<string, unknown>[]) : [];
 }

@@ -3,12 +3,12 @@ import zookeeper, { type ACL, type Client, type Stat } from 'node-zookeeper-clie
 
 const SESSION_MS = 10_000;
 
-interface Access {
+interface AclEntry {
   readonly id: { readonly scheme: string; readonly id: string };
   readonly permission: number;
 }
 
-/** Somebody else's client of a ZooKeeper: what it sees there, and does, is no doing of a backend. */
+/** A third-party ZooKeeper client, for reading and changing znodes independently of the backend under test. */
 export class ZookeeperAdmin {
   private constructor(private readonly client: Client) {}
 
@@ -21,77 +21,79 @@ export class ZookeeperAdmin {
     return new ZookeeperAdmin(client);
   }
 
-  /** Names below a node; none where it is missing. */
+  /** Returns the names of a node's children, or an empty list if the node does not exist. */
   async children(path: string): Promise<string[]> {
-    return (await answer<string[]>((reply) => this.client.getChildren(path, reply))) ?? [];
+    return (await request<string[]>((callback) => this.client.getChildren(path, callback))) ?? [];
   }
 
-  /** How many nodes are below one; needs no right. */
+  /** Counts a node's children. Needs no permission on the node. */
   async childCount(path: string): Promise<number> {
-    const stat = await answer<Stat>((reply) => this.client.exists(path, reply));
+    const stat = await request<Stat>((callback) => this.client.exists(path, callback));
     return stat?.numChildren ?? 0;
   }
 
-  /** Every path below a node. */
+  /** Returns the paths of all descendants of a node. */
   async tree(path: string): Promise<string[]> {
     const paths = (await this.children(path)).map((name) => `${path === '/' ? '' : path}/${name}`);
-    return [...paths, ...(await Promise.all(paths.map((below) => this.tree(below)))).flat()];
+    return [...paths, ...(await Promise.all(paths.map((child) => this.tree(child)))).flat()];
   }
 
   async make(path: string): Promise<void> {
-    await answer<string>((reply) => this.client.mkdirp(path, reply));
+    await request<string>((callback) => this.client.mkdirp(path, callback));
   }
 
-  /** @param rights that anybody has from now on: `rwcda`, or some of them */
-  async allow(path: string, rights: string): Promise<void> {
-    const permission = Array.from(rights).reduce((sum, right) => sum | (1 << 'rwcda'.indexOf(right)), 0);
+  /** @param permissions what `world:anyone` may do from now on: any subset of `rwcda` */
+  async allow(path: string, permissions: string): Promise<void> {
+    const permission = Array.from(permissions).reduce((sum, letter) => sum | (1 << 'rwcda'.indexOf(letter)), 0);
     const acl = [new zookeeper.ACL(permission, new zookeeper.Id('world', 'anyone'))];
-    await answer<unknown>((reply) => this.client.setACL(path, acl, reply));
+    await request<unknown>((callback) => this.client.setACL(path, acl, callback));
   }
 
-  /** A node that goes with this client's session. */
+  /** Creates an ephemeral sequential node, which is deleted when this client's session ends. */
   async stand(path: string): Promise<string | undefined> {
     const { EPHEMERAL_SEQUENTIAL } = zookeeper.CreateMode;
-    return await answer<string>((reply) => this.client.create(path, Buffer.alloc(0), EPHEMERAL_SEQUENTIAL, reply));
+    return await request<string>((callback) =>
+      this.client.create(path, Buffer.alloc(0), EPHEMERAL_SEQUENTIAL, callback),
+    );
   }
 
   async write(path: string, text: string): Promise<void> {
-    await answer<unknown>((reply) => this.client.setData(path, Buffer.from(text), -1, reply));
+    await request<unknown>((callback) => this.client.setData(path, Buffer.from(text), -1, callback));
   }
 
   async remove(path: string): Promise<void> {
-    await answer<undefined>((reply) => this.client.remove(path, -1, (error) => reply(error, undefined)));
+    await request<undefined>((callback) => this.client.remove(path, -1, (error) => callback(error, undefined)));
   }
 
-  /** Id of the transaction that made a node; 0 where it is missing. */
+  /** Returns the ID of the transaction that created the node, or 0 if the node does not exist. */
   async czxidOf(path: string): Promise<bigint> {
-    const stat = await answer<Stat>((reply) => this.client.exists(path, reply));
+    const stat = await request<Stat>((callback) => this.client.exists(path, callback));
     return stat?.czxid.readBigInt64BE() ?? 0n;
   }
 
-  /** Who may do what with a node: `scheme:id permissions`. */
+  /** Returns the node's ACL entries as `scheme:id permissions`. */
   async access(path: string): Promise<string[]> {
-    const acl = await answer<ACL[]>((reply) => this.client.getACL(path, reply));
-    // The typings lack it.
-    return ((acl ?? []) as unknown as readonly Access[]).map(
+    const acl = await request<ACL[]>((callback) => this.client.getACL(path, callback));
+    // The package's typings do not declare these fields.
+    return ((acl ?? []) as unknown as readonly AclEntry[]).map(
       ({ id, permission }) => `${id.scheme}:${id.id} ${permission}`,
     );
   }
 
   async close(): Promise<void> {
-    const gone = once(this.client, 'disconnected');
+    const disconnected = once(this.client, 'disconnected');
     this.client.close();
-    await gone;
+    await disconnected;
   }
 }
 
-/** Nothing where there is no such node. */
-function answer<T>(ask: (reply: (error: unknown, answer: T) => void) => void): Promise<T | undefined> {
+/** Promisifies a request. Resolves with `undefined` if the node does not exist. */
+function request<T>(send: (callback: (error: unknown, value: T) => void) => void): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
-    ask((error, value) => {
+    send((error, value) => {
       if (!error) resolve(value);
       else if ((error as { code?: number }).code === zookeeper.Exception.NO_NODE) resolve(undefined);
-      else reject(new Error('ZooKeeper did not do what was asked for.', { cause: error }));
+      else reject(new Error('The ZooKeeper request failed.', { cause: error }));
     });
   });
 }

@@ -1,7 +1,7 @@
 import Sequencer from '@jest/test-sequencer';
 
 /** Folders whose specs start many processes and servers. */
-const LONG = [
+const SLOW_FOLDERS = [
   'faults/harness',
   'e2e',
   'integration/security',
@@ -12,17 +12,17 @@ const LONG = [
 ];
 
 /**
- * The longest specs first, so that none of them is still at work when all others are done. Jest knows how long each one took
- * last time; in a fresh clone their folders have to tell.
+ * Runs the slowest specs first, so that no worker is still busy long after the others have finished. Jest sorts by the
+ * durations of the previous run. In a fresh clone there are none, so the folder serves as an estimate.
  */
 export default class LongSpecsFirst extends Sequencer {
   sort(tests) {
-    return super.sort(tests).toSorted((a, b) => rankOf(a) - rankOf(b));
+    return super.sort(tests).toSorted((a, b) => getRank(a) - getRank(b));
   }
 }
 
-function rankOf({ path, duration }) {
-  if (duration !== undefined) return LONG.length + 1;
-  const rank = LONG.findIndex((folder) => path.includes(`/test/${folder}/`));
-  return rank < 0 ? LONG.length : rank;
+function getRank({ path, duration }) {
+  if (duration !== undefined) return SLOW_FOLDERS.length + 1;
+  const rank = SLOW_FOLDERS.findIndex((folder) => path.includes(`/test/${folder}/`));
+  return rank < 0 ? SLOW_FOLDERS.length : rank;
 }

@@ -1,5 +1,5 @@
-// The same as node.child.mjs with the InterProcessMutex of Apache Curator, or, where that is its recipe, with the
-// InterProcessReadWriteLock. Run from its source by lock-process.ts.
+// The counterpart of node.child.mjs for Apache Curator. Uses InterProcessMutex, or InterProcessReadWriteLock if the
+// `recipe` setting selects it. lock-process.ts launches it from this source file.
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.file.Files;
@@ -24,72 +24,73 @@ public class Curator {
     static final String NAME = "curator";
     static final ConcurrentHashMap<String, InterProcessMutex> held = new ConcurrentHashMap<>();
     static final ExecutorService threads = Executors.newCachedThreadPool();
-    // A mutex belongs to the thread that took it.
-    static final ExecutorService one = Executors.newSingleThreadExecutor();
+    // A Curator mutex must be released by the thread that acquired it.
+    static final ExecutorService ownerThread = Executors.newSingleThreadExecutor();
     static CuratorFramework client;
-    static boolean readsAndWrites;
+    static boolean usesReadWriteLock;
 
     public static void main(String[] args) throws Exception {
-        readsAndWrites = args[0].contains("\"recipe\":\"read-write-lock\"");
-        String servers = text(args[0], "url").replaceFirst("^zookeeper://", "").replaceFirst("[/?].*$", "");
+        usesReadWriteLock = args[0].contains("\"recipe\":\"read-write-lock\"");
+        String servers = stringField(args[0], "url").replaceFirst("^zookeeper://", "").replaceFirst("[/?].*$", "");
         client = CuratorFrameworkFactory.newClient(servers, 10_000, 5_000, new RetryOneTime(100));
         client.start();
         client.blockUntilConnected();
-        say("{\"ready\":true}");
+        send("{\"ready\":true}");
         BufferedReader lines = new BufferedReader(new InputStreamReader(System.in));
         for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-            String told = line;
-            threads.submit(() -> answer(told));
+            String request = line;
+            threads.submit(() -> handle(request));
         }
         System.exit(0);
     }
 
-    static void answer(String told) {
-        String id = number(told, "id");
+    static void handle(String request) {
+        String id = numberField(request, "id");
         try {
-            say("{\"id\":" + id + ",\"output\":" + act(told) + "}");
+            send("{\"id\":" + id + ",\"output\":" + execute(request) + "}");
         } catch (Throwable error) {
-            say("{\"id\":" + id + ",\"error\":\"" + error.toString().replaceAll("[^\\w .:-]", " ") + "\"}");
+            send("{\"id\":" + id + ",\"error\":\"" + error.toString().replaceAll("[^\\w .:-]", " ") + "\"}");
         }
     }
 
-    static String act(String told) throws Exception {
-        String key = text(told, "key");
-        switch (text(told, "command")) {
-            case "take":
-                long waitMs = Long.parseLong(number(told, "waitMs"));
-                InterProcessMutex wanted = lockOf(key, told.contains("\"mode\":\"shared\""));
-                boolean isTaken = one.submit(() -> wanted.acquire(waitMs, TimeUnit.MILLISECONDS)).get();
-                if (isTaken) held.put(key, wanted);
-                return String.valueOf(isTaken);
-            case "giveBack":
-                one.submit(() -> { held.remove(key).release(); return null; }).get();
+    static String execute(String request) throws Exception {
+        String key = stringField(request, "key");
+        switch (stringField(request, "command")) {
+            case "acquire":
+                long waitMs = Long.parseLong(numberField(request, "waitMs"));
+                InterProcessMutex lock = createLock(key, request.contains("\"mode\":\"shared\""));
+                boolean isAcquired = ownerThread.submit(() -> lock.acquire(waitMs, TimeUnit.MILLISECONDS)).get();
+                if (isAcquired) held.put(key, lock);
+                return String.valueOf(isAcquired);
+            case "release":
+                ownerThread.submit(() -> { held.remove(key).release(); return null; }).get();
                 return "null";
-            case "sign":
-                crew(told, () -> sign(lockOf(key, false), Path.of(text(told, "file"))));
+            case "appendName":
+                runWorkers(request, () -> appendName(createLock(key, false), Path.of(stringField(request, "file"))));
                 return "null";
             case "read":
-                return String.valueOf(crew(told, () -> isTorn(lockOf(key, true), Path.of(text(told, "file")))));
+                return String.valueOf(
+                        runWorkers(request, () -> isTorn(createLock(key, true), Path.of(stringField(request, "file")))));
             default:
-                throw new IllegalArgumentException(told);
+                throw new IllegalArgumentException(request);
         }
     }
 
-    /** One that belongs to nobody yet: it will be its thread's. */
-    static InterProcessMutex lockOf(String key, boolean isShared) {
+    /** Creates a lock that is not acquired yet. It will belong to the thread that acquires it. */
+    static InterProcessMutex createLock(String key, boolean isShared) {
         String path = "/shared/" + key;
-        if (!readsAndWrites) return new InterProcessMutex(client, path);
-        InterProcessReadWriteLock both = new InterProcessReadWriteLock(client, path);
-        return isShared ? both.readLock() : both.writeLock();
+        if (!usesReadWriteLock) return new InterProcessMutex(client, path);
+        InterProcessReadWriteLock readWriteLock = new InterProcessReadWriteLock(client, path);
+        return isShared ? readWriteLock.readLock() : readWriteLock.writeLock();
     }
 
-    /** How often the work of all workers answered true. */
-    static int crew(String told, Callable<Boolean> work) throws Exception {
-        int workers = Integer.parseInt(number(told, "workers"));
-        int times = Integer.parseInt(number(told, "times"));
-        List<Future<Integer>> crew = new ArrayList<>();
+    /** Runs the work repeatedly on concurrent workers, and counts how often it returned true. */
+    static int runWorkers(String request, Callable<Boolean> work) throws Exception {
+        int workers = Integer.parseInt(numberField(request, "workers"));
+        int times = Integer.parseInt(numberField(request, "times"));
+        List<Future<Integer>> results = new ArrayList<>();
         for (int worker = 0; worker < workers; worker++) {
-            crew.add(threads.submit(() -> {
+            results.add(threads.submit(() -> {
                 int count = 0;
                 for (int i = 0; i < times; i++) {
                     if (work.call()) count++;
@@ -99,15 +100,15 @@ public class Curator {
             }));
         }
         int count = 0;
-        for (Future<Integer> worker : crew) count += worker.get();
+        for (Future<Integer> worker : results) count += worker.get();
         return count;
     }
 
-    static boolean sign(InterProcessMutex lock, Path file) throws Exception {
+    static boolean appendName(InterProcessMutex lock, Path file) throws Exception {
         lock.acquire();
-        String signed = Files.readString(file);
+        String content = Files.readString(file);
         Thread.sleep(1);
-        Files.writeString(file, signed + NAME + "\n");
+        Files.writeString(file, content + NAME + "\n");
         lock.release();
         return true;
     }
@@ -121,11 +122,11 @@ public class Curator {
         return !before.equals(after);
     }
 
-    static String text(String json, String name) {
+    static String stringField(String json, String name) {
         return find(json, "\"" + name + "\":\"([^\"]*)\"");
     }
 
-    static String number(String json, String name) {
+    static String numberField(String json, String name) {
         return find(json, "\"" + name + "\":(\\d+)");
     }
 
@@ -135,7 +136,7 @@ public class Curator {
         return matcher.group(1);
     }
 
-    static synchronized void say(String answer) {
-        System.out.println(answer);
+    static synchronized void send(String message) {
+        System.out.println(message);
     }
 }

@@ -1,6 +1,8 @@
-// Clients that keep a lock as a plain string in Redis, all under the name `mutex:<key>`, and ours also in ZooKeeper, where
-// the clients of other languages keep it in the queue below `/shared/<key>`. Each `take` waits for the key,
-// or tries once, and answers what gives it back, or nothing.
+// Adapters for the Node lock clients. In Redis, all of them store a lock as a plain string at `mutex:<key>`. In
+// ZooKeeper, nestjs-locked uses the queue under `/shared/<key>`, as kazoo and Curator do.
+//
+// `acquire(key, waitMs)` tries only once if `waitMs` is 0. It returns a release function, or undefined if the key is
+// busy.
 import { Redis } from 'ioredis';
 import { isLockError, Locker } from 'nestjs-locked/core';
 import { redis } from 'nestjs-locked/redis';
@@ -9,32 +11,32 @@ import { Mutex, TimeoutError } from 'redis-semaphore';
 import Redlock, { ExecutionError } from 'redlock';
 
 const LEASE_MS = 10_000;
-const nameOf = (key) => `mutex:${key}`;
+const toRedisKey = (key) => `mutex:${key}`;
 
-/** What `work` answers; nothing where it fails because the key is taken. */
-async function unlessTaken(work, isTaken) {
+/** Returns the result of `work`, or undefined if it fails because the key is busy. */
+async function unlessBusy(work, isBusy) {
   try {
     return await work();
   } catch (error) {
-    if (isTaken(error)) return undefined;
+    if (isBusy(error)) return undefined;
     throw error;
   }
 }
 
-function storeOf({ url, ...options }) {
+function createBackend({ url, ...options }) {
   if (url.startsWith('zookeeper:')) return zookeeper({ ...options, url, pathOf: (key) => `/shared/${key}` });
-  return redis({ ...options, url, keyOf: nameOf });
+  return redis({ ...options, url, keyOf: toRedisKey });
 }
 
-function ours(settings) {
-  const locks = new Locker(storeOf(settings), { lease: LEASE_MS });
-  const isTaken = (error) => isLockError(error) && ['LOCK_BUSY', 'LOCK_TIMEOUT'].includes(error.code);
+function nestjsLocked(settings) {
+  const locks = new Locker(createBackend(settings), { lease: LEASE_MS });
+  const isBusy = (error) => isLockError(error) && ['LOCK_BUSY', 'LOCK_TIMEOUT'].includes(error.code);
   return {
-    take: (key, waitMs, mode = 'exclusive') =>
-      unlessTaken(async () => {
+    acquire: (key, waitMs, mode = 'exclusive') =>
+      unlessBusy(async () => {
         const lease = await locks.acquire(key, { wait: waitMs, mode });
         return () => lease.release();
-      }, isTaken),
+      }, isBusy),
     close: () => locks.close(),
   };
 }
@@ -43,10 +45,10 @@ function redlock({ url, retryMs, jitterMs = 0 }) {
   const client = new Redis(url);
   const locks = new Redlock([client], { retryDelay: retryMs, retryJitter: jitterMs });
   return {
-    take: (key, waitMs) =>
-      unlessTaken(
+    acquire: (key, waitMs) =>
+      unlessBusy(
         async () => {
-          const lock = await locks.acquire([nameOf(key)], LEASE_MS, { retryCount: Math.ceil(waitMs / retryMs) });
+          const lock = await locks.acquire([toRedisKey(key)], LEASE_MS, { retryCount: Math.ceil(waitMs / retryMs) });
           return () => lock.release();
         },
         (error) => error instanceof ExecutionError,
@@ -58,22 +60,22 @@ function redlock({ url, retryMs, jitterMs = 0 }) {
 function redisSemaphore({ url, retryMs }) {
   const client = new Redis(url);
   return {
-    take: async (key, waitMs) => {
-      const tries = waitMs === 0 ? { acquireAttemptsLimit: 1 } : { acquireTimeout: waitMs };
-      const mutex = new Mutex(client, key, { lockTimeout: LEASE_MS, retryInterval: retryMs, ...tries });
-      const taken = async () => {
+    acquire: async (key, waitMs) => {
+      const limits = waitMs === 0 ? { acquireAttemptsLimit: 1 } : { acquireTimeout: waitMs };
+      const mutex = new Mutex(client, key, { lockTimeout: LEASE_MS, retryInterval: retryMs, ...limits });
+      const acquireMutex = async () => {
         await mutex.acquire();
         return () => mutex.release();
       };
-      return unlessTaken(taken, (error) => error instanceof TimeoutError);
+      return unlessBusy(acquireMutex, (error) => error instanceof TimeoutError);
     },
     close: () => client.quit(),
   };
 }
 
-/** No lock at all: what shows that a test can fail. */
+/** A client that does not lock at all. It proves that a test can fail. */
 function none() {
-  return { take: async () => async () => undefined, close: async () => undefined };
+  return { acquire: async () => async () => undefined, close: async () => undefined };
 }
 
-export const clients = { 'nestjs-locked': ours, redlock, 'redis-semaphore': redisSemaphore, none };
+export const clients = { 'nestjs-locked': nestjsLocked, redlock, 'redis-semaphore': redisSemaphore, none };

@@ -1,4 +1,5 @@
-# The Lock of kazoo; told `stock`, with names of its own, which Curator cannot order.
+# Serves kazoo's Lock with Curator-compatible node names. With the `stock` setting, it uses kazoo's default names, which
+# Curator cannot order.
 import re
 
 from kazoo.client import KazooClient
@@ -12,13 +13,13 @@ class CuratorLock(Lock):
     _EXCLUDE_NAMES = ["-lock-"]
 
 
-kind = Lock if settings.get("stock") else CuratorLock
+lock_class = Lock if settings.get("stock") else CuratorLock
 client = KazooClient(hosts=re.sub(r"^zookeeper://|[/?].*$", "", settings["url"]), timeout=10)
 client.start()
 
 
 def try_lock(key, wait):
-    lock = kind(client, "/shared/" + key)
+    lock = lock_class(client, "/shared/" + key)
     try:
         granted = lock.acquire(timeout=wait) if wait else lock.acquire(blocking=False)
     except LockTimeout:

@@ -8,64 +8,67 @@ import { CLIENT_PROGRAMS } from './client-programs.js';
 export interface ClientSettings {
   readonly client: keyof typeof CLIENT_PROGRAMS;
   readonly url: string;
-  /** How often it asks for a key that is taken; ours are not asked. */
+  /** The polling interval for a busy key. nestjs-locked ignores it. */
   readonly retryMs?: number;
   readonly jitterMs?: number;
-  /** Of redis-py: `null` for a lock that never expires. */
+  /** redis-py only. `null` creates a lock that never expires. */
   readonly leaseMs?: number | null;
-  /** Of kazoo: with names of its own. */
+  /** kazoo only. Uses kazoo's default node names instead of Curator-compatible ones. */
   readonly stock?: true;
-  /** Of ours. */
+  /** nestjs-locked only, as is `compat`. */
   readonly foreignRetry?: number;
   readonly compat?: 'redlock';
-  /** Of ours, and of Curator. */
+  /** nestjs-locked and Curator only. */
   readonly recipe?: 'read-write-lock';
 }
 
-/** What workers do with a file that nothing but the lock guards. */
-interface Work {
+/** Each of `workers` concurrent callers accesses `file` `times` times. Only the lock protects the file. */
+interface FileWorkload {
   readonly key: string;
   readonly file: string;
   readonly workers: number;
   readonly times: number;
 }
 
-/** What came of wanting a key again and again. */
+/** The result of acquiring a key in a loop. */
 export interface Demand {
-  /** Of each worker. */
+  /** The number of grants per worker. */
   readonly grants: readonly number[];
   /** The longest time without a grant to this process, in ms. */
   readonly longestMs: number;
-  /** How late its timers were at most, in ms. */
+  /** The process's largest timer delay, in ms. */
   readonly delayMs: number;
 }
 
-interface Answer {
+interface Reply {
   readonly id?: number;
   readonly output?: unknown;
   readonly error?: string;
 }
 
-/** A process of its own with one client: in Redis all of them keep `key` under `mutex:<key>`, in ZooKeeper below `/shared`. */
+/**
+ * A child process that runs one lock client. All clients store a lock at `mutex:<key>` in Redis, or under `/shared` in
+ * ZooKeeper.
+ */
 export class LockProcess {
-  readonly #waiting = new Map<number, (answer: Answer) => void>();
-  #calls = 0;
-  /** By key: whether it was granted. */
-  readonly #takes = new Map<string, Promise<boolean>>();
+  readonly #pendingCalls = new Map<number, (reply: Reply) => void>();
+  #nextCallId = 0;
+  /** The acquisitions that have not been released, by key. Each resolves with whether the lock was granted. */
+  readonly #acquisitions = new Map<string, Promise<boolean>>();
 
   private constructor(private readonly child: ChildProcessByStdio<Writable, Readable, null>) {
     createInterface({ input: child.stdout }).on('line', (line) => {
-      const answer = JSON.parse(line) as Answer;
-      this.#waiting.get(answer.id ?? -1)?.(answer);
+      const reply = JSON.parse(line) as Reply;
+      this.#pendingCalls.get(reply.id ?? -1)?.(reply);
     });
     child.once('exit', () => {
-      for (const settle of this.#waiting.values()) settle({ error: 'the process has ended' });
+      for (const settle of this.#pendingCalls.values()) settle({ error: 'the process has exited' });
     });
   }
 
-  /** Starts processes side by side; settles when all of them are ready. */
+  /** Starts the processes concurrently, and resolves when all of them are ready. */
   static start(...settings: readonly ClientSettings[]): Promise<LockProcess[]> {
-    return startTogether(settings.map((one) => LockProcess.#startOne(one)));
+    return startTogether(settings.map((entry) => LockProcess.#startOne(entry)));
   }
 
   static async #startOne(settings: ClientSettings): Promise<LockProcess> {
@@ -73,8 +76,8 @@ export class LockProcess {
     const child = spawn(program, [...args, JSON.stringify(settings)], { stdio: ['pipe', 'pipe', 'inherit'] });
     const started = new LockProcess(child);
     await new Promise<void>((resolve, reject) => {
-      started.#waiting.set(-1, ({ error }) => {
-        started.#waiting.delete(-1);
+      started.#pendingCalls.set(-1, ({ error }) => {
+        started.#pendingCalls.delete(-1);
         if (error === undefined) resolve();
         else reject(new Error(`${settings.client}: ${error}`));
       });
@@ -82,37 +85,41 @@ export class LockProcess {
     return started;
   }
 
-  /** @returns whether it was granted within `waitMs`; 0 = tried once */
+  /** @returns whether the lock was granted within `waitMs`. With 0, the client tries only once. */
   take(key: string, waitMs: number, mode?: 'shared'): Promise<boolean> {
-    const isGranted = this.#call('take', { key, waitMs, mode }) as Promise<boolean>;
-    this.#takes.set(key, isGranted);
+    const isGranted = this.#call('acquire', { key, waitMs, mode }) as Promise<boolean>;
+    this.#acquisitions.set(key, isGranted);
     return isGranted;
   }
 
   giveBack(key: string): Promise<unknown> {
-    this.#takes.delete(key);
-    return this.#call('giveBack', { key });
+    this.#acquisitions.delete(key);
+    return this.#call('release', { key });
   }
 
-  /** Also what it is still waiting for. */
+  /** Releases all locks. Waits for pending acquisitions, and releases those too. */
   async giveBackAll(): Promise<void> {
-    await Promise.all([...this.#takes].map(async ([key, isGranted]) => (await isGranted) && this.giveBack(key)));
-    this.#takes.clear();
+    await Promise.all([...this.#acquisitions].map(async ([key, isGranted]) => (await isGranted) && this.giveBack(key)));
+    this.#acquisitions.clear();
   }
 
-  /** Writes its client's name under those in `file`, reading and writing the whole of it, each time with the key held. */
-  sign(input: Work): Promise<unknown> {
-    return this.#call('sign', input);
+  /** Repeatedly appends the client's name to `file`, with a read-modify-write under the lock. */
+  sign(input: FileWorkload): Promise<unknown> {
+    return this.#call('appendName', input);
   }
 
-  /** Reads `file` twice with the key shared, again and again. @returns how often it had changed */
-  read(input: Work): Promise<number> {
+  /**
+   * Repeatedly reads `file` twice under a shared lock.
+   *
+   * @returns how often the file changed between the two reads
+   */
+  read(input: FileWorkload): Promise<number> {
     return this.#call('read', input) as Promise<number>;
   }
 
-  /** Wants the key again and again, with so many callers at once, each of which rests after it has given it back. */
+  /** Has `workers` concurrent callers acquire the key in a loop for `ms`. Each pauses for `restMs` after a release. */
   demand(input: { key: string; workers: number; ms: number; holdMs: number; restMs: number }): Promise<Demand> {
-    return this.#call('demand', input) as Promise<Demand>;
+    return this.#call('contend', input) as Promise<Demand>;
   }
 
   async stop(): Promise<void> {
@@ -122,10 +129,10 @@ export class LockProcess {
   }
 
   #call(command: string, input: object): Promise<unknown> {
-    const id = this.#calls++;
+    const id = this.#nextCallId++;
     return new Promise((resolve, reject) => {
-      this.#waiting.set(id, ({ output, error }) => {
-        this.#waiting.delete(id);
+      this.#pendingCalls.set(id, ({ output, error }) => {
+        this.#pendingCalls.delete(id);
         if (error === undefined) resolve(output);
         else reject(new Error(`${command}: ${error}`));
       });

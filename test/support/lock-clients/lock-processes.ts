@@ -5,36 +5,40 @@ type Settings = Omit<ClientSettings, 'url'>;
 interface Member {
   readonly settings: string;
   readonly process: LockProcess;
-  isLent: boolean;
+  isBorrowed: boolean;
 }
 
-/** Processes with clients of one server, for test after test: to start one takes longer than most of what it is asked for. */
+/**
+ * A pool of client processes for one server. Tests reuse them, because starting a process takes longer than most tests.
+ */
 export class LockProcesses {
   readonly #members: Member[] = [];
 
   constructor(private readonly url: string) {}
 
-  /** One for each of these settings, in their order; those that were given back before, and new ones where there are none. */
-  async borrow(...wanted: readonly Settings[]): Promise<LockProcess[]> {
-    const lent = wanted.map((one) => {
-      const settings = JSON.stringify(one);
-      const member = this.#members.find((other) => !other.isLent && other.settings === settings);
-      if (member) member.isLent = true;
+  /**
+   * Returns one process per settings object, in the same order. Reuses idle processes, and starts new ones as needed.
+   */
+  async borrow(...requested: readonly Settings[]): Promise<LockProcess[]> {
+    const borrowed = requested.map((entry) => {
+      const settings = JSON.stringify(entry);
+      const member = this.#members.find((other) => !other.isBorrowed && other.settings === settings);
+      if (member) member.isBorrowed = true;
       return member?.process;
     });
-    const missing = wanted.filter((_, i) => lent[i] === undefined);
-    const started = await LockProcess.start(...missing.map((one) => ({ ...one, url: this.url })));
+    const missing = requested.filter((_, i) => borrowed[i] === undefined);
+    const started = await LockProcess.start(...missing.map((entry) => ({ ...entry, url: this.url })));
     for (const [i, process] of started.entries()) {
-      this.#members.push({ settings: JSON.stringify(missing[i]), process, isLent: true });
+      this.#members.push({ settings: JSON.stringify(missing[i]), process, isBorrowed: true });
     }
-    return lent.map((process) => process ?? started.shift()!);
+    return borrowed.map((process) => process ?? started.shift()!);
   }
 
-  /** All that were lent give their keys back, for the next test. */
+  /** Releases the locks of all borrowed processes, and returns the processes to the pool. */
   async takeBack(): Promise<void> {
-    const lent = this.#members.filter(({ isLent }) => isLent);
-    await Promise.all(lent.map(({ process }) => process.giveBackAll()));
-    for (const member of lent) member.isLent = false;
+    const borrowed = this.#members.filter(({ isBorrowed }) => isBorrowed);
+    await Promise.all(borrowed.map(({ process }) => process.giveBackAll()));
+    for (const member of borrowed) member.isBorrowed = false;
   }
 
   async stop(): Promise<void> {

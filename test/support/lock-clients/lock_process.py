@@ -1,4 +1,4 @@
-# What the clients in Python have in common: they do what they are told, a JSON text per line, as node.child.mjs does.
+# The shared command loop of the Python clients. Uses the protocol of node.child.mjs: one JSON object per line.
 import json
 import sys
 import threading
@@ -7,8 +7,8 @@ import time
 settings = json.loads(sys.argv[1])
 
 
-class Delay:
-    """The longest time by which this process was late, whatever it did just then."""
+class DelayMonitor:
+    """Measures the largest scheduling delay of this process, on a background thread."""
 
     def __enter__(self):
         self.longest = 0.0
@@ -28,41 +28,41 @@ class Delay:
 
 
 def serve(try_lock):
-    """`try_lock(key, wait)` answers what has a `release()`, or None when it was not granted within `wait` seconds."""
+    """`try_lock(key, wait)` returns an object with `release()`, or None if not granted within `wait` seconds."""
     held = {}
 
-    def taken(key):
+    def acquire_or_raise(key):
         lock = try_lock(key, 60)
         if not lock:
             raise RuntimeError(key + " was not granted")
         return lock
 
-    def take(key, waitMs):
+    def acquire(key, waitMs):
         lock = try_lock(key, waitMs / 1000)
         if lock:
             held[key] = lock
         return bool(lock)
 
-    def give_back(key):
+    def release(key):
         held.pop(key).release()
 
-    def sign(key, file, workers, times):
+    def append_name(key, file, workers, times):
         for _ in range(workers * times):
-            lock = taken(key)
+            lock = acquire_or_raise(key)
             with open(file) as text:
-                signed = text.read()
+                content = text.read()
             time.sleep(0.001)
             with open(file, "w") as text:
-                text.write(signed + settings["client"] + "\n")
+                text.write(content + settings["client"] + "\n")
             lock.release()
             time.sleep(0.002)
 
-    def demand(key, workers, ms, holdMs, restMs):
+    def contend(key, workers, ms, holdMs, restMs):
         since = last = time.monotonic()
         grants, longest = 0, 0.0
-        with Delay() as delay:
+        with DelayMonitor() as delay:
             while time.monotonic() < since + ms / 1000:
-                lock = taken(key)
+                lock = acquire_or_raise(key)
                 now = time.monotonic()
                 longest, last = max(longest, now - last), now
                 grants += 1
@@ -71,15 +71,15 @@ def serve(try_lock):
                 time.sleep(restMs / 1000)
         return {"grants": [grants], "longestMs": longest * 1000, "delayMs": delay.longest * 1000}
 
-    commands = {"take": take, "giveBack": give_back, "sign": sign, "demand": demand}
-    say({"ready": True})
+    commands = {"acquire": acquire, "release": release, "appendName": append_name, "contend": contend}
+    send({"ready": True})
     for line in sys.stdin:
-        told = json.loads(line)
+        request = json.loads(line)
         try:
-            say({"id": told["id"], "output": commands[told["command"]](**told["input"])})
+            send({"id": request["id"], "output": commands[request["command"]](**request["input"])})
         except Exception as error:
-            say({"id": told["id"], "error": repr(error)})
+            send({"id": request["id"], "error": repr(error)})
 
 
-def say(answer):
-    print(json.dumps(answer), flush=True)
+def send(message):
+    print(json.dumps(message), flush=True)

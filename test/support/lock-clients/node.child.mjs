@@ -1,4 +1,5 @@
-// A process that does with one client's locks what it is told, a JSON text per line. Started by lock-process.ts.
+// Runs one lock client. Reads commands from stdin and writes replies to stdout, one JSON object per line. Started by
+// lock-process.ts.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { createInterface } from 'node:readline';
@@ -9,65 +10,65 @@ const { client, ...settings } = JSON.parse(process.argv[2]);
 const locks = clients[client](settings);
 const held = new Map();
 
-const take = async (key, mode) =>
-  (await locks.take(key, 60_000, mode)) ?? Promise.reject(new Error(`${key} was not granted`));
-const crew = (size, work) => Promise.all(Array.from({ length: size }, (_, worker) => work(worker)));
+const acquireOrThrow = async (key, mode) =>
+  (await locks.acquire(key, 60_000, mode)) ?? Promise.reject(new Error(`${key} was not granted`));
+const runWorkers = (size, work) => Promise.all(Array.from({ length: size }, (_, worker) => work(worker)));
 
 const commands = {
-  async take({ key, waitMs, mode }) {
-    const giveBack = await locks.take(key, waitMs, mode);
-    if (giveBack) held.set(key, giveBack);
-    return giveBack !== undefined;
+  async acquire({ key, waitMs, mode }) {
+    const release = await locks.acquire(key, waitMs, mode);
+    if (release) held.set(key, release);
+    return release !== undefined;
   },
-  async giveBack({ key }) {
+  async release({ key }) {
     await held.get(key)();
   },
-  /** Signs a file that everybody reads and writes anew, and which only the lock guards. */
-  async sign({ key, file, workers, times }) {
-    await crew(workers, async () => {
+  /** Appends the client's name to a file with a read-modify-write that only the lock protects. */
+  async appendName({ key, file, workers, times }) {
+    await runWorkers(workers, async () => {
       for (let i = 0; i < times; i++) {
-        const giveBack = await take(key);
-        const signed = readFileSync(file, 'utf8');
+        const release = await acquireOrThrow(key);
+        const content = readFileSync(file, 'utf8');
         await pause(1);
-        writeFileSync(file, `${signed}${client}\n`);
-        await giveBack();
+        writeFileSync(file, `${content}${client}\n`);
+        await release();
         await pause(Math.random() * 5);
       }
     });
   },
-  /** Reads that file twice while it shares the lock; answers how often it found it changed. */
+  /** Reads the file twice under a shared lock, and returns how often it changed between the two reads. */
   async read({ key, file, workers, times }) {
     let torn = 0;
-    await crew(workers, async () => {
+    await runWorkers(workers, async () => {
       for (let i = 0; i < times; i++) {
-        const giveBack = await take(key, 'shared');
+        const release = await acquireOrThrow(key, 'shared');
         const before = readFileSync(file, 'utf8');
         await pause(2);
         if (readFileSync(file, 'utf8') !== before) torn++;
-        await giveBack();
+        await release();
         await pause(Math.random() * 5);
       }
     });
     return torn;
   },
-  async demand({ key, workers, ms, holdMs, restMs }) {
+  async contend({ key, workers, ms, holdMs, restMs }) {
     const delay = monitorEventLoopDelay({ resolution: 1 });
     delay.enable();
     const grants = Array.from({ length: workers }, () => 0);
-    const since = performance.now();
-    let last = since;
+    const startedAt = performance.now();
+    let lastGrantAt = startedAt;
     let longestMs = 0;
-    const granted = () => {
-      longestMs = Math.max(longestMs, performance.now() - last);
-      last = performance.now();
+    const recordGrant = () => {
+      longestMs = Math.max(longestMs, performance.now() - lastGrantAt);
+      lastGrantAt = performance.now();
     };
-    await crew(workers, async (worker) => {
-      while (performance.now() < since + ms) {
-        const giveBack = await take(key);
-        granted();
+    await runWorkers(workers, async (worker) => {
+      while (performance.now() < startedAt + ms) {
+        const release = await acquireOrThrow(key);
+        recordGrant();
         grants[worker]++;
         await pause(holdMs);
-        await giveBack();
+        await release();
         if (restMs > 0) await pause(restMs);
       }
     });
@@ -75,16 +76,16 @@ const commands = {
   },
 };
 
-const say = (answer) => process.stdout.write(`${JSON.stringify(answer)}\n`);
+const send = (message) => process.stdout.write(`${JSON.stringify(message)}\n`);
 const lines = createInterface({ input: process.stdin });
 lines.on('line', async (line) => {
   const { id, command, input } = JSON.parse(line);
   try {
-    say({ id, output: (await commands[command](input)) ?? null });
+    send({ id, output: (await commands[command](input)) ?? null });
   } catch (error) {
-    say({ id, error: String(error) });
+    send({ id, error: String(error) });
   }
 });
-// Whoever started it is gone, or needs it no more.
+// The parent process has exited, or has stopped this client.
 lines.once('close', () => process.exit());
-say({ ready: true });
+send({ ready: true });

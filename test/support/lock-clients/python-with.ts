@@ -2,24 +2,25 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { installPackages, locate } from '../servers/programs.js';
 
-/** The distribution's own comes first: another one on the PATH may lack the package that was installed. */
+/** The distribution's Python comes first, because another one on the PATH may not see packages installed with apt. */
 const CANDIDATES = ['/usr/bin/python3', 'python3'] as const;
 
-/** A module of Python, and where it comes from. */
+/** A Python module, and the packages that provide it. */
 export interface PythonModule {
   readonly module: string;
-  /** Of pip. */
+  /** The name of the pip package. */
   readonly pip: string;
-  /** Of Debian. */
+  /** The name of the Debian package. */
   readonly debian: string;
 }
 
 /**
- * Path of a Python that can import a module, which is installed where that is possible and allowed.
- * @throws Error that says what to install: a test must fail rather than be skipped
+ * Returns the path of a Python that can import the module. Installs the module first if that is necessary, possible and
+ * allowed.
+ * @throws Error that names what to install, because a test must fail rather than be skipped
  */
-export async function pythonWith(wanted: PythonModule, env: NodeJS.ProcessEnv = process.env): Promise<string> {
-  const { module, pip, debian } = wanted;
+export async function pythonWith(required: PythonModule, env: NodeJS.ProcessEnv = process.env): Promise<string> {
+  const { module, pip, debian } = required;
   const python =
     (await find(module, env)) ?? ((await installPackages([debian], env)) ? await find(module, env) : undefined);
   if (python !== undefined) return python;

@@ -1,4 +1,4 @@
-# The Lock of redis-py; one caller, so one command after another.
+# Serves redis-py's Lock. There is a single caller, so commands run sequentially.
 import redis
 from lock_process import serve, settings
 

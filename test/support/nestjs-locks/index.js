@@ -1,5 +1,5 @@
-// A stand-in for `@nestjs/locks`, which the registry does not have yet. Written after its documentation: the part that a store
-// meets, and nothing else.
+// A stub of `@nestjs/locks`, which is not on the npm registry yet. It follows that package's documentation, and
+// implements only the part that a lock source interacts with.
 import { Injectable, Module } from '@nestjs/common';
 
 const METHODS = ['acquire', 'renew', 'release'];
@@ -15,7 +15,7 @@ export class LocksStorage {
   }
 
   onApplicationBootstrap() {
-    if (!this.source) throw new Error('No store is registered.');
+    if (!this.source) throw new Error('No lock source is registered.');
   }
 }
 Injectable()(LocksStorage);

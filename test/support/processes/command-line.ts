@@ -1,19 +1,19 @@
 import { jest } from '@jest/globals';
 import { readShow } from '../../../sample-app/demos/shows.js';
 
-/** Stands for the end of the process. */
+/** Thrown by the mock of `process.exit`. */
 class Exit extends Error {
   constructor(readonly code: unknown) {
-    super('the process has ended');
+    super('process.exit() was called');
   }
 }
 
-/** What `npm start` says, and how it ends, where it has only to read its command line. No process is started for that. */
+/** Runs only the argument parser of `npm start`, in this process, and returns its output and exit code. */
 export function answerTo(args: readonly string[]): { code: unknown; stdout: string; stderr: string } {
-  const said = { stdout: '', stderr: '' };
-  const hear = (stream: keyof typeof said): (() => void) => {
+  const output = { stdout: '', stderr: '' };
+  const capture = (stream: keyof typeof output): (() => void) => {
     const spy = jest.spyOn(process[stream], 'write').mockImplementation((text) => {
-      said[stream] += String(text);
+      output[stream] += String(text);
       return true;
     });
     return () => spy.mockRestore();
@@ -21,12 +21,12 @@ export function answerTo(args: readonly string[]): { code: unknown; stdout: stri
   const exit = jest.spyOn(process, 'exit').mockImplementation((code) => {
     throw new Exit(code);
   });
-  const restores = [hear('stdout'), hear('stderr'), () => exit.mockRestore()];
+  const restores = [capture('stdout'), capture('stderr'), () => exit.mockRestore()];
   try {
     readShow([process.execPath, 'npm start', ...args]);
-    return { code: undefined, ...said };
+    return { code: undefined, ...output };
   } catch (error) {
-    if (error instanceof Exit) return { code: error.code, ...said };
+    if (error instanceof Exit) return { code: error.code, ...output };
     throw error;
   } finally {
     for (const restore of restores) restore();

@@ -1,4 +1,4 @@
-// A process that takes, watches and gives back locks of one store on command. Started by contender.ts.
+// Acquires, watches and releases locks on one backend, on commands from its parent. Started by contender.ts.
 import { setTimeout as pause } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
 import { openStore } from './open-store.mjs';
@@ -17,7 +17,7 @@ const commands = {
     lease.assertHeld();
     return { token: lease.token.toString(), at: now(), wallMs: Date.now() };
   },
-  /** Runs work under `using()` that blocks the event loop from its first line, and then yields once. */
+  /** Calls `using()` with a callback that blocks the event loop from its first line, and then yields once. */
   async work({ key, options, blockMs }) {
     const run = {};
     const work = async ({ token, remainingMs }) => {
@@ -32,18 +32,18 @@ const commands = {
     );
     return { ...run, outcome };
   },
-  /** Has so many callers, each with a line of its own, wait for each of the keys; says nothing when one is served. */
-  async crowd({ keys, callers, options }) {
+  /** Starts `callers` waiters for each key, each with its own Locker and local queue. Their grants are not reported. */
+  async startIndependentWaiters({ keys, callers, options }) {
     for (let i = 0; i < callers; i++) {
-      const line = new Locker(backend);
-      for (const key of keys) line.using(key, options, () => undefined).catch(() => undefined);
+      const locker = new Locker(backend);
+      for (const key of keys) locker.using(key, options, () => undefined).catch(() => undefined);
     }
   },
-  /** Has so many callers stand in one line; says nothing when one is served. */
-  async waitInLine({ key, callers, options }) {
+  /** Starts `callers` waiters in one local queue. Their grants are not reported. */
+  async startLocalWaiters({ key, callers, options }) {
     for (let i = 0; i < callers; i++) locks.using(key, options, () => undefined).catch(() => undefined);
   },
-  /** Asks `assertHeld()` from now on, as often as it can, until it throws. */
+  /** Calls `assertHeld()` in every iteration of the event loop until it throws. */
   async watch() {
     watched = (async () => {
       for (let lastHeld = '0'; ;) {

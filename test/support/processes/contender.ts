@@ -6,52 +6,55 @@ import { signalTree } from './signal-tree.js';
 
 export interface Granted {
   readonly token: string;
-  /** CLOCK_MONOTONIC in ns, the same in all processes of a machine. */
+  /** CLOCK_MONOTONIC in ns, which all processes on a machine share. */
   readonly at: string;
-  /** When the work could have begun, by the wall clock. */
+  /** The wall-clock time at which the holder could start its work. */
   readonly wallMs: number;
 }
 
 export interface Watched {
-  /** When the last `assertHeld()` that did not throw began, in ns. */
+  /** The start time of the last `assertHeld()` call that did not throw, in ns. */
   readonly lastHeld: string;
   readonly threwAt: string;
   readonly code: string;
 }
 
-/** One call of `using()`. Only `outcome` is set if the work never started. Times are as in {@link Granted.at}. */
+/**
+ * One call of `using()`. Only `outcome` is set if the callback never started. Times use the clock of
+ * {@link Granted.at}.
+ */
 export interface WorkRun {
   /** `resolved`, or the code of the error. */
   readonly outcome: string;
   readonly token?: string;
-  /** `lease.remainingMs` at the first line of the work. */
+  /** `lease.remainingMs` at the first line of the callback. */
   readonly remainingMs?: number;
   readonly startedAt?: string;
   readonly endedAt?: string;
 }
 
-interface Answer {
+interface Reply {
   readonly id?: number;
   readonly output?: unknown;
   readonly error?: string;
 }
 
-/** Another process with a Locker of its own on a store: it can be killed and stopped as the operating system does. */
+/** A child process with its own Locker. A test can kill or pause it with real signals. */
 export class Contender {
-  readonly #waiting = new Map<number, (answer: Answer) => void>();
-  #calls = 0;
+  readonly #pendingCalls = new Map<number, (reply: Reply) => void>();
+  #nextCallId = 0;
 
   private constructor(private readonly child: ChildProcess) {
-    child.on('message', (answer: Answer) => {
-      this.#waiting.get(answer.id ?? -1)?.(answer);
+    child.on('message', (reply: Reply) => {
+      this.#pendingCalls.get(reply.id ?? -1)?.(reply);
     });
     child.once('exit', () => {
-      for (const settle of this.#waiting.values()) settle({ error: 'the process has ended' });
+      for (const settle of this.#pendingCalls.values()) settle({ error: 'the process has exited' });
     });
   }
 
   static async start(url: string): Promise<Contender> {
-    // Of the built package: a child process has no Jest to compile TypeScript for it.
+    // The child loads the built package, because it has no Jest to compile TypeScript.
     const child = fork(join(process.cwd(), 'test/support/processes/contender.child.mjs'), [url], { execArgv: [] });
     await once(child, 'message');
     return new Contender(child);
@@ -65,32 +68,35 @@ export class Contender {
     return this.#call('acquire', { key, options }) as Promise<Granted>;
   }
 
-  /** Calls `using()` with work that blocks the event loop for `blockMs`. */
+  /** Calls `using()` with a callback that blocks the event loop for `blockMs`. */
   work(key: string, options: UsingOptions, blockMs = 0): Promise<WorkRun> {
     return this.#call('work', { key, options, blockMs }) as Promise<WorkRun>;
   }
 
-  /** Has so many callers, who share nothing but the connection, wait for each of the keys. */
+  /** Starts `callers` waiters for each key. They share the backend connection, but no local queue. */
   async crowd(keys: readonly string[], callers: number, options: { lease: number; wait: number }): Promise<void> {
-    await this.#call('crowd', { keys, callers, options });
+    await this.#call('startIndependentWaiters', { keys, callers, options });
   }
 
-  /** Has so many callers stand in its one line for the key. */
+  /** Starts `callers` waiters in the process's local queue for the key. */
   async waitInLine(key: string, callers: number, options: { lease: number; wait: number }): Promise<void> {
-    await this.#call('waitInLine', { key, callers, options });
+    await this.#call('startLocalWaiters', { key, callers, options });
   }
 
-  /** Has it ask `assertHeld()` from now on, as often as it can. */
+  /** Makes the process call `assertHeld()` continuously from now on. */
   async watch(): Promise<void> {
     await this.#call('watch');
   }
 
-  /** Settles when `assertHeld()` has thrown. */
+  /** Resolves when `assertHeld()` has thrown. */
   watched(): Promise<Watched> {
     return this.#call('watched') as Promise<Watched>;
   }
 
-  /** Returns the time until which the process relies on its lease, on the clock of `Granted.at`, or 0 if the lease is lost. */
+  /**
+   * Returns the time until which the process relies on its lease, on the clock of `Granted.at`, or 0 if the lease is
+   * lost.
+   */
   async heldUntil(): Promise<bigint> {
     return BigInt((await this.#call('heldUntil')) as string);
   }
@@ -103,7 +109,7 @@ export class Contender {
     signalTree(this.child, signal);
   }
 
-  /** Ends it as a power cut would. */
+  /** Kills the process with SIGKILL, so that it cannot clean up. */
   async kill(): Promise<void> {
     if (this.child.exitCode !== null || this.child.signalCode !== null) return;
     this.child.kill('SIGKILL');
@@ -111,10 +117,10 @@ export class Contender {
   }
 
   #call(command: string, input?: unknown): Promise<unknown> {
-    const id = this.#calls++;
+    const id = this.#nextCallId++;
     return new Promise((resolve, reject) => {
-      this.#waiting.set(id, ({ output, error }) => {
-        this.#waiting.delete(id);
+      this.#pendingCalls.set(id, ({ output, error }) => {
+        this.#pendingCalls.delete(id);
         if (error === undefined) resolve(output);
         else reject(new Error(`${command}: ${error}`));
       });

@@ -1,4 +1,4 @@
-// A process that adds to a counter in a file, which nothing but the lock guards. Started by count-together.ts.
+// Increments a counter in a file that only the lock protects. Started by count-together.ts.
 import { Locker } from 'nestjs-locked/core';
 import { countInFile } from './count-in-file.mjs';
 import { openStore } from './open-store.mjs';

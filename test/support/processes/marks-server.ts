@@ -9,14 +9,14 @@ export interface MarksServer {
   stop(): Promise<void>;
 }
 
-/** Lends the marks in the memory of this process to others on this machine. */
+/** Serves this process's in-memory marks to other local processes over HTTP. */
 export async function serveMarks(marks: MarkStore): Promise<MarksServer> {
   const server = createServer((request, response) => {
     void (async () => {
       const [method, ...args] = (await json(request)) as ['read' | 'replace', ...unknown[]];
-      // JSON has no `undefined`, and writes `null` for it.
-      const answer = await marks[method](...(args.map((value) => value ?? undefined) as [string, string, string]));
-      response.end(JSON.stringify(answer));
+      // JSON encodes `undefined` in an array as `null`.
+      const result = await marks[method](...(args.map((value) => value ?? undefined) as [string, string, string]));
+      response.end(JSON.stringify(result));
     })();
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');

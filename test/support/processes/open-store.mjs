@@ -1,18 +1,18 @@
-/** The store of a URL, with its table, if it needs one: for processes that specs start. */
+/** Creates the backend for a URL, and its table if it needs one. For the child processes of specs. */
 export async function openStore(url) {
   switch (/^[\w+-]+:/.exec(url)?.[0]) {
-    // The SQLite store on this driver, also where better-sqlite3 is installed.
+    // Forces the libsql driver, even if better-sqlite3 is installed.
     case 'libsql:': {
       const connection = { type: 'better-sqlite3', database: url.slice('libsql:'.length) };
       const { default: driver } = await import('libsql');
       return (await import('nestjs-locked/typeorm')).typeorm({ connection: { ...connection, driver } });
     }
-    // The SQLite store on the engine in Node, also where another one is installed.
+    // Forces Node's built-in SQLite, even if a driver is installed.
     case 'node-sqlite:': {
-      const store = '../../../dist/lib/backends/sql';
-      const { SqlBackend } = await import(`${store}/sql.backend.js`);
-      const { SqliteDialect } = await import(`${store}/sqlite/sqlite.dialect.js`);
-      const { nodeSqlite: engine } = await import(`${store}/sqlite/engines/node-sqlite.engine.js`);
+      const folder = '../../../dist/lib/backends/sql';
+      const { SqlBackend } = await import(`${folder}/sql.backend.js`);
+      const { SqliteDialect } = await import(`${folder}/sqlite/sqlite.dialect.js`);
+      const { nodeSqlite: engine } = await import(`${folder}/sqlite/engines/node-sqlite.engine.js`);
       const file = url.slice('node-sqlite:'.length);
       return new SqlBackend(new SqliteDialect({ file, table: 'nestjs_locked', synchronous: 'normal', engine }));
     }
@@ -22,19 +22,19 @@ export async function openStore(url) {
     case 'zookeeper:':
       return (await import('nestjs-locked/zookeeper')).zookeeper({ url });
     case 'sqlite:':
-      return await sqlStore('sqlite', { file: url.slice('sqlite:'.length) }, url);
+      return await openSqlBackend('sqlite', { file: url.slice('sqlite:'.length) }, url);
     case 'postgres:':
-      return await sqlStore('postgres', { url, createTable: true }, url);
+      return await openSqlBackend('postgres', { url, createTable: true }, url);
     default:
-      return await sqlStore('mysql', { url, createTable: true }, url);
+      return await openSqlBackend('mysql', { url, createTable: true }, url);
   }
 }
 
-async function sqlStore(name, options, url) {
+async function openSqlBackend(name, options, url) {
   try {
     return (await import(`nestjs-locked/${name}`))[name](options);
   } catch (error) {
-    // Version 0.1.0, which specs run beside this one, knows them through TypeORM only.
+    // Specs also run version 0.1.0, which supports SQL databases only through TypeORM.
     if (error.code !== 'ERR_PACKAGE_PATH_NOT_EXPORTED') throw error;
     return (await import('nestjs-locked/typeorm')).typeorm({ url });
   }

@@ -1,9 +1,9 @@
-// A process that reads what others add to, together with other readers. Started by count-together.ts.
+// Reads the counter under a shared lock while other processes increment it. Started by count-together.ts.
 import { Locker } from 'nestjs-locked/core';
 import { readFromFile } from './count-in-file.mjs';
 import { openStore } from './open-store.mjs';
 
 const locks = new Locker(await openStore(process.argv[2]), { lease: '5s', wait: '60s' });
-const seen = await readFromFile((key, work) => locks.using(key, { mode: 'shared' }, work));
+const stats = await readFromFile((key, work) => locks.using(key, { mode: 'shared' }, work));
 await locks.close();
-process.stdout.write(JSON.stringify(seen));
+process.stdout.write(JSON.stringify(stats));

@@ -1,5 +1,5 @@
-// The same as counter.child.mjs, and a reader of the counter: it fails where the counter changes while it shares the lock.
-// Started by count-together.ts.
+// Like counter.child.mjs, but also reads the counter under a shared lock and under a semaphore permit. Fails if the
+// counter changes during a read. Started by count-together.ts.
 import { readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
@@ -13,7 +13,7 @@ async function read() {
   const before = await readFile(counter, 'utf8');
   await pause(2);
   const after = await readFile(counter, 'utf8');
-  if (before === '' || after !== before) throw new Error(`The counter was ${before}, and then ${after}.`);
+  if (before === '' || after !== before) throw new Error(`Torn read: the counter was '${before}', then '${after}'.`);
 }
 
 const grants = await countInFile(async (key, work) => {

@@ -2,20 +2,20 @@ import { spawn } from 'node:child_process';
 import { stripVTControlCharacters } from 'node:util';
 
 export interface Ended {
-  /** Exit code; null when a signal ended it. */
+  /** The exit code, or null if a signal ended the process. */
   readonly code: number | null;
-  /** All that it printed, on stdout and stderr. Colours are removed: some libraries add them where `CI` is set. */
+  /** The combined stdout and stderr. Colours are removed, because some libraries add them when `CI` is set. */
   readonly output: string;
 }
 
 interface RunOptions {
   readonly cwd?: string;
   readonly env?: NodeJS.ProcessEnv;
-  /** Another Node than the one that runs the spec. */
+  /** The Node executable. Defaults to the one that runs the spec. */
   readonly program?: string;
 }
 
-/** Runs a script in a Node process of its own, to its end. */
+/** Runs a script in a new Node process, and waits for it to exit. */
 export function runNode(
   args: readonly string[],
   { program = process.execPath, ...options }: RunOptions = {},

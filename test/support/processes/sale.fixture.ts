@@ -26,16 +26,16 @@ export function useSale() {
 
   const saleInTime = (...args: string[]) =>
     retryOnStall(async () => {
-      const ended = await sale(...args);
-      const [, locked] = ended.runs();
+      const result = await sale(...args);
+      const [, locked] = result.runs();
       const { sold = NaN, left = NaN, errors = NaN, staleWrites = [] } = locked ?? {};
       expect(locked).toMatchObject({ oversold: 0, duplicates: 0 });
       expect(sold + left).toBe(Number(args[args.indexOf('--stock') + 1]));
       expect(staleWrites).not.toContain('written');
-      // The order of a stopped worker is expected to fail.
+      // A paused worker's order is expected to fail.
       const failed = errors - staleWrites.length;
       if (failed > 0) throw new TimingFailure(`${failed} orders failed with the lock`, { delayMs: FATAL_DELAY_MS });
-      return ended;
+      return result;
     });
 
   return { sale, saleInTime, leftoverFiles: () => readdir(folder) };

@@ -1,19 +1,19 @@
 import { pieces } from './pieces.js';
 import { eachWay, type Toxic } from './toxic.js';
 
-/** How long a piece takes: what is slow comes little by little. */
+/** The transfer time of one piece. Chunks are split, so that slow data arrives gradually. */
 const PIECE_MS = 10;
 
-/** No more than so many thousand bytes pass in a second, each way. */
+/** Limits each direction to `kbPerSecond` × 1,000 bytes per second. */
 export function bandwidth({ kbPerSecond }: { readonly kbPerSecond: number }): Toxic {
   const bytesPerMs = kbPerSecond;
   return eachWay(() => {
     let freeAt = -Infinity;
     return {
-      take: (arrival) => {
-        if (!('chunk' in arrival)) return [arrival];
-        return pieces(arrival.chunk, () => bytesPerMs * PIECE_MS).map((chunk) => {
-          freeAt = Math.max(freeAt, arrival.at) + chunk.length / bytesPerMs;
+      take: (packet) => {
+        if (!('chunk' in packet)) return [packet];
+        return pieces(packet.chunk, () => bytesPerMs * PIECE_MS).map((chunk) => {
+          freeAt = Math.max(freeAt, packet.at) + chunk.length / bytesPerMs;
           return { at: freeAt, chunk };
         });
       },

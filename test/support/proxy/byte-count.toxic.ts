@@ -1,66 +1,66 @@
 import { type Arrival, type Direction, eachWay, type Toxic } from './toxic.js';
 
-/** The connection is closed when so many bytes have passed one way. */
+/** Closes the connection after `bytes` bytes have passed in one direction. */
 export function limitData({ bytes }: { readonly bytes: number }): Toxic {
   return eachWay(() => {
-    const allowance = new Allowance(bytes);
+    const budget = new ByteBudget(bytes);
     return {
-      take: (arrival) => {
-        const passed = allowance.spendOn(arrival);
-        return allowance.left > 0 ? passed : [...passed, { at: arrival.at, end: 'close' }];
+      take: (packet) => {
+        const passed = budget.consume(packet);
+        return budget.left > 0 ? passed : [...passed, { at: packet.at, end: 'close' }];
       },
     };
   });
 }
 
-/** So that what passed before is read before the reset: a reader of both at once is told of an end. */
-const READ_WITHIN_MS = 5;
+/** Gives the peer time to read the preceding bytes. If data and reset arrive together, it sees a normal end instead. */
+const RESET_DELAY_MS = 5;
 
-interface CutAtByte {
+interface CutAtByteOptions {
   readonly direction: Direction;
-  /** Which one does not pass any more, counted on each connection from 1. */
+  /** The first byte that is not forwarded, counted from 1 on each connection. */
   readonly byte: number;
-  /** From which request of the client on bytes are counted, its own included. Default: from the first one. */
+  /** Selects the client request at which counting starts, inclusive. Defaults to the first request. */
   readonly since?: (request: Buffer) => boolean;
-  /** How many connections at most. */
+  /** The maximum number of connections to cut. */
   readonly times?: number;
   readonly onCut?: () => void;
 }
 
-/** The connection is reset exactly when a byte is about to pass; those before it do. */
-export function cutAtByte({ direction, byte, since = () => true, times = Infinity, onCut }: CutAtByte): Toxic {
+/** Resets the connection just before the given byte would pass. All earlier bytes are forwarded. */
+export function cutAtByte({ direction, byte, since = () => true, times = Infinity, onCut }: CutAtByteOptions): Toxic {
   let left = times;
   return () => {
-    const allowance = new Allowance(byte - 1);
+    const budget = new ByteBudget(byte - 1);
     let isCounting = false;
-    const notice = (arrival: Arrival): readonly Arrival[] => {
-      if ('chunk' in arrival) isCounting ||= since(arrival.chunk);
-      return [arrival];
+    const detectStart = (packet: Arrival): readonly Arrival[] => {
+      if ('chunk' in packet) isCounting ||= since(packet.chunk);
+      return [packet];
     };
-    const count = (arrival: Arrival): readonly Arrival[] => {
-      if (!isCounting || left === 0) return [arrival];
-      const isWhole = !('chunk' in arrival) || arrival.chunk.length <= allowance.left;
-      const passed = allowance.spendOn(arrival);
-      if (isWhole) return passed;
+    const count = (packet: Arrival): readonly Arrival[] => {
+      if (!isCounting || left === 0) return [packet];
+      const fits = !('chunk' in packet) || packet.chunk.length <= budget.left;
+      const passed = budget.consume(packet);
+      if (fits) return passed;
       left--;
       onCut?.();
-      return [...passed, { at: arrival.at + READ_WITHIN_MS, end: 'cut' }];
+      return [...passed, { at: packet.at + RESET_DELAY_MS, end: 'cut' }];
     };
     return direction === 'toClient'
-      ? { toServer: { take: notice }, toClient: { take: count } }
-      : { toServer: { take: (arrival) => notice(arrival).flatMap(count) } };
+      ? { toServer: { take: detectStart }, toClient: { take: count } }
+      : { toServer: { take: (packet) => detectStart(packet).flatMap(count) } };
   };
 }
 
-/** So many bytes may pass. */
-class Allowance {
+/** The number of bytes that may still pass. */
+class ByteBudget {
   constructor(public left: number) {}
 
-  /** What of an arrival passes. */
-  spendOn(arrival: Arrival): Arrival[] {
-    if (!('chunk' in arrival)) return [arrival];
-    const chunk = arrival.chunk.subarray(0, this.left);
+  /** Returns the part of the packet that fits the budget, and deducts its length. */
+  consume(packet: Arrival): Arrival[] {
+    if (!('chunk' in packet)) return [packet];
+    const chunk = packet.chunk.subarray(0, this.left);
     this.left -= chunk.length;
-    return chunk.length > 0 ? [{ ...arrival, chunk }] : [];
+    return chunk.length > 0 ? [{ ...packet, chunk }] : [];
   }
 }

@@ -7,18 +7,18 @@ import { WholeMessages } from './whole-messages.js';
 
 const DIRECTIONS = ['toServer', 'toClient'] as const;
 
-/** A toxic in the directions that are meant. */
+/** A toxic, and the directions to which it applies. */
 export interface Dose {
   readonly toxic: Toxic;
   readonly direction: Direction | 'both';
 }
 
-/** A client's connection and the one to the server that goes with it. */
+/** A client connection, and the proxy's matching connection to the server. */
 export class ProxyConnection {
-  /** Settles when both ends have closed. */
+  /** Resolves when both sockets have closed. */
   readonly closed: Promise<unknown>;
   readonly #sockets: readonly Socket[];
-  readonly #lanes: Readonly<Record<Direction, ProxyLane>>;
+  readonly #pipes: Readonly<Record<Direction, ProxyLane>>;
   readonly #removals = new Map<Dose, () => void>();
 
   constructor(client: Socket, target: URL, filter: Filter) {
@@ -27,52 +27,52 @@ export class ProxyConnection {
     for (const socket of this.#sockets) socket.setNoDelay(true);
     this.closed = Promise.all(this.#sockets.map((socket) => new Promise((resolve) => socket.once('close', resolve))));
     void this.closed.then(() => this.#clear());
-    const lane = (direction: Direction, from: Socket, to: Socket): ProxyLane => {
+    const pipe = (direction: Direction, from: Socket, to: Socket): ProxyLane => {
       const messages = target.protocol === 'zookeeper:' ? new WholeMessages() : undefined;
-      return new ProxyLane(from, filtered(direction, filter), (arrival) => this.#deliver(arrival, to), messages);
+      return new ProxyLane(from, filtered(direction, filter), (packet) => this.#deliver(packet, to), messages);
     };
-    this.#lanes = { toServer: lane('toServer', client, server), toClient: lane('toClient', server, client) };
+    this.#pipes = { toServer: pipe('toServer', client, server), toClient: pipe('toClient', server, client) };
   }
 
-  add(dose: Dose): void {
-    const stages = dose.toxic();
-    const directions = dose.direction === 'both' ? DIRECTIONS : [dose.direction];
+  add(entry: Dose): void {
+    const transforms = entry.toxic();
+    const directions = entry.direction === 'both' ? DIRECTIONS : [entry.direction];
     const removals = directions.map((direction) => {
-      const stage = stages[direction];
-      return stage && this.#lanes[direction].add(stage);
+      const transform = transforms[direction];
+      return transform && this.#pipes[direction].add(transform);
     });
-    this.#removals.set(dose, () => {
+    this.#removals.set(entry, () => {
       for (const remove of removals) remove?.();
     });
   }
 
-  remove(dose: Dose): void {
-    this.#removals.get(dose)?.();
-    this.#removals.delete(dose);
+  remove(entry: Dose): void {
+    this.#removals.get(entry)?.();
+    this.#removals.delete(entry);
   }
 
-  /** Both sides see "connection reset by peer"; what is under way is lost. */
+  /** Both sides see "connection reset by peer". Data in flight is lost. */
   cut(): void {
     this.#clear();
     for (const socket of this.#sockets) reset(socket);
   }
 
-  #deliver(arrival: Arrival, to: Socket): void {
-    if ('chunk' in arrival) {
-      if (to.writable) to.write(arrival.chunk);
-    } else if (arrival.end === 'end') to.end();
-    else if (arrival.end === 'reset') reset(to);
-    else if (arrival.end === 'cut') this.cut();
+  #deliver(packet: Arrival, to: Socket): void {
+    if ('chunk' in packet) {
+      if (to.writable) to.write(packet.chunk);
+    } else if (packet.end === 'end') to.end();
+    else if (packet.end === 'reset') reset(to);
+    else if (packet.end === 'cut') this.cut();
     else this.#close();
   }
 
-  /** Both sides see an end; what is under way is lost. */
+  /** Both sides see a normal end of the stream. Data in flight is lost. */
   #close(): void {
     this.#clear();
     for (const socket of this.#sockets) socket.destroySoon();
   }
 
   #clear(): void {
-    for (const lane of Object.values(this.#lanes)) lane.clear();
+    for (const pipe of Object.values(this.#pipes)) pipe.clear();
   }
 }

@@ -3,7 +3,7 @@ import { createConnection, type Socket } from 'node:net';
 import { TcpProxy } from './tcp-proxy.js';
 import { Echo } from './echo.js';
 
-/** An echo, a proxy before it, and clients of the proxy. */
+/** An echo server, a proxy in front of it, and the proxy's clients. */
 export class EchoStage {
   readonly #clients: Socket[] = [];
 
@@ -12,7 +12,7 @@ export class EchoStage {
     readonly proxy: TcpProxy,
   ) {}
 
-  /** @param protocol what the proxy takes the server for */
+  /** @param protocol the protocol that the proxy assumes the server speaks */
   static async start(protocol = 'tcp:'): Promise<EchoStage> {
     const echo = await Echo.start();
     return new EchoStage(echo, await TcpProxy.start(echo.url.replace('tcp:', protocol)));
@@ -25,12 +25,15 @@ export class EchoStage {
     return client;
   }
 
-  /** Settles when what was said before has passed, if nothing holds it: a connection by another proxy takes as long. */
+  /**
+   * Waits long enough for data that was already sent to arrive, unless a toxic holds it. It does so by making a few
+   * round trips through a second proxy.
+   */
   async passedBy(): Promise<void> {
-    const witness = await EchoStage.start();
-    const client = await witness.connect();
-    for (let turn = 0; turn < 5; turn++) await say(client, 'witness');
-    await witness.stop();
+    const control = await EchoStage.start();
+    const client = await control.connect();
+    for (let i = 0; i < 5; i++) await say(client, 'control');
+    await control.stop();
   }
 
   async stop(): Promise<void> {
@@ -40,9 +43,9 @@ export class EchoStage {
   }
 }
 
-/** @returns the next chunk that comes back */
-export function say(client: Socket, words: string): Promise<string> {
-  client.write(words);
+/** Sends the text, and returns the next chunk that the client receives. */
+export function say(client: Socket, text: string): Promise<string> {
+  client.write(text);
   return hear(client);
 }
 
@@ -51,23 +54,23 @@ export async function hear(client: Socket): Promise<string> {
   return chunk.toString();
 }
 
-/** What ends a connection. */
+/** Resolves with the code of the socket's next error. */
 export async function failure(client: Socket): Promise<string | undefined> {
   const [error] = (await once(client, 'error')) as [NodeJS.ErrnoException];
   return error.code;
 }
 
-/** How a connection is over by a reset: who has not read what came before may be told of an end. */
+/** The possible results of a reset. A client with unread data may see a normal end instead of ECONNRESET. */
 export const OVER = ['ECONNRESET', 'end'];
 
-interface Heard {
+interface Recording {
   readonly chunks: Buffer[];
-  /** Settles when the connection is over: `end`, or the code of what ended it. */
+  /** Resolves when the connection ends, with `end` or the error code. */
   readonly over: Promise<string>;
 }
 
-/** All that a client hears from now on. */
-export function overhear(client: Socket): Heard {
+/** Records everything that the client receives from now on. */
+export function overhear(client: Socket): Recording {
   const chunks: Buffer[] = [];
   client.on('data', (chunk: Buffer) => chunks.push(chunk));
   const over = new Promise<string>((resolve) => {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
-/** Answers each chunk with itself, and keeps what it has read and who is connected. */
+/** A server that echoes every chunk, and records the data it has read and its open sockets. */
 export class Echo {
   readonly read: string[] = [];
   readonly sockets = new Set<Socket>();

@@ -1,26 +1,26 @@
 import { eachWay, type Toxic } from './toxic.js';
 
 /**
- * What is sent is lost, and the connection is closed so many ms after the toxic was added or the connection made,
- * whichever comes last; 0: not before the toxic is removed.
+ * Discards all data, and closes the connection `ms` after the toxic was added or the connection was opened, whichever
+ * is later. With 0, the connection stays open until the toxic is removed.
  */
 export function timeout({ ms }: { readonly ms: number }): Toxic {
   return eachWay(() => ({
     begin: (now) => (ms > 0 ? [{ at: now + ms, end: 'close' }] : []),
     take: () => [],
-    // Whoever went on would miss what was lost.
+    // The stream cannot continue, because the discarded data would be missing.
     end: (at) => [{ at, end: 'close' }],
   }));
 }
 
-/** The connection is reset instead of letting anything pass, so many ms after something was to. */
+/** Forwards nothing, and resets the connection `ms` after the first packet arrives. */
 export function resetPeer({ ms = 0 }: { readonly ms?: number } = {}): Toxic {
   return eachWay(() => {
-    let isAsked = false;
+    let isTriggered = false;
     return {
       take: ({ at }) => {
-        if (isAsked) return [];
-        isAsked = true;
+        if (isTriggered) return [];
+        isTriggered = true;
         return [{ at: at + ms, end: 'cut' }];
       },
     };

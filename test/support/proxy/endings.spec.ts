@@ -4,148 +4,148 @@ import { EchoStage, failure, OVER, overhear, say } from './echo.stage.js';
 import { cutAtByte, halfOpen, limitData, resetPeer, timeout, withToxicity } from './toxics.js';
 
 describe('toxics that end connections', () => {
-  let stage: EchoStage;
+  let fixture: EchoStage;
   let client: Socket;
 
   beforeEach(async () => {
-    stage = await EchoStage.start();
-    client = await stage.connect();
+    fixture = await EchoStage.start();
+    client = await fixture.connect();
     await say(client, 'hello');
   });
 
-  afterEach(() => stage.stop());
+  afterEach(() => fixture.stop());
 
-  const untilServerIsAlone = (): Promise<void> =>
-    askUntil('the server has lost the client', async () => stage.echo.sockets.size === 0);
+  const untilServerIsDisconnected = (): Promise<void> =>
+    askUntil('the server has no connections', async () => fixture.echo.sockets.size === 0);
 
-  it('timeout: what is sent is lost, and the connection is closed when its time is up', async () => {
+  it('timeout discards data and closes the connection after the given time', async () => {
     const { chunks, over } = overhear(client);
     const since = performance.now();
-    stage.proxy.add(timeout({ ms: 50 }));
+    fixture.proxy.add(timeout({ ms: 50 }));
     client.write('lost');
     expect(await over).toBe('end');
     expect(performance.now() - since).toBeGreaterThanOrEqual(50);
-    await untilServerIsAlone();
-    expect([stage.echo.read, chunks]).toEqual([['hello'], []]);
+    await untilServerIsDisconnected();
+    expect([fixture.echo.read, chunks]).toEqual([['hello'], []]);
   });
 
-  it('timeout 0: the connection is closed when the toxic is removed, because something may be missing', async () => {
+  it('timeout with 0 ms closes the connection when the toxic is removed, because data may be missing', async () => {
     const { over } = overhear(client);
-    const added = stage.proxy.add(timeout({ ms: 0 }), 'toServer');
+    const added = fixture.proxy.add(timeout({ ms: 0 }), 'toServer');
     client.write('lost');
-    await stage.passedBy();
-    expect(stage.echo.sockets.size).toBe(1);
+    await fixture.passedBy();
+    expect(fixture.echo.sockets.size).toBe(1);
     added.remove();
     expect(await over).toBe('end');
-    expect(stage.echo.read).toEqual(['hello']);
+    expect(fixture.echo.read).toEqual(['hello']);
   });
 
-  it('reset_peer: a reset for both sides, instead of what was to pass', async () => {
+  it('resetPeer resets both sides instead of forwarding data', async () => {
     const since = performance.now();
-    stage.proxy.add(resetPeer({ ms: 50 }), 'toServer');
+    fixture.proxy.add(resetPeer({ ms: 50 }), 'toServer');
     const failed = failure(client);
     client.write('lost');
     expect(await failed).toBe('ECONNRESET');
     expect(performance.now() - since).toBeGreaterThanOrEqual(50);
-    await untilServerIsAlone();
-    expect(stage.echo.read).toEqual(['hello']);
+    await untilServerIsDisconnected();
+    expect(fixture.echo.read).toEqual(['hello']);
   });
 
-  it('reset_peer on a share of the connections: the others are well', async () => {
-    const lots = [0.9, 0.1, 0.9];
-    const random = (): number => lots.shift() ?? 1;
-    stage.proxy.add(withToxicity(0.5, resetPeer(), random));
-    const clients = [client, await stage.connect(), await stage.connect()];
-    const outcomes = clients.map((one) =>
-      say(one, 'well?').catch((error: unknown) => (error as NodeJS.ErrnoException).code),
+  it('resetPeer with a toxicity affects only a share of the connections', async () => {
+    const draws = [0.9, 0.1, 0.9];
+    const random = (): number => draws.shift() ?? 1;
+    fixture.proxy.add(withToxicity(0.5, resetPeer(), random));
+    const clients = [client, await fixture.connect(), await fixture.connect()];
+    const outcomes = clients.map((socket) =>
+      say(socket, 'ping').catch((error: unknown) => (error as NodeJS.ErrnoException).code),
     );
-    expect(await Promise.all(outcomes)).toEqual(['well?', 'ECONNRESET', 'well?']);
+    expect(await Promise.all(outcomes)).toEqual(['ping', 'ECONNRESET', 'ping']);
   });
 
-  it.each([7, 10])('limit_data: closes when %d bytes have passed, on each connection', async (bytes) => {
-    stage.proxy.add(limitData({ bytes }), 'toClient');
-    for (const one of [client, await stage.connect()]) {
-      const { chunks, over } = overhear(one);
-      one.write('0123456789');
+  it.each([7, 10])('limitData closes each connection after %d bytes', async (bytes) => {
+    fixture.proxy.add(limitData({ bytes }), 'toClient');
+    for (const socket of [client, await fixture.connect()]) {
+      const { chunks, over } = overhear(socket);
+      socket.write('0123456789');
       expect(await over).toBe('end');
       expect(Buffer.concat(chunks).toString()).toBe('0123456789'.slice(0, bytes));
     }
-    await untilServerIsAlone();
+    await untilServerIsDisconnected();
   });
 
-  it.each([1, 5, 10])('cut at byte %d to the client: those before it pass, and both sides are reset', async (byte) => {
+  it.each([1, 5, 10])('cutAtByte forwards the bytes before byte %d, then resets both sides', async (byte) => {
     let cuts = 0;
-    stage.proxy.add(cutAtByte({ direction: 'toClient', byte, onCut: () => cuts++ }));
-    for (const one of [client, await stage.connect()]) {
-      const { chunks, over } = overhear(one);
-      one.write('0123456789');
+    fixture.proxy.add(cutAtByte({ direction: 'toClient', byte, onCut: () => cuts++ }));
+    for (const socket of [client, await fixture.connect()]) {
+      const { chunks, over } = overhear(socket);
+      socket.write('0123456789');
       expect(OVER).toContain(await over);
       expect(Buffer.concat(chunks).toString()).toBe('0123456789'.slice(0, byte - 1));
     }
     expect(cuts).toBe(2);
-    await untilServerIsAlone();
+    await untilServerIsDisconnected();
   });
 
-  it('cut at a byte, and removed when it is: nothing that comes later passes before the reset', async () => {
-    const cut = stage.proxy.add(cutAtByte({ direction: 'toClient', byte: 3, onCut: () => cut.remove() }));
+  it('cutAtByte lets no later data overtake the reset if the toxic is removed during the cut', async () => {
+    const cut = fixture.proxy.add(cutAtByte({ direction: 'toClient', byte: 3, onCut: () => cut.remove() }));
     const { chunks, over } = overhear(client);
-    const server = [...stage.echo.sockets][0]!;
-    stage.proxy.filter((direction, chunk) => {
+    const server = [...fixture.echo.sockets][0]!;
+    fixture.proxy.filter((direction, chunk) => {
       if (direction === 'toClient') server.write('later');
       return chunk;
     });
     client.write('now');
     expect(OVER).toContain(await over);
     expect(Buffer.concat(chunks).toString()).toBe('no');
-    expect(await say(await stage.connect(), 'well')).toBe('well');
+    expect(await say(await fixture.connect(), 'ping')).toBe('ping');
   });
 
-  it('cut at a byte, so many times', async () => {
-    stage.proxy.add(cutAtByte({ direction: 'toServer', byte: 1, times: 1 }));
+  it('cutAtByte cuts at most `times` connections', async () => {
+    fixture.proxy.add(cutAtByte({ direction: 'toServer', byte: 1, times: 1 }));
     const { over } = overhear(client);
     client.write('cut');
     expect(OVER).toContain(await over);
-    expect(await say(await stage.connect(), 'well')).toBe('well');
+    expect(await say(await fixture.connect(), 'ping')).toBe('ping');
   });
 
-  it('cut at a byte that does not come: all passes', async () => {
-    stage.proxy.add(cutAtByte({ direction: 'toClient', byte: 11 }));
+  it('cutAtByte forwards everything if the byte is never reached', async () => {
+    fixture.proxy.add(cutAtByte({ direction: 'toClient', byte: 11 }));
     expect(await say(client, '0123456789')).toBe('0123456789');
-    expect(await say(await stage.connect(), '0123456789')).toBe('0123456789');
+    expect(await say(await fixture.connect(), '0123456789')).toBe('0123456789');
   });
 
-  it.each(['toServer', 'toClient'] as const)('cut at a byte %s, counted since a request', async (direction) => {
+  it.each(['toServer', 'toClient'] as const)('cutAtByte %s counts from the matching request', async (direction) => {
     const since = (request: Buffer): boolean => request.includes('now');
-    stage.proxy.add(cutAtByte({ direction, byte: 3, since }));
+    fixture.proxy.add(cutAtByte({ direction, byte: 3, since }));
     expect(await say(client, 'not yet')).toBe('not yet');
     const { chunks, over } = overhear(client);
     client.write('now');
     expect(OVER).toContain(await over);
-    await untilServerIsAlone();
-    const heard = Buffer.concat(chunks).toString();
-    expect({ toServer: stage.echo.read[2], toClient: heard }[direction]).toBe('no');
+    await untilServerIsDisconnected();
+    const received = Buffer.concat(chunks).toString();
+    expect({ toServer: fixture.echo.read[2], toClient: received }[direction]).toBe('no');
   });
 
-  it('half-open to the client: the server has lost it, and it is not told', async () => {
+  it('halfOpen disconnects the server without notifying the client', async () => {
     const { over } = overhear(client);
-    stage.proxy.strike(halfOpen({ believer: 'client' }));
-    await untilServerIsAlone();
+    fixture.proxy.strike(halfOpen({ believer: 'client' }));
+    await untilServerIsDisconnected();
     client.write('lost');
-    const told: string[] = [];
-    void over.then((how) => told.push(how));
-    await stage.passedBy();
-    expect(told).toEqual([]);
-    expect(stage.echo.read).toEqual(['hello']);
-    expect(await say(await stage.connect(), 'well')).toBe('well');
+    const endings: string[] = [];
+    void over.then((ending) => endings.push(ending));
+    await fixture.passedBy();
+    expect(endings).toEqual([]);
+    expect(fixture.echo.read).toEqual(['hello']);
+    expect(await say(await fixture.connect(), 'ping')).toBe('ping');
   });
 
-  it('half-open to the server: the client has lost it, and the server is told when the toxic is removed', async () => {
+  it('halfOpen disconnects the client, and notifies the server only when the toxic is removed', async () => {
     const { over } = overhear(client);
-    const added = stage.proxy.add(halfOpen({ believer: 'server' }));
+    const added = fixture.proxy.add(halfOpen({ believer: 'server' }));
     expect(await over).toBe('ECONNRESET');
-    await stage.passedBy();
-    expect(stage.echo.sockets.size).toBe(1);
+    await fixture.passedBy();
+    expect(fixture.echo.sockets.size).toBe(1);
     added.remove();
-    await untilServerIsAlone();
+    await untilServerIsDisconnected();
   });
 });

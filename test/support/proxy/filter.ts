@@ -1,14 +1,14 @@
 import type { Direction, Stage } from './toxic.js';
 
-/** Sees what passes, chunk by chunk as sockets read it, and answers what is to pass instead; undefined: nothing. */
+/** Receives each chunk as it was read from the socket. Returns the data to forward, or undefined to drop the chunk. */
 export type Filter = (direction: Direction, chunk: Buffer) => Buffer | undefined;
 
 export function filtered(direction: Direction, filter: Filter): Stage {
   return {
-    take: (arrival) => {
-      if (!('chunk' in arrival)) return [arrival];
-      const chunk = filter(direction, arrival.chunk);
-      return chunk ? [{ ...arrival, chunk }] : [];
+    take: (packet) => {
+      if (!('chunk' in packet)) return [packet];
+      const chunk = filter(direction, packet.chunk);
+      return chunk ? [{ ...packet, chunk }] : [];
     },
   };
 }

@@ -1,22 +1,22 @@
 import { type Direction, eachWay, type Stage, type Toxic } from './toxic.js';
 
-/** Nothing passes; all of it does when the toxic is removed. In one direction only: one-way. */
+/** Holds back all traffic until the toxic is removed. Applied to one direction, it simulates a one-way partition. */
 export function blackhole(): Toxic {
-  return eachWay(() => ({ take: (arrival) => [{ ...arrival, at: Infinity }] }));
+  return eachWay(() => ({ take: (packet) => [{ ...packet, at: Infinity }] }));
 }
 
-interface HalfOpen {
-  /** Whose connection goes on; the other's end is gone. */
+interface HalfOpenOptions {
+  /** The side that still considers the connection open. */
   readonly believer: 'client' | 'server';
 }
 
-/** One side has lost the connection (it sees a reset), and the other is not told before the toxic is removed. */
-export function halfOpen({ believer }: HalfOpen): Toxic {
-  const toGone: Stage = { begin: (at) => [{ at, end: 'reset' }], take: () => [] };
-  const toBeliever: Stage = { take: () => [], end: (at) => [{ at, end: 'reset' }] };
-  const stages: Record<typeof believer, Record<Direction, Stage>> = {
-    client: { toServer: toGone, toClient: toBeliever },
-    server: { toServer: toBeliever, toClient: toGone },
+/** One side sees a reset. The other side does not notice until the toxic is removed. */
+export function halfOpen({ believer }: HalfOpenOptions): Toxic {
+  const toClosedSide: Stage = { begin: (at) => [{ at, end: 'reset' }], take: () => [] };
+  const toOpenSide: Stage = { take: () => [], end: (at) => [{ at, end: 'reset' }] };
+  const transforms: Record<typeof believer, Record<Direction, Stage>> = {
+    client: { toServer: toClosedSide, toClient: toOpenSide },
+    server: { toServer: toOpenSide, toClient: toClosedSide },
   };
-  return () => stages[believer];
+  return () => transforms[believer];
 }

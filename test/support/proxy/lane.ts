@@ -3,56 +3,56 @@ import type { Arrival, Ending, Stage } from './toxic.js';
 import { type Receiver, Valve } from './valve.js';
 import type { WholeMessages } from './whole-messages.js';
 
-/** One direction of a connection: what arrives from one socket passes the toxics, in its order, ends included. */
+/** One direction of a connection. Passes the data and the end of one socket through the toxics, in order. */
 export class ProxyLane {
-  #valves: Valve[] = [];
+  #queues: Valve[] = [];
   readonly #last: Valve;
 
   /**
-   * @param last what all that passes goes through after all toxics
-   * @param messages puts together what arrives in parts; without it all passes as it arrives
+   * @param last the transform that runs after all toxics
+   * @param messages reassembles fragmented messages. Without it, chunks are forwarded as they arrive.
    */
-  constructor(from: Socket, last: Stage, deliver: (arrival: Arrival) => void, messages?: WholeMessages) {
+  constructor(from: Socket, last: Stage, deliver: (packet: Arrival) => void, messages?: WholeMessages) {
     this.#last = new Valve(last, { take: deliver });
-    const take = (chunk: Buffer): void => {
+    const onData = (chunk: Buffer): void => {
       if (chunk.length > 0) this.#first.take({ at: performance.now(), chunk });
     };
     const end = (end: Ending): void => {
-      if (messages) take(messages.end());
+      if (messages) onData(messages.end());
       this.#first.take({ at: performance.now(), end });
     };
-    from.on('data', (chunk: Buffer) => take(messages ? messages.with(chunk) : chunk));
+    from.on('data', (chunk: Buffer) => onData(messages ? messages.with(chunk) : chunk));
     from.once('end', () => end('end'));
     from.once('error', () => end('reset'));
   }
 
   /**
-   * A toxic that all passes after the others.
+   * Appends a toxic's transform after the existing ones.
    *
-   * @returns removes it
+   * @returns a function that removes it
    */
-  add(stage: Stage): () => void {
-    const valve = new Valve(stage, this.#last);
-    this.#become([...this.#valves, valve]);
-    valve.begin();
+  add(transform: Stage): () => void {
+    const queue = new Valve(transform, this.#last);
+    this.#setChain([...this.#queues, queue]);
+    queue.begin();
     return () => {
-      // It still knows its next, for what comes out of it later.
-      valve.open();
-      this.#become(this.#valves.filter((other) => other !== valve));
+      // The removed queue keeps its `next`, so that it can still forward what it emits later.
+      queue.open();
+      this.#setChain(this.#queues.filter((other) => other !== queue));
     };
   }
 
-  /** Forgets what has not passed. */
+  /** Discards the packets that are still held back. */
   clear(): void {
-    for (const valve of this.#valves) valve.clear();
+    for (const queue of this.#queues) queue.clear();
   }
 
   get #first(): Receiver {
-    return this.#valves[0] ?? this.#last;
+    return this.#queues[0] ?? this.#last;
   }
 
-  #become(valves: Valve[]): void {
-    this.#valves = valves;
-    valves.forEach((valve, i) => (valve.next = valves[i + 1] ?? this.#last));
+  #setChain(queues: Valve[]): void {
+    this.#queues = queues;
+    queues.forEach((queue, i) => (queue.next = queues[i + 1] ?? this.#last));
   }
 }

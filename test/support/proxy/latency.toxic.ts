@@ -1,23 +1,23 @@
 import { seeded } from '../random.js';
 import { eachWay, type Toxic } from './toxic.js';
 
-interface Latency {
+interface LatencyOptions {
   readonly latencyMs: number;
-  /** How much more or less it may be, each time. */
+  /** The maximum random deviation from `latencyMs`, in either direction. */
   readonly jitterMs?: number;
   readonly random?: () => number;
 }
 
-/** All passes later, in its order. */
-export function latency({ latencyMs, jitterMs = 0, random = seeded(1) }: Latency): Toxic {
+/** Delays all traffic, and preserves its order. */
+export function latency({ latencyMs, jitterMs = 0, random = seeded(1) }: LatencyOptions): Toxic {
   return eachWay(() => ({
-    take: (arrival) => [{ ...arrival, at: arrival.at + latencyMs + jitterMs * (2 * random() - 1) }],
+    take: (packet) => [{ ...packet, at: packet.at + latencyMs + jitterMs * (2 * random() - 1) }],
   }));
 }
 
-/** Ends pass later, data does not. */
+/** Delays the end of a connection, but not its data. */
 export function slowClose({ delayMs }: { readonly delayMs: number }): Toxic {
   return eachWay(() => ({
-    take: (arrival) => ['chunk' in arrival ? arrival : { ...arrival, at: arrival.at + delayMs }],
+    take: (packet) => ['chunk' in packet ? packet : { ...packet, at: packet.at + delayMs }],
   }));
 }

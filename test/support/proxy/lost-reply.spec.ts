@@ -4,67 +4,67 @@ import { askUntil } from '../timing/ask-until.js';
 import { EchoStage, failure, OVER, overhear, say } from './echo.stage.js';
 import { lostReplies } from './toxics.js';
 
-describe('replies that are lost after the server has done its part', () => {
-  let stage: EchoStage;
+describe('lostReplies', () => {
+  let fixture: EchoStage;
   let client: Socket;
 
   beforeEach(async () => {
-    stage = await EchoStage.start();
-    client = await stage.connect();
+    fixture = await EchoStage.start();
+    client = await fixture.connect();
   });
 
-  afterEach(() => stage.stop());
+  afterEach(() => fixture.stop());
 
   const isPurchase = (request: Buffer): boolean => request.includes('buy');
 
-  it('so many times, and no more', async () => {
+  it('drops at most `times` replies, after the server has processed the requests', async () => {
     const lost: string[] = [];
-    stage.proxy.add(lostReplies({ matches: isPurchase, times: 2, onLost: (chunk) => lost.push(String(chunk)) }));
-    for (const words of ['buy 1', 'buy 2']) {
-      const one = await stage.connect();
-      expect(await say(one, 'look')).toBe('look');
-      const failed = failure(one);
-      one.write(words);
+    fixture.proxy.add(lostReplies({ matches: isPurchase, times: 2, onLost: (chunk) => lost.push(String(chunk)) }));
+    for (const text of ['buy 1', 'buy 2']) {
+      const socket = await fixture.connect();
+      expect(await say(socket, 'ping')).toBe('ping');
+      const failed = failure(socket);
+      socket.write(text);
       expect(await failed).toBe('ECONNRESET');
     }
     expect(await say(client, 'buy 3')).toBe('buy 3');
     expect(lost).toEqual(['buy 1', 'buy 2']);
-    expect(stage.echo.read).toEqual(['look', 'buy 1', 'look', 'buy 2', 'buy 3']);
+    expect(fixture.echo.read).toEqual(['ping', 'buy 1', 'ping', 'buy 2', 'buy 3']);
   });
 
-  it('one by one, where each is asked for by itself', async () => {
-    for (const words of ['buy 1', 'buy 2']) {
-      const lost = stage.proxy.dropNextReply(isPurchase);
-      const one = await stage.connect();
-      const failed = failure(one);
-      one.write(words);
+  it('drops one reply per call of dropNextReply', async () => {
+    for (const text of ['buy 1', 'buy 2']) {
+      const lost = fixture.proxy.dropNextReply(isPurchase);
+      const socket = await fixture.connect();
+      const failed = failure(socket);
+      socket.write(text);
       expect(await failed).toBe('ECONNRESET');
-      expect(String(await lost)).toBe(words);
+      expect(String(await lost)).toBe(text);
     }
     expect(await say(client, 'buy 3')).toBe('buy 3');
   });
 
-  it('in silence: the connection stays, and nothing follows, as TCP keeps the order', async () => {
+  it('keeps the connection open in silence mode, and forwards no later reply because TCP preserves order', async () => {
     const { chunks, over } = overhear(client);
-    const lost = stage.proxy.dropNextReply(isPurchase, { how: 'silence' });
+    const lost = fixture.proxy.dropNextReply(isPurchase, { how: 'silence' });
     client.write('buy');
     expect(String(await lost)).toBe('buy');
-    client.write('look');
-    await askUntil('the server has read it', async () => stage.echo.read.includes('look'));
-    await stage.passedBy();
-    expect([chunks, stage.echo.sockets.size]).toEqual([[], 1]);
-    expect(await say(await stage.connect(), 'buy')).toBe('buy');
-    await stage.proxy.heal();
+    client.write('ping');
+    await askUntil('the server has read the request', async () => fixture.echo.read.includes('ping'));
+    await fixture.passedBy();
+    expect([chunks, fixture.echo.sockets.size]).toEqual([[], 1]);
+    expect(await say(await fixture.connect(), 'buy')).toBe('buy');
+    await fixture.proxy.heal();
     expect(await over).toBe('ECONNRESET');
   });
 
-  it('not what comes before the reply: whoever can tell says which it is', async () => {
+  it('forwards the chunks that precede the one that isReply selects', async () => {
     await say(client, 'hello');
     const isReply = (chunk: Buffer, request: Buffer): boolean => chunk.equals(request);
-    const lost = stage.proxy.dropNextReply(isPurchase, { isReply });
-    const [server] = stage.echo.sockets;
+    const lost = fixture.proxy.dropNextReply(isPurchase, { isReply });
+    const [server] = fixture.echo.sockets;
     const { chunks, over } = overhear(client);
-    stage.proxy.filter((direction, chunk) => {
+    fixture.proxy.filter((direction, chunk) => {
       if (direction === 'toServer') server?.write('an event');
       return chunk;
     });
@@ -74,22 +74,22 @@ describe('replies that are lost after the server has done its part', () => {
     expect(String(Buffer.concat(chunks))).toBe('an event');
   });
 
-  it('by lot: a seed repeats which', async () => {
+  it('drops the same random replies for the same seed', async () => {
     const outcomes = async (seed: number): Promise<boolean[]> => {
       const random = seeded(seed);
-      const added = stage.proxy.add(lostReplies({ matches: () => random() < 0.3 }));
-      const all: boolean[] = [];
-      for (let turn = 0; turn < 30; turn++) {
-        const one = await stage.connect();
-        all.push(
-          await say(one, 'buy').then(
+      const added = fixture.proxy.add(lostReplies({ matches: () => random() < 0.3 }));
+      const results: boolean[] = [];
+      for (let i = 0; i < 30; i++) {
+        const socket = await fixture.connect();
+        results.push(
+          await say(socket, 'buy').then(
             () => true,
             () => false,
           ),
         );
       }
       added.remove();
-      return all;
+      return results;
     };
     const first = await outcomes(1);
     expect(new Set(first)).toEqual(new Set([true, false]));

@@ -1,42 +1,45 @@
 import type { Toxic } from './toxic.js';
 
 export interface LostReplies {
-  /** Which requests lose their reply: chunks as they pass. It may draw lots, from a seeded random. Default: all. */
+  /** Selects the request chunks whose replies are dropped. May use a seeded random source. Defaults to all requests. */
   readonly matches?: ((request: Buffer) => boolean) | undefined;
-  /** Which chunk is the reply to such a request, where others may come before it. Default: the first one. */
+  /** Identifies the reply to such a request, if other chunks can precede it. Defaults to the first chunk. */
   readonly isReply?: ((chunk: Buffer, request: Buffer) => boolean) | undefined;
-  /** How many replies at most. */
+  /** The maximum number of replies to drop. */
   readonly times?: number;
-  /** `silence`: the connection stays, and nothing passes to the client any more, as TCP keeps the order. Default: cut. */
+  /**
+   * `cut` (the default) resets the connection. `silence` keeps it open, but forwards nothing more to the client,
+   * because TCP preserves order.
+   */
   readonly how?: 'cut' | 'silence' | undefined;
   readonly onLost?: (chunk: Buffer) => void;
 }
 
-const any = (): boolean => true;
+const always = (): boolean => true;
 
-/** Requests that match are served, and their replies are lost, each with its connection. */
+/** Lets the server process matching requests, but drops their replies. Each affected connection becomes unusable. */
 export function lostReplies(options: LostReplies = {}): Toxic {
-  const { matches = any, isReply = any, how = 'cut', onLost } = options;
-  let left = options.times ?? Infinity;
+  const { matches = always, isReply = always, how = 'cut', onLost } = options;
+  let remaining = options.times ?? Infinity;
   return () => {
     let request: Buffer | undefined;
     let isSilent = false;
     return {
       toServer: {
-        take: (arrival) => {
-          if ('chunk' in arrival && left > 0 && matches(arrival.chunk)) request = arrival.chunk;
-          return [arrival];
+        take: (packet) => {
+          if ('chunk' in packet && remaining > 0 && matches(packet.chunk)) request = packet.chunk;
+          return [packet];
         },
       },
       toClient: {
-        take: (arrival) => {
+        take: (packet) => {
           if (isSilent) return [];
-          if (!('chunk' in arrival) || !request || left === 0 || !isReply(arrival.chunk, request)) return [arrival];
-          left--;
+          if (!('chunk' in packet) || !request || remaining === 0 || !isReply(packet.chunk, request)) return [packet];
+          remaining--;
           request = undefined;
-          onLost?.(arrival.chunk);
+          onLost?.(packet.chunk);
           isSilent = how === 'silence';
-          return isSilent ? [] : [{ at: arrival.at, end: 'cut' }];
+          return isSilent ? [] : [{ at: packet.at, end: 'cut' }];
         },
         end: (at) => (isSilent ? [{ at, end: 'cut' }] : []),
       },

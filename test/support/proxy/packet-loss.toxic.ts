@@ -1,22 +1,22 @@
 import { eachWay, type Toxic } from './toxic.js';
 
-/** After how long TCP sends again what was not acknowledged; twice as long each further time, so many times at most. */
+/** TCP's initial retransmission timeout. It doubles with each further loss. */
 const RETRANSMIT_MS = 200;
-const TIMES = 6;
+const MAX_RETRANSMITS = 6;
 
-interface PacketLoss {
+interface PacketLossOptions {
   readonly probability: number;
   readonly retransmitMs?: number;
   readonly random: () => number;
 }
 
-/** Packets are lost, as whoever uses TCP sees it: they come later, and what follows waits for them. */
-export function packetLoss({ probability, retransmitMs = RETRANSMIT_MS, random }: PacketLoss): Toxic {
+/** Simulates packet loss as a TCP application sees it: lost data arrives late, and delays the data behind it. */
+export function packetLoss({ probability, retransmitMs = RETRANSMIT_MS, random }: PacketLossOptions): Toxic {
   return eachWay(() => ({
-    take: (arrival) => {
-      let lateMs = 0;
-      for (let lost = 0; lost < TIMES && random() < probability; lost++) lateMs += retransmitMs * 2 ** lost;
-      return [{ ...arrival, at: arrival.at + lateMs }];
+    take: (packet) => {
+      let delayMs = 0;
+      for (let lost = 0; lost < MAX_RETRANSMITS && random() < probability; lost++) delayMs += retransmitMs * 2 ** lost;
+      return [{ ...packet, at: packet.at + delayMs }];
     },
   }));
 }

@@ -1,10 +1,10 @@
-/** Cuts a chunk up; each piece is as long as `size` says next, and has a byte at least. */
+/** Splits a chunk. `size` is called for the length of each piece, and the minimum is one byte. */
 export function pieces(chunk: Buffer, size: () => number): Buffer[] {
-  const all: Buffer[] = [];
-  for (let at = 0; at < chunk.length;) {
-    const end = at + Math.max(1, Math.round(size()));
-    all.push(chunk.subarray(at, end));
-    at = end;
+  const result: Buffer[] = [];
+  for (let offset = 0; offset < chunk.length;) {
+    const end = offset + Math.max(1, Math.round(size()));
+    result.push(chunk.subarray(offset, end));
+    offset = end;
   }
-  return all;
+  return result;
 }

@@ -1,4 +1,4 @@
-/** An ErrorResponse, as a server of PostgreSQL's protocol sends it before it closes the connection. */
+/** Builds the fatal ErrorResponse that a PostgreSQL-compatible server sends before it closes the connection. */
 export function fatalError(code: string, message: string): Buffer {
   const fields = Buffer.from(`SFATAL\0VFATAL\0C${code}\0M${message}\0\0`);
   const head = Buffer.alloc(5, 'E');

@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 
-/** The other side sees "connection reset by peer". */
+/** Destroys the socket so that the peer sees "connection reset by peer". */
 export function reset(socket: Socket): void {
   if (socket.destroyed) return;
-  // One that is ending refuses to be reset, and would stay open for ever.
+  // A socket that is already ending cannot be reset, and would stay open forever.
   if (socket.writableEnded) socket.destroy();
   else socket.resetAndDestroy();
 }

@@ -2,24 +2,26 @@ import { seeded } from '../random.js';
 import { pieces } from './pieces.js';
 import { eachWay, type Toxic } from './toxic.js';
 
-interface Slicer {
+interface SlicerOptions {
   readonly averageBytes: number;
-  /** How many bytes more or less a slice may have. */
+  /** The maximum random deviation from `averageBytes`, in either direction. */
   readonly variation?: number;
-  /** Between two slices, also of a fraction of a ms; without one the receiver may read several as one. */
+  /**
+   * The delay between slices, which may be fractional. Without it, the receiver may read several slices as one chunk.
+   */
   readonly delayMs?: number;
   readonly random?: () => number;
 }
 
-/** Data passes in small slices. */
-export function slicer({ averageBytes, variation = 0, delayMs = 0, random = seeded(1) }: Slicer): Toxic {
+/** Forwards data in small slices. */
+export function slicer({ averageBytes, variation = 0, delayMs = 0, random = seeded(1) }: SlicerOptions): Toxic {
   return eachWay(() => {
     let freeAt = -Infinity;
     return {
-      take: (arrival) => {
-        if (!('chunk' in arrival)) return [arrival];
-        return pieces(arrival.chunk, () => averageBytes + variation * (2 * random() - 1)).map((chunk) => {
-          const at = Math.max(freeAt, arrival.at);
+      take: (packet) => {
+        if (!('chunk' in packet)) return [packet];
+        return pieces(packet.chunk, () => averageBytes + variation * (2 * random() - 1)).map((chunk) => {
+          const at = Math.max(freeAt, packet.at);
           freeAt = at + delayMs;
           return { at, chunk };
         });

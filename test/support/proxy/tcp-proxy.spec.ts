@@ -5,170 +5,170 @@ import { EchoStage, failure, hear, say } from './echo.stage.js';
 import { latency, timeout } from './toxics.js';
 
 describe('TcpProxy', () => {
-  let stage: EchoStage;
+  let fixture: EchoStage;
 
   beforeEach(async () => {
-    stage = await EchoStage.start();
+    fixture = await EchoStage.start();
   });
 
-  afterEach(() => stage.stop());
+  afterEach(() => fixture.stop());
 
-  it('hands through what both sides say, and that one has ended', async () => {
-    const client = await stage.connect();
+  it('forwards data in both directions, and the end of the stream', async () => {
+    const client = await fixture.connect();
     expect(await say(client, 'hello')).toBe('hello');
-    expect(stage.proxy.url).toBe(stage.echo.url.replace(/:\d+/, `:${new URL(stage.proxy.url).port}`));
+    expect(fixture.proxy.url).toBe(fixture.echo.url.replace(/:\d+/, `:${new URL(fixture.proxy.url).port}`));
     client.end('bye');
     expect(await hear(client)).toBe('bye');
     await once(client, 'close');
-    await askUntil('the server hears that the client has gone', async () => stage.echo.sockets.size === 0);
+    await askUntil('the server sees the client disconnect', async () => fixture.echo.sockets.size === 0);
   });
 
-  it('cuts all connections, and takes new ones', async () => {
-    const client = await stage.connect();
+  it('cuts all connections, and still accepts new ones', async () => {
+    const client = await fixture.connect();
     await say(client, 'hello');
     const cut = failure(client);
-    stage.proxy.cut();
+    fixture.proxy.cut();
     expect(await cut).toBe('ECONNRESET');
-    await askUntil('the server is cut off', async () => stage.echo.sockets.size === 0);
-    expect(await say(await stage.connect(), 'again')).toBe('again');
+    await askUntil('the server is disconnected', async () => fixture.echo.sockets.size === 0);
+    expect(await say(await fixture.connect(), 'again')).toBe('again');
   });
 
-  it.each(['toServer', 'both'] as const)('a black hole %s keeps requests until it is healed', async (direction) => {
-    const client = await stage.connect();
+  it.each(['toServer', 'both'] as const)('holds requests in a black hole (%s) until heal()', async (direction) => {
+    const client = await fixture.connect();
     await say(client, 'hello');
-    stage.proxy.blackhole(direction);
+    fixture.proxy.blackhole(direction);
     client.write('lost?');
-    await stage.passedBy();
-    expect(stage.echo.read).toEqual(['hello']);
-    const answer = hear(client);
-    await stage.proxy.heal();
-    expect(await answer).toBe('lost?');
+    await fixture.passedBy();
+    expect(fixture.echo.read).toEqual(['hello']);
+    const reply = hear(client);
+    await fixture.proxy.heal();
+    expect(await reply).toBe('lost?');
   });
 
-  it('a black hole to the client keeps replies, the server does its part', async () => {
-    const client = await stage.connect();
+  it('holds replies in a black hole to the client, while the server still receives requests', async () => {
+    const client = await fixture.connect();
     await say(client, 'hello');
-    const heard: string[] = [];
-    client.on('data', (chunk: Buffer) => heard.push(chunk.toString()));
-    stage.proxy.blackhole('toClient');
+    const received: string[] = [];
+    client.on('data', (chunk: Buffer) => received.push(chunk.toString()));
+    fixture.proxy.blackhole('toClient');
     client.write('done?');
-    await askUntil('the server has read it', async () => stage.echo.read.includes('done?'));
-    await stage.passedBy();
-    expect(heard).toEqual([]);
-    const answer = hear(client);
-    await stage.proxy.heal();
-    expect(await answer).toBe('done?');
+    await askUntil('the server has read the request', async () => fixture.echo.read.includes('done?'));
+    await fixture.passedBy();
+    expect(received).toEqual([]);
+    const reply = hear(client);
+    await fixture.proxy.heal();
+    expect(await reply).toBe('done?');
   });
 
-  it('a black hole leaves the server with the connection of a client that has gone', async () => {
-    const client = await stage.connect();
+  it('hides a client disconnect from the server during a black hole', async () => {
+    const client = await fixture.connect();
     await say(client, 'hello');
-    stage.proxy.blackhole('toServer');
+    fixture.proxy.blackhole('toServer');
     client.resetAndDestroy();
     await once(client, 'close');
-    await stage.passedBy();
-    expect(stage.echo.sockets.size).toBe(1);
-    await stage.proxy.heal();
-    await askUntil('the server hears of it', async () => stage.echo.sockets.size === 0);
+    await fixture.passedBy();
+    expect(fixture.echo.sockets.size).toBe(1);
+    await fixture.proxy.heal();
+    await askUntil('the server sees the client disconnect', async () => fixture.echo.sockets.size === 0);
   });
 
-  it('passes what a filter makes of it', async () => {
-    const client = await stage.connect();
-    stage.proxy.filter((direction, chunk) => {
+  it('forwards what the filter returns', async () => {
+    const client = await fixture.connect();
+    fixture.proxy.filter((direction, chunk) => {
       if (chunk.includes('drop')) return undefined;
       return direction === 'toServer' ? Buffer.from(`${chunk.toString()}!`) : chunk;
     });
     client.write('drop');
-    await stage.passedBy();
+    await fixture.passedBy();
     expect(await say(client, 'pass')).toBe('pass!');
-    expect(stage.echo.read).toEqual(['pass!']);
+    expect(fixture.echo.read).toEqual(['pass!']);
   });
 
-  it('loses the reply to a request that was served, and with it the connection', async () => {
-    const [client, other] = [await stage.connect(), await stage.connect()];
-    const lost = stage.proxy.dropNextReply((request) => request.includes('buy'));
-    expect(await say(other, 'look')).toBe('look');
+  it('drops the reply to a processed request, and resets only that connection', async () => {
+    const [client, other] = [await fixture.connect(), await fixture.connect()];
+    const lost = fixture.proxy.dropNextReply((request) => request.includes('buy'));
+    expect(await say(other, 'ping')).toBe('ping');
     const failed = failure(client);
     client.write('buy');
     expect((await lost).toString()).toBe('buy');
     expect(await failed).toBe('ECONNRESET');
-    expect(stage.echo.read).toEqual(['look', 'buy']);
+    expect(fixture.echo.read).toEqual(['ping', 'buy']);
     expect(await say(other, 'buy')).toBe('buy');
   });
 
-  it('refuses new connections, keeps those that there are, and listens again once it is healed', async () => {
-    const client = await stage.connect();
-    stage.proxy.refuse();
-    await expect(stage.connect()).rejects.toThrow('ECONNREFUSED');
+  it('refuses new connections, keeps existing ones, and listens again after heal()', async () => {
+    const client = await fixture.connect();
+    fixture.proxy.refuse();
+    await expect(fixture.connect()).rejects.toThrow('ECONNREFUSED');
     expect(await say(client, 'still here')).toBe('still here');
-    await stage.proxy.heal();
-    expect(await say(await stage.connect(), 'back')).toBe('back');
+    await fixture.proxy.heal();
+    expect(await say(await fixture.connect(), 'back')).toBe('back');
   });
 
-  it('resets connections to a server that is not there', async () => {
-    stage.echo.stop();
-    expect(await failure(await stage.connect())).toBe('ECONNRESET');
+  it('resets the client connection if the server is down', async () => {
+    fixture.echo.stop();
+    expect(await failure(await fixture.connect())).toBe('ECONNRESET');
   });
 
-  it('new connections go to another server once it has moved; its clients go on naming it as before', async () => {
+  it('routes new connections to another server after retarget(), and keeps its URL', async () => {
     const moved = await Echo.start();
-    const client = await stage.connect();
-    const { url } = stage.proxy;
-    stage.proxy.retarget(moved.url);
-    expect(stage.proxy.url).toBe(url);
+    const client = await fixture.connect();
+    const { url } = fixture.proxy;
+    fixture.proxy.retarget(moved.url);
+    expect(fixture.proxy.url).toBe(url);
     await say(client, 'to the old one');
-    await say(await stage.connect(), 'to the new one');
-    expect([stage.echo.read, moved.read]).toEqual([['to the old one'], ['to the new one']]);
+    await say(await fixture.connect(), 'to the new one');
+    expect([fixture.echo.read, moved.read]).toEqual([['to the old one'], ['to the new one']]);
     moved.stop();
   });
 
-  it('a toxic befalls the connections that there are and new ones, in its direction, until it is removed', async () => {
-    const clients = [await stage.connect()];
-    const added = stage.proxy.add(latency({ latencyMs: 3_600_000 }), 'toClient');
-    clients.push(await stage.connect());
-    const heard: string[] = [];
-    const answers = clients.map(async (client, i) => heard.push(await say(client, `in an hour ${String(i)}`)));
-    await askUntil('both have passed one way', async () => stage.echo.read.length === 2);
-    await stage.passedBy();
-    expect(heard).toEqual([]);
+  it('applies a toxic to existing and new connections, in the given direction, until it is removed', async () => {
+    const clients = [await fixture.connect()];
+    const added = fixture.proxy.add(latency({ latencyMs: 3_600_000 }), 'toClient');
+    clients.push(await fixture.connect());
+    const received: string[] = [];
+    const replies = clients.map(async (client, i) => received.push(await say(client, `in an hour ${String(i)}`)));
+    await askUntil('the server has read both requests', async () => fixture.echo.read.length === 2);
+    await fixture.passedBy();
+    expect(received).toEqual([]);
     added.remove();
-    await Promise.all(answers);
-    expect(heard.sort()).toEqual(['in an hour 0', 'in an hour 1']);
-    expect(await say(clients[0]!, 'at once')).toBe('at once');
+    await Promise.all(replies);
+    expect(received.sort()).toEqual(['in an hour 0', 'in an hour 1']);
+    expect(await say(clients[0]!, 'no delay')).toBe('no delay');
   });
 
-  it('toxics add up, and what one has held back still passes the others when it is removed', async () => {
-    const client = await stage.connect();
-    const [first] = [30, 20].map((latencyMs) => stage.proxy.add(latency({ latencyMs }), 'toServer'));
+  it('chains toxics, and passes data held by a removed toxic through the remaining ones', async () => {
+    const client = await fixture.connect();
+    const [first] = [30, 20].map((latencyMs) => fixture.proxy.add(latency({ latencyMs }), 'toServer'));
     const since = performance.now();
     await say(client, 'both');
     expect(performance.now() - since).toBeGreaterThanOrEqual(50);
-    const answer = say(client, 'the second');
+    const reply = say(client, 'the second');
     const removedAt = performance.now();
     first?.remove();
-    await answer;
+    await reply;
     expect(performance.now() - removedAt).toBeGreaterThanOrEqual(20);
   });
 
-  it('strikes the connections that there are, for good: new ones are well', async () => {
-    const client = await stage.connect();
+  it('can apply a toxic permanently to existing connections without affecting new ones', async () => {
+    const client = await fixture.connect();
     await say(client, 'hello');
-    stage.proxy.strike(timeout({ ms: 0 }));
-    expect(await say(await stage.connect(), 'well')).toBe('well');
+    fixture.proxy.strike(timeout({ ms: 0 }));
+    expect(await say(await fixture.connect(), 'ping')).toBe('ping');
     client.write('lost');
-    await stage.proxy.heal();
-    await stage.passedBy();
-    expect(stage.echo.read).toEqual(['hello', 'well']);
+    await fixture.proxy.heal();
+    await fixture.passedBy();
+    expect(fixture.echo.read).toEqual(['hello', 'ping']);
   });
 
-  it('frozen connections let nothing through, healed or not', async () => {
-    const client = await stage.connect();
+  it('forwards nothing on frozen connections, even after heal()', async () => {
+    const client = await fixture.connect();
     await say(client, 'hello');
-    stage.proxy.freeze();
+    fixture.proxy.freeze();
     client.write('lost');
-    await stage.proxy.heal();
-    await stage.passedBy();
-    expect(stage.echo.read).toEqual(['hello']);
-    expect(stage.echo.sockets.size).toBe(1);
+    await fixture.proxy.heal();
+    await fixture.passedBy();
+    expect(fixture.echo.read).toEqual(['hello']);
+    expect(fixture.echo.sockets.size).toBe(1);
   });
 });

@@ -8,16 +8,18 @@ import { type LostReplies, lostReplies } from './lost-reply.toxic.js';
 import type { Direction, Toxic } from './toxic.js';
 
 export interface AddedToxic {
-  /** What it has held back passes; what it has lost, and who believes otherwise, is told by the connection's end. */
+  /**
+   * Forwards the data that the toxic held back. Ends the connection if the toxic discarded data or left it half-open.
+   */
   remove(): void;
 }
 
-/** Stands before a server on a loopback port of its own, and does to connections what networks do. */
+/** A TCP proxy on a loopback port that injects network faults between clients and a server. */
 export class TcpProxy {
   readonly #connections = new Set<ProxyConnection>();
   #accepted = 0;
-  /** In the order in which all passes them. */
-  readonly #doses = new Set<Dose>();
+  /** The active toxics, in the order in which traffic passes through them. */
+  readonly #toxics = new Set<Dose>();
   #listener: Server | undefined;
   #filter: Filter | undefined;
   #target: URL;
@@ -29,7 +31,7 @@ export class TcpProxy {
     this.#target = server;
   }
 
-  /** Before the server of a URL, whichever its protocol. */
+  /** Starts a proxy for the server at the URL, whatever its protocol. */
   static async start(url: string): Promise<TcpProxy> {
     const [port = 0] = await freePorts(1);
     const proxy = new TcpProxy(new URL(url), port);
@@ -44,53 +46,54 @@ export class TcpProxy {
     return url.href;
   }
 
-  /** How many connections there have been. */
+  /** The number of connections accepted so far. */
   get accepted(): number {
     return this.#accepted;
   }
 
-  /** How many of them are over. */
+  /** The number of accepted connections that have closed. */
   get ended(): number {
     return this.#accepted - this.#connections.size;
   }
 
-  /** Does this to the connections that there are and to new ones (`proxy/toxics.ts`), after all that was added before. */
+  /** Applies a toxic (see toxics.ts) to existing and future connections, after the toxics that were added earlier. */
   add(toxic: Toxic, direction: Direction | 'both' = 'both'): AddedToxic {
-    const dose: Dose = { toxic, direction };
-    this.#doses.add(dose);
-    for (const connection of this.#connections) connection.add(dose);
-    return { remove: () => this.#remove(dose) };
+    const entry: Dose = { toxic, direction };
+    this.#toxics.add(entry);
+    for (const connection of this.#connections) connection.add(entry);
+    return { remove: () => this.#remove(entry) };
   }
 
-  /** Does this to the connections that there are, for good; new ones are well. */
+  /** Applies a toxic permanently to the existing connections. New connections are not affected. */
   strike(toxic: Toxic, direction: Direction | 'both' = 'both'): void {
     for (const connection of this.#connections) connection.add({ toxic, direction });
   }
 
-  /** Resets all connections; new ones are accepted. */
+  /** Resets all connections. New ones are still accepted. */
   cut(): void {
     for (const connection of this.#connections) connection.cut();
   }
 
-  /** Lets nothing through, nor tells of it: what is sent, and that a side has closed, arrives after `heal()`. */
+  /** Silently holds back all traffic. Data and disconnects arrive after `heal()`. */
   blackhole(direction: Direction | 'both'): AddedToxic {
     return this.add(blackhole(), direction);
   }
 
-  /** The connections that there are let nothing through any more, as behind a router that has forgotten them. */
+  /** Permanently blocks the existing connections, like a router that has dropped their state. */
   freeze(): void {
     this.strike(blackhole());
   }
 
-  /** Has everything pass as the filter answers, after all else that is done to it; a later one takes its place. */
+  /** Sets the filter that rewrites traffic after all toxics. Replaces the previous filter. */
   filter(filter: Filter): void {
     this.#filter = filter;
   }
 
   /**
-   * Loses one reply: a request that matches is served, its connection is reset instead of answered.
+   * Drops one reply: the server processes a matching request, but by default the client gets a reset instead of the
+   * reply.
    *
-   * @returns settles with the first chunk of the lost reply
+   * @returns the first chunk of the dropped reply
    */
   dropNextReply(
     matches?: LostReplies['matches'],
@@ -98,7 +101,7 @@ export class TcpProxy {
   ): Promise<Buffer> {
     return new Promise((resolve) => {
       const onLost = (chunk: Buffer): void => {
-        // Silence goes on; a cut is over.
+        // Silence lasts only while the toxic is active. After a cut, the toxic is no longer needed.
         if (how !== 'silence') added.remove();
         resolve(chunk);
       };
@@ -106,21 +109,24 @@ export class TcpProxy {
     });
   }
 
-  /** Refuses new connections, as where no server listens; those that there are stay. */
+  /** Refuses new connections, as if no server were listening. Existing connections stay open. */
   refuse(): void {
     this.#listener?.close();
     this.#listener = undefined;
   }
 
-  /** New connections go to another server, as when a name has got another address; `url` stays. */
+  /** Routes new connections to another server, as after a DNS change. `url` stays the same. */
   retarget(url: string): void {
     this.#target = new URL(url);
   }
 
-  /** Ends all faults; what was held back passes. */
+  /**
+   * Removes the filter and the toxics from `add()`, forwards the traffic that they held back, and accepts connections
+   * again.
+   */
   async heal(): Promise<void> {
     this.#filter = undefined;
-    for (const dose of this.#doses) this.#remove(dose);
+    for (const entry of this.#toxics) this.#remove(entry);
     if (!this.#listener) await this.#listen();
   }
 
@@ -139,14 +145,14 @@ export class TcpProxy {
     const connection = new ProxyConnection(client, this.#target, (direction, chunk) =>
       this.#filter ? this.#filter(direction, chunk) : chunk,
     );
-    for (const dose of this.#doses) connection.add(dose);
+    for (const entry of this.#toxics) connection.add(entry);
     this.#connections.add(connection);
     this.#accepted++;
     void connection.closed.then(() => this.#connections.delete(connection));
   }
 
-  #remove(dose: Dose): void {
-    this.#doses.delete(dose);
-    for (const connection of this.#connections) connection.remove(dose);
+  #remove(entry: Dose): void {
+    this.#toxics.delete(entry);
+    for (const connection of this.#connections) connection.remove(entry);
   }
 }

@@ -1,30 +1,35 @@
 export type Direction = 'toServer' | 'toClient';
 
-/** Of a connection: its sender sends no more, or has reset it; or it is closed, or cut, to both sides at once. */
+/**
+ * How a connection ends. `end` and `reset` affect one receiver. `close` (a normal end) and `cut` (a reset) affect both
+ * sides.
+ */
 export type Ending = 'end' | 'reset' | 'close' | 'cut';
 
-/** What passes one way on a connection, and from when on it may pass, in monotonic ms. */
+/** A chunk of data or the end of the stream. `at` is the earliest time to forward it, in monotonic ms. */
 export type Arrival = { readonly at: number } & ({ readonly chunk: Buffer } | { readonly end: Ending });
 
-/** What a toxic does to one direction of one connection. Arrivals keep their order, whatever their times. */
+/**
+ * The effect of a toxic on one direction of one connection. Packets keep their order, regardless of their `at` times.
+ */
 export interface Stage {
-  /** What passes of its own accord. */
+  /** Returns the packets to emit when the toxic is applied. */
   begin?(now: number): readonly Arrival[];
-  /** What becomes of an arrival: in pieces, later, something else, nothing; with `at: Infinity`, not before the toxic is removed. */
-  take(arrival: Arrival): readonly Arrival[];
-  /** What passes when the toxic is removed, after what it has held back. */
+  /** Splits, delays, replaces or drops a packet. A result with `at: Infinity` is held until the toxic is removed. */
+  take(packet: Arrival): readonly Arrival[];
+  /** Returns the packets to emit when the toxic is removed. They follow the packets that were held back. */
   end?(now: number): readonly Arrival[];
 }
 
-/** A fault of connections. Asked anew for each connection that it befalls, so that each is counted for itself. */
+/** A network fault. It is called once per affected connection, so that each connection has its own state. */
 export type Toxic = () => Partial<Record<Direction, Stage>>;
 
-/** The same each way, each way counted for itself. */
-export function eachWay(stage: () => Stage): Toxic {
-  return () => ({ toServer: stage(), toClient: stage() });
+/** Creates a toxic that applies the same transform to both directions, with separate state for each. */
+export function eachWay(createTransform: () => Stage): Toxic {
+  return () => ({ toServer: createTransform(), toClient: createTransform() });
 }
 
-/** One of a share of the connections, as Toxiproxy's toxicity says. */
+/** Applies the toxic to a random share of the connections, like Toxiproxy's `toxicity`. */
 export function withToxicity(toxicity: number, toxic: Toxic, random: () => number): Toxic {
   return () => (random() < toxicity ? toxic() : {});
 }

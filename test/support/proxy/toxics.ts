@@ -1,4 +1,4 @@
-/** What a TcpProxy can be told to do, by the names that Toxiproxy gives it where it has one. */
+/** The faults that a TcpProxy can inject. They use Toxiproxy's names where it has an equivalent. */
 export { bandwidth } from './bandwidth.toxic.js';
 export { cutAtByte, limitData } from './byte-count.toxic.js';
 export { resetPeer, timeout } from './ending.toxic.js';

@@ -1,56 +1,56 @@
 import type { Arrival, Stage } from './toxic.js';
 
-/** Of a timer. */
-const LONGEST_MS = 2 ** 31 - 1;
+/** The longest delay that `setTimeout` supports. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export interface Receiver {
-  take(arrival: Arrival): void;
+  take(packet: Arrival): void;
 }
 
-/** The place of a toxic in one direction of a connection: holds back what it makes of arrivals until that is due. */
+/** Runs one toxic's transform for one direction of a connection, and holds the resulting packets until they are due. */
 export class Valve implements Receiver {
   #held: Arrival[] = [];
   #timer: NodeJS.Timeout | undefined;
   #isOpen = false;
 
   constructor(
-    private readonly stage: Stage,
+    private readonly packetTransform: Stage,
     public next: Receiver,
   ) {}
 
   begin(): void {
-    this.#hold(this.stage.begin?.(performance.now()) ?? []);
+    this.#hold(this.packetTransform.begin?.(performance.now()) ?? []);
   }
 
-  take(arrival: Arrival): void {
-    this.#hold(this.stage.take(arrival));
+  take(packet: Arrival): void {
+    this.#hold(this.packetTransform.take(packet));
   }
 
-  /** The toxic is removed: what was held back passes. */
+  /** Called when the toxic is removed. Forwards all packets that were held back. */
   open(): void {
     this.#isOpen = true;
-    this.#hold(this.stage.end?.(performance.now()) ?? []);
+    this.#hold(this.packetTransform.end?.(performance.now()) ?? []);
   }
 
-  /** Forgets what has not passed. */
+  /** Discards the packets that are still held back. */
   clear(): void {
     clearTimeout(this.#timer);
     this.#held = [];
   }
 
-  #hold(arrivals: readonly Arrival[]): void {
-    this.#held.push(...arrivals);
-    // Also what comes out of it later: nothing that passes by then may overtake it.
+  #hold(packets: readonly Arrival[]): void {
+    this.#held.push(...packets);
+    // After removal, new packets bypass this queue. Its own packets must not be delayed, or they would be overtaken.
     if (this.#isOpen) this.#held = this.#held.map((held) => ({ ...held, at: performance.now() }));
-    this.#pass();
+    this.#forwardDue();
   }
 
-  #pass(): void {
+  #forwardDue(): void {
     clearTimeout(this.#timer);
     for (let head = this.#held[0]; head; head = this.#held[0]) {
       const waitMs = head.at - performance.now();
       if (waitMs > 0) {
-        if (head.at < Infinity) this.#timer = setTimeout(() => this.#pass(), Math.min(waitMs, LONGEST_MS));
+        if (head.at < Infinity) this.#timer = setTimeout(() => this.#forwardDue(), Math.min(waitMs, MAX_TIMER_MS));
         return;
       }
       this.#held.shift();

@@ -1,28 +1,28 @@
-/** More than any message has: what comes is no message of ZooKeeper. */
-const LONGEST = 4 * 1024 * 1024;
+/** A larger length prefix means that the data is not a ZooKeeper message. */
+const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
 
 /**
- * A busy ZooKeeper writes the length of an answer first, and the rest a little later. This puts one direction of a connection
- * together again, so that whoever looks at a chunk finds whole messages in it.
+ * Reassembles the ZooKeeper messages of one direction of a connection, so that toxics and filters see only whole
+ * messages. A busy ZooKeeper server writes the length of a reply first, and the rest slightly later.
  */
 export class WholeMessages {
   #rest = Buffer.alloc(0);
 
-  /** What is complete with this chunk; maybe nothing. */
+  /** Adds a chunk, and returns the messages that are now complete. The result may be empty. */
   with(chunk: Buffer): Buffer {
-    const all = Buffer.concat([this.#rest, chunk]);
+    const data = Buffer.concat([this.#rest, chunk]);
     let end = 0;
-    while (end + 4 <= all.length) {
-      const length = all.readInt32BE(end);
-      const isMessage = length >= 0 && length <= LONGEST;
-      if (isMessage && end + 4 + length > all.length) break;
-      end = isMessage ? end + 4 + length : all.length;
+    while (end + 4 <= data.length) {
+      const length = data.readInt32BE(end);
+      const isMessage = length >= 0 && length <= MAX_MESSAGE_BYTES;
+      if (isMessage && end + 4 + length > data.length) break;
+      end = isMessage ? end + 4 + length : data.length;
     }
-    this.#rest = all.subarray(end);
-    return all.subarray(0, end);
+    this.#rest = data.subarray(end);
+    return data.subarray(0, end);
   }
 
-  /** What has come of a message that does not end. */
+  /** Returns and clears the buffered part of an incomplete message. */
   end(): Buffer {
     const rest = this.#rest;
     this.#rest = Buffer.alloc(0);

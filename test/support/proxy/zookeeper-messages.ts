@@ -4,72 +4,82 @@ import type { TcpProxy } from './tcp-proxy.js';
 
 const OPCODES = { ...REQUESTS, getACL: 6 } as const;
 
-/** Of a client's first message, which begins with the version of the protocol, 0. */
+/** The length of a client's connect request, which starts with the protocol version, 0. */
 const HANDSHAKE_LENGTH = 48;
 
-/** Of a server's first message, which begins with the version, and tells what it has made of the session's time-out. */
-const WELCOME_LENGTH = [40, 41];
-const TIME_OUT_AT = 8;
+/**
+ * The possible lengths of a server's connect response, which has the protocol version and the negotiated session
+ * timeout.
+ */
+const CONNECT_RESPONSE_LENGTHS = [40, 41];
+const TIMEOUT_OFFSET = 8;
 
-const OPCODE_AT = 8;
-const ZXID_AT = 8;
-/** Of an answer: after its length, its id and that of the last transaction. */
-const ERROR_AT = 16;
+const OPCODE_OFFSET = 8;
+const ZXID_OFFSET = 8;
+/** In a reply, the error code follows the length, the request ID and the zxid. */
+const ERROR_OFFSET = 16;
 
-/** The messages of a chunk, lengths included: before a ZooKeeper the proxy passes only whole ones. */
+/**
+ * Splits a chunk into messages, including their length prefixes. For ZooKeeper, the proxy forwards only whole messages.
+ */
 export function messagesOf(chunk: Buffer): Buffer[] {
   const messages: Buffer[] = [];
-  for (let at = 0; at + 4 <= chunk.length;) {
-    const end = at + 4 + chunk.readInt32BE(at);
-    messages.push(chunk.subarray(at, end));
-    at = end;
+  for (let offset = 0; offset + 4 <= chunk.length;) {
+    const end = offset + 4 + chunk.readInt32BE(offset);
+    messages.push(chunk.subarray(offset, end));
+    offset = end;
   }
   return messages;
 }
 
-/** Whether a chunk asks for this, by a request that contains the text. */
+/** Checks whether the chunk has a request for the operation that contains the text. */
 export function asksFor(chunk: Buffer, operation: keyof typeof OPCODES, text = ''): boolean {
   return messagesOf(chunk).some((message) => isRequest(message, operation) && message.includes(text));
 }
 
-/** Whether a chunk says that something has been done for which another asks. The server may refuse it: it deletes empty parents. */
+/**
+ * Checks whether the chunk has a successful reply to the request. A request can fail, because the server deletes empty
+ * parents.
+ */
 export function confirms(chunk: Buffer, request: Buffer): boolean {
-  const ids = new Set(messagesOf(request).map(idOf));
-  return messagesOf(chunk).some((message) => ids.has(idOf(message)) && message.readInt32BE(ERROR_AT) === 0);
+  const ids = new Set(messagesOf(request).map(readRequestId));
+  return messagesOf(chunk).some(
+    (message) => ids.has(readRequestId(message)) && message.readInt32BE(ERROR_OFFSET) === 0,
+  );
 }
 
-function idOf(message: Buffer): number {
+function readRequestId(message: Buffer): number {
   return message.readInt32BE(4);
 }
 
 function isRequest(message: Buffer, operation: keyof typeof OPCODES): boolean {
-  return !isHandshake(message) && message.length >= 12 && message.readInt32BE(OPCODE_AT) === OPCODES[operation];
+  return !isHandshake(message) && message.length >= 12 && message.readInt32BE(OPCODE_OFFSET) === OPCODES[operation];
 }
 
 function isHandshake(message: Buffer): boolean {
   return message.length === HANDSHAKE_LENGTH && message.readInt32BE(4) === 0;
 }
 
-/** Has the server give sessions another length than it does, in ms. */
+/** Rewrites the session timeout in the server's connect responses. */
 export function welcomeWith(proxy: TcpProxy, sessionMs: number): void {
   proxy.filter((direction, chunk) => {
-    const isWelcome = WELCOME_LENGTH.includes(chunk.length) && chunk.readInt32BE(4) === 0;
-    if (direction === 'toClient' && isWelcome) chunk.writeInt32BE(sessionMs, TIME_OUT_AT);
+    const isConnectResponse = CONNECT_RESPONSE_LENGTHS.includes(chunk.length) && chunk.readInt32BE(4) === 0;
+    if (direction === 'toClient' && isConnectResponse) chunk.writeInt32BE(sessionMs, TIMEOUT_OFFSET);
     return chunk;
   });
 }
 
-/** @returns how often a client has asked for this since the call */
+/** @returns a function that returns the number of requests for the operation since this call */
 export function countOf(proxy: TcpProxy, operation: keyof typeof OPCODES): () => number {
-  return counted(proxy, (message) => isRequest(message, operation));
+  return countMessages(proxy, (message) => isRequest(message, operation));
 }
 
-/** @returns how often a client has begun to talk to a server since the call */
+/** @returns a function that returns the number of connect requests since this call */
 export function handshakesOf(proxy: TcpProxy): () => number {
-  return counted(proxy, isHandshake);
+  return countMessages(proxy, isHandshake);
 }
 
-function counted(proxy: TcpProxy, matches: (message: Buffer) => boolean): () => number {
+function countMessages(proxy: TcpProxy, matches: (message: Buffer) => boolean): () => number {
   let count = 0;
   proxy.filter((direction, chunk) => {
     if (direction === 'toServer') count += messagesOf(chunk).filter(matches).length;
@@ -78,70 +88,70 @@ function counted(proxy: TcpProxy, matches: (message: Buffer) => boolean): () => 
   return () => count;
 }
 
-interface Answered {
-  /** Id of the last transaction. */
+interface ReplyFields {
+  /** The ID of the last transaction. */
   readonly zxid?: bigint;
   readonly error?: number;
   readonly body?: Buffer;
 }
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
-/** What a server answers to a request. */
-export function answerTo(id: number, { zxid = 0n, error = 0, body = NOTHING }: Answered = {}): Buffer {
-  const head = Buffer.alloc(ERROR_AT + 4);
+/** Builds a server's reply to the request with this ID. */
+export function answerTo(id: number, { zxid = 0n, error = 0, body = EMPTY }: ReplyFields = {}): Buffer {
+  const head = Buffer.alloc(ERROR_OFFSET + 4);
   head.writeInt32BE(head.length - 4 + body.length, 0);
   head.writeInt32BE(id, 4);
-  head.writeBigInt64BE(zxid, ZXID_AT);
-  head.writeInt32BE(error, ERROR_AT);
+  head.writeBigInt64BE(zxid, ZXID_OFFSET);
+  head.writeInt32BE(error, ERROR_OFFSET);
   return Buffer.concat([head, body]);
 }
 
-interface Refused {
-  /** How many of them; default all. */
+interface InjectErrorOptions {
+  /** The maximum number of requests to fail. Defaults to all. */
   readonly times?: number;
-  /** What is in them. */
+  /** Fails only requests that contain this text. */
   readonly about?: string;
-  /** Whether what was asked for is done all the same; default yes. */
+  /** Whether the server still applies the request. Defaults to true. */
   readonly isDone?: boolean;
 }
 
 /**
- * Has a server answer one kind of request with an error of our choice.
+ * Replaces the error code in the replies to one kind of request.
  *
- * @returns how often that was asked for
+ * @returns a function that returns the number of affected requests
  */
 export function answerWith(
   proxy: TcpProxy,
   operation: keyof typeof OPCODES,
   error: number,
-  how?: Refused,
+  options?: InjectErrorOptions,
 ): () => number {
-  const { filter, count } = refusing(operation, error, how);
+  const { filter, count } = refusing(operation, error, options);
   proxy.filter(filter);
   return count;
 }
 
-/** The same, beside something else that is done to what passes. */
+/** Creates the filter of `injectError`, for a test that combines it with another filter. */
 export function refusing(
   operation: keyof typeof OPCODES,
   error: number,
-  { times = Infinity, about = '', isDone = true }: Refused = {},
+  { times = Infinity, about = '', isDone = true }: InjectErrorOptions = {},
 ): { readonly filter: (direction: Direction, chunk: Buffer) => Buffer; readonly count: () => number } {
   const ids = new Set<number>();
   let count = 0;
   const filter = (direction: Direction, chunk: Buffer): Buffer => {
     for (const message of messagesOf(chunk)) {
-      // Another connection, on which numbers begin anew.
+      // Request IDs restart on a new connection.
       if (direction === 'toServer' && isHandshake(message)) ids.clear();
       if (direction === 'toServer' && count < times && isRequest(message, operation) && message.includes(about)) {
         ids.add(message.readInt32BE(4));
         count++;
-        // A question about the same path, which changes nothing.
-        if (!isDone) message.writeInt32BE(OPCODES.getACL, OPCODE_AT);
+        // Turn the request into a read of the same path, which changes nothing.
+        if (!isDone) message.writeInt32BE(OPCODES.getACL, OPCODE_OFFSET);
       }
-      if (direction === 'toClient' && message.length > ERROR_AT && ids.delete(message.readInt32BE(4)))
-        message.writeInt32BE(error, ERROR_AT);
+      if (direction === 'toClient' && message.length > ERROR_OFFSET && ids.delete(message.readInt32BE(4)))
+        message.writeInt32BE(error, ERROR_OFFSET);
     }
     return chunk;
   };

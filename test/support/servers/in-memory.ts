@@ -1,18 +1,21 @@
 import { existsSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 
-const MEMORY = '/dev/shm';
-/** For the databases of all specs that run at the same time. Containers may have 64 MB. */
-const ROOM = 4 * 1024 ** 3;
+const SHM = '/dev/shm';
+/** Enough space for the databases of all concurrent specs. A container's /dev/shm may have only 64 MB. */
+const REQUIRED_BYTES = 4 * 1024 ** 3;
 
-/** A folder in memory, where systems have one: a disk that servers keep busy would stop whoever writes to it. */
-export const IN_MEMORY = existsSync(MEMORY) ? MEMORY : tmpdir();
+/** A RAM-backed folder, if the system has one. Writes to a disk that test servers keep busy could block. */
+export const IN_MEMORY = existsSync(SHM) ? SHM : tmpdir();
 
-/** Where servers keep their data. Specs have it in memory, so that no server waits for a busy disk. Benches measure the disk, too. */
-export const SERVER_DATA = process.env['JEST_WORKER_ID'] !== undefined && hasRoom() ? MEMORY : tmpdir();
+/**
+ * The folder for server data. Specs use RAM, so that no server waits for a busy disk. Benchmarks include the disk on
+ * purpose.
+ */
+export const SERVER_DATA = process.env['JEST_WORKER_ID'] !== undefined && hasEnoughSpace() ? SHM : tmpdir();
 
-function hasRoom(): boolean {
-  if (!existsSync(MEMORY)) return false;
-  const { bavail, bsize } = statfsSync(MEMORY);
-  return bavail * bsize > ROOM;
+function hasEnoughSpace(): boolean {
+  if (!existsSync(SHM)) return false;
+  const { bavail, bsize } = statfsSync(SHM);
+  return bavail * bsize > REQUIRED_BYTES;
 }

@@ -1,17 +1,17 @@
 /**
- * What a Redis user must be allowed to run nestjs-locked/redis with the default prefix, as `ACL SETUSER` takes it.
- * Specs run as such a user: a command that is missing here fails them.
+ * The minimum privileges that nestjs-locked/redis needs with the default prefix, in `ACL SETUSER` syntax. Specs connect
+ * with these privileges, so they fail if a required command is missing here.
  */
 export const LEAST_RIGHTS: readonly string[] = [
   ...['~lock:*', '~nestjs-locked:*', '&nestjs-locked:*', '-@all'],
-  // The scripts, and what they call.
+  // The Lua scripts, and the commands that they call.
   ...['+evalsha', '+eval'],
   ...['+mget', '+get', '+set', '+del', '+pexpire', '+pttl', '+type', '+time', '+publish'],
   ...['+zadd', '+zrem', '+zrange', '+zscore', '+hset', '+hget', '+hdel', '+hexists'],
-  // Waking, and confirmation by replicas.
+  // Wake-up notifications, and acknowledgement by replicas.
   ...['+subscribe', '+wait'],
-  // What a connection needs. `client|setinfo` is not among it: Redis knows it from 7.2, and 7.0 refuses the whole user.
+  // Connection management. `client|setinfo` is omitted: it was added in Redis 7.2, and 7.0 would reject the whole user.
   ...['+auth', '+select', '+ping', '+quit', '+info', '+client|setname'],
-  // Cluster: where slots are, and a slot that is on the move.
+  // Cluster: slot discovery and slot migration.
   ...['+cluster|slots', '+cluster|info', '+readonly', '+asking'],
 ];

@@ -14,37 +14,42 @@ export const MARIADB: ServerKind = {
   ready: /ready for connections/,
   prepare,
   arguments: (port, folder) => [
-    ...['--no-defaults', `--datadir=${join(folder, 'data')}`, `--tmpdir=${folder}`, `--init-file=${setUp(folder)}`],
+    ...[
+      '--no-defaults',
+      `--datadir=${join(folder, 'data')}`,
+      `--tmpdir=${folder}`,
+      `--init-file=${getInitFilePath(folder)}`,
+    ],
     SMALL_LOG,
     ...[`--port=${port}`, '--bind-address=127.0.0.1', `--socket=${join(folder, 'socket')}`, '--skip-name-resolve'],
   ],
   url: (port) => sqlUrl('mariadb', ADMIN, port),
 };
 
-/** The data are copied for each server, and a log of the usual size would be most of them. */
+/** The data folder is copied for each server, and a redo log of the default size would be most of it. */
 const SMALL_LOG = '--innodb-log-file-size=8M';
 
-/** Run at every start before anybody is let in. */
+/** Statements that run at every start, before the server accepts connections. */
 export const SET_UP = [
   `CREATE DATABASE IF NOT EXISTS ${DATABASE};`,
   `CREATE USER IF NOT EXISTS ${ADMIN.username} IDENTIFIED BY '${ADMIN.password}';`,
   `GRANT ALL ON *.* TO ${ADMIN.username} WITH GRANT OPTION;`,
 ];
 
-const SET_UP_FILE = 'set-up.sql';
+const INIT_FILE = 'set-up.sql';
 
-function setUp(folder: string): string {
-  return join(folder, SET_UP_FILE);
+function getInitFilePath(folder: string): string {
+  return join(folder, INIT_FILE);
 }
 
 async function prepare({ program, folder, write, run }: Place): Promise<void> {
   const data = join(folder, 'data');
   if (existsSync(data)) return;
-  await write(SET_UP_FILE, `${SET_UP.join('\n')}\n`);
+  await write(INIT_FILE, `${SET_UP.join('\n')}\n`);
   await preparedOnce(program, data, () =>
     run('mariadb-install-db', [
       ...['--no-defaults', `--datadir=${data}`, SMALL_LOG, '--skip-test-db'],
-      // By socket only: otherwise root gets in from this machine without a password.
+      // Without socket authentication, root could connect from this machine without a password.
       '--auth-root-authentication-method=socket',
     ]),
   );

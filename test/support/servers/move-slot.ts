@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis';
 import { ADMIN, type RedisServer } from './redis-server.js';
 
-/** A slot half of whose keys are at their old master still, in the order of their names. */
+/** The sorted keys of a half-migrated slot: those at the new master, and those left at the old one. */
 export interface HalfMoved {
   readonly moved: readonly string[];
   readonly left: readonly string[];
@@ -10,30 +10,31 @@ export interface HalfMoved {
 const MIGRATE_TIMEOUT_MS = 5_000;
 
 /**
- * Moves a slot with its keys to another master, as redis-cli does: open at both ends, keys over, owner told to everybody.
- * Of an odd number of keys the greater half goes first: a single key is asked for at its new master in between.
- * @param between is called once half of the keys have moved; the move ends also where it throws
+ * Moves a slot and its keys to another master, as redis-cli does: marks the slot on both nodes, migrates the keys, and
+ * announces the new owner to all nodes. With an odd number of keys the larger half moves first, so a single key is
+ * already at the new master during `onHalfway`.
+ * @param onHalfway called when half of the keys have moved. The migration completes even if it throws.
  */
 export async function moveSlot(
   nodes: readonly RedisServer[],
   slot: number,
   from: RedisServer,
   to: RedisServer,
-  between?: (half: HalfMoved) => Promise<void>,
+  onHalfway?: (half: HalfMoved) => Promise<void>,
 ): Promise<void> {
   await from.administer((source) =>
     to.administer(async (target) => {
-      const newOwner = await idOf(target);
-      await target.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', await idOf(source));
+      const newOwner = await getNodeId(target);
+      await target.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', await getNodeId(source));
       await source.call('CLUSTER', 'SETSLOT', slot, 'MIGRATING', newOwner);
       try {
-        const keys = (await keysIn(source, slot)).sort();
+        const keys = (await getKeysInSlot(source, slot)).sort();
         const moved = keys.splice(0, Math.ceil(keys.length / 2));
         await migrate(source, to, moved);
-        await between?.({ moved, left: keys });
+        await onHalfway?.({ moved, left: keys });
       } finally {
-        await migrate(source, to, await keysIn(source, slot));
-        // The new owner first: were the old one first, nobody would serve the slot in between.
+        await migrate(source, to, await getKeysInSlot(source, slot));
+        // Update the new owner first. If the old owner came first, no node would serve the slot in between.
         const others = nodes.filter((node) => node !== from && node !== to);
         for (const node of [to, from, ...others]) {
           await node.administer((redis) => redis.call('CLUSTER', 'SETSLOT', slot, 'NODE', newOwner));
@@ -43,11 +44,11 @@ export async function moveSlot(
   );
 }
 
-async function idOf(redis: Redis): Promise<string> {
+async function getNodeId(redis: Redis): Promise<string> {
   return (await redis.call('CLUSTER', 'MYID')) as string;
 }
 
-async function keysIn(redis: Redis, slot: number): Promise<string[]> {
+async function getKeysInSlot(redis: Redis, slot: number): Promise<string[]> {
   const count = await redis.cluster('COUNTKEYSINSLOT', slot);
   return redis.cluster('GETKEYSINSLOT', slot, count);
 }

@@ -11,9 +11,9 @@ import { ADMIN, sqlUrl } from './sql-accounts.js';
 import type { Server } from './start-server.js';
 
 const run = promisify(execFile);
-const INSTALLED = resolve('node_modules/.cache/mysql');
+const INSTALL_FOLDER = resolve('node_modules/.cache/mysql');
 
-const common = (folder: string): string[] => [
+const commonArguments = (folder: string): string[] => [
   '--no-defaults',
   `--user=${userInfo().username}`,
   `--datadir=${join(folder, 'data')}`,
@@ -26,29 +26,31 @@ const MYSQL: ProgramKind = {
   async prepare({ program, folder, write }) {
     if (existsSync(join(folder, 'data'))) return;
     await write('set-up.sql', SET_UP.join('\n'));
-    await run(program, [...common(folder), '--initialize']);
+    await run(program, [...commonArguments(folder), '--initialize']);
   },
   arguments: (port, folder) => [
-    ...common(folder),
+    ...commonArguments(folder),
     ...[`--init-file=${join(folder, 'set-up.sql')}`, `--socket=${join(folder, 'socket')}`],
     ...[`--port=${port}`, '--bind-address=127.0.0.1', '--mysqlx=0'],
   ],
 };
 
-/** Starts a throw-away MySQL 8. Debian has only MariaDB, so the program comes from conda-forge, or from `LOCKED_MYSQLD`. */
+/**
+ * Starts a temporary MySQL 8 server. Debian has only MariaDB, so the program comes from conda-forge or `LOCKED_MYSQLD`.
+ */
 export async function startMysql(): Promise<Server> {
-  const server = await ServerProgram.start(process.env['LOCKED_MYSQLD'] ?? (await installed()), MYSQL);
-  // Without TLS, the driver needs the server's key to send the password.
+  const server = await ServerProgram.start(process.env['LOCKED_MYSQLD'] ?? (await ensureInstalled()), MYSQL);
+  // Without TLS, the driver needs the server's public key to send the password.
   return { url: `${sqlUrl('mysql', ADMIN, server.port)}?allowPublicKeyRetrieval=true`, stop: () => server.stop() };
 }
 
-async function installed(): Promise<string> {
-  const program = join(INSTALLED, 'bin/mysqld');
+async function ensureInstalled(): Promise<string> {
+  const program = join(INSTALL_FOLDER, 'bin/mysqld');
   if (existsSync(program)) return program;
   const micromamba = locate('micromamba', process.env);
   if (!micromamba)
     throw new Error('This test needs MySQL 8: install micromamba, or set LOCKED_MYSQLD to the path of mysqld.');
   process.stderr.write('Installing MySQL 8 with micromamba …\n');
-  await run(micromamba, ['create', '-y', '-q', '-p', INSTALLED, '-c', 'conda-forge', 'mysql-server=8']);
+  await run(micromamba, ['create', '-y', '-q', '-p', INSTALL_FOLDER, '-c', 'conda-forge', 'mysql-server=8']);
   return program;
 }

@@ -4,43 +4,44 @@ import { provide } from './programs.js';
 const TRIPLETS: Partial<Record<NodeJS.Architecture, string>> = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' };
 const FOLDER = TRIPLETS[process.arch] ?? process.arch;
 const LIBRARY = `/usr/lib/${FOLDER}/faketime/libfaketime.so.1`;
-/** Debian's redis-server brings an allocator that must find the C library behind the one that is put before it. */
+/** The allocator of Debian's redis-server must find the C library after the preloaded libfaketime. */
 const C_LIBRARY = `/lib/${FOLDER}/libc.so.6`;
 
-/** How soon a clock shows what was set. */
-type Reading =
-  /** At once: it is looked up whenever the time is asked for, which threads of one process must not do side by side. */
+/** How soon a process sees a change of the clock offset. */
+type RefreshMode =
+  /** Immediately. Every clock read loads the offset file, which is not safe for concurrent threads. */
   | 'at once'
-  /** Within two seconds, for all threads of a process at the same time. */
+  /** Within two seconds, and at the same time for all threads of a process. */
   | 'each second';
 
-/** The wall clock of processes that are started with its environment. Their monotonic time is left alone. */
+/** Fakes the wall clock of the processes that are started with `environment`. Their monotonic clock is not affected. */
 export class OwnClock {
   private constructor(
     private readonly file: string,
-    private readonly reading: Reading,
+    private readonly refreshMode: RefreshMode,
   ) {
     this.set(0);
   }
 
-  /** @param file of its own, which says how far the clock differs */
-  static async make(file: string, reading: Reading = 'at once'): Promise<OwnClock> {
+  /** @param file a dedicated file in which the clock stores its offset */
+  static async make(file: string, refreshMode: RefreshMode = 'at once'): Promise<OwnClock> {
     const found = await provide({ program: 'faketime', packages: ['faketime'], files: [LIBRARY] }, process.env);
-    if (!found) throw new Error('This test sets clocks: it needs libfaketime (Debian: apt-get install faketime).');
-    return new OwnClock(file, reading);
+    if (!found) throw new Error('This test needs libfaketime to change clocks (Debian: apt-get install faketime).');
+    return new OwnClock(file, refreshMode);
   }
 
   get environment(): NodeJS.ProcessEnv {
     return {
       LD_PRELOAD: `${LIBRARY} ${C_LIBRARY}`,
       FAKETIME_TIMESTAMP_FILE: this.file,
-      // Otherwise, one thread would see the machine's own time now and then, while another one is reading the file.
-      ...(this.reading === 'at once' ? { FAKETIME_NO_CACHE: '1' } : { FAKETIME_CACHE_DURATION: '1' }),
+      // Threaded processes need the cache. Without it, a thread sometimes sees the real time while another reads the
+      // file.
+      ...(this.refreshMode === 'at once' ? { FAKETIME_NO_CACHE: '1' } : { FAKETIME_CACHE_DURATION: '1' }),
       FAKETIME_DONT_FAKE_MONOTONIC: '1',
     };
   }
 
-  /** From now on it differs so much from the machine's. */
+  /** Sets the offset from the machine's clock. */
   set(hours: number): void {
     writeFileSync(this.file, hours < 0 ? `-${-hours}h\n` : `+${hours}h\n`);
   }

@@ -2,18 +2,21 @@ import { provide } from './programs.js';
 import type { ProgramKind } from './server-kind.js';
 import { ServerProgram } from './server-program.js';
 
-/** A server of one spec's own, which the spec may treat as it likes. */
+/** A server dedicated to one spec, which may kill, pause or restart it. */
 export abstract class OwnServer {
   readonly host = '127.0.0.1';
 
   protected constructor(private readonly server: ServerProgram) {}
 
-  /** @throws Error that says what to install, where the program is not to be had: a container cannot be killed so. */
+  /**
+   * @throws Error that names what to install if the program is unavailable. A container cannot be controlled in this
+   * way.
+   */
   protected static async launch(kind: ProgramKind, env: NodeJS.ProcessEnv = process.env): Promise<ServerProgram> {
     const program = await provide(kind, env);
     if (program) return await ServerProgram.start(program, kind);
     throw new Error(
-      `This test kills servers or configures them: it needs ${kind.program} itself on this machine ` +
+      `This test kills or reconfigures servers, so it needs ${kind.program} installed on this machine ` +
         `(Debian: apt-get install ${kind.packages.join(' ')}).`,
     );
   }
@@ -22,22 +25,22 @@ export abstract class OwnServer {
     return this.server.port;
   }
 
-  /** Settles when it has ended, by itself too. */
+  /** Resolves when the server process exits, for any reason. */
   get ended(): Promise<unknown> {
     return this.server.ended;
   }
 
-  /** Ends it as a power cut would, replies under way included. */
+  /** Kills the server with SIGKILL. Replies in flight are lost. */
   kill(): Promise<void> {
     return this.server.kill();
   }
 
-  /** Starts it again on the same port, at work or killed, with the data that it had or with none. */
+  /** Restarts the server on the same port, with or without its data. Kills it first if it is still running. */
   restart(data: 'kept' | 'lost'): Promise<void> {
     return this.server.restart(data);
   }
 
-  /** Stops it as it stands, its sockets open, or lets it go on. */
+  /** Pauses or resumes the server. Its sockets stay open. */
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
     this.server.signal(signal);
   }

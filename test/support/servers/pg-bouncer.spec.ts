@@ -17,23 +17,23 @@ describe('startPgBouncer', () => {
     await server.stop();
   });
 
-  function through<T>(work: (query: Query) => Promise<T>, url = bouncer.url): Promise<T> {
+  function viaBouncer<T>(work: (query: Query) => Promise<T>, url = bouncer.url): Promise<T> {
     return withSql(url, work);
   }
 
-  it('passes statements to the server as the locker', async () => {
-    await through((query) => query('INSERT INTO held VALUES ($1)', ['a']));
+  it('forwards statements to the server as the locker user', async () => {
+    await viaBouncer((query) => query('INSERT INTO held VALUES ($1)', ['a']));
     expect(await withSql(server.url, (query) => query('SELECT name, current_user AS who FROM held'))).toEqual([
       { name: 'a', who: 'locker' },
     ]);
-    await expect(through((query) => query('DROP TABLE held'))).rejects.toThrow('must be owner');
+    await expect(viaBouncer((query) => query('DROP TABLE held'))).rejects.toThrow('must be owner');
   });
 
-  it('has clients share a connection to the server by transactions: what one sets, another finds', async () => {
-    const process = 'SELECT pg_backend_pid() AS pid';
-    await through((first) =>
-      through(async (second) => {
-        expect(await first(process)).toEqual(await second(process));
+  it('shares a server connection between clients, so that session settings leak from one to another', async () => {
+    const selectPid = 'SELECT pg_backend_pid() AS pid';
+    await viaBouncer((first) =>
+      viaBouncer(async (second) => {
+        expect(await first(selectPid)).toEqual(await second(selectPid));
         expect(await second('SHOW work_mem')).toEqual([{ work_mem: '4MB' }]);
         await first(`SET work_mem = '5MB'`);
         expect(await second('SHOW work_mem')).toEqual([{ work_mem: '5MB' }]);
@@ -41,8 +41,8 @@ describe('startPgBouncer', () => {
     );
   });
 
-  it('lets nobody in with a wrong password', async () => {
+  it('rejects a wrong password', async () => {
     const url = Object.assign(new URL(bouncer.url), { password: 'wrong' }).href;
-    await expect(through((query) => query('SELECT 1'), url)).rejects.toThrow(/authentication failed/);
+    await expect(viaBouncer((query) => query('SELECT 1'), url)).rejects.toThrow(/authentication failed/);
   });
 });

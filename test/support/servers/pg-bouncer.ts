@@ -5,28 +5,31 @@ import { DATABASE, LOCKER } from './sql-accounts.js';
 import type { SqlServer } from './sql-server.js';
 
 export interface PgBouncer {
-  /** For the user with the least rights, through the bouncer. */
+  /** The URL of PgBouncer, for the least-privileged user. */
   readonly url: string;
   stop(): Promise<void>;
 }
 
 export interface PgBouncerOptions {
-  /** Settings of pgbouncer.ini by name, beside or instead of those here: `{ default_pool_size: '1' }`. */
+  /** pgbouncer.ini settings that extend or override the defaults, such as `{ default_pool_size: '1' }`. */
   readonly config?: Readonly<Record<string, string>>;
 }
 
-/** Starts a PgBouncer before a PostgreSQL: each transaction of a client gets any of two connections to the server. */
+/**
+ * Starts PgBouncer in front of a PostgreSQL server. By default, each transaction uses either of two server connections.
+ */
 export async function startPgBouncer(
   { host, port, url }: SqlServer,
   { config = {} }: PgBouncerOptions = {},
 ): Promise<PgBouncer> {
-  const kind = kindWith(`host=${host} port=${port}`, { ...DEFAULTS, ...config });
-  const program = await provide(kind, process.env);
-  if (!program) throw new Error(`This test needs PgBouncer (Debian: apt-get install ${kind.packages.join(' ')}).`);
-  const bouncer = await ServerProgram.start(program, kind);
-  const ours = new URL(url);
-  ours.port = String(bouncer.port);
-  return { url: ours.href, stop: () => bouncer.stop() };
+  const definition = createDefinition(`host=${host} port=${port}`, { ...DEFAULTS, ...config });
+  const program = await provide(definition, process.env);
+  if (!program)
+    throw new Error(`This test needs PgBouncer (Debian: apt-get install ${definition.packages.join(' ')}).`);
+  const bouncer = await ServerProgram.start(program, definition);
+  const bouncerUrl = new URL(url);
+  bouncerUrl.port = String(bouncer.port);
+  return { url: bouncerUrl.href, stop: () => bouncer.stop() };
 }
 
 const DEFAULTS = {
@@ -39,9 +42,9 @@ const DEFAULTS = {
 
 const FILE = 'pgbouncer.ini';
 
-function kindWith(server: string, config: Readonly<Record<string, string>>): ProgramKind {
+function createDefinition(server: string, config: Readonly<Record<string, string>>): ProgramKind {
   const prepare = async ({ port, write }: Place): Promise<void> => {
-    // Hashed they would let clients in, but not the bouncer into the server.
+    // In plain text: a hash would let clients log in to PgBouncer, but not PgBouncer to the server.
     const users = await write('users.txt', `"${LOCKER.username}" "${LOCKER.password}"\n`);
     const settings = { ...config, listen_port: port, auth_file: users };
     const lines = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
@@ -54,7 +57,7 @@ function kindWith(server: string, config: Readonly<Record<string, string>>): Pro
     refusesRoot: true,
     ready: /process up/,
     prepare,
-    // The folder is where it runs.
+    // A relative path works, because PgBouncer runs in the folder that contains the file.
     arguments: () => [FILE],
   };
 }

@@ -19,14 +19,14 @@ export const POSTGRES: ServerKind = {
   arguments: (port, folder) => [
     ...['-D', dataFolder(folder), '-p', String(port)],
     ...['-c', 'listen_addresses=127.0.0.1', '-c', 'unix_socket_directories='],
-    // Not in /dev/shm, where it would outlive a kill.
+    // Keeps shared memory out of /dev/shm, where it would remain after a kill.
     ...['-c', 'dynamic_shared_memory_type=mmap'],
   ],
-  started: forgetSharedMemory,
+  started: markSharedMemoryForRemoval,
   url: (port) => sqlUrl('postgres', ADMIN, port),
 };
 
-/** Below the server's folder, for initdb wants to find nothing where it puts the data. */
+/** A subfolder of the server's folder, because initdb requires an empty directory. */
 function dataFolder(folder: string): string {
   return join(folder, 'data');
 }
@@ -45,10 +45,10 @@ async function prepare({ program, folder, write, run }: Place): Promise<void> {
 }
 
 /**
- * Has the system remove the block of shared memory that marks the data as in use with the last process that holds it:
- * after a kill it would stay for good, and a system has room for some thousands of them.
+ * Marks PostgreSQL's System V shared memory segment, which flags the data folder as in use, for removal when its last
+ * process exits. Otherwise the segment would remain after a kill, and the system allows only a few thousand of them.
  */
-async function forgetSharedMemory(folder: string): Promise<void> {
+async function markSharedMemoryForRemoval(folder: string): Promise<void> {
   const pidFile = await readFile(join(dataFolder(folder), 'postmaster.pid'), 'utf8');
   const id = /^ *\d+ +(\d+) *$/m.exec(pidFile)?.[1];
   if (id) await promisify(execFile)('ipcrm', ['-m', id]);

@@ -9,26 +9,26 @@ import { promisify } from 'node:util';
 const FOLDER = process.env['LOCKED_PREPARED_DATA'];
 
 /**
- * Has `prepare` make a folder only once per run of the specs, and copies it from then on, owner included: the data that a database
- * server begins with, for example.
+ * Creates the folder `data` with `prepare` only once per test run, and afterwards copies it, preserving file ownership.
+ * Used for the initial data of a database server, for example.
  *
- * @param program what makes it
+ * @param program the program that creates the folder. It serves as the cache key.
  */
 export async function preparedOnce(program: string, data: string, prepare: () => Promise<void>): Promise<void> {
   if (!FOLDER) {
     await prepare();
     return;
   }
-  const kept = join(FOLDER, `${basename(program)}-${createHash('sha256').update(program).digest('hex').slice(0, 8)}`);
-  if (existsSync(kept)) {
-    await copy(kept, data);
+  const cached = join(FOLDER, `${basename(program)}-${createHash('sha256').update(program).digest('hex').slice(0, 8)}`);
+  if (existsSync(cached)) {
+    await copy(cached, data);
     return;
   }
   await prepare();
   const unfinished = await mkdtemp(join(FOLDER, 'unfinished-'));
   await copy(data, join(unfinished, 'data'));
-  // Another worker may have been quicker: one copy is as good as the other.
-  await rename(join(unfinished, 'data'), kept).catch(() => undefined);
+  // Another worker may have stored its copy first. Either copy will do.
+  await rename(join(unfinished, 'data'), cached).catch(() => undefined);
   await rm(unfinished, { recursive: true, force: true });
 }
 

@@ -17,18 +17,18 @@ describe('locate', () => {
 
   afterAll(() => rm(folder, { recursive: true }));
 
-  it('takes the highest version of what is not on the PATH', () => {
+  it('selects the highest version of a program that is not on the PATH', () => {
     const highest = join(folder, '16', 'bin', 'initdb');
     expect(locate('initdb', { PATH: '' }, [join(folder, '*', 'bin')])).toBe(highest);
     expect(locate('initdb', {}, [join(folder, 'nowhere', '*', 'bin'), join(folder, '16', 'bin')])).toBe(highest);
   });
 
-  it('takes first what is on the PATH', () => {
+  it('prefers a program on the PATH', () => {
     const onPath = join(folder, '9', 'bin');
     expect(locate('initdb', { PATH: onPath }, [join(folder, '*', 'bin')])).toBe(join(onPath, 'initdb'));
   });
 
-  it('takes nothing that cannot be run', () => {
+  it('ignores files that are not executable', () => {
     expect(locate('notes', { PATH: '' }, [join(folder, '*', 'bin')])).toBeUndefined();
   });
 });

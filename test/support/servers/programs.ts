@@ -4,27 +4,33 @@ import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import type { ProgramKind } from './server-kind.js';
 
-/** How a program is found, and what it comes in. */
+/** Where to find a program, and which packages provide it. */
 export type Findable = Pick<ProgramKind, 'program' | 'packages' | 'files' | 'folders'>;
 
-/** Full path of a program, which is installed where that is possible and allowed. */
-export async function provide(kind: Findable, env: NodeJS.ProcessEnv): Promise<string | undefined> {
-  return find(kind, env) ?? ((await installPackages(kind.packages, env)) ? find(kind, env) : undefined);
+/** Returns the full path of a program. Installs the program first if that is necessary, possible and allowed. */
+export async function provide(definition: Findable, env: NodeJS.ProcessEnv): Promise<string | undefined> {
+  return (
+    find(definition, env) ?? ((await installPackages(definition.packages, env)) ? find(definition, env) : undefined)
+  );
 }
 
 function find({ program, files = [], folders }: Findable, env: NodeJS.ProcessEnv): string | undefined {
   return files.every((file) => existsSync(file)) ? locate(program, env, folders) : undefined;
 }
 
-/** Full path of a program on the PATH, or else in one of further folders. */
-export function locate(program: string, env: NodeJS.ProcessEnv, further: readonly string[] = []): string | undefined {
+/** Returns the full path of a program on the PATH or, failing that, in one of the extra folders. */
+export function locate(
+  program: string,
+  env: NodeJS.ProcessEnv,
+  extraFolders: readonly string[] = [],
+): string | undefined {
   const onPath = (env['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '');
-  const folders = [...onPath, ...further.flatMap(versions)];
+  const folders = [...onPath, ...extraFolders.flatMap(expandVersions)];
   return folders.map((folder) => join(folder, program)).find(isExecutable);
 }
 
-/** The folders that a pattern with a `*` for a version stands for, the highest version first. */
-function versions(pattern: string): string[] {
+/** Expands a folder pattern in which `*` stands for a version. The highest version comes first. */
+function expandVersions(pattern: string): string[] {
   const [parent = '', rest] = pattern.split('*');
   if (rest === undefined) return [pattern];
   try {
@@ -44,7 +50,7 @@ function isExecutable(file: string): boolean {
   }
 }
 
-/** Brings Debian packages, where that is possible and allowed; answers whether they are there now. */
+/** Installs Debian packages if that is possible and allowed. Returns whether they are now installed. */
 export async function installPackages(packages: readonly string[], env: NodeJS.ProcessEnv): Promise<boolean> {
   if (process.platform !== 'linux') return false;
   const child = spawn('/bin/sh', [resolve('scripts/apt-install.sh'), ...packages], { env, stdio: ['ignore', 2, 2] });

@@ -19,8 +19,10 @@ describe('RedisCluster', () => {
     await cluster.stop();
   });
 
-  /** Keys of locks in one slot, that slot, its master and another one. */
-  async function scene(tag: string): Promise<{ keys: string[]; slot: number; from: RedisServer; to: RedisServer }> {
+  /** Writes three lock keys to one slot. Returns the keys, the slot, its master (`from`) and another master (`to`). */
+  async function populateSlot(
+    tag: string,
+  ): Promise<{ keys: string[]; slot: number; from: RedisServer; to: RedisServer }> {
     const keys = [1, 2, 3].map((n) => `lock:{${tag}}:${n}`);
     const slot = await cluster.slotOf(keys[0]!);
     const from = await cluster.ownerOf(slot);
@@ -28,8 +30,8 @@ describe('RedisCluster', () => {
     return { keys, slot, from, to: cluster.nodes.find((node) => node !== from)! };
   }
 
-  /** What a node answers to the locker himself, redirections included. */
-  async function askAt(node: RedisServer, ...command: [string, ...string[]]): Promise<string> {
+  /** Sends a command to one node as the locker user. Returns the reply, or the error message, such as a redirection. */
+  async function callNode(node: RedisServer, ...command: [string, ...string[]]): Promise<string> {
     try {
       return String(await withRedis(node.url, (redis) => redis.call(...command)));
     } catch (error) {
@@ -37,28 +39,28 @@ describe('RedisCluster', () => {
     }
   }
 
-  it('serves each slot at one of three masters, to the locker with the least rights', async () => {
+  it('distributes the slots over three masters, and serves them to the least-privileged user', async () => {
     const tags = ['a', 'b', 'c', 'd', 'e', 'f'];
-    const owners = await Promise.all(tags.map(async (tag) => (await scene(tag)).from));
+    const owners = await Promise.all(tags.map(async (tag) => (await populateSlot(tag)).from));
     expect(new Set(owners)).toEqual(new Set(cluster.nodes));
-    for (const node of cluster.nodes) expect(await askAt(node, 'CLUSTER', 'NODES')).toMatch('NOPERM');
+    for (const node of cluster.nodes) expect(await callNode(node, 'CLUSTER', 'NODES')).toMatch('NOPERM');
   });
 
-  it('names all masters and the locker in its URL', () => {
+  it('includes all masters and the locker user in its URL', () => {
     const hosts = cluster.nodes.map(({ port }) => `127.0.0.1:${port}`).join(',');
     expect(cluster.url).toBe(`redis+cluster://${LOCKER.username}:${LOCKER.password}@${hosts}`);
   });
 
-  it('moves a slot with its keys, to be looked at half way', async () => {
-    const { keys, slot, from, to } = await scene('moved');
+  it('moves a slot with its keys, and lets the test inspect the half-migrated state', async () => {
+    const { keys, slot, from, to } = await populateSlot('moved');
     const [first, , third] = keys as [string, string, string];
-    const seen: (HalfMoved | string)[] = [];
+    const observed: (HalfMoved | string)[] = [];
     await cluster.moveSlot(slot, from, to, async (half) => {
       const touch = ['EVAL', `return redis.call('EXISTS', KEYS[1])`, '2', first, third] as const;
-      seen.push(half, await askAt(from, 'GET', third), await askAt(from, 'GET', first));
-      seen.push(await askAt(to, 'GET', first), await askAt(from, ...touch));
+      observed.push(half, await callNode(from, 'GET', third), await callNode(from, 'GET', first));
+      observed.push(await callNode(to, 'GET', first), await callNode(from, ...touch));
     });
-    expect(seen).toEqual([
+    expect(observed).toEqual([
       { moved: keys.slice(0, 2), left: [third] },
       `value of ${third}`,
       `ASK ${slot} ${to.host}:${to.port}`,
@@ -67,31 +69,31 @@ describe('RedisCluster', () => {
     ]);
     expect(await cluster.ownerOf(slot)).toBe(to);
     for (const node of cluster.nodes.filter((other) => other !== to)) {
-      expect(await askAt(node, 'GET', first)).toBe(`MOVED ${slot} ${to.host}:${to.port}`);
+      expect(await callNode(node, 'GET', first)).toBe(`MOVED ${slot} ${to.host}:${to.port}`);
     }
     for (const key of keys) {
-      expect(await askAt(to, 'GET', key)).toBe(`value of ${key}`);
-      expect(Number(await askAt(to, 'PTTL', key))).toBeGreaterThan(0);
+      expect(await callNode(to, 'GET', key)).toBe(`value of ${key}`);
+      expect(Number(await callNode(to, 'PTTL', key))).toBeGreaterThan(0);
     }
   });
 
-  it('takes along what is written half way, by a client that follows redirections', async () => {
-    const { slot, from, to } = await scene('written');
+  it('also moves keys that a cluster client writes during the migration', async () => {
+    const { slot, from, to } = await populateSlot('written');
     await cluster.moveSlot(slot, from, to, async () => {
-      await client.set('lock:{written}:new', 'of half way');
+      await client.set('lock:{written}:new', 'written halfway');
     });
-    expect(await askAt(to, 'GET', 'lock:{written}:new')).toBe('of half way');
+    expect(await callNode(to, 'GET', 'lock:{written}:new')).toBe('written halfway');
   });
 
-  it('ends a move whose half-way look fails, and says so', async () => {
-    const { keys, slot, from, to } = await scene('failed');
-    const look = cluster.moveSlot(slot, from, to, () => Promise.reject(new Error('not as expected')));
-    await expect(look).rejects.toThrow('not as expected');
-    expect(await askAt(to, 'GET', keys[2]!)).toBe(`value of ${keys[2]!}`);
+  it('completes the migration and rethrows if the halfway callback fails', async () => {
+    const { keys, slot, from, to } = await populateSlot('failed');
+    const migration = cluster.moveSlot(slot, from, to, () => Promise.reject(new Error('not as expected')));
+    await expect(migration).rejects.toThrow('not as expected');
+    expect(await callNode(to, 'GET', keys[2]!)).toBe(`value of ${keys[2]!}`);
   });
 
-  it('serves again after the kill of a master, with its slots and keys', async () => {
-    const { keys, from } = await scene('killed');
+  it('recovers with its slots and keys after a master is killed and restarted', async () => {
+    const { keys, from } = await populateSlot('killed');
     await from.kill();
     await from.restart('kept');
     await cluster.untilServing();

@@ -7,63 +7,63 @@ import { orStop, startTogether, stopAll } from './start-together.js';
 const SLOTS = 16_384;
 const MASTERS = 3;
 
-/** After which a silent node is held to have failed. */
+/** The time after which an unresponsive node is considered failed. */
 const NODE_TIMEOUT_MS = 1_000;
 
-/** Masters that share the slots: three, or as many as a spec wants. */
+/** A Redis Cluster without replicas. It has three masters by default. */
 export class RedisCluster {
   private constructor(readonly nodes: readonly RedisServer[]) {}
 
-  /** Takes the two seconds that a master waits before it serves. */
+  /** Takes at least two seconds, because a new master waits that long before it serves requests. */
   static async start(masters = MASTERS, config: RedisConfig = {}): Promise<RedisCluster> {
     const busPorts = await freePorts(masters);
     const nodes = await startTogether(
-      busPorts.map((busPort) => startRedis({ config: { ...settings(busPort), ...config } })),
+      busPorts.map((busPort) => startRedis({ config: { ...clusterSettings(busPort), ...config } })),
     );
     return orStop(nodes, async () => {
-      await join(nodes, busPorts);
+      await formCluster(nodes, busPorts);
       const cluster = new RedisCluster(nodes);
       await cluster.untilServing();
       return cluster;
     });
   }
 
-  /** For the user with the least rights. */
+  /** The URL for the least-privileged user. */
   get url(): string {
     return this.#url(LOCKER);
   }
 
-  /** For the user who may do everything. */
+  /** The URL for the administrator. */
   get adminUrl(): string {
     return this.#url(ADMIN);
   }
 
-  /** Settles when every master serves: two seconds after the restart of one. */
+  /** Resolves when every master serves requests. After a restart, that takes two seconds. */
   async untilServing(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => serves(node, this.nodes.length)));
+    await Promise.all(this.nodes.map((node) => untilNodeServes(node, this.nodes.length)));
   }
 
   slotOf(key: string): Promise<number> {
     return this.#node(0).administer((redis) => redis.cluster('KEYSLOT', key));
   }
 
-  /** The master that serves a slot, as the first one knows it. */
+  /** Returns the master that serves the slot, according to the first node. */
   async ownerOf(slot: number): Promise<RedisServer> {
-    const shares = await this.#node(0).administer((redis) => redis.cluster('SLOTS'));
-    const port = shares.find(([first, last]) => first <= slot && slot <= last)?.[2]?.[1];
+    const ranges = await this.#node(0).administer((redis) => redis.cluster('SLOTS'));
+    const port = ranges.find(([first, last]) => first <= slot && slot <= last)?.[2]?.[1];
     const owner = this.nodes.find((node) => node.port === port);
     if (owner) return owner;
     throw new Error(`No master of this cluster serves slot ${slot}.`);
   }
 
-  /** Moves a slot and its keys to another master: see `moveSlot`. */
+  /** Moves a slot and its keys to another master. See move-slot.ts. */
   async moveSlot(
     slot: number,
     from: RedisServer,
     to: RedisServer,
-    between?: (half: HalfMoved) => Promise<void>,
+    onHalfway?: (half: HalfMoved) => Promise<void>,
   ): Promise<void> {
-    await moveSlot(this.nodes, slot, from, to, between);
+    await moveSlot(this.nodes, slot, from, to, onHalfway);
   }
 
   stop(): Promise<void> {
@@ -82,18 +82,18 @@ export class RedisCluster {
   }
 }
 
-function settings(busPort: number): Record<string, string> {
+function clusterSettings(busPort: number): Record<string, string> {
   return {
     'cluster-enabled': 'yes',
     'cluster-config-file': 'nodes.conf',
     'cluster-node-timeout': String(NODE_TIMEOUT_MS),
-    // By default it is the port + 10,000, which may be an outgoing connection's.
+    // The default is the client port + 10,000, which an outgoing connection may already use.
     'cluster-port': String(busPort),
   };
 }
 
-/** Gives each master its slots, and makes the first one known to the others, who tell each other. */
-async function join(nodes: readonly RedisServer[], busPorts: readonly number[]): Promise<void> {
+/** Assigns each master its slots, and introduces it to the first node. The nodes discover the rest by gossip. */
+async function formCluster(nodes: readonly RedisServer[], busPorts: readonly number[]): Promise<void> {
   await Promise.all(
     nodes.map((node, index) =>
       node.administer(async (redis) => {
@@ -108,7 +108,7 @@ async function join(nodes: readonly RedisServer[], busPorts: readonly number[]):
   );
 }
 
-function serves(node: RedisServer, masters: number): Promise<void> {
+function untilNodeServes(node: RedisServer, masters: number): Promise<void> {
   return node.administer((redis) =>
     askUntil(`the cluster serves all slots at port ${node.port}`, async () => {
       const info = await redis.cluster('INFO');

@@ -1,6 +1,8 @@
 import { type RedisServer, startRedis } from './redis-server.js';
 
-/** Servers for tests that run side by side and hurt none of them: each test has one for itself, and the next test gets it empty. */
+/**
+ * Reusable servers for concurrent tests that do not kill or reconfigure them. Each test gets an empty server to itself.
+ */
 export class RedisPool {
   readonly #all: Promise<RedisServer>[] = [];
   readonly #idle: RedisServer[] = [];

@@ -12,7 +12,7 @@ describe('RedisSentinel', () => {
 
   afterAll(() => sentinel.stop());
 
-  /** As the locker, at the server that the Sentinels name. */
+  /** Runs the callback as the locker user, on the master that the Sentinels report. */
   async function asLocker<T>(work: (redis: Redis) => Promise<T>): Promise<T> {
     const sentinels = sentinel.sentinels.map(({ host, port }) => ({ host, port }));
     const redis = new Redis({ sentinels, name: sentinel.masterName, ...LOCKER });
@@ -23,13 +23,13 @@ describe('RedisSentinel', () => {
     }
   }
 
-  it('names the Sentinels, the master and the locker in its URL', () => {
+  it('includes the Sentinels, the master name and the locker user in its URL', () => {
     const hosts = sentinel.sentinels.map(({ port }) => `127.0.0.1:${port}`).join(',');
     expect(sentinel.sentinels).toHaveLength(3);
     expect(sentinel.url).toBe(`redis+sentinel://${LOCKER.username}:${LOCKER.password}@${hosts}/locks/0`);
   });
 
-  it('leads the locker with the least rights to a master whose writes reach the replica', async () => {
+  it('directs the least-privileged user to a master whose writes reach the replica', async () => {
     const confirmed = await asLocker(async (redis) => {
       await redis.set('lock:replicated', 'owner');
       return redis.wait(1, 5_000);
@@ -41,7 +41,7 @@ describe('RedisSentinel', () => {
     }
   });
 
-  it('fails over to the replica, and back when the killed master has come back as one', async () => {
+  it('fails over to the replica, and back after the killed master has rejoined as a replica', async () => {
     const [first, second] = sentinel.servers as [RedisServer, RedisServer];
     expect(await sentinel.master()).toBe(first);
     await asLocker((redis) => redis.set('lock:kept', 'owner').then(() => redis.wait(1, 5_000)));
@@ -53,7 +53,7 @@ describe('RedisSentinel', () => {
 
     await first.restart('lost');
     await sentinel.untilReady();
-    await expect(withRedis(first.url, (redis) => redis.set('lock:written', 'by whom'))).rejects.toThrow('READONLY');
+    await expect(withRedis(first.url, (redis) => redis.set('lock:written', 'rejected'))).rejects.toThrow('READONLY');
 
     expect(await sentinel.failOver()).toEqual({ killed: second, master: first });
     expect(await asLocker((redis) => redis.get('lock:written'))).toBe('after');

@@ -4,8 +4,9 @@ import { SentinelServer } from './sentinel-server.js';
 import { orStop, startTogether, stopAll } from './start-together.js';
 
 /**
- * Silence after which each Sentinel holds a master to be down: short, yet longer than a busy machine keeps it waiting.
- * The third takes its time: it votes for one of the others before it stands itself, so votes are seldom split.
+ * The time after which each Sentinel considers an unresponsive master down. It is short, but longer than the delays of
+ * a busy machine. The third Sentinel waits longer, so that it votes for another one before it becomes a candidate. That
+ * makes split votes rare.
  */
 const DOWN_AFTER_MS = [500, 500, 1_000];
 
@@ -13,11 +14,11 @@ const MASTER_NAME = 'locks';
 
 const SETTINGS = {
   masterauth: ADMIN.password,
-  // By default a master waits for further replicas before it sends its data to the first.
+  // By default, a master waits for more replicas before it starts to sync the first one.
   'repl-diskless-sync-delay': '0',
 };
 
-/** A master and its replica, watched by three Sentinels of whom two must agree. */
+/** A master and its replica, monitored by three Sentinels with a quorum of two. */
 export class RedisSentinel {
   readonly masterName = MASTER_NAME;
 
@@ -35,19 +36,19 @@ export class RedisSentinel {
       await Promise.all(
         sentinels.map((sentinel, index) => sentinel.watch(MASTER_NAME, master, DOWN_AFTER_MS[index] ?? 0)),
       );
-      const all = new RedisSentinel(servers, sentinels);
-      await all.untilReady();
-      return all;
+      const deployment = new RedisSentinel(servers, sentinels);
+      await deployment.untilReady();
+      return deployment;
     });
   }
 
-  /** For the user with the least rights on master and replica. */
+  /** The URL for the least-privileged user, which exists on both the master and the replica. */
   get url(): string {
     const hosts = this.sentinels.map(({ host, port }) => `${host}:${port}`).join(',');
     return `redis+sentinel://${LOCKER.username}:${LOCKER.password}@${hosts}/${this.masterName}/0`;
   }
 
-  /** The server on which all Sentinels agree. */
+  /** Returns the master on which all Sentinels agree. */
   async master(): Promise<RedisServer> {
     const ports = await Promise.all(this.sentinels.map((sentinel) => sentinel.masterPort(this.masterName)));
     const master = this.servers.find(({ port }) => ports.every((other) => other === port));
@@ -56,8 +57,8 @@ export class RedisSentinel {
   }
 
   /**
-   * Kills the master; settles when all Sentinels report another one.
-   * The killed one becomes a replica when it is restarted: `untilReady()` before a second fail-over.
+   * Kills the master, and resolves when all Sentinels report a new one. The killed server becomes a replica when it is
+   * restarted. Call `untilReady()` before a second failover.
    */
   async failOver(): Promise<{ killed: RedisServer; master: RedisServer }> {
     const killed = await this.master();
@@ -66,10 +67,12 @@ export class RedisSentinel {
     return { killed, master: await this.master() };
   }
 
-  /** Settles when the replica follows the master and all Sentinels know of each other and of both. */
+  /**
+   * Resolves when the replica is linked to the master, and every Sentinel knows both servers and the other Sentinels.
+   */
   async untilReady(): Promise<void> {
-    await askUntil('the replica follows the master, and the Sentinels know all about it', async () => {
-      const ready = await Promise.all(this.sentinels.map((sentinel) => this.#knowsAll(sentinel)));
+    await askUntil('the replica is linked to the master, and the Sentinels know the topology', async () => {
+      const ready = await Promise.all(this.sentinels.map((sentinel) => this.#knowsTopology(sentinel)));
       return ready.every(Boolean);
     });
   }
@@ -78,10 +81,12 @@ export class RedisSentinel {
     return stopAll([...this.sentinels, ...this.servers]);
   }
 
-  async #knowsAll(sentinel: SentinelServer): Promise<boolean> {
+  async #knowsTopology(sentinel: SentinelServer): Promise<boolean> {
     const { master, replicas } = await sentinel.reports(this.masterName);
-    const follows = replicas.some(({ flags, ...link }) => flags === 'slave' && link['master-link-status'] === 'ok');
+    const isReplicating = replicas.some(
+      ({ flags, ...link }) => flags === 'slave' && link['master-link-status'] === 'ok',
+    );
     const others = Number(master['num-other-sentinels']);
-    return follows && master['flags'] === 'master' && others === this.sentinels.length - 1;
+    return isReplicating && master['flags'] === 'master' && others === this.sentinels.length - 1;
   }
 }

@@ -11,19 +11,19 @@ describe('startRedis', () => {
 
   afterAll(() => server.stop());
 
-  /** As the user with the least rights. */
+  /** Runs the callback as the least-privileged user. */
   function asLocker<T>(work: (redis: Redis) => Promise<T>): Promise<T> {
     return withRedis(server.url, work);
   }
 
-  it('takes settings', async () => {
+  it('applies custom settings', async () => {
     expect(await server.administer((redis) => redis.config('GET', 'maxmemory'))).toEqual([
       'maxmemory',
       String(3 * 1024 * 1024),
     ]);
   });
 
-  it('lets the locker run scripts on the keys and channels of locks', async () => {
+  it('lets the locker user run scripts on lock keys and publish on lock channels', async () => {
     await asLocker(async (redis) => {
       const script = `redis.call('SET', KEYS[1], ARGV[1], 'PX', 60000) return redis.call('GET', KEYS[1])`;
       expect(await redis.eval(script, 1, 'lock:k', 'owner')).toBe('owner');
@@ -32,19 +32,16 @@ describe('startRedis', () => {
   });
 
   it.each([
-    ['keys that are not of locks', (redis: Redis) => redis.set('order:1', 'paid')],
-    [
-      'such keys from inside of a script',
-      (redis: Redis) => redis.eval(`return redis.call('SET', 'order:1', 'paid')`, 0),
-    ],
-    ['channels that are not of locks', (redis: Redis) => redis.publish('orders', 'paid')],
-    ['what an administrator does', (redis: Redis) => redis.config('GET', 'maxmemory')],
-    ['what goes over all keys', (redis: Redis) => redis.keys('lock:*')],
-  ])('keeps the locker from %s', async (_what, attempt) => {
+    ['unrelated keys', (redis: Redis) => redis.set('order:1', 'paid')],
+    ['unrelated keys from a script', (redis: Redis) => redis.eval(`return redis.call('SET', 'order:1', 'paid')`, 0)],
+    ['unrelated channels', (redis: Redis) => redis.publish('orders', 'paid')],
+    ['admin commands', (redis: Redis) => redis.config('GET', 'maxmemory')],
+    ['commands that scan all keys', (redis: Redis) => redis.keys('lock:*')],
+  ])('denies the locker user access to %s', async (_what, attempt) => {
     await expect(asLocker(attempt)).rejects.toThrow(/NOPERM|No permissions|can't access/);
   });
 
-  it('lets nobody in without a password', async () => {
+  it('rejects clients without a password', async () => {
     const redis = new Redis(server.port, server.host, { enableReadyCheck: false });
     await expect(redis.ping()).rejects.toThrow('NOAUTH');
     redis.disconnect();
@@ -53,7 +50,7 @@ describe('startRedis', () => {
   it.each([
     ['kept', 'owner'],
     ['lost', null],
-  ] as const)('comes back after a kill on the same port, data %s, with the locker', async (data, value) => {
+  ] as const)('restarts on the same port after a kill, with the locker user and its data %s', async (data, value) => {
     const { url } = server;
     await asLocker((redis) => redis.set('lock:survivor', 'owner'));
     await server.kill();

@@ -5,38 +5,43 @@ import type { ServerKind } from './server-kind.js';
 import { SERVER_KINDS } from './server-kinds.js';
 import { withRedis } from '../clients/with-redis.js';
 
-/** Nobody gets in without a password: who forgets the credentials of `locker` must not be an administrator unnoticed. */
+/**
+ * The default user has a password, so that a test that omits the `locker` credentials cannot silently run as
+ * administrator.
+ */
 export const ADMIN = { username: 'default', password: 'password-of-admin' } as const;
-/** The user with the least rights that nestjs-locked/redis needs. */
+/** The user with the minimum privileges that nestjs-locked/redis needs. */
 export const LOCKER = { username: 'locker', password: 'password-of-locker' } as const;
 
-/** Settings of redis.conf by name: `{ maxmemory: '3mb' }`. */
+/** redis.conf settings, such as `{ maxmemory: '3mb' }`. */
 export type RedisConfig = Readonly<Record<string, string>>;
 
 export interface RedisOptions {
-  /** Beside or instead of what `startServer` sets; data survive a kill as long as `appendonly` is left alone. */
+  /** Extends or overrides the settings of `startServer`. Data survives a kill unless `appendonly` is overridden. */
   readonly config?: RedisConfig | undefined;
   readonly environment?: NodeJS.ProcessEnv | undefined;
 }
 
-/** A Redis of one spec's own, which the spec may treat as it likes. */
+/** A Redis server dedicated to one spec. */
 export class RedisServer extends OwnServer {
   static async start(options: RedisOptions = {}, env: NodeJS.ProcessEnv = process.env): Promise<RedisServer> {
     const { config = {}, environment } = options;
-    return new RedisServer(await OwnServer.launch({ ...kindWith({ ...DEFAULTS, ...config }), environment }, env));
+    return new RedisServer(
+      await OwnServer.launch({ ...createDefinition({ ...DEFAULTS, ...config }), environment }, env),
+    );
   }
 
-  /** For the user with the least rights. */
+  /** The URL for the least-privileged user. */
   get url(): string {
     return this.#url(LOCKER);
   }
 
-  /** For the user who may do everything. */
+  /** The URL for the administrator. */
   get adminUrl(): string {
     return this.#url(ADMIN);
   }
 
-  /** Does something as administrator, on a connection for this only. */
+  /** Runs the callback as the administrator, on a temporary connection. */
   administer<T>(work: (redis: Redis) => Promise<T>): Promise<T> {
     return withRedis(this.adminUrl, work);
   }
@@ -46,19 +51,19 @@ export class RedisServer extends OwnServer {
   }
 }
 
-/** Starts a Redis of one spec's own with settings of its own; it can be killed and started again. */
+/** Starts a dedicated Redis server with custom settings. It can be killed and restarted. */
 export function startRedis(options?: RedisOptions): Promise<RedisServer> {
   return RedisServer.start(options);
 }
 
 const DEFAULTS: RedisConfig = {
   requirepass: ADMIN.password,
-  // What has been answered is with the operating system, which is not killed: nothing to wait for on a disk.
+  // No fsync is needed: acknowledged writes are in the operating system's page cache, which survives a kill.
   appendonly: 'yes',
   appendfsync: 'no',
 };
 
-function kindWith(config: RedisConfig): ServerKind {
+function createDefinition(config: RedisConfig): ServerKind {
   const { redis } = SERVER_KINDS;
   const settings = Object.entries(config).flatMap(([name, value]) => [`--${name}`, value]);
   const user = ['--user', LOCKER.username, 'on', `>${LOCKER.password}`, ...LEAST_RIGHTS];

@@ -1,12 +1,12 @@
 import { type ChildProcess, spawn, type ChildProcessWithoutNullStreams as Child } from 'node:child_process';
 import { signalTree } from '../processes/signal-tree.js';
 
-/** A program of this machine at work as a child process, with the processes that it starts. */
+/** A running child process, together with its own children. */
 export interface RunningProgram {
-  /** Settles when it has ended, by itself too. */
+  /** Resolves when the process exits, for any reason. */
   readonly ended: Promise<unknown>;
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void;
-  /** Ends it as a power cut would; settles when it has ended, also the second time. */
+  /** Kills the process with SIGKILL, and resolves when it has exited. Safe to call twice. */
   kill(): Promise<void>;
 }
 
@@ -15,28 +15,28 @@ export interface Account {
   readonly gid: number;
 }
 
-/** Where a program runs and as whom, ourselves if not told. */
+/** Where a program runs, and as which user. The default is the current user. */
 export interface Setting {
   readonly folder: string;
   readonly account?: Account | undefined;
-  /** Beside our own. */
+  /** Variables to add to the environment of this process. */
   readonly environment?: NodeJS.ProcessEnv | undefined;
 }
 
 /**
- * Runs a program until it says that it is ready.
- * @throws Error with all that it said, where it ends before.
+ * Starts a program, and waits until its output matches `ready`.
+ * @throws Error with the program's output, if it exits before it is ready
  */
 export async function runProgram(
   program: string,
   args: readonly string[],
-  setting: Setting,
+  options: Setting,
   ready: RegExp,
 ): Promise<RunningProgram> {
-  const child = launch(program, args, setting);
+  const child = launch(program, args, options);
   const ended = new Promise((resolve) => child.once('close', resolve));
-  const said = await listen(child, ready);
-  if (!ready.test(said)) throw new Error(`${program} ended before it was ready. It said:\n${said}`);
+  const output = await collectOutput(child, ready);
+  if (!ready.test(output)) throw new Error(`${program} exited before it was ready. Output:\n${output}`);
   return {
     ended,
     signal: (signal) => signalTree(child, signal),
@@ -48,53 +48,58 @@ export async function runProgram(
 }
 
 /**
- * Runs a program to its end.
- * @throws Error with all that it said, where it fails.
+ * Runs a program, and waits for it to exit.
+ * @throws Error with the program's output, if it fails
  */
 export async function runToEnd(
   program: string,
   args: readonly string[],
-  setting: Setting,
+  options: Setting,
   input?: string,
 ): Promise<void> {
-  const child = launch(program, args, setting, input);
-  const said = await listen(child);
-  if (child.exitCode !== 0) throw new Error(`${program} failed. It said:\n${said}`);
+  const child = launch(program, args, options, input);
+  const output = await collectOutput(child);
+  if (child.exitCode !== 0) throw new Error(`${program} failed. Output:\n${output}`);
 }
 
-function launch(program: string, args: readonly string[], setting: Setting, input = ''): Child {
-  const { folder, account, environment } = setting;
+function launch(program: string, args: readonly string[], options: Setting, input = ''): Child {
+  const { folder, account, environment } = options;
   const env = { ...process.env, ...environment };
   const child = spawn(program, args, { cwd: folder, stdio: 'pipe', env, ...account });
   endWithUs(child, folder);
-  // It may end without having read it, and then says why itself.
+  // The program may exit without reading its input. Its own output then explains why.
   child.stdin.on('error', () => undefined).end(input);
   return child;
 }
 
-/** What the program says until it is ready, or until it has ended. */
-function listen(child: Child, ready?: RegExp): Promise<string> {
+/** Collects the program's output until it is ready or has exited. */
+function collectOutput(child: Child, ready?: RegExp): Promise<string> {
   return new Promise((resolve) => {
-    let said = '';
+    let output = '';
     const done = (): void => {
-      for (const stream of [child.stdout, child.stderr]) stream.off('data', hear).resume();
-      resolve(said);
+      for (const stream of [child.stdout, child.stderr]) stream.off('data', onData).resume();
+      resolve(output);
     };
-    const hear = (chunk: string): void => {
-      said += chunk;
-      if (ready?.test(said)) done();
+    const onData = (chunk: string): void => {
+      output += chunk;
+      if (ready?.test(output)) done();
     };
-    for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', hear);
-    child.once('error', ({ message }) => (said += message)).once('close', done);
+    for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', onData);
+    child.once('error', ({ message }) => (output += message)).once('close', done);
   });
 }
 
-/** As `signalTree` does it: a stopped process starts no further ones. */
-const END = 'read _; kill -STOP "$0"; kill -9 "$0" $(cat "/proc/$0/task/$0/children"); rm -rf "$1"';
+/** Like `signalTree`, this stops the process first, so that it cannot start more children. */
+const WATCHDOG_SCRIPT = 'read _; kill -STOP "$0"; kill -9 "$0" $(cat "/proc/$0/task/$0/children"); rm -rf "$1"';
 
-/** Ends the program when our end of a pipe closes, however we end: a killed test run leaves nothing behind. */
+/**
+ * Kills the program and removes its folder when this process exits, even after a kill. A watchdog shell detects the
+ * exit when its stdin pipe closes.
+ */
 export function endWithUs(child: ChildProcess, folder: string): void {
-  const guard = spawn('/bin/sh', ['-c', END, String(child.pid), folder], { stdio: ['pipe', 'ignore', 'ignore'] });
-  guard.unref();
-  child.once('close', () => guard.kill('SIGKILL'));
+  const watchdog = spawn('/bin/sh', ['-c', WATCHDOG_SCRIPT, String(child.pid), folder], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
+  watchdog.unref();
+  child.once('close', () => watchdog.kill('SIGKILL'));
 }

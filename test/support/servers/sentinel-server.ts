@@ -10,16 +10,16 @@ import { withRedis } from '../clients/with-redis.js';
 
 const QUORUM = 2;
 
-/** After which a fail-over that came to nothing, as where votes are split, is tried again. */
+/** The time after which a failed failover, such as one with a split vote, is retried. */
 const RETRY_AFTER_MS = 4_000;
 
-/** How often Sentinel does things: by default it takes seconds to learn who is there. */
-const HASTE = ['INFO-PERIOD', 100, 'PUBLISH-PERIOD', 100, 'ASK-PERIOD', 100, 'TILT-PERIOD', 1_000];
+/** Shortens Sentinel's internal intervals. With the defaults, discovery takes seconds. */
+const FAST_INTERVALS = ['INFO-PERIOD', 100, 'PUBLISH-PERIOD', 100, 'ASK-PERIOD', 100, 'TILT-PERIOD', 1_000];
 
-/** What a Sentinel reports of a server, by the names that it gives. */
+/** The fields that a Sentinel reports for a server. */
 type Report = Readonly<Record<string, string>>;
 
-/** One Sentinel. */
+/** A single Redis Sentinel process. */
 export class SentinelServer extends OwnServer {
   readonly #password: string | undefined;
 
@@ -28,44 +28,46 @@ export class SentinelServer extends OwnServer {
     this.#password = password;
   }
 
-  /** @param password what every client must say; by default it wants none */
+  /** @param password the password that clients must send. By default, none is required. */
   static async start({ password }: { password?: string } = {}): Promise<SentinelServer> {
-    return new SentinelServer(await OwnServer.launch(kindWith(password)), password);
+    return new SentinelServer(await OwnServer.launch(createDefinition(password)), password);
   }
 
-  /** Has it watch a master, and through it find the replicas and the other Sentinels. */
+  /** Starts monitoring a master. The Sentinel discovers the replicas and the other Sentinels through it. */
   async watch(name: string, master: RedisServer, downAfterMs: number): Promise<void> {
     const credentials = ['auth-user', ADMIN.username, 'auth-pass', ADMIN.password];
     const times = ['down-after-milliseconds', downAfterMs, 'failover-timeout', RETRY_AFTER_MS / 2];
-    await this.#ask(async (redis) => {
-      await redis.call('SENTINEL', 'DEBUG', ...HASTE);
+    await this.#withClient(async (redis) => {
+      await redis.call('SENTINEL', 'DEBUG', ...FAST_INTERVALS);
       await redis.call('SENTINEL', 'MONITOR', name, master.host, master.port, QUORUM);
       await redis.call('SENTINEL', 'SET', name, ...credentials, ...times);
     });
   }
 
   async masterPort(name: string): Promise<number> {
-    const address = await this.#ask((redis) => redis.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name));
+    const address = await this.#withClient((redis) => redis.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name));
     return Number((address as string[])[1]);
   }
 
-  /** The master's report, and those of its replicas. */
+  /** Returns the reports on the master and its replicas. */
   async reports(name: string): Promise<{ master: Report; replicas: Report[] }> {
-    return this.#ask(async (redis) => ({
+    return this.#withClient(async (redis) => ({
       master: toReport((await redis.call('SENTINEL', 'MASTER', name)) as string[]),
       replicas: ((await redis.call('SENTINEL', 'REPLICAS', name)) as string[][]).map(toReport),
     }));
   }
 
-  #ask<T>(work: (redis: Redis) => Promise<T>): Promise<T> {
+  #withClient<T>(work: (redis: Redis) => Promise<T>): Promise<T> {
     const url = new URL(SERVER_KINDS.redis.url(this.port));
     url.password = this.#password ?? '';
     return withRedis(url.href, work);
   }
 }
 
-/** A Sentinel refuses to start without a file to keep its state in; what it watches it is told once it answers. */
-function kindWith(password: string | undefined): ServerKind {
+/**
+ * A Sentinel needs a config file for its state. The file starts empty, and `watch()` configures the master at runtime.
+ */
+function createDefinition(password: string | undefined): ServerKind {
   return {
     ...SERVER_KINDS.redis,
     ready: /Sentinel ID is/,

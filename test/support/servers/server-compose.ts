@@ -6,8 +6,11 @@ import type { Server } from './start-server.js';
 
 const execute = promisify(execFile);
 
-/** Starts a service of docker-compose.yml under a project name and on a port of its own; undefined without Docker. */
-export async function startService(docker: string, name: string, kind: ServerKind): Promise<Server | undefined> {
+/**
+ * Starts a service from docker-compose.yml, with a unique project name and a free port. Returns undefined without
+ * Docker.
+ */
+export async function startService(docker: string, name: string, definition: ServerKind): Promise<Server | undefined> {
   const env = { ...process.env, [`${name.toUpperCase()}_PORT`]: '0' };
   const project = `nestjs-locked-${randomUUID()}`;
   const compose = (...args: string[]) => execute(docker, ['compose', '--project-name', project, ...args], { env });
@@ -22,8 +25,8 @@ export async function startService(docker: string, name: string, kind: ServerKin
   };
   try {
     await compose('up', '--detach', '--wait', name);
-    const { stdout } = await compose('port', name, String(kind.containerPort));
-    return { url: kind.url(Number(stdout.trim().split(':').at(-1))), stop };
+    const { stdout } = await compose('port', name, String(definition.containerPort));
+    return { url: definition.url(Number(stdout.trim().split(':').at(-1))), stop };
   } catch (error) {
     await stop();
     throw error;

@@ -1,43 +1,49 @@
-/** A program that serves on a loopback port, and how to start it. */
+/** Describes how to start a program that listens on a loopback port. */
 export interface ProgramKind {
   readonly program: string;
-  /** Debian packages that bring the program. */
+  /** The Debian packages that provide the program. */
   readonly packages: readonly string[];
-  /** What must lie beside it, by full path: a program may be there for something else. */
+  /** The full paths of files that must also exist. A program such as `java` may be installed for another purpose. */
   readonly files?: readonly string[];
-  /** Where it may lie beside the PATH; a `*` stands for a version, of which the highest is taken. */
+  /** Folders to search after the PATH. A `*` stands for a version, and the highest version is used. */
   readonly folders?: readonly string[];
-  /** What it sees beside our own environment: another clock, for example. */
+  /** Variables to add to the environment, for example to fake the clock. */
   readonly environment?: NodeJS.ProcessEnv | undefined;
-  /** Whether root may not run it, so that `nobody` does in root's stead. */
+  /** Whether the program refuses to run as root. If the tests run as root, it then runs as `nobody`. */
   readonly refusesRoot?: boolean;
-  /** What the program prints once it answers. */
+  /** Matches the output that shows that the program is ready. */
   readonly ready: RegExp;
-  /** Puts into the folder what the program must find there, where it is not there yet. */
-  prepare?(place: Place): Promise<void>;
-  /** Arguments for an instance on this loopback port that keeps all it writes in `folder`. */
+  /** Creates the files that the program needs in its folder, unless they already exist. */
+  prepare?(context: Place): Promise<void>;
+  /** Returns the arguments for an instance that listens on this loopback port and writes only to `folder`. */
   arguments(port: number, folder: string): string[];
-  /** Once it answers, after each start. */
+  /** Called after each start, when the program is ready. */
   started?(folder: string, port: number): Promise<void>;
 }
 
-/** How to come by a server of one kind; every way ends in the same URL form. */
+/**
+ * Describes how to obtain a server: from the environment, a local program or Docker. All three give the same URL
+ * format.
+ */
 export interface ServerKind extends ProgramKind {
-  /** Environment variable with the URL of a server that is there already. */
+  /** The environment variable that holds the URL of an existing server. */
   readonly variable: string;
-  /** Port inside the container of docker-compose.yml, whose service bears the kind's name. */
+  /**
+   * The port inside the container. The service in docker-compose.yml is named after the server's key in
+   * `SERVER_DEFINITIONS`.
+   */
   readonly containerPort: number;
   url(port: number): string;
 }
 
-/** Where an instance is about to start. */
+/** The context in which an instance is prepared before it starts. */
 export interface Place {
-  /** Full path. */
+  /** The full path of the program. */
   readonly program: string;
   readonly port: number;
   readonly folder: string;
-  /** Writes a file into the folder that whoever runs the program can read; answers its full path. */
+  /** Writes a file into the folder, readable by the program's user. Returns its full path. */
   write(name: string, text: string): Promise<string>;
-  /** Runs another program to its end, in the folder and as who will run this one. */
+  /** Runs another program to completion, in the same folder and as the same user. */
   run(program: string, args: readonly string[], input?: string): Promise<void>;
 }

@@ -1,8 +1,8 @@
-/** Of every SQL server, those of docker-compose.yml included. */
+/** The database on every SQL test server, including those in docker-compose.yml. */
 export const DATABASE = 'locked';
-/** May do everything. */
+/** The user with all privileges. */
 export const ADMIN = { username: 'locked', password: 'locked' } as const;
-/** Owns nothing, and may do what it is granted. */
+/** The least-privileged user. It owns nothing, and has only the privileges that a test grants. */
 export const LOCKER = { username: 'locker', password: 'password-of-locker' } as const;
 
 export function sqlUrl(protocol: string, { username, password }: typeof ADMIN | typeof LOCKER, port: number): string {

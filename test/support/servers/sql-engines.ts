@@ -6,24 +6,24 @@ import { DATABASE, LOCKER } from './sql-accounts.js';
 export type SqlEngine = 'postgres' | 'mariadb';
 
 export interface SqlOptions {
-  /** Settings of the server by name, beside or instead of what `startServer` sets: `{ max_connections: '20' }`. */
+  /** Server settings that extend or override those of `startServer`, such as `{ max_connections: '20' }`. */
   readonly config?: Readonly<Record<string, string>>;
   /**
-   * Wait for the disk at every commit, as in production. Without it data outlive a kill of the server all the same, and
-   * a disk that others keep busy holds nobody up.
+   * Whether to sync to disk at every commit, as in production. Without syncing, data still survives a kill of the
+   * server, and a busy disk does not delay the test.
    */
   readonly syncs?: boolean;
   readonly environment?: NodeJS.ProcessEnv | undefined;
 }
 
-/** What SQL servers do each in their own way. */
+/** The differences between the SQL servers. */
 interface Engine {
   readonly kind: ServerKind;
-  /** A setting as arguments of the program. */
+  /** Converts a setting to command-line arguments. */
   setting(name: string, value: string): string[];
-  /** The setting by which it does not wait for the disk. */
+  /** The setting that disables syncing to disk. */
   readonly withoutSync: Readonly<Record<string, string>>;
-  /** Statements that let the locker in, and take from it what everybody may do. */
+  /** Statements that create the locker user, and revoke the privileges that all users have by default. */
   readonly admitLocker: readonly string[];
 }
 
@@ -48,7 +48,7 @@ export const ENGINES: Readonly<Record<SqlEngine, Engine>> = {
   },
 };
 
-/** A server of this engine with settings of its own. */
+/** Returns the definition of a server of this engine with custom settings. */
 export function kindWith(engine: SqlEngine, { config, syncs = false, environment }: SqlOptions = {}): ServerKind {
   const { kind, setting, withoutSync } = ENGINES[engine];
   const settings = Object.entries({ ...(syncs ? {} : withoutSync), ...config }).flatMap(([name, value]) =>

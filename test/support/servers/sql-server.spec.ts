@@ -9,8 +9,8 @@ import { withSql, type Query } from '../clients/with-sql.js';
 const DENIED = /denied|must be owner/;
 const WRONG_PASSWORD = /password authentication failed|client password must be|Access denied .*using password/;
 
-/** Where a server writes its process number, and those of the processes that it has as long as it runs. */
-const TRACES = {
+/** Queries for the server's pid file, and for the pids of its permanent background processes. */
+const PROCESS_QUERIES = {
   postgres: `SELECT current_setting('data_directory') || '/postmaster.pid' AS file, pid FROM pg_stat_activity
     WHERE backend_type IN ('checkpointer', 'background writer', 'walwriter')`,
   mariadb: 'SELECT @@pid_file AS file',
@@ -27,18 +27,18 @@ describe.each(['postgres', 'mariadb'] as const)('startSqlServer(%s)', (engine) =
 
   afterAll(() => server.stop());
 
-  /** As the user with the least rights. */
+  /** Runs the callback as the least-privileged user. */
   function asLocker<T>(work: (query: Query) => Promise<T>, url = server.url): Promise<T> {
     return withSql(url, work);
   }
 
-  it('takes settings', async () => {
+  it('applies custom settings', async () => {
     const sql = { postgres: 'SHOW max_connections', mariadb: 'SELECT @@max_connections AS max_connections' }[engine];
     const [row] = await server.administer((query) => query(sql));
     expect(Number(row?.['max_connections'])).toBe(23);
   });
 
-  it('lets the locker read and write the rows of a table that was created for it', async () => {
+  it('lets the locker user read and write a table made by createTable()', async () => {
     await asLocker(async (query) => {
       await query(`INSERT INTO held VALUES ('a')`);
       await query(`UPDATE held SET name = 'b' WHERE name = 'a'`);
@@ -50,23 +50,23 @@ describe.each(['postgres', 'mariadb'] as const)('startSqlServer(%s)', (engine) =
   it.each([
     ['reading other tables', 'SELECT * FROM others'],
     ['creating tables', 'CREATE TABLE mine (name VARCHAR(9))'],
-    ['creating temporary ones', 'CREATE TEMPORARY TABLE mine (name VARCHAR(9))'],
-    ['changing its own', 'ALTER TABLE held ADD COLUMN more VARCHAR(9)'],
-    ['dropping it', 'DROP TABLE held'],
-    ['emptying it at once', 'TRUNCATE TABLE held'],
+    ['creating temporary tables', 'CREATE TEMPORARY TABLE mine (name VARCHAR(9))'],
+    ['altering its table', 'ALTER TABLE held ADD COLUMN more VARCHAR(9)'],
+    ['dropping its table', 'DROP TABLE held'],
+    ['truncating its table', 'TRUNCATE TABLE held'],
     ['creating users', 'CREATE USER another'],
-  ])('keeps the locker from %s', async (_what, sql) => {
+  ])('prevents the locker user from %s', async (_what, sql) => {
     await expect(asLocker((query) => query(sql))).rejects.toThrow(DENIED);
   });
 
-  it.each(['locker', 'locked', 'root'])('lets nobody in with a wrong password, or none: %s', async (username) => {
+  it.each(['locker', 'locked', 'root'])('rejects a wrong or empty password for %s', async (username) => {
     for (const password of ['wrong', '']) {
       const url = Object.assign(new URL(server.url), { username, password }).href;
       await expect(asLocker((query) => query('SELECT 1'), url)).rejects.toThrow(WRONG_PASSWORD);
     }
   });
 
-  it('comes back after a kill on the same port, with the locker and all that it had', async () => {
+  it('restarts on the same port after a kill, with its users and data', async () => {
     const { url } = server;
     await asLocker((query) => query(`INSERT INTO held VALUES ('kept')`));
     await server.kill();
@@ -76,45 +76,45 @@ describe.each(['postgres', 'mariadb'] as const)('startSqlServer(%s)', (engine) =
     expect(await asLocker((query) => query('SELECT * FROM held'))).toEqual([{ name: 'kept' }]);
   });
 
-  it('stops as it stands, and goes on', async () => {
-    let answered = false;
+  it('pauses on SIGSTOP and resumes on SIGCONT', async () => {
+    let hasReplied = false;
     await asLocker(async (query) => {
       server.signal('SIGSTOP');
-      const answer = query('SELECT 1 AS one').finally(() => (answered = true));
-      // Longer than an answer takes; a server that has stopped never fails this.
+      const reply = query('SELECT 1 AS one').finally(() => (hasReplied = true));
+      // Longer than a reply normally takes. A paused server cannot fail this check, however slow the machine is.
       await pause(100);
       server.signal('SIGCONT');
-      expect(answered).toBe(false);
-      expect(await answer).toEqual([{ one: 1 }]);
+      expect(hasReplied).toBe(false);
+      expect(await reply).toEqual([{ one: 1 }]);
     });
   });
 
-  it('leaves another server alone, and nothing behind', async () => {
+  it('is isolated from other servers, and leaves no files or processes after stop()', async () => {
     const other = await { postgres: startPostgres, mariadb: startMariadb }[engine]();
     const { file, pids } = await orStop([other], async () => {
       await other.createTable('CREATE TABLE held (name VARCHAR(9))', 'held');
       await asLocker((query) => query(`INSERT INTO held VALUES ('theirs')`), other.url);
       expect(await asLocker((query) => query(`SELECT * FROM held WHERE name = 'theirs'`))).toEqual([]);
-      const found = await traces(other);
+      const found = await getProcessInfo(other);
       expect(found.pids.every(isAlive)).toBe(true);
       return found;
     });
     other.signal('SIGSTOP');
     await other.stop();
     expect(existsSync(dirname(dirname(file)))).toBe(false);
-    await askUntil('all its processes have ended', async () => !pids.some(isAlive));
+    await askUntil('all server processes have exited', async () => !pids.some(isAlive));
     expect(await asLocker((query) => query('SELECT 1 AS one'))).toEqual([{ one: 1 }]);
   });
 
-  it('comes back empty where it has lost its data, with the locker', async () => {
+  it('restarts empty after data loss, and recreates the locker user', async () => {
     await server.restart('lost');
     await server.createTable('CREATE TABLE held (name VARCHAR(9) PRIMARY KEY)', 'held');
     expect(await asLocker((query) => query('SELECT * FROM held'))).toEqual([]);
   });
 });
 
-async function traces(server: SqlServer): Promise<{ file: string; pids: number[] }> {
-  const rows = await server.administer((query) => query(TRACES[server.engine]));
+async function getProcessInfo(server: SqlServer): Promise<{ file: string; pids: number[] }> {
+  const rows = await server.administer((query) => query(PROCESS_QUERIES[server.engine]));
   const file = String(rows[0]?.['file']);
   const children = rows.map(({ pid }) => Number(pid)).filter((pid) => pid > 0);
   return { file, pids: [parseInt(readFileSync(file, 'utf8')), ...children] };

@@ -5,7 +5,7 @@ import { ENGINES, kindWith, type SqlEngine, type SqlOptions } from './sql-engine
 import { orStop } from './start-together.js';
 import { withSql, type Query } from '../clients/with-sql.js';
 
-/** A PostgreSQL or MariaDB of one spec's own, which the spec may treat as it likes. */
+/** A PostgreSQL or MariaDB server dedicated to one spec. */
 export class SqlServer extends OwnServer {
   private constructor(
     readonly engine: SqlEngine,
@@ -16,26 +16,29 @@ export class SqlServer extends OwnServer {
 
   static async start(engine: SqlEngine, options?: SqlOptions): Promise<SqlServer> {
     const server = new SqlServer(engine, await OwnServer.launch(kindWith(engine, options)));
-    await orStop([server], () => server.#admitLocker());
+    await orStop([server], () => server.#createLockerUser());
     return server;
   }
 
-  /** For the user who may do what `createTable` grants; MariaDB lets nobody into a database without any right in it. */
+  /**
+   * The URL for the least-privileged user. MariaDB refuses it until `createTable` has granted a privilege in the
+   * database.
+   */
   get url(): string {
     return this.#url(LOCKER);
   }
 
-  /** For the user who may do everything. */
+  /** The URL for the administrator. */
   get adminUrl(): string {
     return this.#url(ADMIN);
   }
 
-  /** Does something as administrator, on a connection for this only. */
+  /** Runs the callback as the administrator, on a temporary connection. */
   administer<T>(work: (query: Query) => Promise<T>): Promise<T> {
     return withSql(this.adminUrl, work);
   }
 
-  /** Creates a table that the locker may read and write, but neither change nor drop. */
+  /** Creates a table that the locker user may read and write, but not alter or drop. */
   async createTable(ddl: string, table: string): Promise<void> {
     await this.administer(async (query) => {
       await query(ddl);
@@ -45,10 +48,10 @@ export class SqlServer extends OwnServer {
 
   override async restart(data: 'kept' | 'lost'): Promise<void> {
     await super.restart(data);
-    if (data === 'lost') await this.#admitLocker();
+    if (data === 'lost') await this.#createLockerUser();
   }
 
-  async #admitLocker(): Promise<void> {
+  async #createLockerUser(): Promise<void> {
     await this.administer(async (query) => {
       for (const statement of ENGINES[this.engine].admitLocker) await query(statement);
     });
@@ -59,7 +62,7 @@ export class SqlServer extends OwnServer {
   }
 }
 
-/** Starts an SQL server of one spec's own with settings of its own; it can be killed and started again. */
+/** Starts a dedicated SQL server with custom settings. It can be killed and restarted. */
 export function startSqlServer(engine: SqlEngine, options?: SqlOptions): Promise<SqlServer> {
   return SqlServer.start(engine, options);
 }

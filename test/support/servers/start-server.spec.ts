@@ -13,7 +13,7 @@ describe('startServer', () => {
 
   afterAll(() => server.stop());
 
-  it('gives each spec a Redis of its own on the loopback interface', async () => {
+  it('starts a separate Redis server on the loopback interface for each call', async () => {
     const other = await startServer('redis');
     const [ours, theirs] = [new Redis(server.url), new Redis(other.url)];
     try {
@@ -28,7 +28,7 @@ describe('startServer', () => {
     }
   });
 
-  it.each(['postgres', 'mariadb'] as const)('gives a %s with a database in which tables can be made', async (name) => {
+  it.each(['postgres', 'mariadb'] as const)('starts %s with a database that allows creating tables', async (name) => {
     const { url, stop } = await startServer(name);
     try {
       await withSql(url, async (query) => {
@@ -40,7 +40,7 @@ describe('startServer', () => {
     }
   });
 
-  it('ends the server that it started', async () => {
+  it('stops the server that it started', async () => {
     const other = await startServer('redis');
     await other.stop();
     const socket = createConnection(Number(new URL(other.url).port), '127.0.0.1');
@@ -48,15 +48,15 @@ describe('startServer', () => {
     expect(error.code).toBe('ECONNREFUSED');
   });
 
-  it('takes the server that the environment names, and does not end it', async () => {
-    const given = await startServer('redis', { LOCKED_REDIS_URL: server.url });
-    await given.stop();
-    const client = new Redis(given.url);
+  it('uses the server from the environment variable, and does not stop it', async () => {
+    const external = await startServer('redis', { LOCKED_REDIS_URL: server.url });
+    await external.stop();
+    const client = new Redis(external.url);
     expect(await client.ping()).toBe('PONG');
     client.disconnect();
   });
 
-  it('fails with what to install where there is no way to a server', async () => {
+  it('names the package to install if no server is available', async () => {
     await expect(startServer('redis', { PATH: '', LOCKED_NO_APT: '1' })).rejects.toThrow(
       'apt-get install redis-server',
     );

@@ -4,35 +4,36 @@ import { ServerProgram } from './server-program.js';
 import { startService } from './server-compose.js';
 import { locate, provide } from './programs.js';
 
-/** A server of one spec's own, or the one that the environment names. */
+/** A server dedicated to one spec, or an external one named by an environment variable. */
 export interface Server {
   readonly url: string;
-  /** Ends it and removes what it wrote; leaves a server of the environment alone. */
+  /** Stops the server and removes its data. Does nothing for an external server. */
   stop(): Promise<void>;
 }
 
 /**
- * Starts a throw-away server on a free loopback port: from a URL in the environment, else from a program on this machine
- * (installed by apt-get where we are root on Debian), else from docker compose. Give it a minute: `beforeAll(…, 120_000)`.
- * @throws Error that says what to install, where none of these ways is open: a test must fail rather than be skipped.
+ * Returns the external server from the environment variable, if that is set. Otherwise starts a temporary server on a
+ * free loopback port, from a local program (installed with apt-get when running as root on Debian) or else with Docker
+ * Compose. This can take a minute, so use `beforeAll(…, 120_000)`.
+ * @throws Error that names what to install if none of these works, because a test must fail rather than be skipped
  */
 export async function startServer(name: KindName, env: NodeJS.ProcessEnv = process.env): Promise<Server> {
-  const kind: ServerKind = SERVER_KINDS[name];
-  const given = env[kind.variable];
-  if (given) return { url: given, stop: () => Promise.resolve() };
+  const definition: ServerKind = SERVER_KINDS[name];
+  const externalUrl = env[definition.variable];
+  if (externalUrl) return { url: externalUrl, stop: () => Promise.resolve() };
 
-  const program = await provide(kind, env);
+  const program = await provide(definition, env);
   if (program) {
-    const server = await ServerProgram.start(program, kind);
-    return { url: kind.url(server.port), stop: () => server.stop() };
+    const server = await ServerProgram.start(program, definition);
+    return { url: definition.url(server.port), stop: () => server.stop() };
   }
 
   const docker = locate('docker', env);
-  const service = docker && (await startService(docker, name, kind));
+  const service = docker && (await startService(docker, name, definition));
   if (service) return service;
 
   throw new Error(
-    `This test needs ${name}: install ${kind.program} (Debian: apt-get install ${kind.packages.join(' ')}), ` +
-      `or start Docker, or set ${kind.variable} to the URL of a server.`,
+    `This test needs ${name}: install ${definition.program} (Debian: apt-get install ${definition.packages.join(' ')}), ` +
+      `or start Docker, or set ${definition.variable} to the URL of a server.`,
   );
 }

@@ -2,7 +2,7 @@ interface Stoppable {
   stop(): Promise<void>;
 }
 
-/** All servers or none: where one does not start, the others are stopped. */
+/** Waits for all servers to start. If one fails, stops the others and rejects. */
 export async function startTogether<T extends Stoppable>(starts: readonly Promise<T>[]): Promise<T[]> {
   const started: T[] = [];
   const failures: unknown[] = [];
@@ -13,7 +13,7 @@ export async function startTogether<T extends Stoppable>(starts: readonly Promis
   return orStop(started, () => (failures.length === 0 ? started : Promise.reject(failures[0] as Error)));
 }
 
-/** Does what servers need to be of use; where that fails, they are stopped. */
+/** Runs a setup step for started servers, and stops them if it fails. */
 export async function orStop<T>(servers: readonly Stoppable[], work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();

@@ -1,12 +1,13 @@
 import { fatalError } from '../proxy/postgres-error.js';
 import { TcpProxy } from '../proxy/tcp-proxy.js';
 
-/** AuthenticationSASL: a PostgreSQL's first words to a client. */
-const WHO_ARE_YOU = Buffer.from('R\0\0\0\x17\0\0\0\x0a', 'latin1');
+/** AuthenticationSASL, the first message that PostgreSQL sends to a client. */
+const AUTHENTICATION_SASL = Buffer.from('R\0\0\0\x17\0\0\0\x0a', 'latin1');
 
 /**
- * Stands in for Supavisor, the pooler of Supabase, before a real PostgreSQL. It only imitates how that refuses clients: by its
- * sources always with XX000, so that the words alone tell what is wrong.
+ * Simulates Supavisor, Supabase's connection pooler, in front of a real PostgreSQL server. It imitates only how
+ * Supavisor refuses clients. According to its source code, it always uses SQLSTATE XX000, so only the message
+ * identifies the cause.
  */
 export class SupavisorStandIn {
   #refusals: string[] = [];
@@ -14,7 +15,8 @@ export class SupavisorStandIn {
 
   private constructor(private readonly proxy: TcpProxy) {
     proxy.filter((direction, chunk) => {
-      if (direction === 'toServer' || !chunk.subarray(0, WHO_ARE_YOU.length).equals(WHO_ARE_YOU)) return chunk;
+      if (direction === 'toServer' || !chunk.subarray(0, AUTHENTICATION_SASL.length).equals(AUTHENTICATION_SASL))
+        return chunk;
       const message = this.#refusals.shift();
       if (message === undefined) return chunk;
       this.#refused++;
@@ -30,12 +32,12 @@ export class SupavisorStandIn {
     return this.proxy.url;
   }
 
-  /** How many clients it has refused. */
+  /** The number of clients refused so far. */
   get refused(): number {
     return this.#refused;
   }
 
-  /** Refuses so many of the next clients with this message. */
+  /** Refuses the next `clients` connections with this message. */
   refuse(message: string, clients: number): void {
     this.#refusals = Array.from({ length: clients }, () => message);
   }

@@ -8,51 +8,54 @@ import { ZookeeperServer } from './zookeeper-server.js';
 const MEMBERS = [1, 2, 3] as const;
 type Member = (typeof MEMBERS)[number];
 
-/** How many ticks a server may take to come to terms with the leader, and to answer it. */
-const PATIENT = { initLimit: '25', syncLimit: '15' };
-/** Who leads must notice soon that nobody follows any more. */
-const IMPATIENT = { initLimit: '5', syncLimit: '5' };
+/** The number of ticks that a follower may take to sync with the leader initially, and to reply to it. */
+const RELAXED_LIMITS = { initLimit: '25', syncLimit: '15' };
+/** For partition tests, in which a leader must notice quickly that it has lost its followers. */
+const STRICT_LIMITS = { initLimit: '5', syncLimit: '5' };
 
-/** Longer than it takes a leader to give up whom it does not hear. */
-const SILENCE_MS = 1_500;
+/** Longer than a leader takes to give up on unresponsive followers. */
+const BLACKHOLE_MS = 1_500;
 
 const PAIRS = MEMBERS.flatMap((from) => MEMBERS.filter((to) => to !== from).map((to) => ({ from, to })));
 
-/** What one member reaches another by. */
+/** The proxies through which one member reaches another. */
 interface Link {
   readonly from: Member;
   readonly to: Member;
   readonly proxies: readonly TcpProxy[];
 }
 
-/** Three servers that elect a leader, and the ways between them, which can be closed. */
+/** An ensemble of three ZooKeeper servers. Optionally, the links between them can be cut. */
 export class ZookeeperEnsemble {
-  #silence: NodeJS.Timeout | undefined;
+  #blackholeTimer: NodeJS.Timeout | undefined;
 
   private constructor(
     readonly servers: readonly ZookeeperServer[],
     private readonly links: readonly Link[],
   ) {}
 
-  /** @param partible whether members can be cut off from each other: then each election takes up to a second longer */
+  /**
+   * @param partitionable whether members can be isolated from each other. Each election then takes up to a second
+   * longer.
+   */
   static async start({ partible = false } = {}): Promise<ZookeeperEnsemble> {
     const ports = await freePorts(2 * MEMBERS.length);
-    const portsOf = (member: Member) => ports.slice(2 * (member - 1), 2 * member);
+    const getPorts = (member: Member) => ports.slice(2 * (member - 1), 2 * member);
     const pairs = partible ? PAIRS : [];
     const links = await Promise.all(
       pairs.map(async ({ from, to }) => ({
         ...{ from, to },
-        proxies: await Promise.all(portsOf(to).map((port) => TcpProxy.start(`tcp://127.0.0.1:${port}`))),
+        proxies: await Promise.all(getPorts(to).map((port) => TcpProxy.start(`tcp://127.0.0.1:${port}`))),
       })),
     );
-    const addressOf = (from: Member, to: Member): string => {
+    const getAddress = (from: Member, to: Member): string => {
       const link = links.find((known) => known.from === from && known.to === to);
-      const own = link ? link.proxies.map(({ url }) => new URL(url).port) : portsOf(to);
-      return `127.0.0.1:${own.join(':')}`;
+      const linkPorts = link ? link.proxies.map(({ url }) => new URL(url).port) : getPorts(to);
+      return `127.0.0.1:${linkPorts.join(':')}`;
     };
     const start = (member: Member): Promise<ZookeeperServer> => {
-      const members = Object.fromEntries(MEMBERS.map((to) => [`server.${String(to)}`, addressOf(member, to)]));
-      return ZookeeperServer.start({ ...(partible ? IMPATIENT : PATIENT), ...members }, member);
+      const members = Object.fromEntries(MEMBERS.map((to) => [`server.${String(to)}`, getAddress(member, to)]));
+      return ZookeeperServer.start({ ...(partible ? STRICT_LIMITS : RELAXED_LIMITS), ...members }, member);
     };
     const ensemble = new ZookeeperEnsemble(await startTogether(MEMBERS.map(start)), links);
     await ensemble.complete();
@@ -63,7 +66,7 @@ export class ZookeeperEnsemble {
     return `zookeeper://${this.servers.map(({ address }) => address).join(',')}`;
   }
 
-  /** Settles once there is one. */
+  /** Waits until a leader is elected, and returns it. */
   async leader(): Promise<ZookeeperServer> {
     await askUntil('a leader is elected', async () => (await this.#modes()).includes('leader'));
     return this.servers[(await this.#modes()).indexOf('leader')] ?? (await this.leader());
@@ -74,9 +77,9 @@ export class ZookeeperEnsemble {
     return this.servers[modes.indexOf('follower')] ?? (await this.follower());
   }
 
-  /** Settles once all of them serve. */
+  /** Resolves when all servers serve requests. */
   async complete(): Promise<void> {
-    await askUntil('all servers serve', async () => (await this.#modes()).every((mode) => mode !== undefined));
+    await askUntil('all servers serve requests', async () => (await this.#modes()).every((mode) => mode !== undefined));
   }
 
   #modes(): Promise<(string | undefined)[]> {
@@ -84,38 +87,38 @@ export class ZookeeperEnsemble {
   }
 
   /**
-   * Cuts a member off from the others; clients still reach it. First nothing passes, and nobody is told: a leader believes for a
-   * while that it still leads. Then connections end, and are refused: where they stay silent, the others may take longer than
-   * any session to elect a new leader.
+   * Isolates a member from the others. Clients can still reach it. At first, traffic is silently blocked, so an
+   * isolated leader believes for a while that it still leads. Then connections are reset and refused, because with
+   * silent connections the others can take longer than any session timeout to elect a new leader.
    */
   isolate(server: ZookeeperServer): void {
     const member = this.servers.indexOf(server) + 1;
-    const ways = this.links
+    const affected = this.links
       .filter(({ from, to }) => from === member || to === member)
       .flatMap(({ proxies }) => proxies);
-    for (const way of ways) way.blackhole('both');
-    this.#silence = setTimeout(() => {
-      for (const way of ways) {
-        way.refuse();
-        way.cut();
+    for (const proxy of affected) proxy.blackhole('both');
+    this.#blackholeTimer = setTimeout(() => {
+      for (const proxy of affected) {
+        proxy.refuse();
+        proxy.cut();
       }
-    }, SILENCE_MS);
+    }, BLACKHOLE_MS);
   }
 
-  /** Has a follower hear of everything so much later than the others. */
+  /** Delays everything that a follower receives from the other members. */
   delay(follower: ZookeeperServer, latencyMs: number): void {
     const member = this.servers.indexOf(follower) + 1;
-    const ways = this.links.filter(({ from }) => from === member).flatMap(({ proxies }) => proxies);
-    for (const way of ways) way.add(latency({ latencyMs }), 'toClient');
+    const affected = this.links.filter(({ from }) => from === member).flatMap(({ proxies }) => proxies);
+    for (const proxy of affected) proxy.add(latency({ latencyMs }), 'toClient');
   }
 
   async heal(): Promise<void> {
-    clearTimeout(this.#silence);
+    clearTimeout(this.#blackholeTimer);
     await Promise.all(this.links.flatMap(({ proxies }) => proxies.map((proxy) => proxy.heal())));
   }
 
   async stop(): Promise<void> {
-    clearTimeout(this.#silence);
+    clearTimeout(this.#blackholeTimer);
     await stopAll(this.servers);
     await Promise.all(this.links.flatMap(({ proxies }) => proxies.map((proxy) => proxy.close())));
   }

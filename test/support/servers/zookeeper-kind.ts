@@ -7,13 +7,13 @@ import type { Place, ServerKind } from './server-kind.js';
 const JAR = '/usr/share/java/zookeeper.jar';
 const CONFIG = 'zoo.cfg';
 
-/** The length of a tick bounds from below what a session may last: two of them. */
+/** The server's `tickTime`. The minimum session timeout is two ticks. */
 export const TICK_MS = 200;
 
-/** Settings of zoo.cfg by name. */
+/** zoo.cfg settings. */
 export type ZookeeperConfig = Readonly<Record<string, string>>;
 
-/** One server; as a member of an ensemble with further settings, and a number of its own. */
+/** Returns the definition of one server. An ensemble member also needs the ensemble's settings and its member ID. */
 export function zookeeperKind(config: ZookeeperConfig = {}, member?: number): ServerKind {
   return {
     variable: 'LOCKED_ZOOKEEPER_URL',
@@ -21,19 +21,20 @@ export function zookeeperKind(config: ZookeeperConfig = {}, member?: number): Se
     packages: ['zookeeper', 'default-jre-headless'],
     files: [JAR],
     containerPort: 2181,
-    // It says nothing more: what it serves is asked for.
+    // The server prints nothing after this line, so `started` polls until it serves requests.
     ready: /SLF4J/,
-    prepare: (place) => prepare(place, config, member),
+    prepare: (context) => prepare(context, config, member),
     arguments: (_, folder) => [
       ...JAVA_OPTIONS,
       ...['-Xms64m', '-Xmx256m', '-XX:+UseSerialGC', '-XX:-UsePerfData', '-Dzookeeper.jmx.log4j.disable=true'],
-      // Who elects a leader asks the others again after up to a minute: so long would an election last that lost a message.
+      // By default, election notifications are resent after up to a minute, so one lost message could stall an election
+      // that long.
       '-Dzookeeper.fastleader.maxNotificationInterval=500',
       ...['-Dzookeeper.preAllocSize=1024', '-Dznode.container.checkIntervalMs=1000', '-cp', JAR],
       ...['org.apache.zookeeper.server.quorum.QuorumPeerMain', join(folder, CONFIG)],
     ],
     started: async (_, port) => {
-      await askUntil(`a ZooKeeper at port ${port} serves`, async () =>
+      await askUntil(`ZooKeeper serves requests on port ${port}`, async () =>
         (await fourLetters(port, 'srvr')).includes('Mode'),
       );
     },
@@ -51,7 +52,7 @@ async function prepare({ port, folder, write }: Place, config: ZookeeperConfig, 
     '4lw.commands.whitelist': '*',
     maxClientCnxns: '0',
     maxSessionTimeout: '60000',
-    // Processes are killed here, and no machine loses its power.
+    // Tests only kill processes. They do not simulate a power loss, so no fsync is needed.
     forceSync: 'no',
     ...config,
   };
@@ -60,15 +61,15 @@ async function prepare({ port, folder, write }: Place, config: ZookeeperConfig, 
   if (member !== undefined) await write('myid', String(member));
 }
 
-/** What a server answers to one of its commands of four letters; nothing, where none listens. */
+/** Sends a four-letter command and returns the reply, or an empty string if no server is listening. */
 export function fourLetters(port: number, command: 'srvr' | 'cons' | 'dump' | 'wchs' | 'mntr'): Promise<string> {
   return new Promise((resolve) => {
-    let said = '';
+    let reply = '';
     const socket = connect(port, '127.0.0.1').setEncoding('utf8').setTimeout(2_000);
     socket.on('connect', () => socket.end(command));
-    socket.on('data', (chunk: string) => (said += chunk));
+    socket.on('data', (chunk: string) => (reply += chunk));
     socket.on('timeout', () => socket.destroy());
     socket.on('error', () => undefined);
-    socket.on('close', () => resolve(said));
+    socket.on('close', () => resolve(reply));
   });
 }

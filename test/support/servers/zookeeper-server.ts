@@ -1,7 +1,7 @@
 import { OwnServer } from './own-server.js';
 import { fourLetters, type ZookeeperConfig, zookeeperKind } from './zookeeper-kind.js';
 
-/** A ZooKeeper of one spec's own, which the spec may treat as it likes. */
+/** A ZooKeeper server dedicated to one spec. */
 export class ZookeeperServer extends OwnServer {
   static async start(config?: ZookeeperConfig, member?: number): Promise<ZookeeperServer> {
     return new ZookeeperServer(await OwnServer.launch(zookeeperKind(config, member)));
@@ -15,7 +15,7 @@ export class ZookeeperServer extends OwnServer {
     return `zookeeper://${this.address}`;
   }
 
-  /** `standalone`, `leader`, `follower`; `undefined` while it serves nobody. */
+  /** Returns `standalone`, `leader` or `follower`, or undefined while the server is not serving requests. */
   async mode(): Promise<string | undefined> {
     return /^Mode: (\w+)/m.exec(await fourLetters(this.port, 'srvr'))?.[1];
   }

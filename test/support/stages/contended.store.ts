@@ -4,27 +4,29 @@ import { askUntil } from '../timing/ask-until.js';
 import { RedisStage } from './redis.stage.js';
 import { ZookeeperStage } from './zookeeper.stage.js';
 
-/** Of a server whose tick lasts 200 ms. */
-const SHORTEST_SESSION_MS = 400;
+/** The minimum session timeout of a server with a 200 ms tick. */
+const MIN_SESSION_MS = 400;
 
 export interface StoredLease {
-  /** When it ends, by the store's clock, in ms since the epoch. */
+  /** The expiry time on the backend's clock, in ms since the epoch. */
   readonly endsAt: number;
-  /** Its first token. */
+  /** The first fencing token of the hold. */
   readonly token: bigint;
 }
 
-/** A store for which processes contend, and what it says by itself. */
+/** A backend on which processes contend, with direct access to its stored state. */
 export interface ContendedStore {
   readonly url: string;
-  /** For who must outlast a machine that stands still: where a session decides that, and not the lease of a call. */
+  /**
+   * A URL with a long session timeout, for a client that must survive a machine stall. Only for session-based backends.
+   */
   readonly patientUrl?: string;
-  /** Settles when the store knows of somebody who waits for the key. */
+  /** Resolves when the backend has recorded a waiter for the key. */
   untilAwaited(key: string): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** One that keeps leases, each with an end of its own, rather than sessions. */
+/** A backend that stores an expiry time for each lease, rather than using sessions. */
 export interface LeasingStore extends ContendedStore {
   lease(key: string): Promise<StoredLease>;
 }
@@ -40,50 +42,49 @@ export const LEASING_STORES = {
         const [endsAt, token] = row(key);
         return Promise.resolve({ endsAt: Number(endsAt), token: BigInt(token as number) });
       },
-      untilAwaited: (key) =>
-        askUntil(`somebody waits for ${key}`, () => Promise.resolve(Number(row(key)[2]) > Date.now())),
+      untilAwaited: (key) => askUntil(`${key} has a waiter`, () => Promise.resolve(Number(row(key)[2]) > Date.now())),
       stop: () => file.remove(),
     };
   },
   async redis(): Promise<LeasingStore> {
-    const stage = await RedisStage.start();
+    const fixture = await RedisStage.start();
     return {
-      url: stage.server.url,
-      // In this order: if the lease is still the one that is meant, then its end was, too.
+      url: fixture.server.url,
+      // Read the expiry first: if the token still belongs to the expected lease, then so does the expiry.
       lease: async (key) => {
-        const endsAt = await stage.admin.pexpiretime(`lock:${key}`);
-        return { endsAt, token: await stage.tokenOf(key) };
+        const endsAt = await fixture.admin.pexpiretime(`lock:${key}`);
+        return { endsAt, token: await fixture.tokenOf(key) };
       },
-      untilAwaited: (key) => stage.untilQueued(key, 1),
-      stop: () => stage.stop(),
+      untilAwaited: (key) => fixture.untilQueued(key, 1),
+      stop: () => fixture.stop(),
     };
   },
-  postgres: () => ofServer('postgres'),
-  mariadb: () => ofServer('mariadb'),
+  postgres: () => startSqlBackend('postgres'),
+  mariadb: () => startSqlBackend('mariadb'),
 } satisfies Record<string, () => Promise<LeasingStore>>;
 
 export const CONTENDED_STORES = {
   ...LEASING_STORES,
   async zookeeper(): Promise<ContendedStore> {
-    const stage = await ZookeeperStage.start(SHORTEST_SESSION_MS);
+    const fixture = await ZookeeperStage.start(MIN_SESSION_MS);
     return {
-      url: stage.url,
-      patientUrl: `${stage.server.url}?session=30s`,
-      untilAwaited: (key) => askUntil(`somebody waits for ${key}`, async () => (await stage.queue(key)).length > 1),
-      stop: () => stage.stop(),
+      url: fixture.url,
+      patientUrl: `${fixture.server.url}?session=30s`,
+      untilAwaited: (key) => askUntil(`${key} has a waiter`, async () => (await fixture.queue(key)).length > 1),
+      stop: () => fixture.stop(),
     };
   },
 } satisfies Record<string, () => Promise<ContendedStore>>;
 
-async function ofServer(engine: Engine): Promise<LeasingStore> {
-  const stage = await SqlStage.start(engine);
+async function startSqlBackend(engine: Engine): Promise<LeasingStore> {
+  const fixture = await SqlStage.start(engine);
   return {
-    url: stage.server.url,
+    url: fixture.server.url,
     lease: async (key) => {
-      const { expires_at: endsAt, first_token: token } = await stage.row(key);
+      const { expires_at: endsAt, first_token: token } = await fixture.row(key);
       return { endsAt: Number(endsAt), token: BigInt(token as string | number) };
     },
-    untilAwaited: (key) => stage.untilAwaited(key),
-    stop: () => stage.stop(),
+    untilAwaited: (key) => fixture.untilAwaited(key),
+    stop: () => fixture.stop(),
   };
 }

@@ -9,32 +9,32 @@ export interface HandoffStage {
   readonly url: string;
   /** The longest time that a provisional grant lasts. */
   readonly provisionalMs: number;
-  /** Settles when `count` processes are in the queue of the key, and receive notifications if the backend has any. */
+  /** Resolves when `count` processes are queued for the key, and are subscribed if the backend has notifications. */
   untilQueued(key: string, count: number): Promise<void>;
 }
 
 export const HANDOFF_BACKENDS = ['postgres', 'mariadb', 'redis'] as const;
 
 export function startHandoffStage(name: (typeof HANDOFF_BACKENDS)[number]): Promise<HandoffStage> {
-  return name === 'redis' ? redisStage() : sqlStage(name);
+  return name === 'redis' ? startRedisFixture() : startSqlFixture(name);
 }
 
-async function redisStage(): Promise<HandoffStage> {
-  const stage = await RedisStage.start();
+async function startRedisFixture(): Promise<HandoffStage> {
+  const fixture = await RedisStage.start();
   const untilQueued = async (key: string, count: number): Promise<void> => {
-    await stage.untilQueued(key, count);
-    await stage.untilHeard(key);
+    await fixture.untilQueued(key, count);
+    await fixture.untilHeard(key);
   };
-  return { stage, url: stage.server.url, provisionalMs: 5_000, untilQueued };
+  return { stage: fixture, url: fixture.server.url, provisionalMs: 5_000, untilQueued };
 }
 
-async function sqlStage(engine: Engine): Promise<HandoffStage> {
-  const stage = await SqlStage.start(engine);
+async function startSqlFixture(engine: Engine): Promise<HandoffStage> {
+  const fixture = await SqlStage.start(engine);
   const untilQueued = async (key: string, count: number): Promise<void> => {
-    await stage.untilQueued(key, count);
+    await fixture.untilQueued(key, count);
     if (engine === 'mariadb') return;
-    const listeners = (): Promise<number> => stage.count(`query LIKE 'LISTEN%'`, 'pg_stat_activity');
-    await askUntil('the waiters listen', async () => (await listeners()) >= count);
+    const countListeners = (): Promise<number> => fixture.count(`query LIKE 'LISTEN%'`, 'pg_stat_activity');
+    await askUntil('the waiters have run LISTEN', async () => (await countListeners()) >= count);
   };
-  return { stage, url: stage.server.url, provisionalMs: 2_500, untilQueued };
+  return { stage: fixture, url: fixture.server.url, provisionalMs: 2_500, untilQueued };
 }

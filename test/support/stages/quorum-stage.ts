@@ -12,7 +12,7 @@ import { askUntil } from '../timing/ask-until.js';
 import { type RedisServer, startRedis } from '../servers/redis-server.js';
 import { startTogether, stopAll } from '../servers/start-together.js';
 
-/** Three independent servers of one test, and the processes' clients of all of them. */
+/** Three independent Redis servers for one test, and quorum backends that connect to all of them. */
 export class QuorumStage {
   readonly key = randomUUID();
   readonly #clients: LockBackend[] = [];
@@ -31,43 +31,43 @@ export class QuorumStage {
 
   server(number: 1 | 2 | 3): RedisServer {
     const server = this.servers[number - 1];
-    if (!server) throw new Error('there are three servers');
+    if (!server) throw new Error('The quorum has only three servers.');
     return server;
   }
 
-  ask(client: LockBackend, wish: Partial<AcquireRequest> = {}): Promise<Hold | Busy> {
+  ask(client: LockBackend, overrides: Partial<AcquireRequest> = {}): Promise<Hold | Busy> {
     const { signal } = new AbortController();
-    const usual = { key: this.key, owner: randomUUID(), leaseMs: 10_000, turns: 5, mode: 'exclusive' as const };
-    return client.acquire({ ...usual, mayWait: false, signal, ...wish });
+    const defaults = { key: this.key, owner: randomUUID(), leaseMs: 10_000, turns: 5, mode: 'exclusive' as const };
+    return client.acquire({ ...defaults, mayWait: false, signal, ...overrides });
   }
 
-  async granted(client: LockBackend, wish?: Partial<AcquireRequest>): Promise<Hold> {
-    const answer = await this.ask(client, wish);
-    if (isBusy(answer)) throw new Error('busy, though the key is free');
-    return answer;
+  async granted(client: LockBackend, overrides?: Partial<AcquireRequest>): Promise<Hold> {
+    const result = await this.ask(client, overrides);
+    if (isBusy(result)) throw new Error('Expected a grant, but the key is busy.');
+    return result;
   }
 
-  /** After a server was killed or has come back, which a client notices in its own time. */
+  /** Retries until the key is granted. A client needs some time to notice that a server was killed or restarted. */
   async grantedAtLast(client: LockBackend): Promise<Hold> {
     let hold: Hold | undefined;
-    await askUntil('a grant', async () => {
-      const answer = await this.ask(client).catch((error: unknown) => {
+    await askUntil('the key is granted', async () => {
+      const result = await this.ask(client).catch((error: unknown) => {
         if (isLockError(error)) return undefined;
         throw error;
       });
-      if (answer && !isBusy(answer)) hold = answer;
+      if (result && !isBusy(result)) hold = result;
       return hold !== undefined;
     });
     if (!hold) throw new Error('unreachable');
     return hold;
   }
 
-  /** What stands on a server under the lock's name. */
+  /** Returns the value of the lock's key on one server. */
   lockOn(number: 1 | 2 | 3): Promise<string | null> {
     return this.server(number).administer((redis) => redis.get(`lock:${this.key}`));
   }
 
-  /** As if the server's clock had been so far ahead when it granted the key last. */
+  /** Raises the token floor, as if the server's clock had been `ms` ahead at its last grant of the key. */
   async setClockAhead(number: 1 | 2 | 3, ms: number): Promise<void> {
     const floor = String((Date.now() + ms) * 1000);
     await this.server(number).administer((redis) => redis.set(`nestjs-locked:floor{lock:${this.key}}`, floor));

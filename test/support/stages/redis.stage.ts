@@ -7,7 +7,7 @@ import { type RedisConfig, type RedisServer, startRedis } from '../servers/redis
 import { Stage } from './stage.js';
 import { untilHeard } from '../clients/until-heard.js';
 
-/** A Redis, those who contend for its locks as the user with the least rights, and a look behind their backs. */
+/** A Redis server, its least-privileged lock clients, and an admin connection for inspecting the stored state. */
 export class RedisStage extends Stage {
   private constructor(
     readonly server: RedisServer,
@@ -19,40 +19,40 @@ export class RedisStage extends Stage {
   static async start(config?: RedisConfig, environment?: NodeJS.ProcessEnv): Promise<RedisStage> {
     const server = await startRedis({ config, environment });
     const admin = new Redis(server.adminUrl);
-    // Servers are killed here.
+    // Connection errors are expected, because tests kill the server.
     admin.on('error', () => undefined);
     return new RedisStage(server, admin);
   }
 
-  locker(to: string | RedisLockOptions = this.server.url): Locker {
-    return this.lockerOn(redis(typeof to === 'string' ? { url: to } : to));
+  locker(target: string | RedisLockOptions = this.server.url): Locker {
+    return this.lockerOn(redis(typeof target === 'string' ? { url: target } : target));
   }
 
   queued(key: string): Promise<number> {
     return this.admin.zcard(`nestjs-locked:queue{lock:${key}}`);
   }
 
-  /** Settles when so many processes queue for the key. */
+  /** Resolves when exactly `length` processes are queued for the key. */
   untilQueued(key: string, length: number): Promise<void> {
-    return askUntil(`${length} queue for ${key}`, async () => (await this.queued(key)) === length);
+    return askUntil(`${length} waiters are queued for ${key}`, async () => (await this.queued(key)) === length);
   }
 
-  /** How many processes hear of their grants. */
+  /** Counts the processes that are subscribed to wake-up notifications. */
   async listening(): Promise<number> {
     return (await this.admin.pubsub('CHANNELS', 'nestjs-locked:wake:*:counted')).length;
   }
 
-  /** Settles when all who wait for the key hear of their grants. */
+  /** Resolves when all waiters for the key are subscribed to wake-up notifications. */
   untilHeard(key: string): Promise<void> {
     return untilHeard(this.admin, `lock:${key}`);
   }
 
-  /** What the lock of a key holds: `<first token>.<count>.<owner>`. */
+  /** Returns the first token of the current hold, or 0. The lock's value is `<first token>.<count>.<owner>`. */
   async tokenOf(key: string): Promise<bigint> {
     return BigInt((await this.admin.get(`lock:${key}`))?.split('.')[0] ?? 0);
   }
 
-  /** All that is stored but the token floors, which are kept on purpose. */
+  /** Lists all keys except the token floors, which are kept on purpose. */
   leftovers(): Promise<string[]> {
     return leftovers(this.server);
   }

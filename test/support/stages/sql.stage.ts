@@ -20,13 +20,13 @@ import { Stage } from './stage.js';
 
 export type Engine = 'postgres' | 'mariadb';
 
-/** The lock table and the table of marks, as a migration makes them. */
+/** Creates the lock table and the marks table, as a migration would. */
 export async function createLockTables(server: SqlServer, table = 'nestjs_locked'): Promise<void> {
   await server.createTable(lockTableDdl(server.engine, table), table);
   await server.createTable(markTableDdl(server.engine, table), `${table}_marks`);
 }
 
-/** A database server of one spec's own with the lock table in it, and a look behind the backends' back. */
+/** A dedicated SQL server with the lock tables, and an admin pool for inspecting the stored state. */
 export class SqlStage extends Stage {
   readonly #admin: SqlPool;
   #tables = 0;
@@ -37,13 +37,13 @@ export class SqlStage extends Stage {
   }
 
   static async start(engine: Engine, options?: SqlOptions): Promise<SqlStage> {
-    const stage = new SqlStage(await SqlServer.start(engine, options));
-    await createLockTables(stage.server);
-    return stage;
+    const fixture = new SqlStage(await SqlServer.start(engine, options));
+    await createLockTables(fixture.server);
+    return fixture;
   }
 
-  locker(to: string | TypeOrmOptions = this.server.url): Locker {
-    return this.lockerOn(typeorm(typeof to === 'string' ? { url: to } : to));
+  locker(target: string | TypeOrmOptions = this.server.url): Locker {
+    return this.lockerOn(typeorm(typeof target === 'string' ? { url: target } : target));
   }
 
   sql(statement: string, values?: unknown[]): Promise<Record<string, unknown>[]> {
@@ -54,34 +54,37 @@ export class SqlStage extends Stage {
     return (await this.sql(`SELECT * FROM nestjs_locked WHERE name = '${key}'`))[0] ?? {};
   }
 
-  /** The first token of the present hold. */
+  /** Returns the first token of the current hold. */
   async tokenOf(key: string): Promise<bigint> {
     return BigInt(((await this.row(key))['first_token'] ?? 0) as string | number);
   }
 
-  /** Settles when somebody waits. */
+  /** Resolves when the key has a waiter. */
   untilAwaited(key: string): Promise<void> {
-    return askUntil(`somebody waits for ${key}`, () => this.isAwaited(key));
+    return askUntil(`${key} has a waiter`, () => this.isAwaited(key));
   }
 
-  /** The names in the row of an exclusive lock: the holder, then the queue. */
+  /** Returns the entries in the `owner` column of an exclusive lock: the holder first, then the queue. */
   async names(key: string): Promise<readonly string[]> {
     const { owner } = (await this.row(key)) as { readonly owner?: string | null };
     return (owner ?? '').split('|').slice(0, -1);
   }
 
-  /** Settles when exactly `count` waiters are in the queue of the key. */
+  /** Resolves when exactly `count` waiters are queued for the key. */
   untilQueued(key: string, count: number): Promise<void> {
-    return askUntil(`${String(count)} wait for ${key}`, async () => (await this.names(key)).length === count + 1);
+    return askUntil(
+      `${String(count)} waiters are queued for ${key}`,
+      async () => (await this.names(key)).length === count + 1,
+    );
   }
 
-  /** Whether somebody has a place in the queue, or has left word. */
+  /** Checks whether the key has a queue entry or an unexpired wait marker. */
   async isAwaited(key: string): Promise<boolean> {
     const { owner, wanted_until: wantedUntil } = await this.row(key);
     return /\|./.test(String(owner)) || Number(wantedUntil) > Date.now();
   }
 
-  /** Keys that somebody holds, or that are kept. */
+  /** Counts the keys whose row has an expiry time: held keys, and keys that stay locked after their release. */
   held(): Promise<number> {
     return this.count('expires_at > 0');
   }
@@ -91,7 +94,10 @@ export class SqlStage extends Stage {
     return Number(row?.['n']);
   }
 
-  /** A day passes: the clock is behind no token any more, every free row looks old, and the janitor comes. */
+  /**
+   * Simulates a long idle period: waits until the clock has passed every token, ages all free rows by two days, and
+   * purges.
+   */
   async purgeAsIfIdle(name: string): Promise<void> {
     const [row] = await this.sql(`SELECT max(last_token) / 1000 AS ms FROM ${name}`);
     await sleep(Math.max(0, Number(row?.['ms']) + 1 - Date.now()));
@@ -101,27 +107,28 @@ export class SqlStage extends Stage {
     await table.close();
   }
 
-  /** Below the backend: the statements, without its policy. */
+  /** Opens the table layer directly, to run its statements without the backend's logic. */
   table(url = this.server.url): Promise<LockTable> {
-    const read = parseServerUrl(url);
-    if (!read) throw new Error('no URL of a server');
-    const { engine, driverOptions: way, backendOptions: own } = read;
+    const parsed = parseServerUrl(url);
+    if (!parsed) throw new Error('Expected the URL of a PostgreSQL or MariaDB server.');
+    const { engine, driverOptions, backendOptions } = parsed;
     const server =
       engine === 'postgres'
-        ? { engine, openPool: createPgPoolOpener(pg, way) }
-        : { engine, openPool: createMysql2PoolOpener(mysql2, way) };
-    return createServerDialect(server, own).open();
+        ? { engine, openPool: createPgPoolOpener(pg, driverOptions) }
+        : { engine, openPool: createMysql2PoolOpener(mysql2, driverOptions) };
+    return createServerDialect(server, backendOptions).open();
   }
 
   /**
-   * For one rule of `describeLockBackend`: a table that no other one uses, reached with the least rights, and by each way in its
-   * turn: by the driver itself, as the application's pool says, and by TypeORM. They must be one store.
+   * Creates the fixture for one rule of `describeLockBackend`, with its own table and the least-privileged user.
+   * Successive `open()` calls rotate between a URL, an application's pool and a TypeORM data source. All three must
+   * behave as one backend.
    */
   async fixture(): Promise<BackendFixture> {
     const { engine, url } = this.server;
     const table = `locks_${this.#tables++}`;
     await createLockTables(this.server, table);
-    const ways = [
+    const factories = [
       () => (engine === 'postgres' ? postgres({ url, table }) : mysql({ url, table })),
       () =>
         engine === 'postgres'
@@ -131,14 +138,14 @@ export class SqlStage extends Stage {
     ];
     let opened = 0;
     return {
-      open: () => ways[opened++ % ways.length]!(),
+      open: () => factories[opened++ % factories.length]!(),
       close: () => Promise.resolve(),
       residue: () => this.count('owner IS NOT NULL', table),
       purge: () => this.purgeAsIfIdle(table),
     };
   }
 
-  /** Forgets every key. */
+  /** Deletes all lock rows. */
   async clear(): Promise<void> {
     await this.sql('DELETE FROM nestjs_locked');
   }

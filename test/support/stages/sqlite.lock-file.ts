@@ -10,16 +10,16 @@ import { SqliteDialect } from '../../../lib/backends/sql/sqlite/sqlite.dialect.j
 import type { SqliteHandle, SqliteValue } from '../../../lib/backends/sql/sqlite/engines/sqlite.handle.js';
 import { DEFAULT_SQLITE_DRIVER, type SqliteEngineName, sqliteEngine } from '../clients/sqlite-engines.js';
 
-interface Wish {
+interface LockFileOptions {
   readonly engine?: SqliteEngineName;
-  /** The folder for its own folder. */
+  /** The parent of the lock file's temporary folder. */
   readonly within?: string;
 }
 
-/** For `openStore`: each opens the file by another engine. */
+/** The URL scheme with which `openBackend` selects each engine. */
 const SCHEMES = { 'better-sqlite3': 'sqlite', libsql: 'libsql', 'node:sqlite': 'node-sqlite' };
 
-/** A lock file in a folder of its own, and a look behind the backend's back. */
+/** An SQLite lock file in a temporary folder, with direct access to its stored state. */
 export class LockFile {
   readonly path: string;
   readonly #opened: LockBackend[] = [];
@@ -31,11 +31,11 @@ export class LockFile {
     this.path = join(folder, 'locks.db');
   }
 
-  static async make({ engine = DEFAULT_SQLITE_DRIVER, within = tmpdir() }: Wish = {}): Promise<LockFile> {
+  static async make({ engine = DEFAULT_SQLITE_DRIVER, within = tmpdir() }: LockFileOptions = {}): Promise<LockFile> {
     return new LockFile(await mkdtemp(join(within, 'nestjs-locked-sqlite-')), engine);
   }
 
-  /** For `openStore` in other processes. */
+  /** The URL for `openBackend` in child processes. */
   get url(): string {
     return `${SCHEMES[this.engine]}:${this.path}`;
   }
@@ -46,12 +46,12 @@ export class LockFile {
     return backend;
   }
 
-  /** A backend for another file, with the same engine; not closed here. */
+  /** Creates a backend for another file, with the same engine. The caller must close it. */
   at(path: string): LockBackend {
     return new SqlBackend(this.#dialect(path));
   }
 
-  /** Below the backend: the statements, without its policy. */
+  /** Opens the table layer directly, to run its statements without the backend's logic. */
   table(): Promise<LockTable> {
     return this.#dialect(this.path).open();
   }
@@ -65,20 +65,20 @@ export class LockFile {
     return this.rows(`SELECT count(*) FROM nestjs_locked WHERE ${where}`)[0]?.[0] as number;
   }
 
-  /** A connection besides that of the store, without its settings. */
+  /** Opens a separate connection, without the backend's settings. */
   connect(): SqliteHandle {
     return sqliteEngine(this.engine)(this.path);
   }
 
   rows(select: string): SqliteValue[][] {
-    return this.#connected((connection) => connection.prepare(select).all());
+    return this.#withConnection((connection) => connection.prepare(select).all());
   }
 
   execute(sql: string): void {
-    this.#connected((connection) => connection.exec(sql));
+    this.#withConnection((connection) => connection.exec(sql));
   }
 
-  #connected<T>(work: (connection: SqliteHandle) => T): T {
+  #withConnection<T>(work: (connection: SqliteHandle) => T): T {
     const connection = this.connect();
     try {
       return work(connection);
@@ -88,7 +88,7 @@ export class LockFile {
   }
 
   async purgeAsIfIdle(): Promise<void> {
-    // A day passes: the clock is behind no token any more, and every row looks old.
+    // Simulate a long idle period: wait until the clock has passed every token, and age all free rows by two days.
     const last = this.rows('SELECT max(last_token) / 1000 FROM nestjs_locked')[0]?.[0] as number;
     await sleep(Math.max(0, last + 1 - Date.now()));
     this.execute('UPDATE nestjs_locked SET last_token = last_token - 2 * 86400e6 WHERE expires_at = 0');
@@ -103,16 +103,16 @@ export class LockFile {
   }
 }
 
-let owners = 0;
+let nextOwnerId = 0;
 
-export function request(wish: Partial<AcquireRequest> = {}): AcquireRequest {
+export function request(overrides: Partial<AcquireRequest> = {}): AcquireRequest {
   const { signal } = new AbortController();
-  const owner = `owner-${owners++}`;
-  return { key: 'order', owner, leaseMs: 60_000, turns: 1, mode: 'exclusive', mayWait: false, signal, ...wish };
+  const owner = `owner-${nextOwnerId++}`;
+  return { key: 'order', owner, leaseMs: 60_000, turns: 1, mode: 'exclusive', mayWait: false, signal, ...overrides };
 }
 
-export async function granted(backend: LockBackend, wish?: Partial<AcquireRequest>): Promise<Hold> {
-  const answer = await backend.acquire(request(wish));
-  if (isBusy(answer)) throw new Error('busy');
-  return answer;
+export async function granted(backend: LockBackend, overrides?: Partial<AcquireRequest>): Promise<Hold> {
+  const result = await backend.acquire(request(overrides));
+  if (isBusy(result)) throw new Error('Expected a grant, but the key is busy.');
+  return result;
 }

@@ -3,33 +3,36 @@ import { Locker } from '../../../lib/core/index.js';
 import { Contender } from '../processes/contender.js';
 import { TcpProxy } from '../proxy/tcp-proxy.js';
 
-/** A store of one spec's own, and those who contend for its locks: last come, first gone. */
+/**
+ * The base of fixtures with a dedicated server. Tracks lockers, processes and proxies, and closes them in reverse
+ * order.
+ */
 export abstract class Stage {
-  readonly #ends: (() => Promise<unknown>)[] = [];
+  readonly #cleanups: (() => Promise<unknown>)[] = [];
 
-  protected constructor(private readonly storeUrl: string) {}
+  protected constructor(private readonly backendUrl: string) {}
 
-  /** What a process has: a Locker with a backend of its own. */
+  /** Creates a Locker on its own backend instance, as a separate process would have. */
   protected lockerOn(backend: LockBackend): Locker {
     const locker = new Locker(backend);
-    this.#ends.push(() => locker.close({ drain: 0 }));
+    this.#cleanups.push(() => locker.close({ drain: 0 }));
     return locker;
   }
 
-  async contender(url = this.storeUrl): Promise<Contender> {
+  async contender(url = this.backendUrl): Promise<Contender> {
     const contender = await Contender.start(url);
-    this.#ends.push(() => contender.kill());
+    this.#cleanups.push(() => contender.kill());
     return contender;
   }
 
   async proxy(): Promise<TcpProxy> {
-    const proxy = await TcpProxy.start(this.storeUrl);
-    this.#ends.push(() => proxy.close());
+    const proxy = await TcpProxy.start(this.backendUrl);
+    this.#cleanups.push(() => proxy.close());
     return proxy;
   }
 
-  /** Ends all who contend; who goes through a proxy ends before it. */
+  /** Closes everything in reverse order of creation, so that a client closes before the proxy that it uses. */
   protected async endAll(): Promise<void> {
-    for (const end of this.#ends.splice(0).reverse()) await end();
+    for (const cleanup of this.#cleanups.splice(0).reverse()) await cleanup();
   }
 }

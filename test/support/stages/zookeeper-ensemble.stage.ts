@@ -5,7 +5,7 @@ import { ZookeeperAdmin } from '../clients/zookeeper-admin.js';
 import { ZookeeperEnsemble } from '../servers/zookeeper-ensemble.js';
 import type { ZookeeperServer } from '../servers/zookeeper-server.js';
 
-/** Three servers, those who contend for their locks, and a look behind their backs. */
+/** A ZooKeeper ensemble, its lock clients, and direct access to the stored state. */
 export class EnsembleStage extends Stage {
   private constructor(
     readonly ensemble: ZookeeperEnsemble,
@@ -18,14 +18,14 @@ export class EnsembleStage extends Stage {
     return new EnsembleStage(await ZookeeperEnsemble.start(options), sessionMs);
   }
 
-  /** Of who knows only some of the servers, or would keep its session for longer. */
-  locker(to: { servers?: readonly ZookeeperServer[]; sessionMs?: number } = {}): Locker {
-    const { servers = this.ensemble.servers, sessionMs = this.sessionMs } = to;
+  /** Creates a Locker, optionally with only some of the servers or with another session timeout. */
+  locker(options: { servers?: readonly ZookeeperServer[]; sessionMs?: number } = {}): Locker {
+    const { servers = this.ensemble.servers, sessionMs = this.sessionMs } = options;
     const hosts = servers.map(({ address }) => address).join(',');
     return this.lockerOn(zookeeper({ url: `zookeeper://${hosts}?session=${sessionMs}ms` }));
   }
 
-  /** How many stand in the queue of a key, by the word of a server that serves. */
+  /** Counts the nodes in the key's queue, as reported by the first server that is serving requests. */
   async queued(key: string): Promise<number> {
     for (const server of this.ensemble.servers) {
       if ((await server.mode()) === undefined) continue;
@@ -36,10 +36,10 @@ export class EnsembleStage extends Stage {
         await admin.close();
       }
     }
-    throw new Error('No server serves.');
+    throw new Error('No ZooKeeper server is serving requests.');
   }
 
-  /** All who contend are gone, and all servers are as they were. */
+  /** Closes all clients, heals the links, and waits until all servers serve requests again. */
   async restore(): Promise<void> {
     await this.endAll();
     await this.ensemble.heal();

@@ -6,7 +6,7 @@ import { ZookeeperAdmin } from '../clients/zookeeper-admin.js';
 import { fourLetters, type ZookeeperConfig } from '../servers/zookeeper-kind.js';
 import { ZookeeperServer } from '../servers/zookeeper-server.js';
 
-/** A ZooKeeper, those who contend for its locks, and a look behind their backs. */
+/** A ZooKeeper server, its lock clients, and an admin client for inspecting the stored state. */
 export class ZookeeperStage extends Stage {
   readonly #opened: LockBackend[] = [];
 
@@ -18,7 +18,7 @@ export class ZookeeperStage extends Stage {
     super(`${server.url}?session=${sessionMs}ms`);
   }
 
-  /** @param sessionMs what the sessions of those who contend last without a sign of life */
+  /** @param sessionMs the session timeout of the lock clients */
   static async start(sessionMs: number, config?: ZookeeperConfig): Promise<ZookeeperStage> {
     const server = await ZookeeperServer.start(config);
     return new ZookeeperStage(server, await ZookeeperAdmin.connect(server.address), sessionMs);
@@ -28,40 +28,40 @@ export class ZookeeperStage extends Stage {
     return `${this.server.url}?session=${this.sessionMs}ms`;
   }
 
-  locker(to: string | ZookeeperLockOptions = this.url): Locker {
-    return this.lockerOn(zookeeper(typeof to === 'string' ? { url: to } : to));
+  locker(target: string | ZookeeperLockOptions = this.url): Locker {
+    return this.lockerOn(zookeeper(typeof target === 'string' ? { url: target } : target));
   }
 
-  /** Below a Locker; closed at the end. */
-  open(to: string | ZookeeperLockOptions = this.url): LockBackend {
-    const backend = zookeeper(typeof to === 'string' ? { url: to } : to);
+  /** Creates a backend without a Locker. `stop()` closes it. */
+  open(target: string | ZookeeperLockOptions = this.url): LockBackend {
+    const backend = zookeeper(typeof target === 'string' ? { url: target } : target);
     this.#opened.push(backend);
     return backend;
   }
 
-  /** Nodes in the queue of a key, its holder's too, first come first. */
+  /** Returns the paths of the nodes in the key's queue, in order, including the holder's. */
   async queue(key: string): Promise<string[]> {
     const path = `/locks/${key}`;
     const names = await this.admin.children(path);
     return names.sort((a, b) => a.slice(-10).localeCompare(b.slice(-10))).map((name) => `${path}/${name}`);
   }
 
-  /** Settles when so many stand in the queue, the holder among them. */
+  /** Resolves when the key's queue has exactly `length` nodes, including the holder's. */
   untilQueued(key: string, length: number): Promise<void> {
-    return askUntil(`${length} stand in the queue of ${key}`, async () => (await this.queue(key)).length === length);
+    return askUntil(`the queue of ${key} has ${length} nodes`, async () => (await this.queue(key)).length === length);
   }
 
-  /** Every lock's node, of any key. */
+  /** Returns the paths of the lock nodes of all keys. */
   async lockNodes(): Promise<string[]> {
     return (await this.admin.tree('/locks')).filter((path) => path.includes('-lock-'));
   }
 
-  /** Sessions that hold anything. */
+  /** Counts the sessions that own ephemeral nodes. */
   async sessions(): Promise<number> {
     return Number(/Sessions with Ephemerals \((\d+)\)/.exec(await fourLetters(this.server.port, 'dump'))?.[1]);
   }
 
-  /** Watches that the server keeps. */
+  /** Counts the watches that are registered on the server. */
   async watches(): Promise<number> {
     return Number(/Total watches:(\d+)/.exec(await fourLetters(this.server.port, 'wchs'))?.[1]);
   }

@@ -1,6 +1,6 @@
 import { askUntil } from './ask-until.js';
 
-describe('askUntil', () => {
+describe('pollUntil', () => {
   it('polls again after an error', async () => {
     let polls = 0;
     await askUntil('the server is up', async () => {

@@ -1,24 +1,28 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-/** Between two questions: for what tells nobody when it has come to pass. */
-const PAUSE_MS = 10;
+const POLL_INTERVAL_MS = 10;
 
 /**
- * Polls until `ask` returns true. An error counts as false, except for a failed `expect`, which is rethrown immediately.
- * @throws Error that says what has not come to pass, with the last failure to ask as its cause
+ * Polls until `condition` returns true. Use it for state changes that emit no event. An error counts as false, except
+ * for a failed `expect`, which is rethrown immediately.
+ * @throws Error with the description on timeout. If the last poll threw an error, that error is the cause.
  */
-export async function askUntil(what: string, ask: () => Promise<boolean>, withinMs = 20_000): Promise<void> {
-  const end = performance.now() + withinMs;
+export async function askUntil(
+  description: string,
+  condition: () => Promise<boolean>,
+  timeoutMs = 20_000,
+): Promise<void> {
+  const deadline = performance.now() + timeoutMs;
   let cause: unknown;
-  while (performance.now() < end) {
+  while (performance.now() < deadline) {
     try {
-      if (await ask()) return;
+      if (await condition()) return;
       cause = undefined;
     } catch (error) {
       if (typeof error === 'object' && error !== null && 'matcherResult' in error) throw error;
       cause = error;
     }
-    await pause(PAUSE_MS);
+    await pause(POLL_INTERVAL_MS);
   }
-  throw new Error(`Not within ${withinMs} ms: ${what}`, { cause });
+  throw new Error(`Timed out after ${timeoutMs} ms while waiting until: ${description}`, { cause });
 }

@@ -2,16 +2,16 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 
 /**
- * Measures how late this machine runs timers while `work` goes on. Bounds in tests are functions of it: a bound in bare
- * ms would test the machine.
+ * Measures how late timers fire while `work` runs. Tests derive their time limits from this delay, because a fixed
+ * limit would only test the speed of the machine.
  *
- * @returns the work's result and the largest delay seen, in ms
+ * @returns the result of `work` and the largest delay, in ms
  */
 export async function withSchedulerDelay<T>(work: () => Promise<T>): Promise<{ result: T; delayMs: number }> {
   const histogram = monitorEventLoopDelay({ resolution: 1 });
   histogram.enable();
   const result = await work();
-  // What was awaited may be read before a timer can tell how long this process had stood still.
+  // After a stall, `work` can resolve before the histogram's timer has fired and recorded the stall.
   await pause(2);
   histogram.disable();
   return { result, delayMs: histogram.max / 1e6 };

@@ -1,5 +1,5 @@
-// A thread that only runs a timer, so it is late only when the machine pauses. It answers each message with its longest pause since the
-// previous message, in ms. Started by stall-monitor.ts.
+// A thread that only runs a timer, so it is late only when the machine pauses. It replies to each message with its
+// longest pause since the previous message, in ms. Started by stall-monitor.ts.
 import { parentPort } from 'node:worker_threads';
 
 const INTERVAL_MS = 10;
