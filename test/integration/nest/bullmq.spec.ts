@@ -31,14 +31,14 @@ class SettlementWorker extends WorkerHost {
   }
 }
 
-describe('a BullMQ worker that goes down in the middle of its queue', () => {
+describe('a BullMQ worker that shuts down while jobs are still queued', () => {
   let server: Server;
   beforeAll(async () => {
     server = await startServer('redis');
   }, 120_000);
   afterAll(() => server.stop());
 
-  const modules = (): Record<'bull' | 'queue' | 'locks', DynamicModule> => ({
+  const createModules = (): Record<'bull' | 'queue' | 'locks', DynamicModule> => ({
     bull: BullModule.forRoot({ connection: { url: server.url } }),
     queue: BullModule.registerQueue({ name: QUEUE }),
     locks: LockModule.forRoot({ backend: server.url }),
@@ -49,13 +49,13 @@ describe('a BullMQ worker that goes down in the middle of its queue', () => {
     ['locks', 'bull', 'queue'],
     ['bull', 'locks', 'queue'],
   ] as const)(
-    'with the imports %s, %s, %s: what is at work ends, the rest stays in the queue, nothing fails',
+    'finishes the active job, leaves the rest in the queue and fails none, with the imports %s, %s, %s',
     async (...order) => {
       for (let round = 0; round < rounds('closedWorkers'); round++) {
         const queue = new Queue(QUEUE, { connection: { url: server.url } });
         await queue.addBulk(Array.from({ length: JOBS }, (_, i) => ({ name: String(i), data: {} })));
-        const made = modules();
-        const imports = order.map((name) => made[name]);
+        const modules = createModules();
+        const imports = order.map((name) => modules[name]);
         const app = await Test.createTestingModule({ imports, providers: [Settlement, SettlementWorker] }).compile();
         await app.init();
         const { gate } = app.get(Settlement);
@@ -64,7 +64,7 @@ describe('a BullMQ worker that goes down in the middle of its queue', () => {
         gate.open();
         await closed;
         const { failed, completed, waiting, active } = await queue.getJobCounts();
-        expect({ failed, active, known: completed! + waiting! }).toEqual({ failed: 0, active: 0, known: JOBS });
+        expect({ failed, active, total: completed! + waiting! }).toEqual({ failed: 0, active: 0, total: JOBS });
         expect(waiting).toBeGreaterThan(JOBS / 2);
         await queue.obliterate({ force: true });
         await queue.close();

@@ -7,13 +7,13 @@ import { boot } from './support.js';
 const INSTANCES = 12;
 const MINUTES = 5;
 
-/** An instance whose clock is late by so many seconds: what is meant for the full minute, it does then. */
-function instance(late: number, options: LockedOptions<'skip', [], undefined>, ran: () => void) {
+/** Simulates an instance whose clock is behind: its job fires `skewSeconds` after the full minute. */
+function createJobsClass(skewSeconds: number, options: LockedOptions<'skip', [], undefined>, onRun: () => void) {
   class Jobs {
-    @Cron(`${late} * * * * *`)
+    @Cron(`${skewSeconds} * * * * *`)
     @Locked('cron:settle', options)
     settle(): Promise<void> {
-      ran();
+      onRun();
       return Promise.resolve();
     }
   }
@@ -35,25 +35,25 @@ describe('a @Cron on twelve instances with skewed clocks', () => {
   });
 
   const runFleet = async (options: LockedOptions<'skip', [], undefined>): Promise<number[]> => {
-    const perMinute = new Array<number>(MINUTES).fill(0);
+    const runsPerMinute = new Array<number>(MINUTES).fill(0);
     const start = Date.now();
-    const ran = () => {
-      perMinute[Math.floor((Date.now() - start) / 60_000)]! += 1;
+    const onRun = () => {
+      runsPerMinute[Math.floor((Date.now() - start) / 60_000)]! += 1;
     };
     const backend = memory();
-    const fleet = Array.from({ length: INSTANCES }, (_, late) => instance(late, options, ran));
+    const fleet = Array.from({ length: INSTANCES }, (_, skewSeconds) => createJobsClass(skewSeconds, options, onRun));
     apps = await Promise.all(
       fleet.map((jobs) => boot({ imports: [ScheduleModule.forRoot()], providers: [jobs] }, { backend })),
     );
     await jest.advanceTimersByTimeAsync(MINUTES * 60_000);
-    return perMinute;
+    return runsPerMinute;
   };
 
   it('runs once per tick with minHold', async () => {
     expect(await runFleet({ wait: 0, onBusy: 'skip', minHold: '30s' })).toEqual([1, 1, 1, 1, 1]);
   });
 
-  it('runs twelve times per tick without it, lock or not', async () => {
+  it('runs twelve times per tick without minHold, despite the lock', async () => {
     expect(await runFleet({ wait: 0, onBusy: 'skip' })).toEqual([12, 12, 12, 12, 12]);
   });
 });

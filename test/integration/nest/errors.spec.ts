@@ -26,48 +26,48 @@ class Orders {
     return Promise.resolve('paid');
   }
 
-  payByHand(): Promise<string> {
+  payWithUsing(): Promise<string> {
     return this.locks.using('order:7', { wait: 0 }, () => 'paid');
   }
 }
 
 @Catch(LockError)
-class OwnFilter {
+class CustomFilter {
   catch(error: LockBusyError, host: ArgumentsHost): void {
-    host.switchToHttp().getResponse<{ send(text: string): void }>().send(`own ${error.code}`);
+    host.switchToHttp().getResponse<{ send(text: string): void }>().send(`custom ${error.code}`);
   }
 }
 
 @Catch()
 class CatchAll extends BaseExceptionFilter {}
 
-/** Nothing here is locked: the services are. */
+/** Except for `customFilterOnLocked`, these handlers are not locked. The lock errors come from the service. */
 @Controller()
 class Handlers {
   constructor(private readonly orders: Orders) {}
 
   @Get('service')
   @MessagePattern('service')
-  ofService(): Promise<string> {
+  viaService(): Promise<string> {
     return this.orders.pay();
   }
 
-  @Get('by-hand')
-  @MessagePattern('by-hand')
-  byHand(): Promise<string> {
-    return this.orders.payByHand();
+  @Get('using')
+  @MessagePattern('using')
+  viaUsing(): Promise<string> {
+    return this.orders.payWithUsing();
   }
 
-  @Get('own-filter')
-  @UseFilters(OwnFilter)
-  ownFilter(): Promise<string> {
+  @Get('custom-filter')
+  @UseFilters(CustomFilter)
+  customFilter(): Promise<string> {
     return this.orders.pay();
   }
 
-  @Get('own-filter-above')
-  @UseFilters(OwnFilter)
+  @Get('custom-filter-on-locked')
+  @UseFilters(CustomFilter)
   @Locked('order:7', { wait: 0 })
-  ownFilterAbove(): Promise<string> {
+  customFilterOnLocked(): Promise<string> {
     return Promise.resolve('paid');
   }
 }
@@ -82,11 +82,11 @@ class Queries {
   }
 }
 
-describe('errors of locks that services take', () => {
+describe('lock errors that a service throws', () => {
   let app: INestApplication<Server>;
   let client: ClientProxy;
-  const held = <T>(call: () => Promise<T>): Promise<T> => app.get(LockService).using('order:7', call);
-  const get = (path: string) => held(async () => await request(app.getHttpServer()).get(path));
+  const whileLocked = <T>(call: () => Promise<T>): Promise<T> => app.get(LockService).using('order:7', call);
+  const getWhileLocked = (path: string) => whileLocked(async () => await request(app.getHttpServer()).get(path));
 
   beforeAll(async () => {
     const graphql = GraphQLModule.forRoot<ApolloDriverConfig>({ driver: ApolloDriver, autoSchemaFile: true });
@@ -104,23 +104,23 @@ describe('errors of locks that services take', () => {
     await app.close();
   });
 
-  it.each(['service', 'by-hand'])('reach callers in the form of their transport: %s', async (name) => {
-    const busy = await get(`/${name}`);
+  it.each(['service', 'using'])('reach HTTP and RPC clients in the format of their transport: %s', async (name) => {
+    const busy = await getWhileLocked(`/${name}`);
     expect([busy.status, busy.body]).toEqual([409, expect.objectContaining({ code: 'LOCK_BUSY' })]);
     expect(busy.headers['retry-after']).toMatch(/^[1-9]\d*$/);
-    const reply = held(() => lastValueFrom(client.send<unknown>(name, {})));
+    const reply = whileLocked(() => lastValueFrom(client.send<unknown>(name, {})));
     await expect(reply).rejects.toMatchObject({ status: 'error', code: 'LOCK_BUSY' });
   });
 
-  it('reach callers over GraphQL', async () => {
-    const { body } = await held(async () => {
+  it('reach GraphQL clients', async () => {
+    const { body } = await whileLocked(async () => {
       return await request(app.getHttpServer()).post('/graphql').send({ query: '{ service }' });
     });
     expect(body).toMatchObject({ errors: [{ extensions: { code: 'LOCK_BUSY', status: 409 } }] });
   });
 
-  it('are left to the filter of the handler, where it has one', async () => {
-    expect((await get('/own-filter')).text).toBe('own LOCK_BUSY');
-    expect((await get('/own-filter-above')).text).toBe('own LOCK_BUSY');
+  it("go to the handler's exception filter, if it has one", async () => {
+    expect((await getWhileLocked('/custom-filter')).text).toBe('custom LOCK_BUSY');
+    expect((await getWhileLocked('/custom-filter-on-locked')).text).toBe('custom LOCK_BUSY');
   });
 });

@@ -1,16 +1,16 @@
-/** Work that stands still until the test lets it go on. */
+/** Pauses code at `pass()` until the test calls `open()`. `entered` resolves when the first caller arrives. */
 export class Gate {
-  #entered!: () => void;
-  #open!: () => void;
-  readonly entered = new Promise<void>((resolve) => (this.#entered = resolve));
-  readonly opened = new Promise<void>((resolve) => (this.#open = resolve));
+  #resolveEntered!: () => void;
+  #resolveOpened!: () => void;
+  readonly entered = new Promise<void>((resolve) => (this.#resolveEntered = resolve));
+  readonly opened = new Promise<void>((resolve) => (this.#resolveOpened = resolve));
 
   async pass(): Promise<void> {
-    this.#entered();
+    this.#resolveEntered();
     await this.opened;
   }
 
   open(): void {
-    this.#open();
+    this.#resolveOpened();
   }
 }

@@ -42,7 +42,7 @@ class Orders {
 
   @Mutation(() => String)
   @UseLock((context) => `order:${GqlExecutionContext.create(context).getArgs<Order>().id}`, { wait: 0 })
-  payWhole(@Args('id', { type: () => ID }) _id: string): string {
+  payWithUseLock(@Args('id', { type: () => ID }) _id: string): string {
     return currentLease().key;
   }
 
@@ -71,17 +71,21 @@ class PerRequest {
 
 describe('GraphQL', () => {
   let app: INestApplication<Server>;
-  const start = (more: Partial<ApolloDriverConfig> = {}) => {
-    const graphql = GraphQLModule.forRoot<ApolloDriverConfig>({ driver: ApolloDriver, autoSchemaFile: true, ...more });
+  const start = (config: Partial<ApolloDriverConfig> = {}) => {
+    const graphql = GraphQLModule.forRoot<ApolloDriverConfig>({
+      driver: ApolloDriver,
+      autoSchemaFile: true,
+      ...config,
+    });
     return serve({ imports: [graphql], providers: [Orders, PerRequest] });
   };
-  const ask = async (query: string, server = app.getHttpServer()): Promise<unknown> => {
+  const execute = async (query: string, server = app.getHttpServer()): Promise<unknown> => {
     const { body } = await request(server).post('/graphql').send({ query });
     return body as unknown;
   };
-  const busy = (path: string) => ({
+  const busyError = (path: string) => ({
     extensions: { code: 'LOCK_BUSY', status: 409 },
-    message: expect.stringContaining('The lock is held by somebody else.'),
+    message: 'The resource is in use. Try again later.',
     path: path.split('.'),
     locations: expect.anything(),
   });
@@ -91,57 +95,57 @@ describe('GraphQL', () => {
   });
   afterAll(() => app.close());
 
-  it('locks queries, mutations and field resolvers, in either order of decorators', async () => {
-    expect(await ask('{ order(id: "7") { id stock price } perRequest(id: "8") }')).toEqual({
+  it('locks queries, mutations and field resolvers, with the decorators in either order', async () => {
+    expect(await execute('{ order(id: "7") { id stock price } perRequest(id: "8") }')).toEqual({
       data: { order: { id: '7', stock: 'stock:7', price: 'price:7' }, perRequest: 'order:8' },
     });
-    expect(await ask('mutation { pay(id: "7") payWhole(id: "7") }')).toEqual({
-      data: { pay: 'order:7', payWhole: 'order:7' },
+    expect(await execute('mutation { pay(id: "7") payWithUseLock(id: "7") }')).toEqual({
+      data: { pay: 'order:7', payWithUseLock: 'order:7' },
     });
   });
 
   it.each([
     ['order', '{ order(id: "7") { id } }', 'order:7'],
     ['perRequest', '{ perRequest(id: "7") }', 'order:7'],
-    ['payWhole', 'mutation { payWhole(id: "7") }', 'order:7'],
+    ['payWithUseLock', 'mutation { payWithUseLock(id: "7") }', 'order:7'],
     ['order.stock', '{ order(id: "7") { id stock } }', 'stock:7'],
-  ])('answers a busy %s in its own form, without the key', async (path, query, key) => {
-    const body = await app.get(LockService).using(key, () => ask(query));
-    expect(body).toEqual({ data: null, errors: [busy(path)] });
+  ])('reports a busy lock as a GraphQL error without the key: %s', async (path, query, key) => {
+    const body = await app.get(LockService).using(key, () => execute(query));
+    expect(body).toEqual({ data: null, errors: [busyError(path)] });
     expect(JSON.stringify(body)).not.toContain(key);
   });
 
-  it('answers a busy field in the same form where filters are run for fields', async () => {
-    const other = await start({
+  it('reports a busy field in the same format when filters are enabled for field resolvers', async () => {
+    const otherApp = await start({
       fieldResolverEnhancers: ['filters', 'interceptors'],
       includeStacktraceInErrorResponses: true,
     });
     const query = '{ order(id: "7") { id stock } }';
-    const body = await other.get(LockService).using('stock:7', () => ask(query, other.getHttpServer()));
+    const body = await otherApp.get(LockService).using('stock:7', () => execute(query, otherApp.getHttpServer()));
     expect(body).toMatchObject({ data: null, errors: [{ extensions: { code: 'LOCK_BUSY', status: 409 } }] });
     expect(JSON.stringify(body)).not.toContain('stock:7');
-    await other.close();
+    await otherApp.close();
   });
 
-  it('answers that the wait was in vain, without the key', async () => {
-    const body = await app.get(LockService).using('order:7', () => ask('mutation { pay(id: "7") }'));
+  it('reports a wait timeout without the key', async () => {
+    const body = await app.get(LockService).using('order:7', () => execute('mutation { pay(id: "7") }'));
     expect(body).toMatchObject({ errors: [{ extensions: { code: 'LOCK_TIMEOUT', status: 423 } }] });
     expect(JSON.stringify(body)).not.toContain('order:7');
   });
 
-  it('lets a field resolver skip where the schema admits null', async () => {
-    const body = await app.get(LockService).using('price:7', () => ask('{ order(id: "7") { id price } }'));
+  it('lets the resolver of a nullable field skip', async () => {
+    const body = await app.get(LockService).using('price:7', () => execute('{ order(id: "7") { id price } }'));
     expect(body).toEqual({ data: { order: { id: '7', price: null } } });
   });
 
-  it('leaves errors of the resolver as they are', async () => {
-    const body = await ask('mutation { pay(id: "13") }');
+  it("passes on the resolver's errors unchanged", async () => {
+    const body = await execute('mutation { pay(id: "13") }');
     expect(body).toMatchObject({
       errors: [{ message: 'sold out', extensions: { originalError: { statusCode: 409 } } }],
     });
   });
 
-  it('refuses at boot to skip a query', async () => {
+  it("rejects `onBusy: 'skip'` on a query at startup", async () => {
     @Resolver()
     class Skips {
       @Query(() => String)

@@ -43,7 +43,7 @@ class Orders {
   }
 
   @GrpcMethod('Orders', 'Service')
-  ofService(): Promise<object> {
+  viaService(): Promise<object> {
     return this.service.pay();
   }
 
@@ -65,9 +65,9 @@ const packageDefinition = fromJSON({
   },
 });
 
-type Call = (message: object, done: (error: ServiceError | null, answer?: object) => void) => void;
+type Call = (message: object, done: (error: ServiceError | null, reply?: object) => void) => void;
 
-describe('over gRPC', () => {
+describe('locks over gRPC', () => {
   let app: INestApplicationContext;
   let client: Record<string, Call> & { close(): void };
   const call = (name: string, message: object = {}) =>
@@ -97,11 +97,11 @@ describe('over gRPC', () => {
     await app.close();
   });
 
-  it.each(['Handler', 'Service'])('answers a busy lock with ABORTED and the code: %s', async (name) => {
+  it.each(['Handler', 'Service'])('reports a busy lock as ABORTED, with the error code: %s', async (name) => {
     expect(await call(name)).toBeNull();
     expect(await app.get(LockService).using('order:7', () => call(name))).toEqual({
       code: status.ABORTED,
-      details: expect.stringMatching(/^LOCK_BUSY: The lock is held by somebody else\./),
+      details: expect.stringMatching(/^LOCK_BUSY: The resource is in use\. Try again later\.$/),
     });
   });
 
@@ -111,7 +111,7 @@ describe('over gRPC', () => {
     ['key', status.INVALID_ARGUMENT, /^LOCK_KEY: /],
     ['backend', status.UNAVAILABLE, /^LOCK_BACKEND: Service Unavailable$/],
     ['lost', status.INTERNAL, /^LOCK_LOST: Internal Server Error$/],
-  ])('answers %s with status %i', async (name, code, details) => {
+  ])('maps the %s error to status %i', async (name, code, details) => {
     expect(await call('Fail', { name })).toEqual({ code, details: expect.stringMatching(details) });
   });
 });

@@ -31,7 +31,7 @@ import { provideFakeLocks } from 'nestjs-locked/testing';
 import { Test } from '@nestjs/testing';
 import { serve } from './support.js';
 
-/** As the documentation of NestJS writes it. */
+/** The catch-all filter from the NestJS documentation. */
 @Catch()
 class AllExceptions implements ExceptionFilter {
   constructor(private readonly adapterHost: HttpAdapterHost) {}
@@ -39,12 +39,12 @@ class AllExceptions implements ExceptionFilter {
   catch(exception: unknown, host: ArgumentsHost): void {
     const { httpAdapter } = this.adapterHost;
     const status = exception instanceof HttpException ? exception.getStatus() : HttpStatus.INTERNAL_SERVER_ERROR;
-    httpAdapter.reply(host.switchToHttp().getResponse(), { own: status }, status);
+    httpAdapter.reply(host.switchToHttp().getResponse(), { custom: status }, status);
   }
 }
 
 @Catch(LockBusyError)
-class OfBusy {
+class BusyFilter {
   catch(error: LockBusyError, host: ArgumentsHost): void {
     host
       .switchToHttp()
@@ -64,7 +64,7 @@ class Orders {
 }
 
 @Injectable()
-class PaysFirst implements CanActivate {
+class PayingGuard implements CanActivate {
   constructor(private readonly orders: Orders) {}
 
   async canActivate(): Promise<boolean> {
@@ -82,9 +82,9 @@ class Routes {
     return Promise.resolve('paid');
   }
 
-  @Get('whole')
+  @Get('use-lock')
   @UseLock(() => 'order:7', { wait: 0 })
-  whole(): string {
+  useLock(): string {
     return 'paid';
   }
 
@@ -93,13 +93,13 @@ class Routes {
     return this.orders.pay();
   }
 
-  @Get('by-hand')
-  byHand(): Promise<string> {
+  @Get('using')
+  using(): Promise<string> {
     return this.orders.locks.using('order:7', { wait: 0 }, () => 'paid');
   }
 
   @Get('guard')
-  @UseGuards(PaysFirst)
+  @UseGuards(PayingGuard)
   guard(): string {
     return 'paid';
   }
@@ -110,94 +110,95 @@ class Routes {
     throw new LockLostError('expired', { key: currentLease().key, backend: 'memory' });
   }
 
-  @Get('of-busy')
-  @UseFilters(OfBusy)
+  @Get('busy-filter')
+  @UseFilters(BusyFilter)
   @Locked('order:7', { wait: 0 })
-  ofBusy(): Promise<string> {
+  busyFilter(): Promise<string> {
     return Promise.resolve('paid');
   }
 }
 
-@Controller('own')
+@Controller('filtered')
 @UseFilters(AllExceptions)
-class OwnRoutes extends Routes {}
+class FilteredRoutes extends Routes {}
 
-const WAYS = ['handler', 'whole', 'service', 'by-hand', 'guard'];
+const ROUTES = ['handler', 'use-lock', 'service', 'using', 'guard'];
 
 describe('lock errors over HTTP', () => {
   let app: INestApplication<Server>;
-  const providers = [Orders, PaysFirst];
+  const providers = [Orders, PayingGuard];
   const get = (path: string) => request(app.getHttpServer()).get(path);
-  const busy = (path: string) => app.get(LockService).using('order:7', async () => await get(path));
+  const getWhileLocked = (path: string) => app.get(LockService).using('order:7', async () => await get(path));
 
   afterEach(async () => {
     jest.restoreAllMocks();
     await app.close();
   });
 
-  it('are answered by the catch-all filter of the application: useGlobalFilters', async () => {
-    app = await serve({ controllers: [Routes], providers }, (made) => {
-      made.useGlobalFilters(new AllExceptions(made.get(HttpAdapterHost)));
+  it("go to the application's catch-all filter: useGlobalFilters", async () => {
+    app = await serve({ controllers: [Routes], providers }, (created) => {
+      created.useGlobalFilters(new AllExceptions(created.get(HttpAdapterHost)));
     });
-    await expectOwnFormat('/');
+    await expectCustomFormat('/');
   });
 
-  it('are answered by the catch-all filter of the application: APP_FILTER', async () => {
+  it("go to the application's catch-all filter: APP_FILTER", async () => {
     const filter = { provide: APP_FILTER, useClass: AllExceptions };
     app = await serve({ controllers: [Routes], providers: [...providers, filter] });
-    await expectOwnFormat('/');
+    await expectCustomFormat('/');
   });
 
-  it('are answered by the catch-all filter of the controller', async () => {
-    app = await serve({ controllers: [OwnRoutes], providers });
-    await expectOwnFormat('/own/');
+  it("go to the controller's catch-all filter", async () => {
+    app = await serve({ controllers: [FilteredRoutes], providers });
+    await expectCustomFormat('/filtered/');
   });
 
-  async function expectOwnFormat(path: string): Promise<void> {
-    for (const way of WAYS) {
-      const { status, body, headers } = await busy(path + way);
-      expect([way, status, body]).toEqual([way, 409, { own: 409 }]);
-      if (way !== 'guard') expect(headers['retry-after']).toMatch(/^[1-9]\d*$/);
+  async function expectCustomFormat(path: string): Promise<void> {
+    for (const route of ROUTES) {
+      const { status, body, headers } = await getWhileLocked(path + route);
+      expect([route, status, body]).toEqual([route, 409, { custom: 409 }]);
+      if (route !== 'guard') expect(headers['retry-after']).toMatch(/^[1-9]\d*$/);
     }
   }
 
-  it('are told by code where the application has no filter, without the key', async () => {
+  it('are sent with their code and without the key when the application has no filter', async () => {
     app = await serve({ controllers: [Routes], providers });
-    for (const way of WAYS) {
-      const { status, body } = await busy(`/${way}`);
-      const message = expect.stringMatching(/^The lock is held by somebody else\./);
-      expect([way, status, body]).toEqual([way, 409, { statusCode: 409, code: 'LOCK_BUSY', message }]);
+    for (const route of ROUTES) {
+      const { status, body } = await getWhileLocked(`/${route}`);
+      const message = expect.stringMatching(/^The resource is in use\. Try again later\.$/);
+      expect([route, status, body]).toEqual([route, 409, { statusCode: 409, code: 'LOCK_BUSY', message }]);
     }
-    expect((await busy('/of-busy')).body).toEqual({ busy: true });
+    expect((await getWhileLocked('/busy-filter')).body).toEqual({ busy: true });
   });
 
-  it('are logged once from 500 on, with key and store, and not told', async () => {
-    const logged = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
+  it('with a 5xx status are logged once with the key and backend, which the client does not see', async () => {
+    const logError = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
     app = await serve({ controllers: [Routes], providers });
     const { status, body } = await get('/lost');
     expect([status, body]).toEqual([500, { statusCode: 500, code: 'LOCK_LOST', message: 'Internal Server Error' }]);
-    const stack = expect.stringContaining('[key "order:8", store memory]');
-    expect(logged.mock.calls).toEqual([[expect.objectContaining({ code: 'LOCK_LOST', stack })]]);
-    await busy('/service');
-    expect(logged).toHaveBeenCalledTimes(1);
+    const stack = expect.stringContaining('[key "order:8", backend memory]');
+    expect(logError.mock.calls).toEqual([[expect.objectContaining({ code: 'LOCK_LOST', stack })]]);
+    await getWhileLocked('/service');
+    expect(logError).toHaveBeenCalledTimes(1);
   });
 
-  it('are answered by LockExceptionFilter where somebody has registered it, and logged once', async () => {
-    const logged = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
-    app = await serve({ controllers: [Routes], providers }, (made) => {
-      made.useGlobalFilters(new LockExceptionFilter(made.get(HttpAdapterHost)));
+  it('go to LockExceptionFilter if it is registered, and are logged once', async () => {
+    const logError = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
+    app = await serve({ controllers: [Routes], providers }, (created) => {
+      created.useGlobalFilters(new LockExceptionFilter(created.get(HttpAdapterHost)));
     });
-    expect((await busy('/service')).body).toMatchObject({ statusCode: 409, code: 'LOCK_BUSY' });
+    expect((await getWhileLocked('/service')).body).toMatchObject({ statusCode: 409, code: 'LOCK_BUSY' });
     expect((await get('/lost')).body).toMatchObject({ statusCode: 500, code: 'LOCK_LOST' });
-    expect(logged).toHaveBeenCalledTimes(1);
+    expect(logError).toHaveBeenCalledTimes(1);
   });
 
-  it('are the same with the fakes for tests', async () => {
+  it('produce the same responses with fake locks', async () => {
     const fake = provideFakeLocks();
-    const tested = Test.createTestingModule({ controllers: [Routes], providers: [...providers, ...fake.providers] });
-    app = (await tested.compile()).createNestApplication<INestApplication<Server>>();
+    const builder = Test.createTestingModule({ controllers: [Routes], providers: [...providers, ...fake.providers] });
+    app = (await builder.compile()).createNestApplication<INestApplication<Server>>();
     await app.init();
     fake.busy('order:7');
-    for (const way of WAYS) expect((await get(`/${way}`)).body).toMatchObject({ statusCode: 409, code: 'LOCK_BUSY' });
+    for (const route of ROUTES)
+      expect((await get(`/${route}`)).body).toMatchObject({ statusCode: 409, code: 'LOCK_BUSY' });
   });
 });

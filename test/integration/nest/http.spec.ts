@@ -40,7 +40,7 @@ import type { Lockers } from '../../../lib/nest/module/lock.service.js';
 import { Gate } from './gate.js';
 import { nextRefusal } from './refusal.js';
 
-const idOf = (context: { switchToHttp(): { getRequest<T>(): T } }): string =>
+const getOrderKey = (context: { switchToHttp(): { getRequest<T>(): T } }): string =>
   `order:${context.switchToHttp().getRequest<{ params: { id: string } }>().params.id}`;
 
 let gate = new Gate();
@@ -48,7 +48,7 @@ const log: string[] = [];
 
 const audits: Promise<string>[] = [];
 
-/** Notes what was done, when the client has its answer. */
+/** Writes an audit record in the background, without delaying the response. */
 @Injectable()
 class Audit implements NestInterceptor {
   intercept(_context: ExecutionContext, next: CallHandler): Observable<unknown> {
@@ -85,22 +85,22 @@ class Orders {
     return Promise.resolve(id);
   }
 
-  @Get('brief/:id')
+  @Get('short-wait/:id')
   @Locked('order:<id>', { wait: 1 })
-  brief(@Param('id') id: string): Promise<string> {
+  shortWait(@Param('id') id: string): Promise<string> {
     return Promise.resolve(id);
   }
 
-  @Get('whole/:id')
-  @UseLock(idOf, { wait: '1m' })
-  whole(@Param('id') id: string): string {
-    log.push(`whole ${id}`);
+  @Get('use-lock/:id')
+  @UseLock(getOrderKey, { wait: '1m' })
+  useLock(@Param('id') id: string): string {
+    log.push(`use-lock ${id}`);
     return currentLease().key;
   }
 
-  @Get('answer/:id')
-  @UseLock(idOf, { wait: 0, onBusy: (busy, context) => `${busy.code} in ${context.getHandler().name}` })
-  answer(): string {
+  @Get('fallback/:id')
+  @UseLock(getOrderKey, { wait: 0, onBusy: (busy, context) => `${busy.code} in ${context.getHandler().name}` })
+  fallback(): string {
     return 'free';
   }
 
@@ -108,48 +108,48 @@ class Orders {
   @Locked('order:<id>')
   async nested(@Param('id') id: string): Promise<string> {
     await gate.pass();
-    // The client has gone meanwhile.
+    // The client has disconnected by now.
     return await this.pay(Number(id) + 1).then((key) => String(log.push(key)));
   }
 
   @Get('late/:id')
-  @UseLock(idOf, { maxHold: 1 })
+  @UseLock(getOrderKey, { maxHold: 1 })
   async late(): Promise<string> {
-    await untilLost();
+    await waitUntilLost();
     throw new ConflictException('sold out');
   }
 
-  @Get('partly/:id')
-  @UseLock(idOf, { maxHold: 1 })
-  async partly(@Res() response: http.ServerResponse): Promise<void> {
+  @Get('partial/:id')
+  @UseLock(getOrderKey, { maxHold: 1 })
+  async partial(@Res() response: http.ServerResponse): Promise<void> {
     response.setHeader('Content-Type', 'text/plain').write('part');
-    await untilLost();
+    await waitUntilLost();
   }
 
   @Get('file/:id')
   @Locked('order:<id>')
   file(@Param('id') id: string): Promise<StreamableFile> {
-    return Promise.resolve(new StreamableFile(streamed(id)));
+    return Promise.resolve(new StreamableFile(createGatedStream(id)));
   }
 
-  @Get('whole-file/:id')
-  @UseLock(idOf)
-  wholeFile(@Param('id') id: string): StreamableFile {
-    return new StreamableFile(streamed(id));
+  @Get('use-lock-file/:id')
+  @UseLock(getOrderKey)
+  useLockFile(@Param('id') id: string): StreamableFile {
+    return new StreamableFile(createGatedStream(id));
   }
 
   @Get('rows/:id')
-  @UseLock(idOf)
+  @UseLock(getOrderKey)
   async *rows(@Param('id') id: string): AsyncGenerator<string> {
     yield id;
-    // Joins the lease that it stands under.
+    // A reentrant call: the generator runs in the context of the handler's lease.
     await this.try(Number(id));
     await gate.pass();
   }
 
-  @Get('more-rows/:id')
+  @Get('locked-rows/:id')
   @Locked('order:<id>')
-  moreRows(@Param('id') id: string): Promise<AsyncIterable<string>> {
+  lockedRows(@Param('id') id: string): Promise<AsyncIterable<string>> {
     return Promise.resolve(this.rows(id));
   }
 
@@ -160,42 +160,42 @@ class Orders {
   }
 }
 
-@Controller({ path: 'mine', scope: Scope.REQUEST })
+@Controller({ path: 'class-lock', scope: Scope.REQUEST })
 @UseLock(() => 'order:1', { wait: 0 })
-class Mine {
+class ClassLocked {
   @Get('class')
-  ofClass(): string {
+  withClassLock(): string {
     return currentLease().key;
   }
 
   @Get('method')
-  @UseLock(() => `order:${log.push('asked for the key') + 1}`, { wait: 0 })
-  ofMethod(): string {
+  @UseLock(() => `order:${log.push('key function called') + 1}`, { wait: 0 })
+  withMethodLock(): string {
     return currentLease().key;
   }
 }
 
-/** As applications do after a deadlock. */
-@Controller('again')
+/** Retries failed handlers, as applications do after a database deadlock. */
+@Controller('retry')
 @UseInterceptors({ intercept: (_context: ExecutionContext, next: CallHandler) => next.handle().pipe(retry(2)) })
-class Again {
+class Retrying {
   @Get(':id')
-  @UseLock(idOf, { wait: 0 })
+  @UseLock(getOrderKey, { wait: 0 })
   work(): string {
     log.push('worked');
     return currentLease().key;
   }
 }
 
-async function untilLost(): Promise<void> {
+async function waitUntilLost(): Promise<void> {
   const { signal } = currentLease();
   await new Promise((resolve) => {
     signal.addEventListener('abort', resolve);
   });
 }
 
-/** A stream that ends when the gate opens. */
-function streamed(id: string): Readable {
+/** Creates a stream that ends when the gate opens. */
+function createGatedStream(id: string): Readable {
   return Readable.from(
     (async function* () {
       yield id;
@@ -205,7 +205,7 @@ function streamed(id: string): Readable {
   );
 }
 
-describe('over HTTP', () => {
+describe('locks over HTTP', () => {
   let app: INestApplication<Server>;
   let locks: LockService;
   const get = (path: string) => request(app.getHttpServer()).get(path);
@@ -214,12 +214,12 @@ describe('over HTTP', () => {
     await lease?.release();
     return lease !== undefined;
   };
-  const untilFree = (key: string) => locks.using(key, { wait: '4s' }, () => 'free');
+  const waitUntilFree = (key: string) => locks.using(key, { wait: '4s' }, () => 'free');
 
   beforeAll(async () => {
     const module = await Test.createTestingModule({
       imports: [LockModule.forRoot({ backend: memory() })],
-      controllers: [Orders, Mine, Again],
+      controllers: [Orders, ClassLocked, Retrying],
     }).compile();
     app = module.createNestApplication();
     app.useLogger(false);
@@ -232,158 +232,161 @@ describe('over HTTP', () => {
     log.length = 0;
   });
 
-  /** A client that can hang up. */
-  const visit = (path: string): http.ClientRequest => {
+  /** Sends a request with a plain HTTP client, so that the test can disconnect it. */
+  const openRequest = (path: string): http.ClientRequest => {
     const { port } = app.getHttpServer().address() as { port: number };
     const client = http.get({ host: '127.0.0.1', port, path, agent: false });
     client.on('error', () => undefined);
     return client;
   };
-  const someoneWaits = async (): Promise<void> => {
+  const waitForWaiter = async (): Promise<void> => {
     const locker = app.get<Lockers>(LOCKERS, { strict: false }).get('default');
-    for (let turn = 0; locker?.counts().waiting === 0; turn++) {
-      if (turn > 1e5) throw new Error('Nobody waits.');
+    for (let attempt = 0; locker?.counts().waiting === 0; attempt++) {
+      if (attempt > 1e5) throw new Error('No caller started to wait for a lock.');
       await new Promise(setImmediate);
     }
   };
 
-  it('builds keys after pipes, or with @UseLock from the request', async () => {
+  it('builds @Locked keys from the output of pipes, and @UseLock keys from the raw request', async () => {
     await get('/orders/pay/007').expect(200, 'order:7');
-    await get('/orders/whole/007').expect(200, 'order:007');
+    await get('/orders/use-lock/007').expect(200, 'order:007');
   });
 
-  it('leaves errors of the handler as they are', async () => {
+  it("passes on the handler's errors unchanged", async () => {
     await get('/orders/pay/13').expect(409, { statusCode: 409, message: 'sold out', error: 'Conflict' });
     await get('/orders/pay/x').expect(400);
   });
 
-  it('tells the client what happened, and neither key nor holder', async () => {
+  it('responds to a busy lock or a timeout without revealing the key or the holder', async () => {
     await locks.using('order:7', async () => {
       const busy = await get('/orders/try/7')
         .expect(409)
         .expect('Retry-After', /^[1-9]\d*$/);
       expect(busy.body).toEqual({ statusCode: 409, code: 'LOCK_BUSY', message: expect.stringContaining('Try again') });
-      const late = await get('/orders/brief/7').expect(423).expect('Retry-After', '1');
-      expect(late.body).toMatchObject({ statusCode: 423, code: 'LOCK_TIMEOUT' });
-      await get('/orders/answer/7').expect(200, 'LOCK_BUSY in answer');
+      const timedOut = await get('/orders/short-wait/7').expect(423).expect('Retry-After', '1');
+      expect(timedOut.body).toMatchObject({ statusCode: 423, code: 'LOCK_TIMEOUT' });
+      await get('/orders/fallback/7').expect(200, 'LOCK_BUSY in fallback');
     });
-    await get('/orders/answer/7').expect(200, 'free');
+    await get('/orders/fallback/7').expect(200, 'free');
   });
 
-  it('stops waiting when the client hangs up', async () => {
-    for (const path of ['/orders/pay/1', '/orders/whole/1']) {
+  it('stops waiting when the client disconnects', async () => {
+    for (const path of ['/orders/pay/1', '/orders/use-lock/1']) {
       const lease = await locks.acquire('order:1');
       const refused = nextRefusal();
-      const client = visit(path);
-      await someoneWaits();
+      const client = openRequest(path);
+      await waitForWaiter();
       client.destroy();
       expect(await refused).toBe('LOCK_ABORTED');
       await lease.release();
-      await untilFree('order:1');
+      await waitUntilFree('order:1');
     }
     expect(log).toEqual([]);
   });
 
-  it('F66: keeps the lock for a handler that is at work, whether or not its client is still there', async () => {
-    const client = visit('/orders/pay/1');
+  it('F66: keeps the lock while the handler runs, even if its client disconnects', async () => {
+    const client = openRequest('/orders/pay/1');
     await gate.entered;
     const closed = new Promise((resolve) => client.once('close', resolve));
     client.destroy();
     await closed;
-    // The server, too, has seen it before it answers this.
+    // After this round trip, the server has seen the disconnect too.
     await get('/orders/try/2').expect(200);
     expect(await isFree('order:1')).toBe(false);
     gate.open();
-    await untilFree('order:1');
+    await waitUntilFree('order:1');
     expect(log).toEqual(['paid 1']);
   });
 
-  it('takes the lock for each attempt, where somebody tries again', async () => {
+  it('acquires the lock for each attempt when an interceptor retries', async () => {
     await locks.using('order:5', async () => {
-      await get('/again/5').expect(409);
+      await get('/retry/5').expect(409);
     });
     expect(log).toEqual([]);
-    await get('/again/5').expect(200, 'order:5');
+    await get('/retry/5').expect(200, 'order:5');
   });
 
-  it.each(['rows', 'more-rows'])('keeps the lock while a generator is read, or still at work: %s', async (path) => {
-    const read = get(`/orders/${path}/6`).then(({ text }) => text);
-    await gate.entered;
-    expect(await isFree('order:6')).toBe(false);
-    gate.open();
-    expect(await read).toContain('6');
-    await untilFree('order:6');
+  it.each(['rows', 'locked-rows'])(
+    'keeps the lock while a generator is being read or is still running: %s',
+    async (path) => {
+      const read = get(`/orders/${path}/6`).then(({ text }) => text);
+      await gate.entered;
+      expect(await isFree('order:6')).toBe(false);
+      gate.open();
+      expect(await read).toContain('6');
+      await waitUntilFree('order:6');
 
-    gate = new Gate();
-    const client = visit(`/orders/${path}/6`);
-    await gate.entered;
-    const closed = new Promise((resolve) => client.once('close', resolve));
-    client.destroy();
-    await closed;
-    // The server, too, has seen it before it answers this.
-    await get('/orders/try/2').expect(200);
-    expect(await isFree('order:6')).toBe(false);
-    gate.open();
-    await untilFree('order:6');
-  });
+      gate = new Gate();
+      const client = openRequest(`/orders/${path}/6`);
+      await gate.entered;
+      const closed = new Promise((resolve) => client.once('close', resolve));
+      client.destroy();
+      await closed;
+      // After this round trip, the server has seen the disconnect too.
+      await get('/orders/try/2').expect(200);
+      expect(await isFree('order:6')).toBe(false);
+      gate.open();
+      await waitUntilFree('order:6');
+    },
+  );
 
-  it('lets an interceptor wait for locks of its own when the request is over', async () => {
+  it('lets an interceptor wait for its own lock after the response has ended', async () => {
     const lease = await locks.acquire('audit');
     await get('/orders/audited/3').expect(200);
-    // The server, too, has seen the end of the first answer.
+    // After this round trip, the server has seen the first response close.
     await get('/orders/try/2').expect(200);
     await lease.release();
     expect(await audits.pop()).toBe('written');
   });
 
-  it('lets a handler that is at work wait for locks of its own, whether or not its client is still there', async () => {
+  it('lets a running handler wait for another lock, even if its client has disconnected', async () => {
     const lease = await locks.acquire('order:4');
-    const client = visit('/orders/nested/3');
+    const client = openRequest('/orders/nested/3');
     await gate.entered;
     const closed = new Promise((resolve) => client.once('close', resolve));
     client.destroy();
     await closed;
     await get('/orders/try/2').expect(200);
     gate.open();
-    await someoneWaits();
+    await waitForWaiter();
     await lease.release();
-    await untilFree('order:3');
+    await waitUntilFree('order:3');
     expect(log).toEqual(['paid 4', 'order:4']);
   });
 
-  it('lets a handler come to its end although its lease is lost: its own error wins', async () => {
+  it("lets a handler finish after its lease is lost, and prefers the handler's error", async () => {
     await get('/orders/late/5').expect(409, { statusCode: 409, message: 'sold out', error: 'Conflict' });
   });
 
-  it('adds nothing to a reply that has begun', async () => {
+  it('writes no error body when the response has already started', async () => {
     const log = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
-    const [response] = (await once(visit('/orders/partly/6'), 'response')) as [http.IncomingMessage];
+    const [response] = (await once(openRequest('/orders/partial/6'), 'response')) as [http.IncomingMessage];
     const [body] = (await once(response, 'data')) as [Buffer];
     expect(String(body)).toBe('part');
-    // NestJS cuts it off, so that nobody takes it for the whole.
+    // NestJS aborts the response, so that the client does not mistake it for a complete one.
     await expect(text(response)).rejects.toThrow('aborted');
     expect(log.mock.calls).toEqual([[expect.objectContaining({ code: 'LOCK_LOST' })]]);
     log.mockRestore();
   });
 
-  it.each(['file', 'whole-file'])('keeps the lock until a stream has ended: %s', async (route) => {
+  it.each(['file', 'use-lock-file'])('keeps the lock until a stream has ended: %s', async (route) => {
     const reply = get(`/orders/${route}/1`).then(({ body }) => String(body as Buffer));
     await gate.entered;
     expect(await isFree('order:1')).toBe(false);
     gate.open();
     expect(await reply).toBe('1 done');
-    await untilFree('order:1');
+    await waitUntilFree('order:1');
 
     gate = new Gate();
-    const client = visit(`/orders/${route}/1`);
+    const client = openRequest(`/orders/${route}/1`);
     await gate.entered;
     client.destroy();
     gate.open();
-    await untilFree('order:1');
+    await waitUntilFree('order:1');
   });
 
-  it('keeps the lock for server-sent events until the client leaves', async () => {
-    const client = visit('/orders/events/1');
+  it('keeps the lock for server-sent events until the client disconnects', async () => {
+    const client = openRequest('/orders/events/1');
     await new Promise<void>((resolve) => {
       client.once('response', (response) =>
         response.on('data', (chunk: Buffer) => {
@@ -393,21 +396,21 @@ describe('over HTTP', () => {
     });
     expect(await isFree('order:1')).toBe(false);
     client.destroy();
-    await untilFree('order:1');
+    await waitUntilFree('order:1');
   });
 
-  it('takes the lock of a class for its handlers, that of a method in its place, and one of them only', async () => {
-    await get('/mine/class').expect(200, 'order:1');
-    await get('/mine/method').expect(200, 'order:2');
-    expect(log).toEqual(['asked for the key']);
+  it("applies a class's @UseLock to its handlers, unless a handler has its own, which replaces it", async () => {
+    await get('/class-lock/class').expect(200, 'order:1');
+    await get('/class-lock/method').expect(200, 'order:2');
+    expect(log).toEqual(['key function called']);
     log.length = 0;
     await locks.using('order:1', async () => {
-      await get('/mine/class').expect(409);
-      await get('/mine/method').expect(200, 'order:2');
+      await get('/class-lock/class').expect(409);
+      await get('/class-lock/method').expect(200, 'order:2');
     });
   });
 
-  it('refuses at boot to skip where the caller waits for a reply', async () => {
+  it("rejects `onBusy: 'skip'` on a route at startup", async () => {
     @Controller()
     class Skips {
       @Locked('a', { onBusy: 'skip' })
@@ -420,7 +423,7 @@ describe('over HTTP', () => {
     class SkipsToo {
       @UseLock(() => 'a', { onBusy: 'skip' })
       @Get()
-      used(): string {
+      useLock(): string {
         return '';
       }
     }
@@ -434,7 +437,7 @@ describe('over HTTP', () => {
     }
     for (const [controller, name] of [
       [Skips, 'Skips.locked'],
-      [SkipsToo, 'SkipsToo.used'],
+      [SkipsToo, 'SkipsToo.useLock'],
       [SkipsAll, 'SkipsAll.all'],
     ] as const) {
       const imports = [LockModule.forRoot({ backend: memory() })];
@@ -443,7 +446,7 @@ describe('over HTTP', () => {
     }
   });
 
-  it('hides what went wrong in the store', async () => {
+  it('hides the details of a backend error from the client', async () => {
     const backend: LockBackend = {
       name: 'broken',
       waits: false,

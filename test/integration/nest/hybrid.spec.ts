@@ -21,7 +21,7 @@ import {
 import request from 'supertest';
 import { lastValueFrom, type Observable, throwError } from 'rxjs';
 import { currentLease, LockBusyError, Locked, LockService, UseLock } from 'nestjs-locked';
-import { heldAndFree, serve } from './support.js';
+import { callWhileHeldAndFree, serve } from './support.js';
 
 interface Order {
   readonly id: string;
@@ -30,7 +30,7 @@ interface Order {
 const BUSY = {
   status: 'error',
   code: 'LOCK_BUSY',
-  message: expect.stringContaining('The lock is held by somebody else.'),
+  message: 'The resource is in use. Try again later.',
 };
 
 @Injectable()
@@ -46,7 +46,7 @@ class Orders {
   constructor(private readonly service: Service) {}
 
   @MessagePattern('service')
-  ofService(@Payload() order: Order): Promise<string> {
+  viaService(@Payload() order: Order): Promise<string> {
     return this.service.pay(order.id);
   }
 
@@ -70,9 +70,9 @@ class Orders {
     return Promise.resolve(currentLease().key + order.id.slice(99));
   }
 
-  @MessagePattern('used')
+  @MessagePattern('use-lock')
   @UseLock((context) => `order:${context.switchToRpc().getData<Order>().id}`, { wait: 0 })
-  used(@Payload() _order: Order): string {
+  useLock(@Payload() _order: Order): string {
     return currentLease().key;
   }
 }
@@ -88,12 +88,12 @@ class PerRequest {
   @EventPattern('event')
   @Locked('order:<order.id>', { wait: '5s' })
   event(@Payload() order: Order): Promise<void> {
-    heard(currentLease().key + order.id.slice(99));
+    onEvent(currentLease().key + order.id.slice(99));
     return Promise.resolve();
   }
 }
 
-let heard: (key: string) => void = () => undefined;
+let onEvent: (key: string) => void = () => undefined;
 
 async function connect(app: INestApplication, inheritAppConfig: boolean): Promise<ClientProxy> {
   const options = { host: '127.0.0.1', port: 0 };
@@ -122,36 +122,36 @@ describe.each([
     await app.close();
   });
 
-  it.each(['locked', 'locked above', 'used', 'per request', 'service'])(
+  it.each(['locked', 'locked above', 'use-lock', 'per request', 'service'])(
     'locks a message handler: %s',
     async (pattern) => {
-      expect(await heldAndFree(app, 'order:7', () => send(pattern))).toEqual([BUSY.code, 'order:7']);
+      expect(await callWhileHeldAndFree(app, 'order:7', () => send(pattern))).toEqual([BUSY.code, 'order:7']);
       await expect(app.get(LockService).using('order:7', () => send(pattern))).rejects.toEqual(BUSY);
     },
   );
 
-  it('locks a route of the same controller, and answers there in another form', async () => {
+  it('locks a route of the same controller, and sends its errors in the HTTP format', async () => {
     const busy = await app.get(LockService).using('order:7', () => get('7'));
     expect([busy.status, busy.body]).toEqual([409, { statusCode: 409, code: 'LOCK_BUSY', message: BUSY.message }]);
     expect((await get('7')).text).toBe('order:7');
   });
 
-  it('leaves errors of the handler as they are', async () => {
+  it("passes on the handler's errors unchanged", async () => {
     expect((await get('13')).body).toMatchObject({ statusCode: 404, message: 'no such order' });
     await expect(send('locked', '13')).rejects.toEqual({ status: 'error', message: 'no such message' });
   });
 
-  it('has an event wait for its turn', async () => {
+  it('makes an event handler wait for the lock', async () => {
     let key: string | undefined;
     const handled = new Promise<void>((resolve) => {
-      heard = (given) => {
-        key = given;
+      onEvent = (lockedKey) => {
+        key = lockedKey;
         resolve();
       };
     });
     await app.get(LockService).using('order:7', async () => {
       await lastValueFrom(client.emit('event', { id: '7' }), { defaultValue: undefined });
-      // Same connection, same order: the event was looked at before this is answered.
+      // Messages on one connection arrive in order, so this reply proves that the server has received the event.
       await send('locked', '8');
       expect(key).toBeUndefined();
     });
@@ -161,22 +161,22 @@ describe.each([
 });
 
 @Catch()
-class OwnReplies {
+class CustomFilter {
   catch(error: unknown): Observable<never> {
-    return throwError(() => ({ own: error instanceof LockBusyError }));
+    return throwError(() => ({ custom: error instanceof LockBusyError }));
   }
 }
 
-it('a global filter of a hybrid application answers for its services, where the microservice inherits it', async () => {
+it("a hybrid application's global filter handles the lock errors of a microservice that inherits it", async () => {
   let client: ClientProxy | undefined;
   const app = await serve({ controllers: [Orders], providers: [Service] }, async (hybrid) => {
-    hybrid.useGlobalFilters(new OwnReplies());
+    hybrid.useGlobalFilters(new CustomFilter());
     client = await connect(hybrid, true);
   });
   const reply = app
     .get(LockService)
     .using('order:7', () => client && lastValueFrom(client.send('service', { id: '7' })));
-  await expect(reply).rejects.toEqual({ own: true });
+  await expect(reply).rejects.toEqual({ custom: true });
   client?.close();
   await app.close();
 });

@@ -20,30 +20,30 @@ import { type Hold, isBusy, type LockBackend } from 'nestjs-locked/core';
 
 let log: string[] = [];
 
-/** Stands for one that begins a transaction and commits it, which takes its time. */
-function transaction(name: string): Type<NestInterceptor> {
+/** Creates an interceptor that imitates a transaction with a slow commit. It logs `name` when it commits. */
+function createTransactionInterceptor(name: string): Type<NestInterceptor> {
   return class implements NestInterceptor {
     intercept(_context: ExecutionContext, next: CallHandler): Observable<unknown> {
-      const commit = async (answer: unknown) => {
-        for (let turn = 0; turn < 5; turn++) await setImmediate();
+      const commit = async (result: unknown) => {
+        for (let i = 0; i < 5; i++) await setImmediate();
         log.push(name);
-        return answer;
+        return result;
       };
       return next.handle().pipe(mergeMap(commit));
     }
   };
 }
 const RELEASED = '— lock released —';
-const released = () => log.push(RELEASED);
+const logRelease = () => log.push(RELEASED);
 
-const OfAppModule = transaction('of AppModule');
-const OfLaterModule = transaction('of a later module');
-const OfController = transaction('of the controller');
-const Below = transaction('below');
-const Above = transaction('above');
+const AppModuleInterceptor = createTransactionInterceptor('AppModule');
+const LaterModuleInterceptor = createTransactionInterceptor('later module');
+const ControllerInterceptor = createTransactionInterceptor('controller');
+const Below = createTransactionInterceptor('below');
+const Above = createTransactionInterceptor('above');
 
 @Controller()
-@UseInterceptors(OfController)
+@UseInterceptors(ControllerInterceptor)
 class Shop {
   @Get('locked')
   @UseInterceptors(Above)
@@ -53,11 +53,11 @@ class Shop {
     return Promise.resolve('sold');
   }
 
-  @Get('used')
+  @Get('use-lock')
   @UseInterceptors(Above)
   @UseLock(() => 'stock')
   @UseInterceptors(Below)
-  used(): string {
+  useLock(): string {
     return 'sold';
   }
 }
@@ -73,19 +73,22 @@ class LockedShop {
   }
 }
 
-@Module({ controllers: [Shop, LockedShop], providers: [{ provide: APP_INTERCEPTOR, useClass: OfLaterModule }] })
+@Module({
+  controllers: [Shop, LockedShop],
+  providers: [{ provide: APP_INTERCEPTOR, useClass: LaterModuleInterceptor }],
+})
 class ShopModule {}
 
-/** A store that tells of each release. */
-function telling(): LockBackend {
+/** Creates a memory backend that logs each release. */
+function createLoggingBackend(): LockBackend {
   const backend = memory();
   const acquire = backend.acquire.bind(backend);
   backend.acquire = async (request) => {
     const hold = await acquire(request);
     if (isBusy(hold)) return hold;
-    const release: Hold['release'] = (how) => {
-      released();
-      return hold.release(how);
+    const release: Hold['release'] = (options) => {
+      logRelease();
+      return hold.release(options);
     };
     return { ...hold, release };
   };
@@ -93,12 +96,12 @@ function telling(): LockBackend {
 }
 
 @Module({
-  imports: [LockModule.forRoot({ backend: telling() }), ShopModule],
-  providers: [{ provide: APP_INTERCEPTOR, useClass: OfAppModule }],
+  imports: [LockModule.forRoot({ backend: createLoggingBackend() }), ShopModule],
+  providers: [{ provide: APP_INTERCEPTOR, useClass: AppModuleInterceptor }],
 })
 class AppModule {}
 
-describe('a lock and the interceptors around it', () => {
+describe('the order of a lock and the interceptors around it', () => {
   let app: INestApplication<Server>;
 
   beforeAll(async () => {
@@ -117,17 +120,17 @@ describe('a lock and the interceptors around it', () => {
     await request(app.getHttpServer()).get(`/${path}`).expect(200, 'sold');
     return log;
   };
-  const further = ['of a later module', 'of AppModule'];
+  const globalInterceptors = ['later module', 'AppModule'];
 
-  it('@Locked is inside of all interceptors: what they commit, they commit when the lock is gone', async () => {
-    expect(await sell('locked')).toEqual([RELEASED, 'above', 'below', 'of the controller', ...further]);
+  it('@Locked runs inside all interceptors, so they commit after the lock is released', async () => {
+    expect(await sell('locked')).toEqual([RELEASED, 'above', 'below', 'controller', ...globalInterceptors]);
   });
 
-  it('@UseLock is outside of those of its handler, wherever they stand, and inside of all others', async () => {
-    expect(await sell('used')).toEqual(['above', 'below', RELEASED, 'of the controller', ...further]);
+  it("@UseLock runs outside its handler's interceptors, in any decorator order, and inside all others", async () => {
+    expect(await sell('use-lock')).toEqual(['above', 'below', RELEASED, 'controller', ...globalInterceptors]);
   });
 
-  it('@UseLock above a class is outside of those of the class', async () => {
-    expect(await sell('class')).toEqual(['above', 'below', RELEASED, ...further]);
+  it('@UseLock on a class runs outside the interceptors of that class', async () => {
+    expect(await sell('class')).toEqual(['above', 'below', RELEASED, ...globalInterceptors]);
   });
 });

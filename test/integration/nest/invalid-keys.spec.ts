@@ -17,7 +17,7 @@ interface Cart {
   readonly items: readonly { readonly id?: unknown }[];
 }
 
-const skus = ({ items }: Cart) => items.map(({ id }) => `sku:${id as string}`);
+const getSkuKeys = ({ items }: Cart) => items.map(({ id }) => `sku:${id as string}`);
 
 @Controller()
 class Orders {
@@ -28,23 +28,23 @@ class Orders {
   }
 
   @Post('cart')
-  @Locked(skus)
+  @Locked(getSkuKeys)
   cart(@Body() cart: Cart): Promise<string> {
     return Promise.resolve(
-      skus(cart)
+      getSkuKeys(cart)
         .map((key) => currentLease(key).key)
         .join(),
     );
   }
 
-  @Post('whole-cart')
-  @UseLock((context: ExecutionContext) => skus(context.switchToHttp().getRequest<{ body: Cart }>().body))
-  wholeCart(@Body() cart: Cart): string {
-    return skus(cart).join();
+  @Post('use-lock-cart')
+  @UseLock((context: ExecutionContext) => getSkuKeys(context.switchToHttp().getRequest<{ body: Cart }>().body))
+  useLockCart(@Body() cart: Cart): string {
+    return getSkuKeys(cart).join();
   }
 }
 
-describe('keys that cannot be', () => {
+describe('invalid keys over HTTP', () => {
   let app: INestApplication<Server>;
   const post = (path: string, body: object) => request(app.getHttpServer()).post(path).send(body);
 
@@ -53,13 +53,13 @@ describe('keys that cannot be', () => {
   });
   afterAll(() => app.close());
 
-  it('a Date is a mistake of ours: the log says where and why, the client is not told', async () => {
-    const logged = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
+  it("treats a Date as the developer's mistake: responds with 500 and logs the method and the reason", async () => {
+    const logError = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
     const { status, body } = await post('/day', { day: '2026-01-01' });
     expect([status, body]).toEqual([500, { statusCode: 500, code: 'LOCK_USAGE', message: 'Internal Server Error' }]);
     const message = expect.stringMatching(/^Key part <day> of Orders\.day must be .* but was an instance of Date\./);
-    expect(logged.mock.calls).toEqual([[expect.objectContaining({ message })]]);
-    logged.mockRestore();
+    expect(logError.mock.calls).toEqual([[expect.objectContaining({ message })]]);
+    logError.mockRestore();
   });
 
   it.each([
@@ -67,15 +67,15 @@ describe('keys that cannot be', () => {
     ['an item without id', [{}]],
     ['an id that is null', [{ id: 'lamp' }, { id: null }]],
     ['an id that is an object', [{ id: {} }]],
-  ])('%s is a mistake of the client', async (_, items) => {
-    for (const path of ['/cart', '/whole-cart']) {
+  ])("treats %s as the client's mistake: responds with 400", async (_, items) => {
+    for (const path of ['/cart', '/use-lock-cart']) {
       const { status, body } = await post(path, { items });
       expect([path, status, body]).toEqual([path, 400, expect.objectContaining({ code: 'LOCK_KEY' })]);
     }
   });
 
-  it('an id may be called Null', async () => {
-    for (const path of ['/cart', '/whole-cart']) {
+  it("accepts the strings 'null' and 'undefined' as ids", async () => {
+    for (const path of ['/cart', '/use-lock-cart']) {
       expect((await post(path, { items: [{ id: 'null' }, { id: 'undefined' }] })).text).toBe('sku:null,sku:undefined');
     }
   });

@@ -19,7 +19,7 @@ import { askUntil } from '../../support/timing/ask-until.js';
 @Module({})
 class Root {}
 
-const application = (backend: LockBackend, job: Type, options: ScheduleModuleOptions = {}): DynamicModule => ({
+const createRootModule = (backend: LockBackend, job: Type, options: ScheduleModuleOptions = {}): DynamicModule => ({
   module: Root,
   imports: [ScheduleModule.forRoot(options), LockModule.forRoot({ backend })],
   providers: [job],
@@ -37,7 +37,7 @@ describe("@Locked with `once: 'tick'`", () => {
     runs = [];
   });
 
-  it('three instances, and each tick of @Interval is done once', async () => {
+  it('runs each tick of an @Interval once across three instances', async () => {
     @Injectable()
     class Report {
       @Interval(100)
@@ -48,7 +48,7 @@ describe("@Locked with `once: 'tick'`", () => {
         return Promise.resolve();
       }
     }
-    const apps = await Promise.all([1, 2, 3].map(() => start(application(backend, Report))));
+    const apps = await Promise.all([1, 2, 3].map(() => start(createRootModule(backend, Report))));
     await askUntil('ten runs', () => Promise.resolve(runs.length >= 10));
     await Promise.all(apps.map((app) => app.close()));
     const ticks = runs.map(Number);
@@ -56,8 +56,8 @@ describe("@Locked with `once: 'tick'`", () => {
     expect(ticks.every((tick) => tick % 100 === 0)).toBe(true);
   });
 
-  it('a run that the shutdown cuts short is done by the next instance, whose schedule is @Cron', async () => {
-    const ends: string[] = [];
+  it('repeats a @Cron run in the next instance when a shutdown interrupts it', async () => {
+    const outcomes: string[] = [];
     @Injectable()
     class Settle {
       @Cron('0 0 3 * * *', { name: 'settle', timeZone: 'UTC' })
@@ -66,37 +66,37 @@ describe("@Locked with `once: 'tick'`", () => {
         runs.push(currentTick());
         const { signal } = currentLease();
         if (runs.length === 1) await once(signal, 'abort');
-        ends.push(signal.aborted ? 'cut short' : 'done');
+        outcomes.push(signal.aborted ? 'interrupted' : 'done');
       }
     }
-    const first = await start(application(backend, Settle));
-    // A timer that rings; nobody knows of the job from before.
-    await askUntil('it is known since when there is the job', async () => {
+    const first = await start(createRootModule(backend, Settle));
+    // The job is new, so the first instance only creates its record and has no missed tick to catch up on.
+    await askUntil('the job record exists', async () => {
       const { nextDue } = await first.get(LockService).jobStatus('settle');
       return nextDue?.getUTCHours() === 3;
     });
     expect(runs).toEqual([]);
     await first.close();
 
-    // As if that had been a day ago.
+    // Backdate the record by more than a day, so that one tick counts as missed.
     const locker = new Locker(backend);
     const { text } = await backend.marks!.read('settle');
     const yesterday = new Date(Date.now() - 25 * 3_600_000).toISOString();
     await backend.marks!.replace('settle', text, JSON.stringify({ settled: yesterday }));
 
-    const second = await start(application(backend, Settle));
-    await askUntil('it runs', () => Promise.resolve(runs.length === 1));
+    const second = await start(createRootModule(backend, Settle));
+    await askUntil('the job starts', () => Promise.resolve(runs.length === 1));
     await second.close();
-    const third = await start(application(backend, Settle));
-    await askUntil('it ran', async () => (await locker.jobStatus('settle')).lastRun !== undefined);
+    const third = await start(createRootModule(backend, Settle));
+    await askUntil('the job has finished', async () => (await locker.jobStatus('settle')).lastRun !== undefined);
     await third.get(SchedulerRegistry).getCronJob('settle').fireOnTick();
     await third.close();
-    expect(ends).toEqual(['cut short', 'done']);
+    expect(outcomes).toEqual(['interrupted', 'done']);
     expect(runs[0]).toEqual(runs[1]);
     expect(runs[0]!.getUTCHours()).toBe(3);
   });
 
-  it('a method that replaces a job is not called in its place', async () => {
+  it('does not call an override of a job that has no schedule or lock of its own', async () => {
     @Injectable()
     class Report {
       @Cron('0 0 3 * * *')
@@ -112,11 +112,11 @@ describe("@Locked with `once: 'tick'`", () => {
         return Promise.resolve();
       }
     }
-    await (await start(application(backend, NoReport))).close();
+    await (await start(createRootModule(backend, NoReport))).close();
     expect(runs).toEqual([]);
   });
 
-  it('a method that calls the job it replaces catches up in its place', async () => {
+  it('catches up through a scheduled override that calls the job with super', async () => {
     @Injectable()
     class Report {
       @Locked('report', { once: 'tick', catchUp: '2d' })
@@ -130,20 +130,20 @@ describe("@Locked with `once: 'tick'`", () => {
       @Cron('0 0 3 * * *')
       override async write(): Promise<void> {
         await super.write();
-        around++;
+        overrideCalls++;
       }
     }
-    let around = 0;
+    let overrideCalls = 0;
     await backend.marks!.replace('report', undefined, JSON.stringify({ settled: '2020-01-01T00:00:00.000Z' }));
     for (let starts = 0; starts < 2; starts++) {
-      const app = await start(application(backend, NightlyReport));
-      await askUntil('it has caught up', () => Promise.resolve(around > starts));
+      const app = await start(createRootModule(backend, NightlyReport));
+      await askUntil('the override has been called', () => Promise.resolve(overrideCalls > starts));
       await app.close();
     }
-    expect([runs.length, around]).toEqual([1, 2]);
+    expect([runs.length, overrideCalls]).toEqual([1, 2]);
   });
 
-  it('only an instance that has the timers catches up', async () => {
+  it('does not catch up in an instance whose cron jobs are disabled', async () => {
     @Injectable()
     class Settle {
       @Cron('* * * * * *')
@@ -154,12 +154,12 @@ describe("@Locked with `once: 'tick'`", () => {
       }
     }
     await backend.marks!.replace('settle', undefined, JSON.stringify({ settled: new Date(0) }));
-    const app = await start(application(backend, Settle, { cronJobs: false }));
+    const app = await start(createRootModule(backend, Settle, { cronJobs: false }));
     await app.close();
     expect(runs).toEqual([]);
   });
 
-  it('is refused at boot where it could only fail later', async () => {
+  it('rejects a job at startup that could only fail later', async () => {
     @Injectable()
     class Unscheduled {
       @Locked('report', { once: 'tick' })
@@ -168,7 +168,7 @@ describe("@Locked with `once: 'tick'`", () => {
       }
     }
     @Injectable({ scope: Scope.REQUEST })
-    class OfRequest {
+    class RequestScoped {
       @Interval(1_000)
       @Locked('report', { once: 'tick' })
       async write(): Promise<void> {
@@ -184,7 +184,7 @@ describe("@Locked with `once: 'tick'`", () => {
       }
     }
     @Injectable()
-    class Twins {
+    class DuplicateKeys {
       @Interval(1_000)
       @Locked('report', { once: 'tick' })
       async one(): Promise<void> {
@@ -197,13 +197,13 @@ describe("@Locked with `once: 'tick'`", () => {
         return Promise.resolve();
       }
     }
-    await expect(start(application(backend, Twins))).rejects.toThrow(
-      /Twins.one and Twins.two are jobs with the same key/,
+    await expect(start(createRootModule(backend, DuplicateKeys))).rejects.toThrow(
+      /The jobs DuplicateKeys.one and DuplicateKeys.two use the same key/,
     );
-    await expect(start(application(backend, Unscheduled))).rejects.toThrow(/Unscheduled\.write.*no schedule/);
-    await expect(start(application(backend, OfRequest))).rejects.toThrow(/made anew for each request/);
-    const without = Object.create(backend, { marks: { value: undefined } }) as LockBackend;
-    await expect(start(application(without, Report))).rejects.toThrow(/keeps no marks/);
+    await expect(start(createRootModule(backend, Unscheduled))).rejects.toThrow(/Unscheduled\.write.*no schedule/);
+    await expect(start(createRootModule(backend, RequestScoped))).rejects.toThrow(/its class is request-scoped/);
+    const withoutMarks = Object.create(backend, { marks: { value: undefined } }) as LockBackend;
+    await expect(start(createRootModule(withoutMarks, Report))).rejects.toThrow(/does not support marks/);
   });
 
   it.each([
@@ -211,16 +211,16 @@ describe("@Locked with `once: 'tick'`", () => {
     ['report', { once: 'tick', wait: '1s' }, LockOptionsError],
     ['report', { once: 'day' }, LockOptionsError],
     ['report', { catchUp: '1s' }, LockOptionsError],
-  ])('@Locked(%j, %j) is refused when the class is defined', (key, options, kind) => {
+  ])('rejects @Locked(%j, %j) when the class is defined', (key, options, errorClass) => {
     const define = () => {
-      class Refused {
+      class Invalid {
         @Locked(key, options as never)
         async run(id: string): Promise<void> {
           return Promise.resolve([id]).then(() => undefined);
         }
       }
-      return Refused;
+      return Invalid;
     };
-    expect(define).toThrow(kind);
+    expect(define).toThrow(errorClass);
   });
 });

@@ -4,73 +4,73 @@ import { NestFactory } from '@nestjs/core';
 import { Leader, type LeaderOptions, type Lease, LockModule, LockService, memory } from 'nestjs-locked';
 import { askUntil } from '../../support/timing/ask-until.js';
 
-const heard: string[] = [];
+const events: string[] = [];
 
 @Injectable()
 class Feed {
   @Leader('feed')
   async follow(lease: Lease): Promise<void> {
-    heard.push(`begins with ${lease.key}`);
+    events.push(`started with ${lease.key}`);
     if (!lease.signal.aborted) await once(lease.signal, 'abort');
     lease.assertHeld();
-    heard.push('ends');
+    events.push('stopped');
   }
 }
 
-/** Inherits the role; another method of the same name has none. */
+/** Overrides the leader method without @Leader, so the override must never be called. */
 @Injectable()
 class QuietFeed extends Feed {
   override async follow(): Promise<void> {
-    heard.push('never');
+    events.push('never');
     return Promise.resolve();
   }
 }
 
 @Injectable({ scope: Scope.REQUEST })
-class FeedOfRequest extends Feed {}
+class RequestScopedFeed extends Feed {}
 
 @Module({})
 class Root {}
 
-function application(...providers: (new () => unknown)[]): DynamicModule {
+function createRootModule(...providers: (new () => unknown)[]): DynamicModule {
   const backend = memory({ singleProcess: true });
-  // Twice: the role is one all the same.
+  // LockModule is imported twice, but the leader method must start only once.
   return { module: Root, imports: [1, 2].map(() => LockModule.forRoot({ backend })), providers };
 }
 
 describe('@Leader', () => {
-  beforeEach(() => heard.splice(0));
+  beforeEach(() => events.splice(0));
 
-  it('leads from boot to shutdown, and keeps the key until it has ended', async () => {
-    const app = await NestFactory.createApplicationContext(application(Feed, QuietFeed), { logger: false });
+  it('leads from startup to shutdown, and holds the key until the method returns', async () => {
+    const app = await NestFactory.createApplicationContext(createRootModule(Feed, QuietFeed), { logger: false });
     const locks = app.get(LockService);
-    await askUntil('it leads', () => Promise.resolve(locks.leads('feed')));
+    await askUntil('the application is the leader', () => Promise.resolve(locks.leads('feed')));
     expect(await locks.tryAcquire('feed')).toBeUndefined();
     await app.close();
-    expect(heard).toEqual(['begins with feed', 'ends']);
+    expect(events).toEqual(['started with feed', 'stopped']);
   });
 
-  it('is refused where nobody could call it', async () => {
-    const starting = NestFactory.createApplicationContext(application(FeedOfRequest), {
+  it('rejects a request-scoped class at startup', async () => {
+    const starting = NestFactory.createApplicationContext(createRootModule(RequestScopedFeed), {
       logger: false,
       abortOnError: false,
     });
-    await expect(starting).rejects.toThrow(/FeedOfRequest\.follow is a @Leader, but its class is made anew/);
+    await expect(starting).rejects.toThrow(/RequestScopedFeed\.follow is a @Leader, but its class is request-scoped/);
   });
 
   it.each([
-    ['sku:<id>', {}, /plain text/],
+    ['sku:<id>', {}, /cannot contain placeholders/],
     ['feed', { wait: '1s' } as LeaderOptions, /`wait` is unknown/],
     ['', {}, /must not be empty/],
-  ])('@Leader(%j, %j) is refused when the class is defined', (key, options, message) => {
+  ])('rejects @Leader(%j, %j) when the class is defined', (key, options, message) => {
     const define = () => {
-      class Refused {
+      class Invalid {
         @Leader(key, options)
         async follow(): Promise<void> {
           return Promise.resolve();
         }
       }
-      return Refused;
+      return Invalid;
     };
     expect(define).toThrow(message);
   });

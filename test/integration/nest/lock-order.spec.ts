@@ -40,26 +40,26 @@ async function payAndClose(options: LockModuleOptions): Promise<string> {
   }
 }
 
-describe('two locked methods that take the same keys in opposite orders', () => {
-  const limit = Error.stackTraceLimit;
+describe('two locked methods that acquire the same keys in opposite orders', () => {
+  const originalLimit = Error.stackTraceLimit;
   beforeAll(() => {
-    // As in Node. Jest has longer traces.
+    // Use the default of Node.js. Jest raises the limit.
     Error.stackTraceLimit = 10;
   });
   afterAll(() => {
-    Error.stackTraceLimit = limit;
+    Error.stackTraceLimit = originalLimit;
   });
 
-  it('cannot both be called: the error names their templates and lines', async () => {
-    const refused = payAndClose({ backend: memory() });
-    await expect(refused).rejects.toThrow(LockUsageError);
+  it('fail with an error that names both key templates and source lines', async () => {
+    const result = payAndClose({ backend: memory() });
+    await expect(result).rejects.toThrow(LockUsageError);
     expect(Error.stackTraceLimit).toBe(10);
-    await expect(refused).rejects.toThrow(
-      /This call: order:<order> at Shop\.cancel .*lock-order\.spec\.ts:\d+\)\. The earlier one: account:<account> at Shop\.charge .*:\d+\)\.$/,
+    await expect(result).rejects.toThrow(
+      /This call: order:<order> at Shop\.cancel .*lock-order\.spec\.ts:\d+\)\. The earlier call: account:<account> at Shop\.charge .*:\d+\)\.$/,
     );
   });
 
-  it('can both be called where `checkOrder` is false, for the module or for a store', async () => {
+  it('both succeed when `checkOrder` is false for the module or for the backend', async () => {
     expect(await payAndClose({ backend: memory(), checkOrder: false })).toBe('1');
     expect(await payAndClose({ backends: { default: { backend: memory(), checkOrder: false } } })).toBe('1');
   });

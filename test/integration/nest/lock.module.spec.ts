@@ -34,7 +34,7 @@ class Ledger {
   }
 }
 
-class UnknownStore {
+class UnknownBackend {
   @Locked('x', { backend: 'ledgre' })
   work(): Promise<void> {
     return Promise.resolve();
@@ -56,7 +56,7 @@ const boot = async (
   return await app.init();
 };
 
-const codeOf = (error: unknown): string => (error as LockError).code;
+const getErrorCode = (error: unknown): string => (error as LockError).code;
 
 describe('LockModule', () => {
   it('locks the methods of providers', async () => {
@@ -69,21 +69,25 @@ describe('LockModule', () => {
     @Module({ providers: [Config], exports: [Config] })
     class ConfigModule {}
 
-    const ways = [
+    const modules = [
       LockModule.forRootAsync({ useFactory: () => Promise.resolve({ backend: memory(), namespace: 'from-factory' }) }),
       LockModule.forRootAsync({ useClass: Config }),
       LockModule.forRootAsync({ imports: [ConfigModule], useExisting: Config }),
     ];
-    const seen: string[] = [];
-    for (const way of ways) {
-      const app = await boot(way, Orders);
-      seen.push(await app.get(Orders).pay('7'));
+    const results: string[] = [];
+    for (const module of modules) {
+      const app = await boot(module, Orders);
+      results.push(await app.get(Orders).pay('7'));
       await app.close();
     }
-    expect(seen).toEqual(['7 under from-factory:order:7', '7 under from-class:order:7', '7 under from-class:order:7']);
+    expect(results).toEqual([
+      '7 under from-factory:order:7',
+      '7 under from-class:order:7',
+      '7 under from-class:order:7',
+    ]);
   });
 
-  it('has several stores, each with defaults of its own, injected by name', async () => {
+  it('supports several named backends, each with its own defaults and injection token', async () => {
     const backends = {
       default: { backend: memory(), namespace: undefined },
       ledger: { backend: 'memory:', namespace: 'books', quota: { held: 1 } },
@@ -99,19 +103,19 @@ describe('LockModule', () => {
       expect(await locks.on('ledger').using('a', (lease) => lease.storeKey)).toBe('books:a');
       expect(await locks.using('a', (lease) => lease.storeKey)).toBe('shop:a');
       expect(await app.get(Orders).pay('7')).toBe('7 under shop:order:7');
-      // The lock of @Locked is that of the ledger, and of nothing else.
+      // The call is reentrant, which shows that @Locked uses the ledger backend.
       await ledger.using('account:1', async () => {
         expect(await app.get(Ledger).post('1')).toBe('account:11');
       });
       const lease = await ledger.acquire('b');
       await expect(ledger.acquire('c')).rejects.toMatchObject({ code: 'LOCK_QUOTA' });
       await lease.release();
-      expect(() => locks.on('nope')).toThrow(/'nope'.*It has: default, ledger/);
+      expect(() => locks.on('nope')).toThrow(/'nope'.*Use one of: default, ledger/);
       await app.close();
     }
   });
 
-  it('tells whether a store answers, for health checks', async () => {
+  it('reports through ping() whether a backend is reachable', async () => {
     const ledger = memory();
     const app = await boot(LockModule.forRoot({ backends: { default: memory(), ledger } }));
     const locks = app.get(LockService);
@@ -121,41 +125,43 @@ describe('LockModule', () => {
     await app.close();
   });
 
-  it('is global, unless told otherwise', async () => {
+  it('is global unless `isGlobal` is false', async () => {
     @Module({ providers: [Orders] })
     class Feature {}
 
-    const lock = (isGlobal: boolean) => LockModule.forRoot({ backend: memory(), isGlobal });
-    const app = await Test.createTestingModule({ imports: [lock(true), Feature] }).compile();
+    const createLockModule = (isGlobal: boolean) => LockModule.forRoot({ backend: memory(), isGlobal });
+    const app = await Test.createTestingModule({ imports: [createLockModule(true), Feature] }).compile();
     expect(await app.get(Orders, { strict: false }).pay('7')).toBe('7 under order:7');
     await app.close();
-    await expect(Test.createTestingModule({ imports: [lock(false), Feature] }).compile()).rejects.toThrow(
-      /add LockModule.forRoot\(\{ backend \}\) to the imports/,
+    await expect(Test.createTestingModule({ imports: [createLockModule(false), Feature] }).compile()).rejects.toThrow(
+      /@Locked needs LockModule.forRoot\(\)/,
     );
   });
 
-  it('does not guess which of several LockModules a factory meant', async () => {
-    const providers = [{ provide: 'made', useFactory: () => new Orders() }, Orders];
-    const feature = (namespace: string) => {
+  it('does not bind an instance from a factory when there are several LockModules', async () => {
+    const providers = [{ provide: 'factory', useFactory: () => new Orders() }, Orders];
+    const createFeatureModule = (namespace: string) => {
       @Module({ imports: [LockModule.forRoot({ backend: memory(), isGlobal: false, namespace })], providers })
       class Feature {}
       return Feature;
     };
-    const app = await Test.createTestingModule({ imports: [feature('one'), feature('two')] }).compile();
+    const app = await Test.createTestingModule({
+      imports: [createFeatureModule('one'), createFeatureModule('two')],
+    }).compile();
     await app.init();
-    const [made, injected] = [app.get<Orders>('made', { strict: false }), app.get(Orders, { strict: false })];
-    await expect(made.pay('7')).rejects.toMatchObject({ code: 'LOCK_NOT_BOUND' });
+    const [fromFactory, injected] = [app.get<Orders>('factory', { strict: false }), app.get(Orders, { strict: false })];
+    await expect(fromFactory.pay('7')).rejects.toMatchObject({ code: 'LOCK_NOT_BOUND' });
     expect(await injected.pay('7')).toMatch(/7 under (one|two):order:7/);
     await app.close();
   });
 
-  it('says at boot what to do when it is missing', async () => {
+  it('explains the fix at startup when it is not imported', async () => {
     await expect(Test.createTestingModule({ providers: [Orders] }).compile()).rejects.toThrow(
-      /Orders.*LockService for @Locked: add LockModule.forRoot\(\{ backend \}\) to the imports of your root module/,
+      /Orders.*@Locked needs LockModule.forRoot\(\), or provideFakeLocks\(\) in a test/,
     );
   });
 
-  it('says at boot which methods will not run because LockService is mocked', async () => {
+  it('warns at startup about the methods that cannot run because LockService is mocked', async () => {
     const warn = jest.spyOn(Logger.prototype, 'warn').mockReturnValue(undefined);
     const module = Test.createTestingModule({
       imports: [LockModule.forRoot({ backend: memory() })],
@@ -169,7 +175,7 @@ describe('LockModule', () => {
     await app.close();
   });
 
-  it('keeps two applications in one process apart', async () => {
+  it('isolates two applications in one process', async () => {
     const [one, two] = [
       await boot(LockModule.forRoot({ backend: memory(), namespace: 'one' }), Orders),
       await boot(LockModule.forRoot({ backend: memory(), namespace: 'two' }), Orders),
@@ -183,65 +189,73 @@ describe('LockModule', () => {
   });
 
   it.each<[string, unknown, RegExp]>([
-    ['no backend', {}, /`backend` must be given/],
-    ['two ways at once', { backend: memory(), backends: { default: memory() } }, /not both/],
-    ['no default', { backends: { ledger: memory() } }, /`backends` has no store called 'default'/],
-    ['no backend at all', { backend: 7 }, /`backend` must be a URL/],
-    ['unknown URL', { backend: 'nosql://user:hunter2@host' }, /begins with nosql:, which is not supported/],
-    ['unknown option', { backend: memory(), wiat: '2s' }, /`wiat` is unknown/],
-    ['unit-less duration', { backend: memory(), wait: '10' }, /`wait` has no unit/],
-    ['unit-less duration of a store', { backends: { default: { backend: memory(), lease: '10' } } }, /`lease` has no/],
-    ['bad drain', { backend: memory(), shutdown: { drain: 'soon' } }, /`shutdown.drain` must be/],
-    ['unknown shutdown option', { backend: memory(), shutdown: { dry: 1 } }, /`shutdown.dry` is unknown/],
-    ['bad quota', { backend: memory(), quota: { held: 0 } }, /`quota.held` must be/],
-  ])('refuses at boot: %s', async (_, options, message) => {
+    ['no backend', {}, /`backend` is undefined/],
+    [
+      'both backend and backends',
+      { backend: memory(), backends: { default: memory() } },
+      /cannot be combined with `backends`/,
+    ],
+    ['no default backend', { backends: { ledger: memory() } }, /`backends` has no backend named 'default'/],
+    ['a backend of the wrong type', { backend: 7 }, /`backend` must be a URL/],
+    ['an unknown URL scheme', { backend: 'nosql://user:hunter2@host' }, /has the unsupported URL scheme 'nosql:'/],
+    ['an unknown option', { backend: memory(), wiat: '2s' }, /`wiat` is unknown/],
+    ['a duration without a unit', { backend: memory(), wait: '10' }, /`wait` needs a unit/],
+    [
+      "a backend's duration without a unit",
+      { backends: { default: { backend: memory(), lease: '10' } } },
+      /`lease` needs a unit/,
+    ],
+    ['an invalid drain timeout', { backend: memory(), shutdown: { drain: 'soon' } }, /`shutdown.drain` must be/],
+    ['an unknown shutdown option', { backend: memory(), shutdown: { dry: 1 } }, /`shutdown.dry` is unknown/],
+    ['an invalid quota', { backend: memory(), quota: { held: 0 } }, /`quota.held` must be/],
+  ])('fails at startup with %s', async (_, options, message) => {
     await expect(boot(LockModule.forRoot(options as LockModuleOptions))).rejects.toThrow(message);
   });
 
-  it('refuses stores that the module could not know of when it was put together', async () => {
+  it('fails at startup when `names` and the backends from the factory do not match', async () => {
     const backends = { default: memory(), ledger: memory() };
     await expect(boot(LockModule.forRootAsync({ useFactory: () => ({ backends }) }))).rejects.toThrow(
       /`names` must list 'ledger'/,
     );
     const names = ['default', 'ledger'];
     await expect(boot(LockModule.forRootAsync({ names, useFactory: () => ({ backend: memory() }) }))).rejects.toThrow(
-      /`backends` has no store called 'ledger'/,
+      /`backends` has no backend named 'ledger'/,
     );
   });
 
-  it('refuses at boot a decorator that names no store', async () => {
-    await expect(boot(LockModule.forRoot({ backend: memory() }), UnknownStore)).rejects.toThrow(
-      /`backend` of UnknownStore.work is 'ledgre', but LockModule has no such store. It has: default/,
+  it('fails at startup when a decorator names an unknown backend', async () => {
+    await expect(boot(LockModule.forRoot({ backend: memory() }), UnknownBackend)).rejects.toThrow(
+      /`backend` of UnknownBackend.work is 'ledgre', but LockModule has no backend with that name. Use one of: default/,
     );
   });
 
-  it('refuses memory in production, unless told that there is one process', async () => {
-    const before = process.env['NODE_ENV'];
+  it('rejects the memory backend in production unless `singleProcess` is set', async () => {
+    const originalEnv = process.env['NODE_ENV'];
     process.env['NODE_ENV'] = 'production';
     try {
-      await expect(boot(LockModule.forRoot({ backend: 'memory:' }))).rejects.toThrow(/Choose a shared store/);
+      await expect(boot(LockModule.forRoot({ backend: 'memory:' }))).rejects.toThrow(/use a shared backend/);
       const app = await boot(LockModule.forRoot({ backend: 'memory:?singleProcess=true' }), Orders);
       await app.close();
     } finally {
-      process.env['NODE_ENV'] = before;
+      process.env['NODE_ENV'] = originalEnv;
     }
   });
 });
 
 describe('shutdown', () => {
-  it('R24: caps waits, then refuses, drains, and closes the store last', async () => {
+  it('R24: shortens waits, then rejects new callers, waits for holders, and closes the backend last', async () => {
     const events: string[] = [];
-    const store = memory();
-    const backend: LockBackend = Object.assign(Object.create(store) as LockBackend, {
-      name: store.name,
-      waits: store.waits,
-      maxTurns: store.maxTurns,
-      acquire: store.acquire.bind(store),
-      freed: store.freed?.bind(store),
-      abandon: store.abandon.bind(store),
-      ping: store.ping.bind(store),
+    const inner = memory();
+    const backend: LockBackend = Object.assign(Object.create(inner) as LockBackend, {
+      name: inner.name,
+      waits: inner.waits,
+      maxTurns: inner.maxTurns,
+      acquire: inner.acquire.bind(inner),
+      freed: inner.freed?.bind(inner),
+      abandon: inner.abandon.bind(inner),
+      ping: inner.ping.bind(inner),
       close: () => {
-        events.push('store closed');
+        events.push('backend closed');
         return Promise.resolve();
       },
     });
@@ -255,13 +269,13 @@ describe('shutdown', () => {
       async work(): Promise<void> {
         await gate.pass();
         const late = this.locks.using('late', () => 'granted');
-        events.push(await late.catch(codeOf), 'holder done');
+        events.push(await late.catch(getErrorCode), 'holder done');
       }
 
       async onApplicationShutdown(): Promise<void> {
-        events.push(await refused);
+        events.push(await waiterResult);
         await this.locks.using('other', () => events.push('granted'));
-        // By then LockModule, whose hooks come last, waits for the holder.
+        // LockModule's hooks run last. When this callback runs, they are already waiting for the holder.
         setImmediate(() => {
           gate.open();
         });
@@ -272,13 +286,13 @@ describe('shutdown', () => {
     const holder = app.get(Worker).work();
     await gate.entered;
     const waiter = app.get(Worker).work();
-    const refused = waiter.then(String, codeOf);
+    const waiterResult = waiter.then(String, getErrorCode);
     const closed = app.close();
     await Promise.all([holder, closed]);
-    expect(events).toEqual(['LOCK_TIMEOUT', 'granted', 'LOCK_SHUTDOWN', 'holder done', 'store closed']);
+    expect(events).toEqual(['LOCK_TIMEOUT', 'granted', 'LOCK_SHUTDOWN', 'holder done', 'backend closed']);
   });
 
-  it('takes the lease from a holder that does not come to an end', async () => {
+  it('revokes the lease of a holder that does not finish within `drain`', async () => {
     const app = await boot(LockModule.forRoot({ backend: memory(), shutdown: { drain: 1 } }));
     const gate = new Gate();
     const work = app.get(LockService).using('job', async (lease) => {

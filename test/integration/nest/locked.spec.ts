@@ -15,7 +15,7 @@ import {
 } from 'nestjs-locked';
 import { Gate } from './gate.js';
 
-const wrapping: MethodDecorator = (_target, _property, descriptor) => {
+const wrapMethod: MethodDecorator = (_target, _property, descriptor) => {
   const method = descriptor.value as (...args: unknown[]) => unknown;
   const wrapped = function (this: unknown, ...args: unknown[]): unknown {
     return method.apply(this, args);
@@ -35,12 +35,12 @@ class Orders {
   }
 
   @Locked('order:<dto.id>')
-  @wrapping
+  @wrapMethod
   wrappedBelow(dto: { id: string }): Promise<string> {
     return Promise.resolve(currentLease().key + dto.id.slice(99));
   }
 
-  @wrapping
+  @wrapMethod
   @Locked(({ id }: { id: string }) => ['order:' + id, 'all'])
   wrappedAbove(_dto: { id: string }): Promise<string[]> {
     return Promise.resolve(['all', `order:7`].map((key) => currentLease(key).key));
@@ -56,7 +56,7 @@ class Orders {
 class SpecialOrders extends Orders {
   @Locked('order:<id>')
   override async pay(id: string): Promise<string> {
-    // The same key: it joins, and does not wait for itself.
+    // A reentrant call with the same key, so it does not wait.
     return `special ${await super.pay(id)}`;
   }
 }
@@ -70,7 +70,7 @@ class Transient extends Orders {}
 const lockModule = () => LockModule.forRoot({ backend: memory() });
 
 describe('@Locked', () => {
-  it('locks in providers of every scope, made by Nest or by a factory, and by inheritance', async () => {
+  it('works in providers of every scope, in instances from factories, and in subclasses', async () => {
     const app = await Test.createTestingModule({
       imports: [lockModule()],
       providers: [
@@ -94,7 +94,7 @@ describe('@Locked', () => {
     await app.close();
   });
 
-  it('knows its parameters under and above foreign decorators, by mark and by function', async () => {
+  it('builds keys above and below other decorators, from templates, functions and @LockKey', async () => {
     const app = await Test.createTestingModule({ imports: [lockModule()], providers: [Orders] }).compile();
     const orders = app.get(Orders);
     expect(await orders.wrappedBelow({ id: '7' })).toBe('order:7');
@@ -103,7 +103,7 @@ describe('@Locked', () => {
     await app.close();
   });
 
-  it('composes with other decorators, the lock outermost, the others as they stand', async () => {
+  it('runs outermost with composeLocked, followed by the other decorators in the given order', async () => {
     const log: string[] = [];
     const logging =
       (name: string): MethodDecorator =>
@@ -129,28 +129,28 @@ describe('@Locked', () => {
     await app.close();
   });
 
-  it('lets one in at a time, whatever the instance', async () => {
-    let inside = 0;
-    let most = 0;
+  it('runs one call at a time across all instances', async () => {
+    let running = 0;
+    let maxRunning = 0;
 
     @Injectable({ scope: Scope.TRANSIENT })
     class Section {
       @Locked('one')
       async work(): Promise<void> {
-        most = Math.max(most, ++inside);
+        maxRunning = Math.max(maxRunning, ++running);
         await new Promise(setImmediate);
-        inside--;
+        running--;
       }
     }
 
     const app = await Test.createTestingModule({ imports: [lockModule()], providers: [Section] }).compile();
     const sections = await Promise.all(Array.from({ length: 10 }, () => app.resolve(Section)));
     await Promise.all(sections.map((section) => section.work()));
-    expect(most).toBe(1);
+    expect(maxRunning).toBe(1);
     await app.close();
   });
 
-  it('keeps metadata, name and length', () => {
+  it("preserves the method's metadata, name and length", () => {
     class Marked {
       @SetMetadata('above', 1)
       @Locked('a:<one>:<two>')
@@ -165,10 +165,12 @@ describe('@Locked', () => {
     expect(['above', 'below'].map((key) => Reflect.getMetadata(key, method) as unknown)).toEqual([1, 2]);
   });
 
-  it('never runs unlocked: made by hand, without this, with an auto-mock of LockService', async () => {
+  it('never runs unlocked: in an instance created with `new`, without `this`, or with a mocked LockService', async () => {
     await expect(new Orders().pay('7')).rejects.toThrow(LockNotBoundError);
     const { pay } = new Orders();
-    await expect(pay('7')).rejects.toThrow(/Orders.pay is @Locked, but its instance was not made by NestJS/);
+    await expect(pay('7')).rejects.toThrow(
+      /Orders.pay is @Locked, but its instance was not created by a NestJS application/,
+    );
 
     const mocks = [
       { using: () => Promise.resolve('unlocked'), on: () => undefined },
@@ -185,35 +187,38 @@ describe('@Locked', () => {
     }
   });
 
-  it.each(['declared', 'undeclared'] as const)('says that a constructor calls it too early: %s', async (method) => {
-    @Injectable()
-    class Eager {
-      readonly early = this[method]().catch((error: unknown) => error);
+  it.each(['declared', 'undeclared'] as const)(
+    'explains that a constructor cannot call it: %s return type',
+    async (method) => {
+      @Injectable()
+      class Eager {
+        readonly early = this[method]().catch((error: unknown) => error);
 
-      @Locked('eager')
-      async declared(): Promise<string> {
-        return await Promise.resolve('ready');
+        @Locked('eager')
+        async declared(): Promise<string> {
+          return await Promise.resolve('ready');
+        }
+
+        @Locked('eager')
+        undeclared(): PromiseLike<string> & Promise<string> {
+          return Promise.resolve('ready');
+        }
       }
+      const app = await Test.createTestingModule({ imports: [lockModule()], providers: [Eager] }).compile();
+      const message = /^Eager\.\w+ is @Locked and cannot be called from the constructor, .* onModuleInit/;
+      expect(await app.get(Eager).early).toMatchObject({
+        code: 'LOCK_NOT_BOUND',
+        message: expect.stringMatching(message),
+      });
+      expect(await app.get(Eager)[method]()).toBe('ready');
+      await app.close();
+    },
+  );
 
-      @Locked('eager')
-      undeclared(): PromiseLike<string> & Promise<string> {
-        return Promise.resolve('ready');
-      }
-    }
-    const app = await Test.createTestingModule({ imports: [lockModule()], providers: [Eager] }).compile();
-    const message = /^Eager\.\w+ is @Locked, and was called by the constructor: .* onModuleInit/;
-    expect(await app.get(Eager).early).toMatchObject({
-      code: 'LOCK_NOT_BOUND',
-      message: expect.stringMatching(message),
-    });
-    expect(await app.get(Eager)[method]()).toBe('ready');
-    await app.close();
-  });
-
-  it('hands over an auto-mock as it is', async () => {
-    const everything = (): object =>
-      new Proxy({}, { get: (_, name) => (name === 'then' ? undefined : () => everything()) });
-    const mock = everything();
+  it('returns an auto-mock result unchanged', async () => {
+    const createAutoMock = (): object =>
+      new Proxy({}, { get: (_, name) => (name === 'then' ? undefined : () => createAutoMock()) });
+    const mock = createAutoMock();
 
     class Repository {
       @Locked('user')
@@ -232,7 +237,7 @@ describe('@Locked', () => {
     await app.close();
   });
 
-  it('refuses keys of unfit values before anything is touched', async () => {
+  it('rejects a call whose arguments produce an invalid key', async () => {
     const app = await Test.createTestingModule({ imports: [lockModule()], providers: [Orders] }).compile();
     await expect(app.get(Orders).pay(undefined as never)).rejects.toMatchObject({ code: 'LOCK_KEY' });
 
@@ -248,9 +253,9 @@ describe('@Locked', () => {
     await bound.close();
   });
 
-  it('throws when the class is defined and something does not fit', () => {
-    const on = (decorate: () => unknown) => {
-      const decorator = decorate() as MethodDecorator;
+  it('throws when the class is defined if the key, options or decorators are invalid', () => {
+    const applyToMethod = (createDecorator: () => unknown) => {
+      const decorator = createDecorator() as MethodDecorator;
       class Site {
         work(id: string): Promise<string> {
           return Promise.resolve(id);
@@ -262,12 +267,14 @@ describe('@Locked', () => {
         decorator(Site.prototype, 'work', descriptor);
       };
     };
-    expect(() => on(() => Locked('order:<nope>'))).toThrow(/<nope>/);
-    expect(() => on(() => Locked([]))).toThrow(/must not be empty/);
-    expect(() => on(() => Locked('a', { wait: '10' as never }))).toThrow(/`wait` has no unit/);
-    expect(() => on(() => Locked('a', { wiat: '10s' } as never))).toThrow(/`wiat` is unknown/);
-    expect(on(() => Locked('a'))).toThrow(/Site.work has @Locked twice/);
-    expect(() => (Locked('a') as MethodDecorator)(Orders, 'make', { value: () => 1 })).toThrow(/methods of instances/);
+    expect(() => applyToMethod(() => Locked('order:<nope>'))).toThrow(/<nope>/);
+    expect(() => applyToMethod(() => Locked([]))).toThrow(/key array of Site.work is empty/);
+    expect(() => applyToMethod(() => Locked('a', { wait: '10' as never }))).toThrow(/`wait` needs a unit/);
+    expect(() => applyToMethod(() => Locked('a', { wiat: '10s' } as never))).toThrow(/`wiat` is unknown/);
+    expect(applyToMethod(() => Locked('a'))).toThrow(/Site.work has @Locked twice/);
+    expect(() => (Locked('a') as MethodDecorator)(Orders, 'make', { value: () => 1 })).toThrow(
+      /only supports instance methods/,
+    );
     expect(() => {
       class Both {
         @UseLock(() => 'a')
@@ -302,11 +309,11 @@ describe('@Locked', () => {
     expect(() => {
       class Twice {
         work(@LockKey('a') _one: string, @LockKey('a') _two: string): void {
-          // It never runs.
+          // Never called.
         }
       }
       return Twice;
-    }).toThrow(/names one parameter/);
+    }).toThrow(/@LockKey\('a'\) is used twice/);
   });
 });
 
@@ -333,7 +340,7 @@ describe('onBusy and onLost', () => {
         return [busy.code, id, this.note].join();
       },
     })
-    answers(_id: string): Promise<string> {
+    fallsBack(_id: string): Promise<string> {
       return Promise.resolve('worked');
     }
 
@@ -352,7 +359,7 @@ describe('onBusy and onLost', () => {
     }
 
     @Locked('short', { maxHold: 1, onLost: 'return' })
-    lateAnyway(): Promise<string> {
+    lateWithReturn(): Promise<string> {
       return Jobs.prototype.waitForLoss.call(this);
     }
 
@@ -364,28 +371,28 @@ describe('onBusy and onLost', () => {
       return 'late';
     }
 
-    @Locked('own', { onBusy: () => 'not ours' })
+    @Locked('outer', { onBusy: () => 'unexpected fallback' })
     async fails(): Promise<string> {
       await this.throws();
       return 'worked';
     }
   }
 
-  it('throws, skips, answers; what the method itself throws is its own', async () => {
+  it("throw, skip or return a value as configured, and do not apply to a nested call's error", async () => {
     const app = await Test.createTestingModule({ imports: [lockModule()], providers: [Jobs] }).compile();
     const jobs = app.get(Jobs);
     const held = jobs.hold();
     await gate.entered;
     expect(await jobs.skips()).toBeUndefined();
-    expect(await jobs.answers('7')).toBe('LOCK_BUSY,7,note of the instance');
+    expect(await jobs.fallsBack('7')).toBe('LOCK_BUSY,7,note of the instance');
     await expect(jobs.throws()).rejects.toMatchObject({ code: 'LOCK_BUSY' });
     await expect(jobs.fails()).rejects.toMatchObject({ code: 'LOCK_BUSY' });
     gate.open();
     await held;
     expect(await jobs.skips()).toBe('worked');
-    expect(await jobs.answers('7')).toBe('worked');
+    expect(await jobs.fallsBack('7')).toBe('worked');
     await expect(jobs.late()).rejects.toMatchObject({ code: 'LOCK_LOST', completed: true, result: 'late' });
-    expect(await jobs.lateAnyway()).toBe('late');
+    expect(await jobs.lateWithReturn()).toBe('late');
     expect(findCurrentLease()).toBeUndefined();
     await app.close();
   });

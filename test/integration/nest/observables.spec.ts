@@ -18,7 +18,7 @@ import {
 import { currentLease, findCurrentLease, Locked, LockModule, LockService, memory } from 'nestjs-locked';
 import { nextRefusal } from './refusal.js';
 
-/** Behind aliases no decorator sees them. */
+/** These aliases hide the return type from the decorator. */
 type Hidden<T> = Observable<T>;
 type HiddenPromise<T> = Promise<T>;
 
@@ -56,7 +56,7 @@ class Feeds {
   }
 
   @Locked('feed:1', { wait: 0, onBusy: (busy) => busy.code })
-  answers(): Observable<string> {
+  fallsBack(): Observable<string> {
     return of('worked');
   }
 
@@ -100,18 +100,18 @@ describe('a @Locked method that returns an Observable', () => {
     await lease?.release();
     return lease !== undefined;
   };
-  const untilFree = () => locks.using('feed:1', { wait: '4s' }, () => true);
-  /** Subscribes, and waits until there is a lock. */
+  const waitUntilFree = () => locks.using('feed:1', { wait: '4s' }, () => true);
+  /** Subscribes, and waits until the method has been called with the lock held. */
   const subscribe = async () => {
-    const seen: unknown[] = [];
-    const before = feeds.calls;
+    const received: unknown[] = [];
+    const callsBefore = feeds.calls;
     const subscription = feeds.watch('1').subscribe({
-      next: (value) => seen.push(value),
-      error: (error: Error) => seen.push(error.message),
-      complete: () => seen.push('completed'),
+      next: (value) => received.push(value),
+      error: (error: Error) => received.push(error.message),
+      complete: () => received.push('completed'),
     });
-    for (let turn = 0; feeds.calls === before && turn < 1e4; turn++) await Promise.resolve();
-    return { seen, subscription };
+    for (let i = 0; feeds.calls === callsBefore && i < 1e4; i++) await Promise.resolve();
+    return { seen: received, subscription };
   };
 
   beforeEach(async () => {
@@ -122,13 +122,13 @@ describe('a @Locked method that returns an Observable', () => {
   });
   afterEach(() => app.close());
 
-  it('takes no lock, and is not called, before it is subscribed to', async () => {
+  it('acquires no lock and is not called until there is a subscriber', async () => {
     feeds.watch('1');
     expect(await isFree()).toBe(true);
     expect(feeds.calls).toBe(0);
   });
 
-  it('tells of a key that cannot be made when the subscriber has its subscription', async () => {
+  it('emits an invalid key error only after subscribe() has returned', async () => {
     const error = await new Promise<unknown>((resolve, reject) => {
       const subscription = feeds.watch('').subscribe({
         next: reject,
@@ -142,67 +142,67 @@ describe('a @Locked method that returns an Observable', () => {
   });
 
   it('keeps the lock until completion', async () => {
-    const { seen } = await subscribe();
+    const { seen: received } = await subscribe();
     feeds.source.next('a');
     expect(await isFree()).toBe(false);
     feeds.source.next('b');
     feeds.source.complete();
-    await untilFree();
-    expect(seen).toEqual(['a', 'b', 'completed']);
+    await waitUntilFree();
+    expect(received).toEqual(['a', 'b', 'completed']);
     expect(findCurrentLease()).toBeUndefined();
   });
 
-  it('stops a source that emits at once as soon as the subscriber has enough', async () => {
+  it('stops a synchronous source as soon as the subscriber unsubscribes', async () => {
     expect(await lastValueFrom(feeds.counts().pipe(take(3)))).toBe(2);
-    await untilFree();
+    await waitUntilFree();
     expect(feeds.counted).toBeLessThan(10);
   });
 
   it('keeps the lock until an error, and passes it on unchanged', async () => {
-    const { seen } = await subscribe();
+    const { seen: received } = await subscribe();
     expect(await isFree()).toBe(false);
     feeds.source.error(new Error('broken'));
-    await untilFree();
-    expect(seen).toEqual(['broken']);
+    await waitUntilFree();
+    expect(received).toEqual(['broken']);
     await expect(lastValueFrom(feeds.fails())).rejects.toThrow('no source');
-    await untilFree();
+    await waitUntilFree();
   });
 
-  it('keeps the lock until nobody is subscribed, also where the subscriber leaves while it waits', async () => {
-    const { seen, subscription } = await subscribe();
+  it('keeps the lock until the subscriber unsubscribes, and aborts the wait of a waiter that unsubscribes', async () => {
+    const { seen: received, subscription } = await subscribe();
     const waiting = feeds.watch('1').subscribe();
     expect(await isFree()).toBe(false);
     const refused = nextRefusal();
     waiting.unsubscribe();
     expect(await refused).toBe('LOCK_ABORTED');
     subscription.unsubscribe();
-    await untilFree();
+    await waitUntilFree();
     expect(feeds.source.observed).toBe(false);
-    expect(seen).toEqual([]);
+    expect(received).toEqual([]);
     expect(feeds.calls).toBe(1);
   });
 
-  it('takes the lock for each subscription, one after the other', async () => {
+  it('acquires the lock separately for each subscription', async () => {
     const feed = feeds.watch('1');
     const first = firstValueFrom(feed);
     const second = lastValueFrom(feed.pipe(toArray()));
-    const called = async (times: number) => {
-      for (let turn = 0; feeds.calls < times && turn < 1e4; turn++) await Promise.resolve();
+    const waitForCalls = async (times: number) => {
+      for (let i = 0; feeds.calls < times && i < 1e4; i++) await Promise.resolve();
       expect(feeds.calls).toBe(times);
     };
-    await called(1);
+    await waitForCalls(1);
     expect(await isFree()).toBe(false);
-    feeds.source.next('for the first, which leaves');
-    expect(await first).toBe('for the first, which leaves');
-    await called(2);
+    feeds.source.next('for the first');
+    expect(await first).toBe('for the first');
+    await waitForCalls(2);
     expect(await isFree()).toBe(false);
     feeds.source.next('for the second');
     feeds.source.complete();
     expect(await second).toEqual(['for the second']);
-    await untilFree();
+    await waitUntilFree();
   });
 
-  it('is understood by what is done with it where its type was not declared', async () => {
+  it('works as an Observable or a Promise when its return type is not declared', async () => {
     const observed = feeds.undeclared('1');
     expect(await lastValueFrom(of(1).pipe(switchMap(() => feeds.undeclared('1'))))).toBe('feed:1');
     expect(await lastValueFrom(observed.pipe(toArray()))).toEqual(['feed:1']);
@@ -214,17 +214,17 @@ describe('a @Locked method that returns an Observable', () => {
     expect(ran).toBe(true);
   });
 
-  it('locks each subscription to an Observable that comes in a Promise', async () => {
+  it('locks each subscription to an Observable that is returned in a Promise', async () => {
     const later = await feeds.watchLater('1');
     expect(await isFree()).toBe(true);
     expect(await lastValueFrom(later)).toBe('feed:1');
-    await untilFree();
+    await waitUntilFree();
   });
 
-  it('completes empty, or with the answer, when the key stays taken', async () => {
+  it('completes without a value, or emits the result of onBusy, when the lock is busy', async () => {
     const lease = await locks.acquire('feed:1');
     expect(await lastValueFrom(feeds.skips(), { defaultValue: 'nothing' })).toBe('nothing');
-    expect(await lastValueFrom(feeds.answers())).toBe('LOCK_BUSY');
+    expect(await lastValueFrom(feeds.fallsBack())).toBe('LOCK_BUSY');
     await lease.release();
     expect(await lastValueFrom(feeds.skips())).toBe('worked');
   });
@@ -233,11 +233,11 @@ describe('a @Locked method that returns an Observable', () => {
     await expect(lastValueFrom(feeds.loses())).rejects.toMatchObject({ code: 'LOCK_LOST', reason: 'maxHold' });
   });
 
-  it('keeps the lock for a stream that comes in a Promise, and destroys it when the lease is lost', async () => {
+  it('keeps the lock for a stream that is returned in a Promise, and destroys the stream when the lease is lost', async () => {
     const stream = await feeds.stream();
     expect(await isFree()).toBe(false);
     expect(await stream.toArray()).toEqual(['a', 'b']);
-    await untilFree();
+    await waitUntilFree();
     await expect(finished(await feeds.losesStream())).rejects.toMatchObject({ code: 'LOCK_LOST' });
   });
 });

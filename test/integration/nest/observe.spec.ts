@@ -1,6 +1,6 @@
-/* The same specs again, with the tracing that `nest new` adds to a project. */
+/* Repeats scopes.spec.ts with `@nestjs/observe`, the tracing that `nest new` adds to a project. */
 import { createObserveModule } from '@nestjs/observe';
-import { bootUnder } from './support.js';
+import { useInstrument } from './support.js';
 
-bootUnder(createObserveModule().ObserveInstrument);
+useInstrument(createObserveModule().ObserveInstrument);
 await import('./scopes.spec.js');

@@ -9,22 +9,22 @@ import { Locked } from 'nestjs-locked';
 import type { Lockers } from '../../../lib/nest/module/lock.service.js';
 import { LOCKERS } from '../../../lib/nest/module/open-lockers.js';
 import { Gate } from './gate.js';
-import { boot, outcome, until } from './support.js';
+import { boot, getResultOrCode, waitUntil } from './support.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 
-const units = new AsyncLocalStorage<string[]>();
+const pendingWrites = new AsyncLocalStorage<string[]>();
 let firstCommit = new Gate();
 let reads = 0;
 let commits: Promise<void> = Promise.resolve();
 
-/** A unit of work, as many ORMs have it: reads go to the database at once, writes when it commits. */
+/** Imitates an ORM's unit of work: reads go to the database immediately, and writes are deferred until the commit. */
 const Transactional: () => MethodDecorator = () => (_target, _property, descriptor) => {
   const method = descriptor.value as (...args: unknown[]) => Promise<unknown>;
   descriptor.value = async function (this: { dataSource: DataSource }, ...args: unknown[]): Promise<unknown> {
     const writes: string[] = [];
-    const result = await units.run(writes, () => method.apply(this, args));
+    const result = await pendingWrites.run(writes, () => method.apply(this, args));
     await firstCommit.pass();
-    // SQLite has one writer at a time, and two connections of one process cannot wait for each other.
+    // SQLite allows one writer at a time, and two connections in one process cannot wait for each other.
     commits = commits.then(() =>
       this.dataSource.transaction(async (manager) => {
         for (const write of writes) await manager.query(write);
@@ -55,12 +55,12 @@ class Shop {
     const [row] = await this.dataSource.query<{ left: number }[]>('SELECT "left" FROM stock');
     reads++;
     if (!row || row.left === 0) return 'sold out';
-    units.getStore()?.push(`UPDATE stock SET "left" = ${row.left - 1}`, 'INSERT INTO orders DEFAULT VALUES');
+    pendingWrites.getStore()?.push(`UPDATE stock SET "left" = ${row.left - 1}`, 'INSERT INTO orders DEFAULT VALUES');
     return 'sold';
   }
 }
 
-describe('@Locked and a transaction, on a database with two applications', () => {
+describe('@Locked with a transaction decorator, in two applications that share a database', () => {
   let folder: string;
   let apps: [INestApplicationContext, INestApplicationContext];
 
@@ -74,17 +74,17 @@ describe('@Locked and a transaction, on a database with two applications', () =>
     const metadata = { imports: [TypeOrmModule.forRoot(database)], providers: [Shop] };
     return boot(metadata, { backend: `sqlite:${join(folder, 'locks.db')}` });
   };
-  const orders = async (): Promise<unknown> => {
+  const countOrders = async (): Promise<unknown> => {
     const [row] = await apps[0].get(DataSource).query<{ sold: number }[]>('SELECT count(*) AS sold FROM orders');
     return row?.sold;
   };
-  /** Two buyers, one item: the first commits only when the second has read the stock, or has to wait for the first. */
-  const sale = async (sell: (shop: Shop) => Promise<string>): Promise<unknown[]> => {
-    const first = outcome(() => sell(apps[0].get(Shop)));
+  /** Two buyers compete for one item. The first commits only after the second has read the stock or started to wait. */
+  const runSale = async (sell: (shop: Shop) => Promise<string>): Promise<unknown[]> => {
+    const first = getResultOrCode(() => sell(apps[0].get(Shop)));
     await firstCommit.entered;
-    const second = outcome(() => sell(apps[1].get(Shop)));
-    const [here, there] = apps.map((app) => app.get<Lockers>(LOCKERS, { strict: false }).get('default')!);
-    await until(() => reads === 2 || (here?.counts().held === 1 && there?.counts().waiting === 1));
+    const second = getResultOrCode(() => sell(apps[1].get(Shop)));
+    const [firstLocker, secondLocker] = apps.map((app) => app.get<Lockers>(LOCKERS, { strict: false }).get('default')!);
+    await waitUntil(() => reads === 2 || (firstLocker?.counts().held === 1 && secondLocker?.counts().waiting === 1));
     firstCommit.open();
     return Promise.all([first, second]);
   };
@@ -104,13 +104,13 @@ describe('@Locked and a transaction, on a database with two applications', () =>
     await rm(folder, { recursive: true, force: true });
   });
 
-  it('sells one item once with the lock outside and the transaction inside', async () => {
-    expect(await sale((shop) => shop.lockOutside())).toEqual(['sold', 'sold out']);
-    expect(await orders()).toBe(1);
+  it('sells the last item once when the lock is outside the transaction', async () => {
+    expect(await runSale((shop) => shop.lockOutside())).toEqual(['sold', 'sold out']);
+    expect(await countOrders()).toBe(1);
   });
 
-  it('sells it twice the other way round: the lock is gone before the commit', async () => {
-    expect(await sale((shop) => shop.lockInside())).toEqual(['sold', 'sold']);
-    expect(await orders()).toBe(2);
+  it('sells it twice when the lock is inside the transaction, because the release precedes the commit', async () => {
+    expect(await runSale((shop) => shop.lockInside())).toEqual(['sold', 'sold']);
+    expect(await countOrders()).toBe(2);
   });
 });

@@ -2,23 +2,23 @@ import type { Server } from 'node:http';
 import { Controller, Get, type INestApplication, Injectable, Scope } from '@nestjs/common';
 import request from 'supertest';
 import { currentLease, detached, Locked, LockService } from 'nestjs-locked';
-import { outcome, serve } from './support.js';
+import { getResultOrCode, serve } from './support.js';
 
-let atWork = 0;
-let most = 0;
+let running = 0;
+let maxRunning = 0;
 
 @Injectable()
 class Stock {
   @Locked('shop', { wait: 0 })
   async take(): Promise<bigint> {
-    most = Math.max(most, ++atWork);
+    maxRunning = Math.max(maxRunning, ++running);
     await Promise.resolve();
-    atWork--;
+    running--;
     return currentLease('shop').token;
   }
 
   @Locked('shop')
-  async takeInTurn(): Promise<bigint> {
+  async takeWithWait(): Promise<bigint> {
     return await this.take();
   }
 }
@@ -31,23 +31,23 @@ class Orders {
   ) {}
 
   @Locked('shop', { wait: 0 })
-  async joined(): Promise<bigint[]> {
+  async nested(): Promise<bigint[]> {
     return [currentLease().token, await this.stock.take(), await this.locks.using('shop', ({ token }) => token)];
   }
 
   @Locked('shop', { wait: 0 })
-  async siblings(): Promise<bigint[]> {
-    return [currentLease().token, ...(await Promise.all([1, 2, 3].map(() => this.stock.takeInTurn())))];
+  async concurrent(): Promise<bigint[]> {
+    return [currentLease().token, ...(await Promise.all([1, 2, 3].map(() => this.stock.takeWithWait())))];
   }
 
   @Locked('shop', { wait: 0 })
-  async leaves(): Promise<unknown> {
-    return await detached(() => outcome(() => this.stock.take()));
+  async callDetached(): Promise<unknown> {
+    return await detached(() => getResultOrCode(() => this.stock.take()));
   }
 
   @Locked('shop', { wait: 0 })
-  async takesByHand(): Promise<unknown> {
-    return await outcome(() => this.locks.acquire('shop'));
+  async acquireAgain(): Promise<unknown> {
+    return await getResultOrCode(() => this.locks.acquire('shop'));
   }
 }
 
@@ -55,28 +55,28 @@ class Orders {
 class Shop {
   constructor(private readonly orders: Orders) {}
 
-  @Get('joined')
-  async joined(): Promise<number> {
-    return new Set(await this.orders.joined()).size;
+  @Get('nested')
+  async nested(): Promise<number> {
+    return new Set(await this.orders.nested()).size;
   }
 
-  @Get('siblings')
-  async siblings(): Promise<number> {
-    return new Set(await this.orders.siblings()).size;
+  @Get('concurrent')
+  async concurrent(): Promise<number> {
+    return new Set(await this.orders.concurrent()).size;
   }
 
-  @Get('leaves')
-  leaves(): Promise<unknown> {
-    return this.orders.leaves();
+  @Get('detached')
+  callDetached(): Promise<unknown> {
+    return this.orders.callDetached();
   }
 
-  @Get('by-hand')
-  byHand(): Promise<unknown> {
-    return this.orders.takesByHand();
+  @Get('acquire')
+  acquireAgain(): Promise<unknown> {
+    return this.orders.acquireAgain();
   }
 }
 
-describe('two locked services in one request', () => {
+describe('two services that lock the same key in one request', () => {
   let app: INestApplication<Server>;
   const get = (path: string) => request(app.getHttpServer()).get(path);
 
@@ -85,31 +85,31 @@ describe('two locked services in one request', () => {
   });
   afterAll(() => app.close());
   beforeEach(() => {
-    most = 0;
+    maxRunning = 0;
   });
   afterEach(async () => {
-    // Whatever was joined: the key is free again.
+    // Reentrant calls must not leave the key locked.
     expect(await app.get(LockService).using('shop', { wait: 0 }, () => 'free')).toBe('free');
   });
 
-  it('share one lease, and one token', async () => {
-    await get('/joined').expect(200, '1');
+  it('share one lease and one token', async () => {
+    await get('/nested').expect(200, '1');
   });
 
-  it('take turns where one calls the other several times at once', async () => {
-    await get('/siblings').expect(200, '1');
-    expect(most).toBe(1);
+  it('run concurrent reentrant calls one at a time', async () => {
+    await get('/concurrent').expect(200, '1');
+    expect(maxRunning).toBe(1);
   });
 
-  it('do not share it where the other is called detached', async () => {
-    await get('/leaves').expect(200, 'LOCK_BUSY');
+  it('do not share the lease with a detached call', async () => {
+    await get('/detached').expect(200, 'LOCK_BUSY');
   });
 
-  it('do not wait for themselves', async () => {
-    await get('/by-hand').expect(200, 'LOCK_USAGE');
+  it('get a usage error instead of a deadlock when they call acquire() for the key', async () => {
+    await get('/acquire').expect(200, 'LOCK_USAGE');
   });
 
-  it('do not share it with another request', async () => {
-    await app.get(LockService).using('shop', () => get('/joined').expect(409));
+  it('do not share the lease of a caller outside the request', async () => {
+    await app.get(LockService).using('shop', () => get('/nested').expect(409));
   });
 });

@@ -1,11 +1,11 @@
 import { lockChannels } from 'nestjs-locked';
 import { hear } from '../../support/hear.js';
 
-/** Code of the next error with which a caller is sent away. */
+/** Resolves with the error code of the next failed acquisition, as published on the `refused` channel. */
 export function nextRefusal(): Promise<string> {
   return new Promise((resolve) => {
-    const stop = hear(lockChannels.refused, ({ code }) => {
-      stop();
+    const unsubscribe = hear(lockChannels.refused, ({ code }) => {
+      unsubscribe();
       resolve(code);
     });
   });

@@ -17,7 +17,7 @@ interface Order {
   readonly sku: string;
 }
 
-let seen = new Gate();
+let gate = new Gate();
 let handled: string[] = [];
 
 @Controller()
@@ -28,9 +28,9 @@ class Worker {
     return Promise.resolve(currentLease(`sku:${order.sku}`).key);
   }
 
-  @MessagePattern('buy-whole')
+  @MessagePattern('buy-use-lock')
   @UseLock((context) => `sku:${context.switchToRpc().getData<Order>().sku}`, { wait: 0 })
-  buyWhole(): string {
+  buyWithUseLock(): string {
     return currentLease().key;
   }
 
@@ -38,18 +38,18 @@ class Worker {
   @Locked('sku:<order.sku>', { wait: 0, onBusy: 'skip' })
   async sold(@Payload() order: Order): Promise<void> {
     handled.push(order.sku);
-    await seen.pass();
+    await gate.pass();
   }
 
-  @EventPattern('refused')
+  @EventPattern('shipped')
   @Locked('sku:<order.sku>', { wait: 0 })
-  refused(@Payload() order: Order): Promise<void> {
+  shipped(@Payload() order: Order): Promise<void> {
     handled.push(order.sku);
     return Promise.resolve();
   }
 }
 
-describe('over RPC', () => {
+describe('locks over RPC', () => {
   let service: INestMicroservice;
   let client: ClientProxy;
   let locks: LockService;
@@ -71,16 +71,16 @@ describe('over RPC', () => {
     await service.close();
   });
   beforeEach(() => {
-    seen = new Gate();
+    gate = new Gate();
     handled = [];
   });
 
-  it.each(['buy', 'buy-whole'])(
-    'locks a message handler and answers in its own form when busy: %s',
+  it.each(['buy', 'buy-use-lock'])(
+    'locks a message handler, and reports a busy lock in the RPC format: %s',
     async (pattern) => {
       expect(await send(pattern, 'lamp')).toBe('sku:lamp');
       await locks.using('sku:lamp', async () => {
-        const message = expect.stringContaining('The lock is held by somebody else.');
+        const message = 'The resource is in use. Try again later.';
         await expect(send(pattern, 'lamp')).rejects.toEqual({ status: 'error', code: 'LOCK_BUSY', message });
       });
     },
@@ -88,20 +88,20 @@ describe('over RPC', () => {
 
   it('lets an event handler skip', async () => {
     await emit('sold', 'lamp');
-    await seen.entered;
+    await gate.entered;
     expect(await locks.tryAcquire('sku:lamp')).toBeUndefined();
     await emit('sold', 'lamp');
-    // Same connection, same order: the second event has been looked at when this is answered.
+    // Messages on one connection arrive in order, so this reply proves that the server has received the second event.
     await send('buy', 'chair');
-    seen.open();
+    gate.open();
     await locks.using('sku:lamp', () => undefined);
     expect(handled).toEqual(['lamp']);
   });
 
-  it('logs when an event was refused: nobody else would hear of it', async () => {
+  it('logs an event that fails on a busy lock, because its sender gets no reply', async () => {
     const warn = jest.spyOn(Logger.prototype, 'warn').mockReturnValue(undefined);
     await locks.using('sku:lamp', async () => {
-      await emit('refused', 'lamp');
+      await emit('shipped', 'lamp');
       await send('buy', 'chair');
     });
     expect(handled).toEqual([]);
@@ -109,7 +109,7 @@ describe('over RPC', () => {
     warn.mockRestore();
   });
 
-  it('refuses at boot to skip a message', async () => {
+  it("rejects `onBusy: 'skip'` on a message handler at startup", async () => {
     @Controller()
     class Skips {
       @MessagePattern('buy')

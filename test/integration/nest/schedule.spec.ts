@@ -2,103 +2,106 @@ import { type INestApplicationContext, Injectable } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nestjs/schedule';
 import { currentLease, detached, Locked, LockService } from 'nestjs-locked';
-import { boot, until } from './support.js';
+import { boot, waitUntil } from './support.js';
 
-let ran: string[] = [];
-const run = (): Promise<void> => {
-  ran.push(currentLease().key);
+let runs: string[] = [];
+const recordRun = (): Promise<void> => {
+  runs.push(currentLease().key);
   return Promise.resolve();
 };
-const OFTEN = 5;
+const INTERVAL_MS = 5;
 
 @Injectable()
 class Jobs {
   @Cron('0 0 1 1 *', { name: 'above', waitForCompletion: true })
   @Locked('cron:above', { wait: 0, onBusy: 'skip' })
   cronAbove(): Promise<void> {
-    return run();
+    return recordRun();
   }
 
   @Locked('cron:below', { wait: 0, onBusy: 'skip' })
   @Cron('0 0 1 1 *', { name: 'below', waitForCompletion: true })
   cronBelow(): Promise<void> {
-    return run();
+    return recordRun();
   }
 
-  @Interval(OFTEN)
+  @Interval(INTERVAL_MS)
   @Locked('interval:above', { wait: 0, onBusy: 'skip' })
   intervalAbove(): Promise<void> {
-    return run();
+    return recordRun();
   }
 
   @Locked('interval:below', { wait: 0, onBusy: 'skip' })
-  @Interval(OFTEN)
+  @Interval(INTERVAL_MS)
   intervalBelow(): Promise<void> {
-    return run();
+    return recordRun();
   }
 
   @Locked('timeout', { wait: 0, onBusy: 'skip' })
   @Timeout(0)
   timeout(): Promise<void> {
-    return run();
+    return recordRun();
   }
 
   @OnEvent('paid.above')
   @Locked('event:<order.id>', { wait: 0, onBusy: 'skip' })
   async eventAbove(order: { id: string }): Promise<string | undefined> {
-    await run();
+    await recordRun();
     return order.id;
   }
 
   @Locked('event:<order.id>', { wait: 0, onBusy: 'skip' })
   @OnEvent('paid.below')
   async eventBelow(order: { id: string }): Promise<string | undefined> {
-    await run();
+    await recordRun();
     return order.id;
   }
 }
 
-describe('without a caller who waits', () => {
+describe('@Locked on scheduled methods and event listeners', () => {
   let app: INestApplicationContext;
   let locks: LockService;
 
   beforeEach(async () => {
-    ran = [];
+    runs = [];
     const imports = [ScheduleModule.forRoot(), EventEmitterModule.forRoot()];
     app = await boot({ imports, providers: [Jobs] });
     locks = app.get(LockService);
   });
   afterEach(() => app.close());
 
-  it.each(['above', 'below'])('@Cron, %s the lock', async (name) => {
+  it.each(['above', 'below'])('skips a @Cron run while the lock is busy, with @Cron %s @Locked', async (name) => {
     const tick = () => app.get(SchedulerRegistry).getCronJob(name).fireOnTick();
     const job = `cron:${name}`;
     await locks.using(job, () => detached(tick));
-    expect(ran).not.toContain(job);
+    expect(runs).not.toContain(job);
     await tick();
-    expect(ran).toContain(job);
+    expect(runs).toContain(job);
   });
 
-  it.each(['above', 'below'])('@Interval, %s the lock', async (name) => {
-    const job = `interval:${name}`;
-    const other = `interval:${name === 'above' ? 'below' : 'above'}`;
-    await locks.using(job, async () => {
-      ran = [];
-      await until(() => ran.filter((key) => key === other).length > 3);
-      expect(ran).not.toContain(job);
-    });
-    await until(() => ran.includes(job));
+  it.each(['above', 'below'])(
+    'skips @Interval runs while the lock is busy, with @Interval %s @Locked',
+    async (name) => {
+      const job = `interval:${name}`;
+      const otherJob = `interval:${name === 'above' ? 'below' : 'above'}`;
+      await locks.using(job, async () => {
+        runs = [];
+        await waitUntil(() => runs.filter((key) => key === otherJob).length > 3);
+        expect(runs).not.toContain(job);
+      });
+      await waitUntil(() => runs.includes(job));
+    },
+  );
+
+  it('runs a @Timeout method with the lock held', async () => {
+    await waitUntil(() => runs.includes('timeout'));
   });
 
-  it('@Timeout', async () => {
-    await until(() => ran.includes('timeout'));
-  });
-
-  it.each(['above', 'below'])('@OnEvent, %s the lock', async (name) => {
+  it.each(['above', 'below'])('skips an event while the lock is busy, with @OnEvent %s @Locked', async (name) => {
     const emit = () => app.get(EventEmitter2).emitAsync(`paid.${name}`, { id: '7' });
     expect(await locks.using('event:7', () => detached(emit))).toEqual([undefined]);
-    expect(ran).not.toContain('event:7');
+    expect(runs).not.toContain('event:7');
     expect(await emit()).toEqual(['7']);
-    expect(ran).toContain('event:7');
+    expect(runs).toContain('event:7');
   });
 });

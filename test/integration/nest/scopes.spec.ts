@@ -1,7 +1,7 @@
 import { Controller, Get, Injectable, Param, Scope } from '@nestjs/common';
 import request from 'supertest';
 import { currentLease, Locked, LockNotBoundError } from 'nestjs-locked';
-import { boot, heldAndFree, serve } from './support.js';
+import { boot, callWhileHeldAndFree, serve } from './support.js';
 
 @Injectable()
 class Orders {
@@ -27,7 +27,7 @@ class Overrides extends Orders {
 }
 
 @Injectable()
-class OverridesBare extends Orders {
+class UnlockedOverride extends Orders {
   override async pay(id: string): Promise<string> {
     return `${await super.pay(id)} below`;
   }
@@ -66,47 +66,47 @@ describe('@Locked on providers', () => {
   it.each([
     ['a singleton', Orders, 'Orders'],
     ['an inherited method', Inherits, 'Inherits'],
-    ['an override that calls super: the same lease', Overrides, 'Overrides and super'],
-    ['an override that is not locked itself', OverridesBare, 'OverridesBare below'],
-  ])('%s', async (_, service, by) => {
+    ['a locked override that calls super, with the same lease', Overrides, 'Overrides and super'],
+    ['the super call of an override that is not locked', UnlockedOverride, 'UnlockedOverride below'],
+  ])('locks %s', async (_, service, payer) => {
     const app = await boot({ providers: [service] });
     const { pay } = { pay: () => app.get<Orders>(service).pay('7') };
-    expect(await heldAndFree(app, 'order:7', pay)).toEqual(['LOCK_BUSY', `order:7 paid by ${by}`]);
+    expect(await callWhileHeldAndFree(app, 'order:7', pay)).toEqual(['LOCK_BUSY', `order:7 paid by ${payer}`]);
     await app.close();
   });
 
-  it('a call from inside the class', async () => {
+  it('locks a call from inside the class', async () => {
     const app = await boot({ providers: [Orders] });
     const call = () => app.get(Orders).payFromInside('7');
-    expect(await heldAndFree(app, 'order:7', call)).toEqual(['LOCK_BUSY', 'order:7 paid by Orders']);
+    expect(await callWhileHeldAndFree(app, 'order:7', call)).toEqual(['LOCK_BUSY', 'order:7 paid by Orders']);
     await app.close();
   });
 
-  it('a method of an abstract class that Nest never sees', async () => {
+  it('locks a method of an abstract base class that is not a provider', async () => {
     const app = await boot({ providers: [Concrete] });
     const call = () => app.get(Concrete).handle({ id: '7' });
-    expect(await heldAndFree(app, 'order:7', call)).toEqual(['LOCK_BUSY', 'concrete under order:7']);
+    expect(await callWhileHeldAndFree(app, 'order:7', call)).toEqual(['LOCK_BUSY', 'concrete under order:7']);
     await app.close();
   });
 
   it.each([
     ['request-scoped', PerRequest],
     ['transient', Transient],
-  ])('every instance of a %s one', async (_, service) => {
+  ])('locks every instance of a %s provider', async (_, service) => {
     const app = await boot({ providers: [service] });
     const [one, two] = [await app.resolve(service), await app.resolve(service)];
     expect(one).not.toBe(two);
     for (const instance of [one, two]) {
-      const held = await heldAndFree(app, 'order:7', () => instance.pay('7'));
+      const held = await callWhileHeldAndFree(app, 'order:7', () => instance.pay('7'));
       expect(held).toEqual(['LOCK_BUSY', `order:7 paid by ${service.name}`]);
     }
     await app.close();
   });
 
-  it('a transient one inside of a singleton', async () => {
+  it('locks a transient provider that is injected into a singleton', async () => {
     const app = await boot({ providers: [Transient, Outer] });
     const call = () => app.get(Outer).pay('7');
-    expect(await heldAndFree(app, 'order:7', call)).toEqual(['LOCK_BUSY', 'order:7 paid by Transient']);
+    expect(await callWhileHeldAndFree(app, 'order:7', call)).toEqual(['LOCK_BUSY', 'order:7 paid by Transient']);
     await app.close();
   });
 
@@ -114,39 +114,44 @@ describe('@Locked on providers', () => {
     ['useFactory', { useFactory: () => Promise.resolve(new Orders()) }],
     ['useValue', { useValue: new Orders() }],
     ['useClass', { useClass: Inherits }],
-  ])('one made by %s', async (_, made) => {
-    const app = await boot({ providers: [{ provide: 'orders', ...made }] });
+  ])('locks a provider registered with %s', async (_, provider) => {
+    const app = await boot({ providers: [{ provide: 'orders', ...provider }] });
     const call = () => app.get<Orders>('orders').pay('7');
-    expect(await heldAndFree(app, 'order:7', call)).toEqual(['LOCK_BUSY', expect.stringContaining('order:7 paid')]);
+    expect(await callWhileHeldAndFree(app, 'order:7', call)).toEqual([
+      'LOCK_BUSY',
+      expect.stringContaining('order:7 paid'),
+    ]);
     await app.close();
   });
 
-  it('one made by hand for one application after another, but not for two at a time', async () => {
+  it('binds a useValue instance to one application after another, but not to two concurrently', async () => {
     const metadata = { providers: [{ provide: Orders, useValue: new Orders() }] };
     const first = await boot(metadata);
-    await expect(boot(metadata)).rejects.toThrow(/Orders.pay is @Locked, but .* has locks of another application/);
+    await expect(boot(metadata)).rejects.toThrow(
+      /Orders.pay is @Locked, but .* already bound to another running application/,
+    );
     await first.close();
     const second = await boot(metadata);
     expect(await second.get(Orders).pay('7')).toContain('order:7');
     await second.close();
   });
 
-  it('none that is frozen: it is refused at boot', async () => {
+  it('rejects a frozen instance at startup', async () => {
     const useValue = Object.freeze(new Orders());
     await expect(boot({ providers: [{ provide: Orders, useValue }] })).rejects.toThrow(/Orders.pay .* is frozen/);
   });
 
-  it('one made by a factory for each request is not found at boot: it refuses, and does not run unlocked', async () => {
-    const made = { provide: 'orders', scope: Scope.REQUEST, useFactory: () => new Orders() };
-    const app = await boot({ providers: [made] });
+  it('throws instead of running unlocked in an instance from a request-scoped factory, which it cannot bind', async () => {
+    const provider = { provide: 'orders', scope: Scope.REQUEST, useFactory: () => new Orders() };
+    const app = await boot({ providers: [provider] });
     await expect((await app.resolve<Orders>('orders')).pay('7')).rejects.toThrow(LockNotBoundError);
     await app.close();
   });
 });
 
 describe('@Locked on controllers', () => {
-  it.each([['a singleton', Scope.DEFAULT] as const, ['request-scoped', Scope.REQUEST] as const])(
-    '%s',
+  it.each([['singleton', Scope.DEFAULT] as const, ['request-scoped', Scope.REQUEST] as const])(
+    'locks a route of a %s controller',
     async (_, scope) => {
       @Controller({ path: 'orders', scope })
       class OrdersController {
@@ -158,7 +163,7 @@ describe('@Locked on controllers', () => {
       }
       const app = await serve({ controllers: [OrdersController] });
       const call = async () => (await request(app.getHttpServer()).get('/orders/7')).text;
-      const [held, free] = await heldAndFree(app, 'order:7', call);
+      const [held, free] = await callWhileHeldAndFree(app, 'order:7', call);
       expect(held).toContain('LOCK_BUSY');
       expect(free).toBe('order:7');
       await app.close();

@@ -1,4 +1,5 @@
-// A Nest application of the built package, in a process of its own. It tells its parent what happens, in its order.
+// A NestJS application that uses the built package. shutdown.spec.ts forks it, sends it commands and records its
+// events.
 import 'reflect-metadata';
 import http from 'node:http';
 import { Controller, Get, Module, Param } from '@nestjs/common';
@@ -8,27 +9,27 @@ import { Locked, LockModule, LockService } from 'nestjs-locked';
 import { LOCKERS } from '../../../dist/lib/nest/module/open-lockers.js';
 
 const [file] = process.argv.slice(2);
-const say = (what) => process.send(what);
+const report = (event) => process.send(event);
 
-let endLong;
-let endBackground;
+let finishLongRequest;
+let finishBackground;
 
 class Jobs {
   async run(id) {
-    say(`run ${id}`);
-    if (id === 'long') await new Promise((resolve) => (endLong = resolve));
-    say(`end ${id}`);
+    report(`run ${id}`);
+    if (id === 'long') await new Promise((resolve) => (finishLongRequest = resolve));
+    report(`end ${id}`);
     return `done ${id}`;
   }
 
-  /** It goes down and still serves. */
+  /** Shutdown has started, but the server still handles requests. */
   async beforeApplicationShutdown() {
-    say(`still served: ${await get('/jobs/free/short')}`);
-    void waited.then(() => endLong());
+    report(`still served: ${await get('/jobs/free/short')}`);
+    void waiterResponse.then(() => finishLongRequest());
   }
 
   onApplicationShutdown() {
-    say('server closed');
+    report('server closed');
   }
 }
 const method = Object.getOwnPropertyDescriptor(Jobs.prototype, 'run');
@@ -60,26 +61,29 @@ function get(path) {
   });
 }
 
-// One works, one will wait for it, and one works in the background.
-void get('/jobs/one/long').then((reply) => say(`worked: ${reply}`));
-let waited;
+// Start a request that holds a lock, and a background holder. The `wait` command adds a request that waits for the
+// first.
+void get('/jobs/one/long').then((reply) => report(`holder response: ${reply}`));
+let waiterResponse;
 app
   .get(LockService)
-  .using('background', () => new Promise((resolve) => (endBackground = resolve)))
-  .then(() => say('background done'));
+  .using('background', () => new Promise((resolve) => (finishBackground = resolve)))
+  .then(() => report('background done'));
 
 const commands = {
   async wait() {
-    waited = get('/jobs/one/second').then((reply) => say(`waited: ${JSON.parse(reply.slice(4)).code}`));
+    waiterResponse = get('/jobs/one/second').then((reply) =>
+      report(`waiter response: ${JSON.parse(reply.slice(4)).code}`),
+    );
     const locker = app.get(LOCKERS, { strict: false }).get('default');
     while (locker.counts().waiting === 0) await setImmediate();
-    say('second waits');
+    report('second waits');
   },
   async close() {
     await app.close();
     process.disconnect();
   },
-  'end background': () => endBackground(),
+  'end background': () => finishBackground(),
 };
 process.on('message', (command) => void commands[command]());
-say('ready');
+report('ready');

@@ -3,22 +3,22 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { until } from './support.js';
+import { waitUntil } from './support.js';
 
-/** An application in a process of its own: only so it is seen to end by itself. */
+/** The application runs in a child process, so that the test can check that the process exits by itself. */
 describe('shutdown of an application', () => {
   let folder: string;
   let child: ChildProcess;
-  let said: string[];
-  const heard = (what: string) => until(() => said.includes(what));
+  let events: string[];
+  const waitForEvent = (event: string) => waitUntil(() => events.includes(event));
 
   beforeEach(async () => {
     folder = await mkdtemp(join(tmpdir(), 'shutdown-'));
-    said = [];
-    // Of the built package: a child process has no Jest to compile TypeScript for it.
+    events = [];
+    // The child uses the built package, because Jest does not compile TypeScript for a child process.
     const program = join(process.cwd(), 'test/integration/nest/shutdown.child.mjs');
     child = fork(program, [join(folder, 'locks.db')], { execArgv: [] });
-    child.on('message', (what: string) => said.push(what));
+    child.on('message', (event: string) => events.push(event));
   });
   afterEach(async () => {
     child.kill('SIGKILL');
@@ -32,28 +32,30 @@ describe('shutdown of an application', () => {
       (app: ChildProcess) => app.kill('SIGTERM'),
       { code: null, signal: 'SIGTERM' },
     ],
-  ])('%s: serves, lets holders finish, sends away who waits, and the process ends', async (_, stop, end) => {
-    const ended = once(child, 'exit');
-    await heard('run long');
-    await heard('ready');
+  ])('%s: keeps serving, lets holders finish, times out waiters, and exits', async (_, stop, expectedExit) => {
+    const exited = once(child, 'exit');
+    await waitForEvent('run long');
+    await waitForEvent('ready');
     child.send('wait');
-    await heard('second waits');
+    await waitForEvent('second waits');
     stop(child);
 
-    await heard('server closed');
-    const order = said.slice(said.indexOf('second waits') + 1).filter((what) => !what.startsWith('worked'));
+    await waitForEvent('server closed');
+    const order = events
+      .slice(events.indexOf('second waits') + 1)
+      .filter((event) => !event.startsWith('holder response'));
     expect(order).toEqual([
       'run short',
       'end short',
       'still served: 200 done short',
-      'waited: LOCK_TIMEOUT',
+      'waiter response: LOCK_TIMEOUT',
       'end long',
       'server closed',
     ]);
-    await heard('worked: 200 done long');
-    expect(said).not.toContain('background done');
+    await waitForEvent('holder response: 200 done long');
+    expect(events).not.toContain('background done');
     child.send('end background');
-    expect(await ended).toEqual([end.code, end.signal]);
-    expect(said.at(-1)).toBe('background done');
+    expect(await exited).toEqual([expectedExit.code, expectedExit.signal]);
+    expect(events.at(-1)).toBe('background done');
   });
 });

@@ -5,11 +5,11 @@ import { Test } from '@nestjs/testing';
 import { Locked, LockModule, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
 import { getShortestInterval } from '../../../lib/nest/schedule/method.schedule.js';
 
-let told: string[];
+let warnings: string[];
 
 beforeEach(() => {
-  told = [];
-  jest.spyOn(Logger.prototype, 'warn').mockImplementation((message: unknown) => void told.push(String(message)));
+  warnings = [];
+  jest.spyOn(Logger.prototype, 'warn').mockImplementation((message: unknown) => void warnings.push(String(message)));
 });
 afterEach(() => jest.restoreAllMocks());
 
@@ -32,23 +32,25 @@ class Orders {
   }
 }
 
-describe('a class that extends one with @Locked methods', () => {
-  it('is told of when it replaces one without a lock', async () => {
+describe('a subclass of a class with @Locked methods', () => {
+  it('causes a warning when it overrides a locked method without a lock', async () => {
     @Injectable()
-    class Cheap extends Orders {
+    class Unlocked extends Orders {
       override pay(id: string): Promise<string> {
-        return Promise.resolve(`cheap ${id}`);
+        return Promise.resolve(`unlocked ${id}`);
       }
     }
-    await boot(Cheap);
-    expect(told).toEqual([
-      expect.stringMatching(/^These methods run without a lock.*: Cheap\.pay\. Put @Locked above/),
+    await boot(Unlocked);
+    expect(warnings).toEqual([
+      expect.stringMatching(
+        /^These methods override a @Locked method .* run without a lock: Unlocked\.pay\. Add @Locked/,
+      ),
     ]);
   });
 
-  it('is not, when it locks as well, calls the one above it, or leaves it alone', async () => {
+  it('causes no warning when the override is locked too or calls super, or when there is no override', async () => {
     @Injectable()
-    class Careful extends Orders {
+    class SafeOverrides extends Orders {
       @Locked('order:<id>')
       override pay(id: string): Promise<string> {
         return Promise.resolve(id);
@@ -59,14 +61,14 @@ describe('a class that extends one with @Locked methods', () => {
       }
     }
     @Injectable()
-    class Same extends Orders {}
-    await boot(Careful, Same);
-    expect(told).toEqual([]);
+    class NoOverrides extends Orders {}
+    await boot(SafeOverrides, NoOverrides);
+    expect(warnings).toEqual([]);
   });
 });
 
 describe('minHold of a scheduled method', () => {
-  it('is told of when it keeps the key until the next run has begun', async () => {
+  it('causes a warning when the lock is still held at the start of the next run', async () => {
     @Injectable()
     class Jobs {
       @Cron(CronExpression.EVERY_MINUTE)
@@ -82,9 +84,9 @@ describe('minHold of a scheduled method', () => {
       }
     }
     await boot(Jobs);
-    expect(told).toEqual([
+    expect(warnings).toEqual([
       expect.stringMatching(
-        /^Runs of these methods will be skipped.*Jobs\.settle \(minHold 60000 ms, a run every 60000 ms\)\./,
+        /^These scheduled methods will skip runs.*Jobs\.settle \(minHold 60000 ms, a run every 60000 ms\)\./,
       ),
     ]);
   });
@@ -103,7 +105,7 @@ describe('minHold of a scheduled method', () => {
     ['61 * * * * *', undefined],
     ['@hourly', 3_600_000],
     ['@weekdays', 86_400_000],
-  ])('%s runs every %s ms', (expression, expected) => {
+  ])('is compared with the shortest interval of %s: %s ms', (expression, expected) => {
     class Job {
       @Cron(expression)
       run(): void {
@@ -115,7 +117,7 @@ describe('minHold of a scheduled method', () => {
 });
 
 describe('LockModule in two feature modules', () => {
-  const feature = (options: LockModuleOptions): Type => {
+  const createFeatureModule = (options: LockModuleOptions): Type => {
     @Module({ imports: [LockModule.forRoot({ ...options, isGlobal: false })] })
     class Feature {
       constructor(readonly locks: LockService) {}
@@ -123,11 +125,13 @@ describe('LockModule in two feature modules', () => {
     return Feature;
   };
 
-  /** Whether somebody has the key in one of them while another holds it in the other. */
-  async function overlap(one: Type, other: Type): Promise<boolean> {
-    const app = await Test.createTestingModule({ imports: [one, other] }).compile();
+  /** Whether the second module can acquire a key while the first module holds it. */
+  async function canOverlap(firstModule: Type, secondModule: Type): Promise<boolean> {
+    const app = await Test.createTestingModule({ imports: [firstModule, secondModule] }).compile();
     await app.init();
-    const [first, second] = [one, other].map((module) => app.get<{ readonly locks: LockService }>(module).locks);
+    const [first, second] = [firstModule, secondModule].map(
+      (module) => app.get<{ readonly locks: LockService }>(module).locks,
+    );
     const held = await first!.acquire('order:7');
     const lease = await second!.tryAcquire('order:7');
     await lease?.release();
@@ -136,25 +140,31 @@ describe('LockModule in two feature modules', () => {
     return lease !== undefined;
   }
 
-  it('gives both the same locks', async () => {
-    expect(await overlap(feature({ backend: 'memory:' }), feature({ backend: 'memory:' }))).toBe(false);
-    expect(told).toEqual([]);
+  it('shares the locks between both modules', async () => {
+    expect(
+      await canOverlap(createFeatureModule({ backend: 'memory:' }), createFeatureModule({ backend: 'memory:' })),
+    ).toBe(false);
+    expect(warnings).toEqual([]);
   });
 
-  it('gives both the same store, and a warning, where they have other options', async () => {
-    const long = feature({ backend: 'memory:', lease: '1m' });
-    expect(await overlap(feature({ backend: 'memory:' }), long)).toBe(false);
-    expect(told).toEqual([expect.stringMatching(/imported more than once, with different options for the same store/)]);
+  it('shares the backend, and warns, when the options differ', async () => {
+    const withLongLease = createFeatureModule({ backend: 'memory:', lease: '1m' });
+    expect(await canOverlap(createFeatureModule({ backend: 'memory:' }), withLongLease)).toBe(false);
+    expect(warnings).toEqual([
+      expect.stringMatching(/imported more than once, with different options for the same backend/),
+    ]);
   });
 
-  it('warns of two stores in memory, which do not keep each other out', async () => {
-    expect(await overlap(feature({ backend: memory() }), feature({ backend: memory() }))).toBe(true);
-    expect(told).toEqual([expect.stringMatching(/each time with a store of its own in memory/)]);
+  it('warns about two memory backends, whose locks do not exclude each other', async () => {
+    expect(
+      await canOverlap(createFeatureModule({ backend: memory() }), createFeatureModule({ backend: memory() })),
+    ).toBe(true);
+    expect(warnings).toEqual([expect.stringMatching(/each time with its own memory backend/)]);
   });
 });
 
-describe('a @Locked method inside of an open transaction', () => {
-  /** As typeorm-transactional replaces the manager of a DataSource. */
+describe('a @Locked method that is called inside an open transaction', () => {
+  /** Imitates a DataSource whose manager is replaced by typeorm-transactional. */
   const dataSource = {
     isOpen: false,
     createQueryRunner: () => undefined,
@@ -162,24 +172,24 @@ describe('a @Locked method inside of an open transaction', () => {
       return { queryRunner: { isTransactionActive: this.isOpen } };
     },
   };
-  /** As `@nestjs-cls/transactional` has it. */
+  /** Imitates the TransactionHost of `@nestjs-cls/transactional`. */
   const host = { isOpen: false, isTransactionActive: () => host.isOpen, withTransaction: () => undefined };
 
-  /** As nestjs-cls provides what belongs to a request. */
-  const unresolved: object = new Proxy(Object.create(null) as object, {
+  /** Imitates a proxy provider of nestjs-cls, which throws when it is used outside a request. */
+  const requestProxy: object = new Proxy(Object.create(null) as object, {
     get: (_, name) => {
       if (name === 'manager') throw new Error('there is no request');
     },
   });
 
   it.each([
-    ['of TypeORM', dataSource],
-    ['of nestjs-cls', host],
-  ])('%s: a warning, once', async (_, transactions) => {
+    ['TypeORM', dataSource],
+    ['nestjs-cls', host],
+  ])('warns once, but not for a reentrant call: %s', async (_, transactions) => {
     const providers = [
       Orders,
       { provide: 'transactions', useValue: transactions },
-      { provide: 'proxy', useValue: unresolved },
+      { provide: 'proxy', useValue: requestProxy },
     ];
     const imports = [LockModule.forRoot({ backend: memory() })];
     const app = await Test.createTestingModule({ imports, providers }).compile();
@@ -190,10 +200,10 @@ describe('a @Locked method inside of an open transaction', () => {
       transactions.isOpen = true;
       await orders.pay('2');
     });
-    expect(told).toEqual([]);
+    expect(warnings).toEqual([]);
     await orders.pay('3');
     await orders.pay('4');
-    expect(told).toEqual([expect.stringMatching(/^Orders\.pay takes its lock inside of a transaction/)]);
+    expect(warnings).toEqual([expect.stringMatching(/^Orders\.pay acquires its lock inside a transaction/)]);
     transactions.isOpen = false;
     await app.close();
   });

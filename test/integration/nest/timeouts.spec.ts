@@ -19,12 +19,15 @@ import { serve } from './support.js';
 let gate = new Gate();
 let file: Readable;
 
-/** As one that answers after a time-out and leaves the handler alone; here the time is up when the handler is at work. */
+/**
+ * Imitates a timeout interceptor, which responds without stopping the handler. It fires when the handler reaches the
+ * gate.
+ */
 class Timeout implements NestInterceptor {
   intercept(_context: ExecutionContext, next: CallHandler): Observable<unknown> {
     return next.handle().pipe(
       takeUntil(from(gate.entered)),
-      throwIfEmpty(() => new Error('Time is up.')),
+      throwIfEmpty(() => new Error('The request timed out.')),
     );
   }
 }
@@ -38,15 +41,15 @@ class Orders {
     return 'done';
   }
 
-  /** It does not say what it returns. */
+  /** Deliberately has no declared return type. */
   @Locked('order')
   undeclared() {
     return gate.pass();
   }
 
-  @Get('used')
+  @Get('use-lock')
   @UseLock(() => 'order')
-  async used(): Promise<string> {
+  async useLock(): Promise<string> {
     await gate.pass();
     return 'done';
   }
@@ -62,7 +65,7 @@ class Orders {
   @UseLock(() => 'order')
   async failing(): Promise<string> {
     await gate.pass();
-    throw new Error('Nobody hears of it.');
+    throw new Error('The handler failed after the response was sent.');
   }
 
   @Get('observable')
@@ -73,14 +76,14 @@ class Orders {
   }
 }
 
-describe('a handler whose caller was answered while it is at work', () => {
+describe('a handler that is still running when its request times out', () => {
   let app: INestApplication<Server>;
   const isFree = async (): Promise<boolean> => {
     const lease = await app.get(LockService).tryAcquire('order');
     await lease?.release();
     return lease !== undefined;
   };
-  const untilFree = () => app.get(LockService).using('order', { wait: '4s' }, () => undefined);
+  const waitUntilFree = () => app.get(LockService).using('order', { wait: '4s' }, () => undefined);
 
   beforeAll(async () => {
     app = await serve({ controllers: [Orders] }, (server) => server.useGlobalInterceptors(new Timeout()));
@@ -91,34 +94,34 @@ describe('a handler whose caller was answered while it is at work', () => {
     file = Readable.from(['content']);
   });
 
-  it.each(['locked', 'used', 'file', 'failing'])('keeps the lock until it has settled: %s', async (path) => {
+  it.each(['locked', 'use-lock', 'file', 'failing'])('keeps the lock until it has settled: %s', async (path) => {
     await request(app.getHttpServer()).get(`/${path}`).expect(500);
     expect(await isFree()).toBe(false);
     gate.open();
-    await untilFree();
+    await waitUntilFree();
   });
 
-  it('keeps the lock until a Promise has settled that somebody has taken for an Observable', async () => {
+  it('keeps the lock until its Promise has settled, even if the caller subscribed to it and unsubscribed', async () => {
     const subscription = from(app.get(Orders).undeclared()).subscribe();
     await gate.entered;
     subscription.unsubscribe();
-    // Time enough to give the key back.
+    // Allow time for a premature release.
     await setImmediate();
     expect(await isFree()).toBe(false);
     gate.open();
-    await untilFree();
+    await waitUntilFree();
   });
 
-  it('closes the file that nobody will read', async () => {
+  it('closes the file stream that will never be read', async () => {
     await request(app.getHttpServer()).get('/file').expect(500);
     const closed = new Promise((resolve) => file.once('close', resolve));
     gate.open();
     await closed;
-    await untilFree();
+    await waitUntilFree();
   });
 
-  it('gives the key back at once if it is an Observable: nothing of it runs on', async () => {
+  it('releases the lock immediately if it returned an Observable, which stops on unsubscribe', async () => {
     await request(app.getHttpServer()).get('/observable').expect(500);
-    await untilFree();
+    await waitUntilFree();
   });
 });

@@ -1,11 +1,11 @@
-/* The same specs again, in an application whose providers are handed out behind Proxies. */
-import { bootUnder } from './support.js';
+/* Repeats other specs in applications whose providers are wrapped in Proxies. */
+import { useInstrument } from './support.js';
 import { tracing } from './tracing.js';
 
-const WIRING = [
-  ...['scopes', 'keys', 'transaction', 'reentry', 'use-lock', 'timeouts'],
+const SPECS = [
+  ...['scopes', 'keys', 'transaction', 'reentrancy', 'use-lock', 'timeouts'],
   ...['errors', 'graphql', 'hybrid', 'schedule', 'oversell', 'cron-fleet'],
 ];
 
-bootUnder(tracing);
-for (const name of WIRING) await import(`./${name}.spec.js`);
+useInstrument(tracing);
+for (const name of SPECS) await import(`./${name}.spec.js`);

@@ -1,17 +1,17 @@
 /**
- * An instrument as tracing packages have it: Nest hands out every provider behind a Proxy, and calls its methods on the
- * Proxy too. Only classes with private fields get the object itself. What has internal slots is left alone, as Nest's own
- * collections have to be.
+ * Imitates the instrument of a tracing package. It wraps every provider in a Proxy, and calls methods with that Proxy
+ * as `this`. Classes with private fields get the original object as `this`. Built-in objects with internal slots are
+ * not wrapped, because that would break the collections that NestJS provides.
  */
 export const tracing = {
   instanceDecorator(instance: unknown): unknown {
-    if (typeof instance !== 'object' || instance === null || hasSlots(instance)) return instance;
-    const needsItself = hasPrivateFields(instance);
+    if (typeof instance !== 'object' || instance === null || hasInternalSlots(instance)) return instance;
+    const needsOriginalThis = hasPrivateFields(instance);
     return new Proxy(instance, {
       get(target, property, proxy: object) {
         const value: unknown = Reflect.get(target, property);
         if (typeof value !== 'function' || property === 'constructor') return value;
-        return traced(value as Method, needsItself ? target : proxy);
+        return wrapMethod(value as Method, needsOriginalThis ? target : proxy);
       },
     });
   },
@@ -19,9 +19,9 @@ export const tracing = {
 
 type Method = (...args: unknown[]) => unknown;
 
-/** Guards, interceptors and routes are metadata of the method: Nest looks for them on what it is given. */
-function traced(method: Method, self: object): Method {
-  const wrapped = new Proxy(method, { apply: (_method, _self, args) => Reflect.apply(method, self, args) });
+/** Wraps a method and copies its metadata, because NestJS reads guards, interceptors and routes from the wrapper. */
+function wrapMethod(method: Method, thisArg: object): Method {
+  const wrapped = new Proxy(method, { apply: (_method, _self, args) => Reflect.apply(method, thisArg, args) });
   for (const key of Reflect.getMetadataKeys(method) as unknown[]) {
     Reflect.defineMetadata(key, Reflect.getMetadata(key, method), wrapped);
   }
@@ -33,8 +33,8 @@ function hasPrivateFields(instance: object): boolean {
   return /[\s.]#\w/.test(Function.prototype.toString.call(constructor));
 }
 
-const WITH_SLOTS = [Map, Set, WeakMap, WeakSet, Date, RegExp, Promise, ArrayBuffer, Uint8Array];
+const TYPES_WITH_INTERNAL_SLOTS = [Map, Set, WeakMap, WeakSet, Date, RegExp, Promise, ArrayBuffer, Uint8Array];
 
-function hasSlots(instance: object): boolean {
-  return WITH_SLOTS.some((type) => instance instanceof type);
+function hasInternalSlots(instance: object): boolean {
+  return TYPES_WITH_INTERNAL_SLOTS.some((type) => instance instanceof type);
 }

@@ -10,18 +10,18 @@ import { DataSource } from 'typeorm';
 import { currentLease, Locked, memory } from 'nestjs-locked';
 import { currentTransaction, plainTransaction } from 'nestjs-locked/typeorm';
 import { fenceTableDdl } from 'nestjs-locked/fencing';
-import { boot, outcome } from './support.js';
+import { boot, getResultOrCode } from './support.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 
 @Injectable()
 class Shop {
-  seen: unknown[] = [];
+  events: unknown[] = [];
 
   @Locked('sku:<sku>', { transaction: true })
   async sell(sku: string, fail = false): Promise<string> {
     const manager = currentTransaction();
     await manager.query(`UPDATE stock SET "left" = "left" - 1 WHERE sku = ?`, [sku]);
-    if (fail) throw new Error('changed my mind');
+    if (fail) throw new Error('sale failed');
     return currentLease().key;
   }
 
@@ -41,23 +41,23 @@ class Shop {
     return await this.sell('a');
   }
 
-  /** Sees whether the lock outlives the transaction: another transaction of the same key cannot begin before its end. */
+  /** Records its start and end, so that a test can check that transactions for the same key do not overlap. */
   @Locked('sku:<sku>', { transaction: true })
-  async watch(sku: string): Promise<void> {
-    this.seen.push('in');
+  async recordOverlap(sku: string): Promise<void> {
+    this.events.push('in');
     await currentTransaction().query(`UPDATE stock SET "left" = "left" + 0 WHERE sku = ?`, [sku]);
-    this.seen.push('out');
+    this.events.push('out');
   }
 
   @Interval(3_600_000)
   @Locked('restock', { once: 'tick', transaction: true })
   async restock(): Promise<void> {
-    this.seen.push('restock');
+    this.events.push('restock');
     await currentTransaction().query(`UPDATE stock SET "left" = "left" + 5 WHERE sku = 'a'`);
   }
 
   @Locked('sku:<sku>', { transaction: true })
-  stray(sku: string): Promise<unknown> {
+  undeclaredObservable(sku: string): Promise<unknown> {
     return Promise.resolve(of(sku));
   }
 
@@ -72,7 +72,7 @@ describe('@Locked with transaction', () => {
   let app: INestApplicationContext;
   let backend: ReturnType<typeof memory>;
 
-  const database = (name: string) =>
+  const createDatabaseModule = (name: string) =>
     TypeOrmModule.forRoot({
       type: 'better-sqlite3',
       driver: sqliteDriver(),
@@ -80,7 +80,7 @@ describe('@Locked with transaction', () => {
       database: join(folder, `${name}.db`),
       enableWAL: true,
     });
-  const left = async (sku: string): Promise<unknown> => {
+  const getStock = async (sku: string): Promise<unknown> => {
     const [row] = await app.get(DataSource).query<{ left: number }[]>('SELECT "left" FROM stock WHERE sku = ?', [sku]);
     return row?.left;
   };
@@ -88,7 +88,10 @@ describe('@Locked with transaction', () => {
   beforeEach(async () => {
     folder = await mkdtemp(join(tmpdir(), 'transaction-'));
     backend = memory();
-    app = await boot({ imports: [database('shop'), database('ledger')], providers: [Shop] }, { backend });
+    app = await boot(
+      { imports: [createDatabaseModule('shop'), createDatabaseModule('ledger')], providers: [Shop] },
+      { backend },
+    );
     const [shop, ledger] = [app.get(DataSource), app.get<DataSource>('ledgerDataSource')];
     await shop.query('CREATE TABLE stock (sku text PRIMARY KEY, "left" integer)');
     await shop.query(`INSERT INTO stock VALUES ('a', 10), ('b', 10)`);
@@ -101,77 +104,77 @@ describe('@Locked with transaction', () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  it('runs the method in a transaction of the lease, which commits what it did', async () => {
+  it('runs the method in a fenced transaction and commits it', async () => {
     expect(await app.get(Shop).sell('a')).toBe('sku:a');
-    expect(await left('a')).toBe(9);
+    expect(await getStock('a')).toBe(9);
   });
 
-  it('rolls back when the method fails, and throws its error as it is', async () => {
-    await expect(app.get(Shop).sell('a', true)).rejects.toThrow('changed my mind');
-    expect(await left('a')).toBe(10);
+  it('rolls back when the method fails, and rethrows its error unchanged', async () => {
+    await expect(app.get(Shop).sell('a', true)).rejects.toThrow('sale failed');
+    expect(await getStock('a')).toBe(10);
     expect(await app.get(Shop).sell('a')).toBe('sku:a');
   });
 
-  it('refuses a holder whom a newer one has overtaken, before it has done anything', async () => {
+  it('rejects a stale holder before it writes anything', async () => {
     await app.get(Shop).sell('a');
-    const ahead = 10 * 60 * 1_000_000;
-    await app.get(DataSource).query('UPDATE nestjs_locked_fences SET token = token + ?', [ahead]);
-    expect(await outcome(() => app.get(Shop).sell('a'))).toBe('LOCK_STALE_TOKEN');
-    expect(await left('a')).toBe(9);
+    const tokenIncrease = 10 * 60 * 1_000_000;
+    await app.get(DataSource).query('UPDATE nestjs_locked_fences SET token = token + ?', [tokenIncrease]);
+    expect(await getResultOrCode(() => app.get(Shop).sell('a'))).toBe('LOCK_STALE_TOKEN');
+    expect(await getStock('a')).toBe(9);
   });
 
-  it('raises the fence of every key', async () => {
+  it('records the fencing token of every key', async () => {
     await app.get(Shop).move('a', 'b');
-    expect([await left('a'), await left('b')]).toEqual([9, 11]);
+    expect([await getStock('a'), await getStock('b')]).toEqual([9, 11]);
     const fences = await app.get(DataSource).query('SELECT resource FROM nestjs_locked_fences ORDER BY resource');
     expect(fences).toEqual([{ resource: 'sku:a' }, { resource: 'sku:b' }]);
   });
 
-  it('takes another data source by its name', async () => {
+  it('selects another data source by name', async () => {
     await app.get(Shop).book('a');
     expect(await app.get<DataSource>('ledgerDataSource').query('SELECT * FROM bookings')).toEqual([{ sku: 'a' }]);
   });
 
   it('keeps the lock until the transaction has ended', async () => {
     const shop = app.get(Shop);
-    await Promise.all(Array.from({ length: 20 }, () => shop.watch('a')));
-    expect(shop.seen).toEqual(Array.from({ length: 20 }, () => ['in', 'out']).flat());
+    await Promise.all(Array.from({ length: 20 }, () => shop.recordOverlap('a')));
+    expect(shop.events).toEqual(Array.from({ length: 20 }, () => ['in', 'out']).flat());
   });
 
-  it('commits a tick of a job once, also when its process dies between COMMIT and end', async () => {
+  it('commits each tick of a job once, even if the process dies between COMMIT and updating the job record', async () => {
     const shop = app.get(Shop);
     await shop.restock();
     const { text } = await backend.marks!.read('restock');
     expect(text).toContain('"outcome":"done"');
-    // The end was never written.
+    // Reset the job record, as if the outcome had never been written.
     await backend.marks!.replace('restock', text, '{}');
     await shop.restock();
-    expect(shop.seen).toEqual(['restock']);
-    expect(await left('a')).toBe(15);
+    expect(shop.events).toEqual(['restock']);
+    expect(await getStock('a')).toBe(15);
     expect((await backend.marks!.read('restock')).text).toContain('"outcome":"done"');
   });
 
-  it('refuses to begin inside of another transaction of the same data source, and says why', async () => {
+  it('rejects a call inside another transaction on the same data source, and explains why', async () => {
     await expect(app.get(Shop).nested()).rejects.toMatchObject({
       code: 'LOCK_USAGE',
-      message: expect.stringMatching(/open here already.*currentTransaction/s),
+      message: expect.stringMatching(/already open on this DataSource.*currentTransaction/s),
     });
-    expect(await left('a')).toBe(10);
+    expect(await getStock('a')).toBe(10);
   });
 
-  it('refuses it also for the data source of a manager, which may be another object than the injected one', async () => {
+  it("detects nesting through a manager's data source, which may not be the injected object", async () => {
     const nested = plainTransaction(app.get(DataSource), (manager) =>
       plainTransaction(manager.dataSource, () => Promise.resolve()),
     );
     await expect(nested).rejects.toMatchObject({ code: 'LOCK_USAGE' });
-    const besides = plainTransaction(app.get(DataSource), () =>
+    const nestedViaInjectedManager = plainTransaction(app.get(DataSource), () =>
       plainTransaction(app.get(DataSource).manager.dataSource, () => Promise.resolve()),
     );
-    await expect(besides).rejects.toMatchObject({ code: 'LOCK_USAGE' });
+    await expect(nestedViaInjectedManager).rejects.toMatchObject({ code: 'LOCK_USAGE' });
   });
 
-  it('refuses an Observable, declared or not: a transaction needs an end', async () => {
-    await expect(app.get(Shop).stray('a')).rejects.toMatchObject({ code: 'LOCK_USAGE' });
+  it('rejects an Observable, declared or not, because the transaction needs a point at which to commit', async () => {
+    await expect(app.get(Shop).undeclaredObservable('a')).rejects.toMatchObject({ code: 'LOCK_USAGE' });
     const declare = (): unknown => {
       class Declared {
         @Locked('k', { transaction: true })
@@ -184,7 +187,7 @@ describe('@Locked with transaction', () => {
     expect(declare).toThrow(/Declared\.stream returns an Observable/);
   });
 
-  it('refuses a stream, which would be sent before COMMIT', async () => {
+  it('rejects a stream, which would be sent before COMMIT', async () => {
     const stream = Readable.from(['a']);
     const sent = app.get(Shop).send('a', stream);
     await expect(sent).rejects.toMatchObject({
@@ -194,25 +197,25 @@ describe('@Locked with transaction', () => {
     expect(stream.destroyed).toBe(true);
   });
 
-  it.each([7, '', null, {}])('refuses %j at the class definition', (transaction) => {
+  it.each([7, '', null, {}])('rejects `transaction: %j` when the class is defined', (transaction) => {
     const declare = (): unknown => {
-      class Odd {
+      class Invalid {
         @Locked('k', { transaction: transaction as never })
         work(): Promise<void> {
           return Promise.resolve();
         }
       }
-      return Odd;
+      return Invalid;
     };
     expect(declare).toThrow(/`transaction` must be true, false, or the name/);
   });
 });
 
-describe('@Locked with transaction, at boot', () => {
-  it('refuses a data source that the application does not provide', async () => {
+describe('@Locked with transaction, at startup', () => {
+  it('rejects a data source that the application does not provide', async () => {
     await expect(boot({ providers: [Shop] })).rejects.toMatchObject({
       code: 'LOCK_OPTIONS',
-      message: expect.stringMatching(/Shop\.\w+ names the data source '(default|ledger)'/),
+      message: expect.stringMatching(/Shop\.\w+ refers to the data source '(default|ledger)'/),
     });
   });
 });

@@ -5,7 +5,7 @@ import { ResolveField, ResolveReference, Resolver } from '@nestjs/graphql';
 import { Cron } from '@nestjs/schedule';
 import { EMPTY, type Observable } from 'rxjs';
 import { LockInterceptor, LockUsageError, UseLock } from 'nestjs-locked';
-import { boot, foreign } from './support.js';
+import { boot, wrapMethod } from './support.js';
 
 class Scheduled {
   @Cron('0 0 1 1 *')
@@ -15,7 +15,7 @@ class Scheduled {
   }
 }
 
-class Listens {
+class OnEventListener {
   @UseLock(() => 'a')
   @OnEvent('a')
   work(): void {
@@ -24,7 +24,7 @@ class Listens {
 }
 
 @Resolver('A')
-class Field {
+class FieldResolver {
   @UseLock(() => 'a')
   @ResolveField()
   work(): string {
@@ -51,7 +51,7 @@ class ScheduledByClass {
 @Controller()
 class Replaced {
   @Get()
-  @foreign
+  @wrapMethod
   @UseLock(() => 'a')
   work(): void {
     throw new Error('It ran unlocked.');
@@ -59,7 +59,7 @@ class Replaced {
 }
 
 @Resolver('A')
-class Reference {
+class ReferenceResolver {
   @UseLock(() => 'a')
   @ResolveReference()
   work(): string {
@@ -67,7 +67,7 @@ class Reference {
   }
 }
 
-class Hears {
+class WorkerEventListener {
   @UseLock(() => 'a')
   @OnWorkerEvent('completed')
   work(): void {
@@ -77,14 +77,14 @@ class Hears {
 
 @UseLock(() => 'a')
 @Processor('jobs')
-class Jobs extends WorkerHost {
+class QueueProcessor extends WorkerHost {
   override process(): Promise<void> {
     throw new Error('It ran unlocked.');
   }
 }
 
 @Controller()
-class Events {
+class AsyncSse {
   @Sse()
   @UseLock(() => 'a')
   async work(): Promise<Observable<MessageEvent>> {
@@ -92,10 +92,10 @@ class Events {
   }
 }
 
-/** Its own handler is called without interceptors, and the other one is not. */
+/** NestJS calls the `handle` method of an @EventsHandler without interceptors, but `work` is an ordinary route. */
 @EventsHandler()
 @Controller()
-class Both {
+class MixedHandlers {
   @Get()
   @UseLock(() => 'a')
   work(): string {
@@ -103,34 +103,34 @@ class Both {
   }
 }
 
-/** As the decorator of `@nestjs/cqrs` does. */
+/** Sets the same metadata as the decorator of `@nestjs/cqrs`. */
 function EventsHandler(): ClassDecorator {
   return (target) => {
     Reflect.defineMetadata('__eventsHandler', [], target);
   };
 }
 
-describe('@UseLock takes', () => {
-  it('a handler of a class that has others without interceptors', async () => {
-    const booting = boot({ controllers: [Both] });
+describe('@UseLock at startup', () => {
+  it('accepts a route in a class that also has handlers without interceptors', async () => {
+    const booting = boot({ controllers: [MixedHandlers] });
     await expect(booting).resolves.toBeDefined();
     await (await booting).close();
   });
 });
 
-describe('@UseLock refuses at boot what would run unlocked', () => {
+describe('@UseLock on a method that would run unlocked', () => {
   it.each([
-    [Scheduled, /it is scheduled, which is called without interceptors. Use @Locked/],
-    [Listens, /it is an @OnEvent listener/],
-    [Field, /it is a GraphQL field resolver/],
-    [Plain, /it is no handler/],
-    [ScheduledByClass, /it is scheduled/],
-    [Reference, /it is a GraphQL reference resolver/],
-    [Hears, /it is an @OnWorkerEvent listener/],
-    [Jobs, /it is the @Processor of a queue/],
-    [Events, /it is an @Sse handler that returns a Promise. Use @Locked/],
-    [Replaced, /a decorator above it has put another function in its place/],
-  ])('%p', async (type, message) => {
+    [Scheduled, /it is a scheduled method, which is called without interceptors. Use @Locked/],
+    [OnEventListener, /it is an @OnEvent listener/],
+    [FieldResolver, /it is a GraphQL field resolver/],
+    [Plain, /it is not a route, message handler or resolver/],
+    [ScheduledByClass, /it is a scheduled method/],
+    [ReferenceResolver, /it is a GraphQL reference resolver/],
+    [WorkerEventListener, /it is an @OnWorkerEvent listener/],
+    [QueueProcessor, /it is the @Processor of a queue/],
+    [AsyncSse, /it is an @Sse handler that returns a Promise. Use @Locked/],
+    [Replaced, /a decorator above it has replaced the method/],
+  ])('is rejected at startup: %p', async (type, message) => {
     Injectable()(type);
     const booted = boot({ providers: [type] });
     await expect(booted).rejects.toThrow(LockUsageError);

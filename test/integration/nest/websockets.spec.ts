@@ -27,9 +27,9 @@ class Handlers {
     return Promise.resolve('paid');
   }
 
-  @SubscribeMessage('whole')
+  @SubscribeMessage('use-lock')
   @UseLock(() => 'order:7', { wait: 0 })
-  whole(): string {
+  useLock(): string {
     return 'paid';
   }
 
@@ -45,15 +45,15 @@ class Handlers {
 }
 
 @Catch()
-class OwnFilter {
+class CustomFilter {
   catch(error: unknown, host: ArgumentsHost): void {
     const client = host.switchToWs().getClient<WebSocket>();
-    client.send(JSON.stringify({ event: 'exception', data: { own: error instanceof LockError } }));
+    client.send(JSON.stringify({ event: 'exception', data: { custom: error instanceof LockError } }));
   }
 }
 
-@WebSocketGateway({ path: '/own' })
-@UseFilters(OwnFilter)
+@WebSocketGateway({ path: '/filtered' })
+@UseFilters(CustomFilter)
 class WithFilter {
   constructor(private readonly orders: Orders) {}
 
@@ -63,10 +63,10 @@ class WithFilter {
   }
 }
 
-/** What a client is sent in return for a message, as an exception. */
-type Ask = (url: string, event: string) => Promise<unknown>;
+/** Sends a message and returns the exception that the client receives in reply. */
+type SendMessage = (url: string, event: string) => Promise<unknown>;
 
-const overWs: Ask = async (url, event) => {
+const sendOverWs: SendMessage = async (url, event) => {
   const client = new WebSocket(url.replace('http', 'ws'));
   try {
     return await new Promise((resolve, reject) => {
@@ -83,7 +83,7 @@ const overWs: Ask = async (url, event) => {
   }
 };
 
-const overSocketIo: Ask = async (url, event) => {
+const sendOverSocketIo: SendMessage = async (url, event) => {
   const client = io(url, { transports: ['websocket'] });
   try {
     return await new Promise((resolve, reject) => {
@@ -99,37 +99,40 @@ const overSocketIo: Ask = async (url, event) => {
 };
 
 describe.each([
-  ['ws', WsAdapter, overWs],
-  ['socket.io', IoAdapter, overSocketIo],
-])('a gateway on %s', (_, Adapter, ask) => {
+  ['ws', WsAdapter, sendOverWs],
+  ['socket.io', IoAdapter, sendOverSocketIo],
+])('a gateway on %s', (_, Adapter, send) => {
   let app: INestApplication<Server>;
   let url: string;
-  const busy = (event: string, path = '') => app.get(LockService).using('order:7', () => ask(url + path, event));
+  const sendWhileLocked = (event: string, path = '') =>
+    app.get(LockService).using('order:7', () => send(url + path, event));
 
   beforeAll(async () => {
     const gateways = Adapter === WsAdapter ? [Handlers, WithFilter] : [Handlers];
-    app = await serve({ providers: [Orders, ...gateways] }, (made) => made.useWebSocketAdapter(new Adapter(made)));
+    app = await serve({ providers: [Orders, ...gateways] }, (created) =>
+      created.useWebSocketAdapter(new Adapter(created)),
+    );
     url = await app.getUrl();
   });
   afterAll(() => app.close());
   afterEach(() => jest.restoreAllMocks());
 
-  it.each(['handler', 'whole', 'service'])('tells its client of a busy lock: %s', async (event) => {
-    const message = expect.stringContaining('The lock is held by somebody else.');
+  it.each(['handler', 'use-lock', 'service'])('reports a busy lock to the client: %s', async (event) => {
+    const message = 'The resource is in use. Try again later.';
     const data = { status: 'error', code: 'LOCK_BUSY', message };
-    expect(await busy(event)).toEqual({ event: 'exception', data });
+    expect(await sendWhileLocked(event)).toEqual({ event: 'exception', data });
   });
 
-  it('logs from 500 on, and does not tell', async () => {
-    const logged = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
+  it('logs an error with a 5xx status, and hides its details from the client', async () => {
+    const logError = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
     const data = { status: 'error', code: 'LOCK_LOST', message: 'Internal Server Error' };
-    expect(await ask(url, 'lost')).toEqual({ event: 'exception', data });
-    expect(logged.mock.calls).toEqual([[expect.objectContaining({ key: 'order:8' })]]);
+    expect(await send(url, 'lost')).toEqual({ event: 'exception', data });
+    expect(logError.mock.calls).toEqual([[expect.objectContaining({ key: 'order:8' })]]);
   });
 
   if (Adapter === WsAdapter) {
-    it('leaves lock errors of services to its own filter, where it has one', async () => {
-      expect(await busy('service', '/own')).toEqual({ event: 'exception', data: { own: true } });
+    it("passes a service's lock errors to the gateway's exception filter, if it has one", async () => {
+      expect(await sendWhileLocked('service', '/filtered')).toEqual({ event: 'exception', data: { custom: true } });
     });
   }
 });

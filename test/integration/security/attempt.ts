@@ -7,10 +7,10 @@ import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
 import { spills } from './canary.js';
 
-/** All that somebody gets to see who tries to use a store that is not to be had. */
+/** Everything that a user can observe when trying to use a backend that is unavailable or misconfigured. */
 export interface Seen {
-  /** Under the name of what was done; errors of refused calls, values of others. */
-  readonly [what: string]: unknown;
+  /** By operation name: the error if the operation failed, otherwise its result. */
+  readonly [operation: string]: unknown;
 }
 
 export interface Tried {
@@ -18,29 +18,33 @@ export interface Tried {
   readonly seen: Seen;
 }
 
-/** What shows the secret, and where: a list of failures says more than the first of them. */
-export function leaksOf(tried: readonly Tried[]): string[] {
-  return tried.flatMap(({ name, seen }) =>
-    Object.entries(seen).flatMap(([what, value]) => spills(value).map((where) => `${name}: ${what} ${where}`)),
+/** Lists every place that exposes the secret, because a full list is more useful than the first failure. */
+export function leaksOf(attempts: readonly Tried[]): string[] {
+  return attempts.flatMap(({ name, seen }) =>
+    Object.entries(seen).flatMap(([operation, value]) =>
+      spills(value).map((location) => `${name}: ${operation} ${location}`),
+    ),
   );
 }
 
-/** Given up before the store has said anything, and tried once: what comes of that is the driver's own error. */
-const [SHORT, ONCE] = [{ wait: 100 }, { wait: 0 }] as const;
+/**
+ * SHORT_WAIT can time out before the backend replies. NO_WAIT makes one attempt, which fails with the driver's error.
+ */
+const [SHORT_WAIT, NO_WAIT] = [{ wait: 100 }, { wait: 0 }] as const;
 
 @Controller()
 class Shop {
   constructor(readonly locks: LockService) {}
 
   @Get()
-  @Locked('order:7', ONCE)
+  @Locked('order:7', NO_WAIT)
   pay(): Promise<string> {
     return Promise.resolve('paid');
   }
 }
 
-/** Whatever a call comes to. */
-async function cameTo(call: () => unknown): Promise<unknown> {
+/** Returns the result of the call, or the error that it throws. */
+async function getResultOrError(call: () => unknown): Promise<unknown> {
   try {
     return await call();
   } catch (error) {
@@ -48,33 +52,34 @@ async function cameTo(call: () => unknown): Promise<unknown> {
   }
 }
 
-/** Everything that can be done with a store, without NestJS and with it. */
+/** Exercises a backend both through a plain Locker and through a NestJS application. */
 export async function attempt(source: BackendSource, logger: LoggerService): Promise<Seen> {
-  const backend = typeof source === 'string' ? await cameTo(() => loadBackend(source)) : source;
-  if (backend instanceof Error) return { backend, application: await cameTo(() => application(source, logger)) };
-  const [seen, withNest] = await Promise.all([
-    withLocker(backend as LockBackend),
-    cameTo(() => application(source, logger)),
+  const backend = typeof source === 'string' ? await getResultOrError(() => loadBackend(source)) : source;
+  if (backend instanceof Error)
+    return { backend, application: await getResultOrError(() => exerciseApplication(source, logger)) };
+  const [seen, applicationResult] = await Promise.all([
+    exerciseLocker(backend as LockBackend),
+    getResultOrError(() => exerciseApplication(source, logger)),
   ]);
-  return { ...seen, application: withNest };
+  return { ...seen, application: applicationResult };
 }
 
-async function withLocker(backend: LockBackend): Promise<Seen> {
+async function exerciseLocker(backend: LockBackend): Promise<Seen> {
   const locker = new Locker(backend);
-  const [ping, acquire, tryAcquire, using, several] = await Promise.all([
-    cameTo(() => locker.ping()),
-    cameTo(() => locker.acquire('one', SHORT)),
-    cameTo(() => locker.tryAcquire('two')),
-    cameTo(() => locker.using('three', SHORT, () => 'done')),
-    cameTo(() => locker.acquire(['four', 'five'], SHORT)),
+  const [ping, acquire, tryAcquire, using, multiKey] = await Promise.all([
+    getResultOrError(() => locker.ping()),
+    getResultOrError(() => locker.acquire('one', SHORT_WAIT)),
+    getResultOrError(() => locker.tryAcquire('two')),
+    getResultOrError(() => locker.using('three', SHORT_WAIT, () => 'done')),
+    getResultOrError(() => locker.acquire(['four', 'five'], SHORT_WAIT)),
   ]);
-  const closed = await cameTo(() => locker.close({ drain: 0 }));
-  const afterwards = await cameTo(() => locker.acquire('six'));
-  return { backend, locker, ping, acquire, tryAcquire, using, several, closed, afterwards };
+  const closed = await getResultOrError(() => locker.close({ drain: 0 }));
+  const afterClose = await getResultOrError(() => locker.acquire('six'));
+  return { backend, locker, ping, acquire, tryAcquire, using, several: multiKey, closed, afterwards: afterClose };
 }
 
-/** What an application with this store shows to its operator and to its clients. */
-async function application(backend: BackendSource, logger: LoggerService): Promise<Seen> {
+/** Starts an application with the backend, and returns its HTTP response and providers. Its log goes to `logger`. */
+async function exerciseApplication(backend: BackendSource, logger: LoggerService): Promise<Seen> {
   const module = await Test.createTestingModule({
     imports: [LockModule.forRoot({ backend, shutdown: { drain: 0 } })],
     controllers: [Shop],

@@ -1,102 +1,108 @@
 import { inspect, types } from 'node:util';
 
-/** Letters and digits only: every encoding of it but base64 and hex leaves it as it is. */
-const CORE = 'kanarienVogel7Qz';
+/** The marker in every test secret. It has only letters and digits, so URL and JSON escaping leave it unchanged. */
+const MARKER = 'kanarienVogel7Qz';
 
-/** Passwords that have to be looked for in every encoding; all contain the core. */
+/** Test passwords. Each contains the marker, so one search finds any of them. */
 export const SECRETS = {
-  plain: CORE,
-  special: `${CORE}@:/?#%&=+ ü'"`,
-  /** What looks like more of a URL where somebody forgot to encode it. */
-  unencoded: `${CORE}/${CORE}?${CORE}=${CORE}&${CORE}`,
+  plain: MARKER,
+  special: `${MARKER}@:/?#%&=+ ü'"`,
+  /** Looks like the path and query of a URL if the user forgets to percent-encode it. */
+  unencoded: `${MARKER}/${MARKER}?${MARKER}=${MARKER}&${MARKER}`,
 } as const;
 
-const FORMS = [
-  CORE,
-  CORE.toLowerCase(),
-  CORE.toUpperCase(),
-  Buffer.from(CORE).toString('hex'),
-  // As URLs may carry it, each letter encoded.
-  [...Buffer.from(CORE)].map((byte) => `%${byte.toString(16)}`).join(''),
-  ...[0, 1, 2].flatMap((shift) => base64Inside(shift)),
+const ENCODINGS = [
+  MARKER,
+  MARKER.toLowerCase(),
+  MARKER.toUpperCase(),
+  Buffer.from(MARKER).toString('hex'),
+  // Every character percent-encoded, which is valid in a URL.
+  [...Buffer.from(MARKER)].map((byte) => `%${byte.toString(16)}`).join(''),
+  ...[0, 1, 2].flatMap((shift) => getBase64Fragments(shift)),
 ];
 
-/** What base64 makes of the core wherever it stands in a longer text: the groups that are all its own. */
-function base64Inside(shift: number): string[] {
-  const text = Buffer.from(CORE.slice(shift)).toString('base64');
-  const whole = text.slice(0, Math.floor((CORE.length - shift) / 3) * 4);
-  return [whole, whole.replaceAll('+', '-').replaceAll('/', '_')];
+/**
+ * Returns the base64 and base64url text that the marker produces inside a longer string, for one of the three byte
+ * alignments. Only complete 3-byte groups are kept, because the others depend on the surrounding bytes.
+ */
+function getBase64Fragments(shift: number): string[] {
+  const text = Buffer.from(MARKER.slice(shift)).toString('base64');
+  const completeGroups = text.slice(0, Math.floor((MARKER.length - shift) / 3) * 4);
+  return [completeGroups, completeGroups.replaceAll('+', '-').replaceAll('/', '_')];
 }
 
-function shows(text: string, forms: readonly string[] = FORMS): boolean {
-  return forms.some((form) => text.includes(form));
+function containsSecret(text: string, encodings: readonly string[] = ENCODINGS): boolean {
+  return encodings.some((encoding) => text.includes(encoding));
 }
 
-/** How far one looks: an error that drags a whole driver along is a finding by itself. */
-const MOST_OBJECTS = 50_000;
+/** Limits the search. An error that references this many objects, such as a whole driver, fails the test too. */
+const MAX_OBJECTS = 50_000;
 
 /**
- * Every way by which a value comes out: what loggers and serializers make of it, and every string and buffer that can be
- * reached from it by properties, hidden and inherited ones and getters among them, causes and lists of errors too.
+ * Searches a value for the secret. Checks the output of common loggers and serializers, and every string and buffer
+ * that is reachable through properties. That includes non-enumerable and inherited properties, getters, causes and
+ * lists of errors.
  *
- * @returns where the secret shows; empty: nowhere
+ * @returns the serializers and property paths that expose the secret, or an empty array if none does
  */
-export function spills(value: unknown, forms: readonly string[] = FORMS): string[] {
+export function spills(value: unknown, encodings: readonly string[] = ENCODINGS): string[] {
   const found: string[] = [];
-  for (const [way, write] of Object.entries(WAYS)) if (shows(write(value), forms)) found.push(way);
-  for (const [path, text] of texts(value)) if (shows(text, forms)) found.push(path);
+  for (const [name, serialize] of Object.entries(SERIALIZERS))
+    if (containsSecret(serialize(value), encodings)) found.push(name);
+  for (const [path, text] of reachableStrings(value)) if (containsSecret(text, encodings)) found.push(path);
   return found;
 }
 
-const WAYS: Readonly<Record<string, (value: unknown) => string>> = {
-  String: (value) => attempt(() => String(value)),
-  'String of the cause': (value) => attempt(() => String((Object(value) as Error).cause)),
-  stack: (value) => attempt(() => String((Object(value) as Error).stack)),
+const SERIALIZERS: Readonly<Record<string, (value: unknown) => string>> = {
+  String: (value) => trySerialize(() => String(value)),
+  'String of the cause': (value) => trySerialize(() => String((Object(value) as Error).cause)),
+  stack: (value) => trySerialize(() => String((Object(value) as Error).stack)),
   inspect: (value) => inspect(value),
   'inspect in full': (value) =>
     inspect(value, { depth: Infinity, showHidden: true, maxStringLength: null, maxArrayLength: null }),
-  'inspect with getters': (value) => attempt(() => inspect(value, { depth: 10, showHidden: true, getters: true })),
-  JSON: (value) => attempt(() => JSON.stringify(value)),
-  'JSON of the properties': (value) => attempt(() => JSON.stringify({ ...Object(value) })),
+  'inspect with getters': (value) => trySerialize(() => inspect(value, { depth: 10, showHidden: true, getters: true })),
+  JSON: (value) => trySerialize(() => JSON.stringify(value)),
+  'JSON of the properties': (value) => trySerialize(() => JSON.stringify({ ...Object(value) })),
 };
 
-/** What cannot be written shows nothing. */
-function attempt(write: () => unknown): string {
+/** Returns an empty string if serialization throws, because nothing is exposed in that case. */
+function trySerialize(serialize: () => unknown): string {
   try {
-    return String(write());
+    return String(serialize());
   } catch {
     return '';
   }
 }
 
-function* texts(root: unknown): Generator<[path: string, text: string]> {
-  const seen = new Set<object>();
-  const ahead: [path: string, value: unknown][] = [['', root]];
-  for (let next = ahead.pop(); next; next = ahead.pop()) {
+function* reachableStrings(root: unknown): Generator<[path: string, text: string]> {
+  const visited = new Set<object>();
+  const pending: [path: string, value: unknown][] = [['', root]];
+  for (let next = pending.pop(); next; next = pending.pop()) {
     const [path, value] = next;
     if (typeof value === 'string') yield [path, value];
-    if ((typeof value !== 'object' && typeof value !== 'function') || value === null || seen.has(value)) continue;
-    seen.add(value);
-    if (seen.size > MOST_OBJECTS) throw new Error(`More than ${MOST_OBJECTS} objects hang on it, the last: ${path}`);
+    if ((typeof value !== 'object' && typeof value !== 'function') || value === null || visited.has(value)) continue;
+    visited.add(value);
+    if (visited.size > MAX_OBJECTS)
+      throw new Error(`The value references more than ${MAX_OBJECTS} objects. Last path: ${path}`);
     if (types.isUint8Array(value)) yield [path, Buffer.from(value).toString('latin1')];
-    if (types.isMap(value) || types.isSet(value)) ahead.push([`${path}.entries`, [...value]]);
-    for (const [name, property] of properties(value)) ahead.push([`${path}.${name}`, property]);
+    if (types.isMap(value) || types.isSet(value)) pending.push([`${path}.entries`, [...value]]);
+    for (const [name, property] of properties(value)) pending.push([`${path}.${name}`, property]);
   }
 }
 
 function* properties(value: object): Generator<[name: string, property: unknown]> {
   for (let owner: object | null = value; owner; owner = Object.getPrototypeOf(owner) as object | null) {
     for (const key of Reflect.ownKeys(owner)) {
-      // What a class has is no part of what its instances show.
+      // Static members of the class are not exposed by its instances.
       if (key === 'constructor') continue;
-      yield [String(key), attemptToRead(owner, key, value)];
+      yield [String(key), tryRead(owner, key, value)];
     }
   }
 }
 
-function attemptToRead(owner: object, key: PropertyKey, self: object): unknown {
+function tryRead(owner: object, key: PropertyKey, receiver: object): unknown {
   try {
-    return Reflect.get(owner, key, self);
+    return Reflect.get(owner, key, receiver);
   } catch {
     return undefined;
   }

@@ -12,34 +12,35 @@ import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 
 const [username, password] = ['somebody', SECRETS.special];
 const host = '127.0.0.1';
-/** No key, but what somebody believes to be one. */
+/** A malformed private key that contains the secret. */
 const key = `-----BEGIN PRIVATE KEY-----\n${SECRETS.plain}\n-----END PRIVATE KEY-----\n`;
 const secureContext = { key, passphrase: SECRETS.plain };
 
-/** What is handed over in options instead of a URL, and never answers. */
+/** Backends that get their credentials through options. Each one is either unreachable or misconfigured. */
 const SOURCES: Readonly<Record<string, (port: number) => unknown>> = {
-  'options of ioredis': (port) => redis({ connection: { host, port, username, password } }),
-  'a key for TLS to Redis': (port) => redis({ connection: { host, port, password, tls: secureContext } }),
-  'passwords of Sentinels': (port) =>
+  'ioredis options': (port) => redis({ connection: { host, port, username, password } }),
+  'a TLS key for Redis': (port) => redis({ connection: { host, port, password, tls: secureContext } }),
+  'Sentinel passwords': (port) =>
     redis({
       connection: { name: 'shop', sentinels: [{ host, port }], password, sentinelPassword: password },
     }),
-  "the user's client": (port) => redis({ client: client(port) }),
-  "the user's client, while redlock is replaced": (port) => redis({ client: client(port), compat: 'redlock' }),
-  "the user's cluster": (port) => redis({ client: cluster(port) }),
+  "the user's client": (port) => redis({ client: createClient(port) }),
+  "the user's client, in redlock compatibility mode": (port) =>
+    redis({ client: createClient(port), compat: 'redlock' }),
+  "the user's cluster": (port) => redis({ client: createCluster(port) }),
   'a quorum of URLs': (port) =>
     redisQuorum([1, 2, 3].map((db) => ({ url: `redis://:${SECRETS.plain}@${host}:${port}/${db}` }))),
-  "a quorum of the user's clients": (port) => redisQuorum([1, 2, 3].map(() => ({ client: client(port) }))),
+  "a quorum of the user's clients": (port) => redisQuorum([1, 2, 3].map(() => ({ client: createClient(port) }))),
   'a connection to PostgreSQL': (port) =>
     typeorm({ connection: { type: 'postgres', host, port, username, password, database: 'x' } }),
   'the URL of a connection': (port) =>
     typeorm({ connection: { type: 'postgres', url: `postgres://u:${SECRETS.plain}@${host}:${port}/x` } }),
-  'a key for TLS to PostgreSQL': (port) =>
+  'a TLS key for PostgreSQL': (port) =>
     typeorm({ connection: { type: 'postgres', host, port, password, database: 'x', ssl: secureContext } }),
-  'a DataSource': (port) => typeorm({ dataSource: dataSource(port) }),
-  'a key for TLS to MariaDB': (port) =>
+  'a DataSource': (port) => typeorm({ dataSource: createDataSource(port) }),
+  'a TLS key for MariaDB': (port) =>
     typeorm({ connection: { type: 'mariadb', host, port, password, database: 'x', ssl: { key } } }),
-  'a connection that is replicated': (port) =>
+  'a connection with replication': (port) =>
     typeorm({
       connection: {
         type: 'mysql',
@@ -55,52 +56,52 @@ const SOURCES: Readonly<Record<string, (port: number) => unknown>> = {
         key: SECRETS.plain,
       }),
     }),
-  'a connection of another kind': (port) =>
+  'a connection to an unsupported database': (port) =>
     typeorm({ connection: { type: 'oracle', host, port, username, password } as never }),
-  'an option that sqlite does not know': () => sqlite({ file: './x.db', password } as never),
+  'an unknown sqlite() option': () => sqlite({ file: './x.db', password } as never),
 };
 
 const clients: (Redis | Cluster)[] = [];
 
-function client(port: number): Redis {
-  const made = new Redis({ host, port, username, password, maxRetriesPerRequest: 0, disconnectTimeout: 0 });
-  clients.push(made.on('error', () => undefined));
-  return made;
+function createClient(port: number): Redis {
+  const created = new Redis({ host, port, username, password, maxRetriesPerRequest: 0, disconnectTimeout: 0 });
+  clients.push(created.on('error', () => undefined));
+  return created;
 }
 
-function cluster(port: number): Cluster {
-  const made = new Cluster([{ host, port }], { redisOptions: { username, password } });
-  clients.push(made.on('error', () => undefined));
-  return made;
+function createCluster(port: number): Cluster {
+  const created = new Cluster([{ host, port }], { redisOptions: { username, password } });
+  clients.push(created.on('error', () => undefined));
+  return created;
 }
 
-function dataSource(port: number): DataSource {
+function createDataSource(port: number): DataSource {
   return new DataSource({ type: 'postgres', host, port, username, password, database: 'x' });
 }
 
-describe('a credential among the options of a store', () => {
+describe('a credential in the options of a backend', () => {
   afterAll(() => {
-    for (const one of clients) one.disconnect();
+    for (const client of clients) client.disconnect();
   });
 
-  it(`never shows, in ${Object.keys(SOURCES).length} ways to hand it over`, async () => {
+  it(`is never exposed, in any of ${Object.keys(SOURCES).length} configurations`, async () => {
     const [port = 0] = await freePorts(1);
     const logger = new LogRecorder();
-    const tried = await Promise.all(
-      Object.entries(SOURCES).map(async ([name, open]): Promise<Tried> => {
-        const backend = made(() => open(port));
+    const attempts = await Promise.all(
+      Object.entries(SOURCES).map(async ([name, createBackend]): Promise<Tried> => {
+        const backend = getResultOrError(() => createBackend(port));
         return { name, seen: isLockError(backend) ? { backend } : await attempt(backend as LockBackend, logger) };
       }),
     );
-    expect(tried.filter(({ seen }) => !Object.values(seen).some(isLockError)).map(({ name }) => name)).toEqual([]);
-    expect(leaksOf(tried)).toEqual([]);
-    expect([...logger.told, ...logger.written].flatMap((one) => spills(one))).toEqual([]);
+    expect(attempts.filter(({ seen }) => !Object.values(seen).some(isLockError)).map(({ name }) => name)).toEqual([]);
+    expect(leaksOf(attempts)).toEqual([]);
+    expect([...logger.told, ...logger.written].flatMap((entry) => spills(entry))).toEqual([]);
   });
 });
 
-function made(open: () => unknown): unknown {
+function getResultOrError(createBackend: () => unknown): unknown {
   try {
-    return open();
+    return createBackend();
   } catch (error) {
     return error;
   }

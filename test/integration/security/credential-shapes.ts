@@ -1,6 +1,6 @@
 import { SECRETS } from './canary.js';
 
-/** Where a URL leads: to a server that refuses these credentials, or to where nobody listens. */
+/** The ports that the URLs point to. Each has either a server that rejects the credentials, or no listener. */
 export interface Ports {
   readonly redis: number;
   readonly postgres: number;
@@ -8,16 +8,16 @@ export interface Ports {
   readonly zookeeper: number;
 }
 
-type Shape = (ports: Ports) => string;
+type UrlBuilder = (ports: Ports) => string;
 
 const plain = SECRETS.plain;
 const encoded = encodeURIComponent(SECRETS.special);
 const raw = SECRETS.special;
-const bare = SECRETS.unencoded;
+const unencoded = SECRETS.unencoded;
 
-/** Those that can be read, and lead to an attempt. */
-export const WELL_FORMED: readonly Shape[] = [
-  ...(['redis', 'rediss', 'redis+cluster', 'rediss+cluster'] as const).flatMap((scheme): Shape[] => [
+/** Valid URLs, which lead to a connection attempt. */
+export const WELL_FORMED: readonly UrlBuilder[] = [
+  ...(['redis', 'rediss', 'redis+cluster', 'rediss+cluster'] as const).flatMap((scheme): UrlBuilder[] => [
     ({ redis }) => `${scheme}://somebody:${plain}@127.0.0.1:${redis}`,
     ({ redis }) => `${scheme}://:${encoded}@localhost:${redis}`,
   ]),
@@ -26,7 +26,7 @@ export const WELL_FORMED: readonly Shape[] = [
   ({ redis }) => `REDIS://${plain}:${plain}@127.0.0.1:${redis}`,
   ({ redis }) => `redis+sentinel://somebody:${plain}@127.0.0.1:${redis},localhost:${redis}/shop`,
   ({ redis }) => `rediss+sentinel://somebody:${encoded}@127.0.0.1:${redis}/shop/2`,
-  ...(['postgres', 'postgresql'] as const).flatMap((scheme): Shape[] => [
+  ...(['postgres', 'postgresql'] as const).flatMap((scheme): UrlBuilder[] => [
     ({ postgres }) => `${scheme}://locker:${plain}@127.0.0.1:${postgres}/locked`,
     ({ postgres }) => `${scheme}://locker:${encoded}@localhost:${postgres}/locked?poolSize=2`,
   ]),
@@ -38,7 +38,7 @@ export const WELL_FORMED: readonly Shape[] = [
     const listen = encodeURIComponent(`postgres://locker:${encoded}@127.0.0.1:${postgres}/locked`);
     return `postgres://locker:${plain}@127.0.0.1:${postgres}/locked?listen=${listen}`;
   },
-  ...(['mysql', 'mariadb'] as const).flatMap((scheme): Shape[] => [
+  ...(['mysql', 'mariadb'] as const).flatMap((scheme): UrlBuilder[] => [
     ({ mariadb }) => `${scheme}://locker:${plain}@127.0.0.1:${mariadb}/locked`,
     ({ mariadb }) => `${scheme}://locker:${encoded}@localhost:${mariadb}/locked`,
     ({ mariadb }) => `${scheme}://locker:${plain}@127.0.0.1:${mariadb}/locked?sslmode=require`,
@@ -47,11 +47,14 @@ export const WELL_FORMED: readonly Shape[] = [
   ({ zookeeper }) => `zookeeper://somebody:${encoded}@127.0.0.1:${zookeeper},localhost:${zookeeper}?session=4s`,
 ];
 
-/** Those that are refused when they are read: whoever wrote them has mistaken something, encoding mostly. */
+/**
+ * URLs that are rejected during parsing. Most contain a typical mistake, such as a password that is not
+ * percent-encoded.
+ */
 export const MALFORMED: readonly string[] = [
   ...['redis', 'rediss', 'redis+sentinel', 'redis+cluster'].flatMap((scheme) => [
     `${scheme}://somebody:${raw}@127.0.0.1:6379/shop`,
-    `${scheme}://somebody:${bare}@127.0.0.1:6379`,
+    `${scheme}://somebody:${unencoded}@127.0.0.1:6379`,
     `${scheme}://somebody:${plain}@127.0.0.1:99999/shop`,
     `${scheme}://127.0.0.1:6379/0?password=${plain}`,
     `${scheme}://somebody:%ZZ${plain}@127.0.0.1/1`,
@@ -59,8 +62,8 @@ export const MALFORMED: readonly string[] = [
   ...[`redis://somebody:${plain}@one,two`, `redis://somebody:${plain}@h/x`, `redis+sentinel://u:${plain}@h`],
   ...['postgres', 'postgresql', 'mysql', 'mariadb'].flatMap((scheme) => [
     `${scheme}://locker:${raw}@127.0.0.1/locked`,
-    `${scheme}://locker:1/${bare}@127.0.0.1/locked`,
-    `${scheme}://locker:${bare}@127.0.0.1/locked`,
+    `${scheme}://locker:1/${unencoded}@127.0.0.1/locked`,
+    `${scheme}://locker:${unencoded}@127.0.0.1/locked`,
     `${scheme}://locker:1/x?${plain}@127.0.0.1/locked`,
     `${scheme}://locker:1/x?${plain}%40127.0.0.1/locked`,
     `${scheme}://locker:1/x?table=a&${plain}=1@127.0.0.1/locked`,
@@ -80,7 +83,7 @@ export const MALFORMED: readonly string[] = [
   ]),
   ...[
     `zookeeper://somebody:${raw}@127.0.0.1`,
-    `zookeeper://somebody:${bare}@127.0.0.1`,
+    `zookeeper://somebody:${unencoded}@127.0.0.1`,
     `zookeeper://somebody:1/x?${plain}@127.0.0.1`,
     `zookeeper://somebody:1/x?${plain}%40127.0.0.1`,
     `zookeeper://somebody:1/x?session=${plain}@127.0.0.1`,

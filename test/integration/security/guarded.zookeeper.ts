@@ -1,7 +1,9 @@
 import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
 import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 
-/** A ZooKeeper whose nodes nobody but its administrator may touch. */
+/**
+ * Starts a ZooKeeper server on which clients may not read or create nodes under `/locks`. Its ACL grants only ADMIN.
+ */
 export async function startGuardedZookeeper(): Promise<ZookeeperServer> {
   const server = await ZookeeperServer.start();
   const admin = await ZookeeperAdmin.connect(server.address);

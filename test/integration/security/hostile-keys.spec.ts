@@ -3,81 +3,81 @@ import { type Lease, Locker, LockKeyError, type LockBackend } from '../../../lib
 import { askUntil } from '../../support/timing/ask-until.js';
 import { connected } from '../../support/clients/connected.js';
 import { failure } from '../../unit/core/support/stage.js';
-import { families, pairsIn, UNFIT } from './hostile-keys.js';
+import { createKeyFamilies, countPairs, INVALID_KEYS } from './hostile-keys.js';
 import { type OwnStore, STORE_NAMES, STORES } from './stores.js';
 import { boundOfRounds, rounds } from '../../support/rounds.js';
 
 const SEED = 20_260;
 const LEASE = { lease: '1m' } as const;
-/** As many at once as a store takes without a queue of seconds, on a machine that is busy with others too. */
-const AT_ONCE = 10;
+/** Low enough that requests do not queue for seconds in a backend, even on a busy machine. */
+const CONCURRENCY = 10;
 
-const kin = families(SEED, rounds('keyFamilies'));
-const keys = kin.flat();
+const keyFamilies = createKeyFamilies(SEED, rounds('keyFamilies'));
+const keys = keyFamilies.flat();
 
-/** Does it for all, a bounded number at once. */
-async function forAll<T, R>(all: readonly T[], work: (one: T) => Promise<R>): Promise<R[]> {
+/** Maps the items in batches of `CONCURRENCY`. */
+async function mapInBatches<T, R>(items: readonly T[], callback: (item: T) => Promise<R>): Promise<R[]> {
   const results: R[] = [];
-  for (let i = 0; i < all.length; i += AT_ONCE) {
-    results.push(...(await Promise.all(all.slice(i, i + AT_ONCE).map(work))));
+  for (let i = 0; i < items.length; i += CONCURRENCY) {
+    results.push(...(await Promise.all(items.slice(i, i + CONCURRENCY).map(callback))));
   }
   return results;
 }
 
-it(`the corpus has ${pairsIn(kin)} pairs of keys that somebody takes for the same`, () => {
-  expect(pairsIn(kin)).toBeGreaterThan(60 * kin.length);
+it(`the corpus has ${countPairs(keyFamilies)} pairs of distinct keys that a backend could confuse`, () => {
+  expect(countPairs(keyFamilies)).toBeGreaterThan(60 * keyFamilies.length);
   expect(new Set(keys).size).toBe(keys.length);
 });
 
 describe.each(['memory' as const, ...STORE_NAMES])('F63: hostile keys on %s', (name) => {
-  let store: OwnStore | undefined;
+  let server: OwnStore | undefined;
   let backend: LockBackend;
   let locks: Locker;
-  let others: Locker;
+  let otherLocks: Locker;
 
   beforeAll(async () => {
-    store = name === 'memory' ? undefined : await STORES[name]();
-    backend = await loadBackend(store?.url ?? 'memory:?singleProcess=true');
+    server = name === 'memory' ? undefined : await STORES[name]();
+    backend = await loadBackend(server?.url ?? 'memory:?singleProcess=true');
     locks = await connected(new Locker(backend, { namespace: 'shop' }));
-    others = await connected(new Locker(store ? await loadBackend(store.url) : backend, { namespace: 'shop' }));
+    otherLocks = await connected(new Locker(server ? await loadBackend(server.url) : backend, { namespace: 'shop' }));
   }, 120_000);
 
   afterAll(async () => {
-    await Promise.all([locks.close({ drain: 0 }), others.close({ drain: 0 })]);
-    await store?.stop();
+    await Promise.all([locks.close({ drain: 0 }), otherLocks.close({ drain: 0 })]);
+    await server?.stop();
   });
 
   it(
-    'all are held at once, each by one, and given back without a trace',
+    'holds all keys concurrently, each with one holder, and releases them without leftovers',
     async () => {
-      const leases = await forAll(keys, (key) => locks.tryAcquire(key, LEASE));
-      const refused = keys.filter((_, i) => leases[i] === undefined);
-      expect(refused).toEqual([]);
-      const again = await forAll(keys, (key) => others.tryAcquire(key, LEASE));
-      expect(again.filter((lease) => lease !== undefined)).toEqual([]);
-      const ends = await forAll(leases as Lease[], (lease) => lease.release());
-      expect(ends.filter(({ released }) => !released)).toEqual([]);
-      if (store) await askUntil('nothing of the locks is left', async () => (await store?.residue()) === 0);
+      const leases = await mapInBatches(keys, (key) => locks.tryAcquire(key, LEASE));
+      const busyKeys = keys.filter((_, i) => leases[i] === undefined);
+      expect(busyKeys).toEqual([]);
+      const secondLeases = await mapInBatches(keys, (key) => otherLocks.tryAcquire(key, LEASE));
+      expect(secondLeases.filter((lease) => lease !== undefined)).toEqual([]);
+      const releases = await mapInBatches(leases as Lease[], (lease) => lease.release());
+      expect(releases.filter(({ released }) => !released)).toEqual([]);
+      if (server) await askUntil('no lock data is left', async () => (await server?.residue()) === 0);
     },
     boundOfRounds(120_000),
   );
 
-  it(`${UNFIT.length} that are none are refused before the store hears of them, and cost nobody the connection`, async () => {
+  it(`rejects ${INVALID_KEYS.length} invalid keys before they reach the backend, and keeps its connections`, async () => {
     await using held = await locks.acquire('held', LEASE);
-    const connections = await store?.connections();
-    const asked: string[] = [];
+    const connections = await server?.connections();
+    const requestedKeys: string[] = [];
     const spy = Object.create(backend, {
-      acquire: { value: ({ key }: { key: string }) => Promise.reject(new Error(String(asked.push(key)))) },
+      acquire: { value: ({ key }: { key: string }) => Promise.reject(new Error(String(requestedKeys.push(key)))) },
     }) as LockBackend;
-    const spied = new Locker(spy);
-    for (const key of UNFIT as readonly string[]) {
-      const calls = [spied.acquire(key), spied.tryAcquire(key), spied.using(key, () => 'done')];
+    const spiedLocker = new Locker(spy);
+    for (const key of INVALID_KEYS as readonly string[]) {
+      const calls = [spiedLocker.acquire(key), spiedLocker.tryAcquire(key), spiedLocker.using(key, () => 'done')];
       for (const call of calls) expect(await failure(call)).toBeInstanceOf(LockKeyError);
     }
-    expect(asked).toEqual([]);
-    expect(await store?.connections()).toBe(connections);
+    expect(requestedKeys).toEqual([]);
+    expect(await server?.connections()).toBe(connections);
     held.assertHeld();
     await locks.ping();
-    expect(await others.tryAcquire('held')).toBeUndefined();
+    expect(await otherLocks.tryAcquire('held')).toBeUndefined();
   });
 });

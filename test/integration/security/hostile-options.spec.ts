@@ -10,7 +10,7 @@ import { openLockers } from '../../../lib/nest/module/open-lockers.js';
 import { LockShutdown } from '../../../lib/nest/lifecycle/lock.shutdown.js';
 import { casesOf } from '../../support/rounds.js';
 
-/** What hides in a prototype is no option; what a payload calls so must not become one. */
+/** Prototype pollution payloads. They must neither set an option nor modify a prototype. */
 const POLLUTION = [
   '{"__proto__":{"wait":0,"polluted":true}}',
   '{"constructor":{"prototype":{"polluted":true}}}',
@@ -31,88 +31,113 @@ const anything = fc.oneof(
   },
 );
 
-/** Some of the options that there are, with whatever values: gets further than anything at all. */
+/** Also generates objects with real option names and arbitrary values, which get further into the validation. */
 function withNames(...names: readonly string[]): fc.Arbitrary<unknown> {
   const known = fc.record(Object.fromEntries(names.map((name) => [name, anything])), { requiredKeys: [] });
   return fc.oneof(anything, known);
 }
 
-const OF_LOCKS = ['wait', 'lease', 'minHold', 'maxHold', 'mode', 'handOver', 'namespace'];
-const OF_CALLS = [...OF_LOCKS, 'signal', 'label', 'onBusy', 'onLost', 'awaitRelease'];
+const LOCK_OPTIONS = ['wait', 'lease', 'minHold', 'maxHold', 'mode', 'handOver', 'namespace'];
+const CALL_OPTIONS = [...LOCK_OPTIONS, 'signal', 'label', 'onBusy', 'onLost', 'awaitRelease'];
 const RUNS = casesOf(1_000);
 
-/** An error is read by people: it does not repeat what it was given at full length. */
-const MOST_WORDS = 1_000;
+/** Error messages must stay readable, so they must not repeat a long input in full. */
+const MAX_MESSAGE_LENGTH = 1_000;
 const SCHEMES = ['redis', 'redis+sentinel', 'rediss+cluster', 'postgres', 'mysql', 'mariadb', 'sqlite', 'zookeeper'];
 
-function continued(scheme: string): fc.Arbitrary<string> {
+function urlsWithScheme(scheme: string): fc.Arbitrary<string> {
   return fc.string({ unit: 'grapheme', maxLength: 40 }).map((rest) => `${scheme}://${rest}`);
 }
 
 const locker = new Locker(memory({ singleProcess: true }));
 
-/** Takes the key and gives it back at once. */
-async function take(method: 'acquire' | 'tryAcquire', options: unknown): Promise<void> {
+/** Acquires a key and releases it immediately. */
+async function acquireAndRelease(method: 'acquire' | 'tryAcquire', options: unknown): Promise<void> {
   const lease = await locker[method]('key', options as never);
   await lease?.release();
 }
 
-const SERVER = ['dataSource', 'connection', 'url', 'table', 'schema', 'createTable', 'poolSize', 'listen', 'onWarning'];
-const REDIS = ['url', 'connection', 'client', 'prefix', 'keyOf', 'compat', 'foreignRetry', 'minReplicas', 'strict'];
+const TYPEORM_OPTIONS = [
+  'dataSource',
+  'connection',
+  'url',
+  'table',
+  'schema',
+  'createTable',
+  'poolSize',
+  'listen',
+  'onWarning',
+];
+const REDIS_OPTIONS = [
+  'url',
+  'connection',
+  'client',
+  'prefix',
+  'keyOf',
+  'compat',
+  'foreignRetry',
+  'minReplicas',
+  'strict',
+];
 
-/** Whoever is given options, and the names that it knows. */
-const READERS: Readonly<Record<string, readonly [names: readonly string[], read: (options: unknown) => unknown]>> = {
-  'a Locker': [[...OF_LOCKS, 'name', 'quota', 'clock'], (options) => new Locker(memory(), options as never)],
-  "a Locker's store": [['name', 'acquire'], (backend) => new Locker(backend as never)],
-  'acquire()': [OF_CALLS, (options) => take('acquire', options)],
-  'tryAcquire()': [OF_CALLS, (options) => take('tryAcquire', options)],
-  'using()': [OF_CALLS, (options) => locker.using('key', options as never, () => 'done')],
-  'close()': [['drain'], (options) => new Locker(memory()).close(Object(options) as never)],
-  'the module': [
-    [...OF_LOCKS, 'backend', 'backends', 'quota', 'shutdown'],
-    (options) => openLockers(Object(options) as never, ['default']),
-  ],
-  "the module's shutdown": [
-    ['wait', 'drain'],
-    (options) =>
-      new LockShutdown(new Map(), { drain: () => undefined }, new ModulesContainer(), Object(options) as never),
-  ],
-  'memory()': [['singleProcess', 'clock'], (options) => memory(options as never)],
-  'sqlite()': [['file', 'table', 'synchronous'], (options) => sqlite(options as never)],
-  'typeorm()': [SERVER, (options) => typeorm(options as never)],
-  'redis()': [REDIS, (options) => redis(options as never)],
-  'redisQuorum()': [['prefix', 'keyOf'], (options) => redisQuorum([TARGET, TARGET, TARGET], options as never)],
-  "redisQuorum()'s servers": [['0', 'length'], (targets) => redisQuorum(targets as never)],
-  'zookeeper()': [['url', 'session', 'root', 'access', 'containers'], (options) => zookeeper(options as never)],
-};
+/** Every function that accepts options, with the option names to generate for it. */
+const ENTRY_POINTS: Readonly<Record<string, readonly [names: readonly string[], read: (options: unknown) => unknown]>> =
+  {
+    'a Locker': [[...LOCK_OPTIONS, 'name', 'quota', 'clock'], (options) => new Locker(memory(), options as never)],
+    "a Locker's backend": [['name', 'acquire'], (backend) => new Locker(backend as never)],
+    'acquire()': [CALL_OPTIONS, (options) => acquireAndRelease('acquire', options)],
+    'tryAcquire()': [CALL_OPTIONS, (options) => acquireAndRelease('tryAcquire', options)],
+    'using()': [CALL_OPTIONS, (options) => locker.using('key', options as never, () => 'done')],
+    'close()': [['drain'], (options) => new Locker(memory()).close(Object(options) as never)],
+    'the module': [
+      [...LOCK_OPTIONS, 'backend', 'backends', 'quota', 'shutdown'],
+      (options) => openLockers(Object(options) as never, ['default']),
+    ],
+    "the module's shutdown": [
+      ['wait', 'drain'],
+      (options) =>
+        new LockShutdown(new Map(), { drain: () => undefined }, new ModulesContainer(), Object(options) as never),
+    ],
+    'memory()': [['singleProcess', 'clock'], (options) => memory(options as never)],
+    'sqlite()': [['file', 'table', 'synchronous'], (options) => sqlite(options as never)],
+    'typeorm()': [TYPEORM_OPTIONS, (options) => typeorm(options as never)],
+    'redis()': [REDIS_OPTIONS, (options) => redis(options as never)],
+    'redisQuorum()': [['prefix', 'keyOf'], (options) => redisQuorum([TARGET, TARGET, TARGET], options as never)],
+    "redisQuorum()'s servers": [['0', 'length'], (targets) => redisQuorum(targets as never)],
+    'zookeeper()': [['url', 'session', 'root', 'access', 'containers'], (options) => zookeeper(options as never)],
+  };
 const TARGET = { url: 'redis://127.0.0.1' };
 
-describe('F64: options of any shape are taken, or refused with LockOptionsError; they neither hang nor pollute', () => {
-  it.each(Object.entries(READERS))('those of %s', async (_, [names, read]) => {
-    let refused = 0;
+describe('F64: arbitrary options are accepted or rejected with LockOptionsError, and never hang or pollute a prototype', () => {
+  it.each(Object.entries(ENTRY_POINTS))('validates the options of %s', async (_, [names, call]) => {
+    let rejections = 0;
     await fc.assert(
       fc.asyncProperty(withNames(...names), async (options) => {
         try {
-          await read(options);
+          await call(options);
         } catch (error) {
           if (!(error instanceof LockOptionsError)) throw error;
-          expect(error.message.length).toBeLessThan(MOST_WORDS);
-          refused++;
+          expect(error.message.length).toBeLessThan(MAX_MESSAGE_LENGTH);
+          rejections++;
         }
       }),
       RUNS,
     );
-    expect(refused).toBeGreaterThan(RUNS.numRuns / 4);
+    expect(rejections).toBeGreaterThan(RUNS.numRuns / 4);
     expect([({} as { polluted?: unknown }).polluted, Object.keys(Object.prototype)]).toEqual([undefined, []]);
     expect(locker.counts()).toEqual({ held: 0, waiting: 0 });
   });
 
-  it('a text of any kind is a URL, or refused without being repeated', async () => {
-    const urls = fc.oneof(fc.string({ unit: 'binary' }), fc.webUrl(), fc.constantFrom(...SCHEMES).chain(continued));
+  it('loads an arbitrary string as a URL, or rejects it with LockOptionsError', async () => {
+    const urls = fc.oneof(
+      fc.string({ unit: 'binary' }),
+      fc.webUrl(),
+      fc.constantFrom(...SCHEMES).chain(urlsWithScheme),
+    );
     await fc.assert(
       fc.asyncProperty(urls, async (url) => {
-        const made = await loadBackend(url).catch((error: unknown) => error);
-        if (made instanceof Error) expect(made).toBeInstanceOf(LockOptionsError);
+        const result = await loadBackend(url).catch((error: unknown) => error);
+        if (result instanceof Error) expect(result).toBeInstanceOf(LockOptionsError);
       }),
       RUNS,
     );

@@ -4,11 +4,37 @@ import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
 import { Locker, LockOptionsError } from '../../../lib/core/index.js';
 import { memory } from '../../../lib/backends/memory/index.js';
 
-/** Ways out of a name, and what is done once outside. */
-const EXITS = ["'", '"', '`', '\\', "''", '\0', '\n', ' ', ')', ']', '"."', '`.`', '/*', '\u02bc', '%27', "\\'", ';'];
-const ACTS = ['', '; DROP TABLE x --', ' OR 1=1 #', ' UNION SELECT 1', '; COPY x TO PROGRAM $$id$$', '/**/x', '\r\nx'];
-const BEGINS = ['locks', ''];
-const OTHERS = [
+/** Each injection is a prefix, then characters that could end an SQL identifier, then a payload. */
+const TERMINATORS = [
+  "'",
+  '"',
+  '`',
+  '\\',
+  "''",
+  '\0',
+  '\n',
+  ' ',
+  ')',
+  ']',
+  '"."',
+  '`.`',
+  '/*',
+  '\u02bc',
+  '%27',
+  "\\'",
+  ';',
+];
+const PAYLOADS = [
+  '',
+  '; DROP TABLE x --',
+  ' OR 1=1 #',
+  ' UNION SELECT 1',
+  '; COPY x TO PROGRAM $$id$$',
+  '/**/x',
+  '\r\nx',
+];
+const PREFIXES = ['locks', ''];
+const OTHER_INVALID_NAMES = [
   '1locks',
   'lo-cks',
   'a.b',
@@ -25,14 +51,18 @@ const OTHERS = [
 ];
 
 const INJECTIONS = [
-  ...BEGINS.flatMap((begin) => EXITS.flatMap((exit) => ACTS.map((act) => begin + exit + act))),
-  ...OTHERS,
+  ...PREFIXES.flatMap((prefix) =>
+    TERMINATORS.flatMap((terminator) => PAYLOADS.map((payload) => prefix + terminator + payload)),
+  ),
+  ...OTHER_INVALID_NAMES,
 ];
 
 const CONNECTION = { type: 'postgres', host: '127.0.0.1', database: 'x' } as const;
 
-/** Every place where somebody's configuration gives a name that becomes part of SQL text. */
-const NAMED: Readonly<Record<string, (name: string) => unknown>> = {
+/**
+ * Every option that takes a name that must be validated: tables and schemas, which become SQL text, and the namespace.
+ */
+const NAME_OPTIONS: Readonly<Record<string, (name: string) => unknown>> = {
   'a lock file': (table) => sqlite({ file: './x.db', table }),
   'the URL of a lock file': (table) => typeorm({ url: `sqlite:./x.db?table=${encodeURIComponent(table)}` }),
   'a URL': (table) => typeorm({ url: `mysql://h/x?table=${encodeURIComponent(table)}` }),
@@ -40,10 +70,10 @@ const NAMED: Readonly<Record<string, (name: string) => unknown>> = {
   options: (table) => typeorm({ connection: CONNECTION, table }),
   'the schema in options': (schema) => typeorm({ connection: CONNECTION, schema }),
   'the schema of a connection': (schema) => typeorm({ connection: { ...CONNECTION, schema } }),
-  'the DDL of locks': (table) => lockTableDdl('postgres', table),
-  'the schema in the DDL of locks': (schema) => lockTableDdl('postgres', 'locks', schema),
-  'the DDL of fences': (table) => fenceTableDdl('mysql', table),
-  'the schema in the DDL of fences': (schema) => fenceTableDdl('postgres', 'fences', schema),
+  'the lock table DDL': (table) => lockTableDdl('postgres', table),
+  'the schema in the lock table DDL': (schema) => lockTableDdl('postgres', 'locks', schema),
+  'the fence table DDL': (table) => fenceTableDdl('mysql', table),
+  'the schema in the fence table DDL': (schema) => fenceTableDdl('postgres', 'fences', schema),
   'the namespace of keys': (namespace) => new Locker(memory(), { namespace: `a:${namespace}` }),
 };
 
@@ -65,27 +95,28 @@ const PATHS = [
   '\\a',
 ];
 
-describe(`none of ${INJECTIONS.length} strings`, () => {
-  it.each(Object.entries(NAMED))('is taken for the name of a table or the like: %s', (_, make) => {
+describe(`${INJECTIONS.length} injection strings`, () => {
+  it.each(Object.entries(NAME_OPTIONS))('are all rejected as a name: %s', (_, create) => {
     expect(INJECTIONS.length).toBeGreaterThan(200);
-    expect(INJECTIONS.filter((name) => !isRefused(() => make(name)))).toEqual([]);
-    expect(isRefused(() => make('locks'))).toBe(NAMED['the namespace of keys'] === make);
+    expect(INJECTIONS.filter((name) => !isRejected(() => create(name)))).toEqual([]);
+    expect(isRejected(() => create('locks'))).toBe(NAME_OPTIONS['the namespace of keys'] === create);
   });
 });
 
-it.each(['root', 'url'])('paths of ZooKeeper that lead elsewhere are refused: %s', (option) => {
+it.each(['root', 'url'])('rejects invalid or traversing ZooKeeper paths in `%s`', (option) => {
   const url = 'zookeeper://127.0.0.1';
-  const make = (path: string) => zookeeper(option === 'root' ? { url, root: path } : { url: `${url}${path}` });
-  // Of a URL none is the root, and what follows a host without a slash is part of the host.
-  const own = option === 'root' ? PATHS : PATHS.filter((path) => !['a', '', '/a/', '//', '\\a'].includes(path));
-  expect(own.filter((path) => !isRefused(() => make(path)))).toEqual([]);
-  expect(isRefused(() => make('/locks'))).toBe(false);
+  const create = (path: string) => zookeeper(option === 'root' ? { url, root: path } : { url: `${url}${path}` });
+  // In a URL, an empty path and trailing slashes are valid, and text without a leading slash is part of the host.
+  const invalidPaths =
+    option === 'root' ? PATHS : PATHS.filter((path) => !['a', '', '/a/', '//', '\\a'].includes(path));
+  expect(invalidPaths.filter((path) => !isRejected(() => create(path)))).toEqual([]);
+  expect(isRejected(() => create('/locks'))).toBe(false);
 });
 
-/** When the store is made, not when it is first used. */
-function isRefused(make: () => unknown): boolean {
+/** Whether the option is rejected when the backend is created, rather than on first use. */
+function isRejected(create: () => unknown): boolean {
   try {
-    make();
+    create();
     return false;
   } catch (error) {
     return error instanceof LockOptionsError;

@@ -1,6 +1,8 @@
 import { ConsoleLogger, type LogLevel } from '@nestjs/common';
 
-/** What Nest's own logger would write, as text and as JSON, and what it was told. */
+/**
+ * Records the values passed to the logger, and the text and JSON that the ConsoleLogger of NestJS would write for them.
+ */
 export class LogRecorder extends ConsoleLogger {
   readonly told: unknown[] = [];
   readonly written: string[] = [];

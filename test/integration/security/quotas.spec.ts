@@ -6,12 +6,12 @@ import { type Lease, Locker, LockQuotaError } from '../../../lib/core/index.js';
 import { failure } from '../../unit/core/support/stage.js';
 import { serve } from '../nest/support.js';
 
-/** Without any `quota` of the user's. */
-const HELD = 10_000;
-const WAITING_PER_KEY = 1_000;
-const WAITING = 10_000;
+/** The default quotas. */
+const MAX_HELD = 10_000;
+const MAX_WAITING_PER_KEY = 1_000;
+const MAX_WAITING = 10_000;
 
-const numbered = (count: number): string[] => Array.from({ length: count }, (_, i) => `key ${i}`);
+const createKeys = (count: number): string[] => Array.from({ length: count }, (_, i) => `key ${i}`);
 
 @Controller()
 class Shop {
@@ -22,44 +22,44 @@ class Shop {
   }
 }
 
-describe('F62, R15: what a process may hold and wait for is bounded by default', () => {
-  it(`${HELD} keys held, and not one more`, async () => {
+describe('F62, R15: default quotas limit the held keys and waiters of a process', () => {
+  it(`allows ${MAX_HELD} held keys and rejects the next`, async () => {
     const locker = new Locker(memory());
-    const leases = await Promise.all(numbered(HELD).map((key) => locker.acquire(key)));
+    const leases = await Promise.all(createKeys(MAX_HELD).map((key) => locker.acquire(key)));
     expect(await failure(locker.acquire('one more'))).toBeInstanceOf(LockQuotaError);
     await Promise.all(leases.map((lease: Lease) => lease.release()));
     await locker.using('one more', () => undefined);
     await locker.close();
   });
 
-  it(`${WAITING_PER_KEY} callers waiting for a key, ${WAITING} for all, and not one more`, async () => {
+  it(`allows ${MAX_WAITING_PER_KEY} waiters per key and ${MAX_WAITING} in total, and rejects the next`, async () => {
     const locker = new Locker(memory());
-    const keys = numbered(WAITING / WAITING_PER_KEY);
+    const keys = createKeys(MAX_WAITING / MAX_WAITING_PER_KEY);
     for (const key of [...keys, 'one more']) await locker.acquire(key);
-    const gone = new AbortController();
+    const controller = new AbortController();
     const waits = keys.flatMap((key) =>
-      Array.from({ length: WAITING_PER_KEY }, () => failure(locker.acquire(key, { signal: gone.signal }))),
+      Array.from({ length: MAX_WAITING_PER_KEY }, () => failure(locker.acquire(key, { signal: controller.signal }))),
     );
     expect(await failure(locker.acquire('key 0'))).toMatchObject({
       code: 'LOCK_QUOTA',
-      message: expect.stringContaining(`limit ${WAITING_PER_KEY})`),
+      message: expect.stringContaining(`limit ${MAX_WAITING_PER_KEY})`),
     });
     expect(await failure(locker.acquire('one more'))).toMatchObject({
       code: 'LOCK_QUOTA',
-      message: expect.stringContaining(`limit ${WAITING})`),
+      message: expect.stringContaining(`limit ${MAX_WAITING})`),
     });
-    expect(locker.counts().waiting).toBe(WAITING);
-    gone.abort();
+    expect(locker.counts().waiting).toBe(MAX_WAITING);
+    controller.abort();
     await Promise.all(waits);
     expect(locker.counts().waiting).toBe(0);
     await locker.close({ drain: 0 });
   });
 
-  it('a client over the bound is told 429, and when to come again', async () => {
+  it('responds with 429 and Retry-After when a request exceeds a quota', async () => {
     const app = await serve({ controllers: [Shop] });
     const locks = app.get(LockService);
     const held = await locks.acquire('order:7');
-    const waits = Array.from({ length: WAITING_PER_KEY }, () =>
+    const waits = Array.from({ length: MAX_WAITING_PER_KEY }, () =>
       locks.acquire('order:7').then((lease) => lease.release()),
     );
     const { status, body, headers } = await request(app.getHttpServer()).get('/');

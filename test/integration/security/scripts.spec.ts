@@ -3,32 +3,40 @@ import { SOURCE } from '../../../lib/backends/redis/lua/lock.script.js';
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
-/** Names that stand for keys of KEYS: what `read` takes from it, and the parameter of a function that is given one. */
-const KEYS = /^(lock|floor|queue|waiters|key|KEYS\[k\])$/;
-const WITHOUT_KEYS = new Set(['TIME', 'PUBLISH']);
+/** The Lua expressions that hold an entry of KEYS: direct reads, named locals, and the `key` parameter of helpers. */
+const DECLARED_KEY = /^(lock|floor|queue|waiters|key|KEYS\[k\])$/;
+const KEYLESS_COMMANDS = new Set(['TIME', 'PUBLISH']);
 
-describe('R22: what runs inside of Redis', () => {
-  it('is one text, made when the module is loaded, with two constants of ours in it and nothing else', async () => {
-    const insideOf = async (file: string): Promise<(string | undefined)[]> => {
+describe('R22: the Lua script', () => {
+  it('is built once when the module loads, from its own parts and two constants only', async () => {
+    const readInterpolations = async (file: string): Promise<(string | undefined)[]> => {
       const text = await readFile(`lib/backends/redis/lua/${file}`, 'utf8');
-      return [...text.matchAll(/\$\{(.*?)\}/g)].map(([, inside]) => inside);
+      return [...text.matchAll(/\$\{(.*?)\}/g)].map(([, expression]) => expression);
     };
-    expect(await insideOf('lock.script.ts')).toEqual([
-      ...['QUICK_SOURCE', 'String(LONGEST_ALIVE_MS)', 'SHARE_SOURCE', 'QUEUE_SOURCE', 'SHARE_OPERATIONS'],
+    expect(await readInterpolations('lock.script.ts')).toEqual([
+      ...[
+        'FAST_PATH_SOURCE',
+        'String(MAX_WAITER_TTL_MS)',
+        'SHARED_LOCK_SOURCE',
+        'QUEUE_SOURCE',
+        'SHARED_LOCK_OPERATIONS',
+      ],
     ]);
-    expect(await insideOf('queue.script.ts')).toEqual(['COUNTED']);
-    for (const part of ['quick', 'share']) expect(await insideOf(`${part}.script.ts`)).toEqual([]);
+    expect(await readInterpolations('queue.script.ts')).toEqual(['COUNTED_SUFFIX']);
+    for (const part of ['fast-path', 'shared-lock']) expect(await readInterpolations(`${part}.script.ts`)).toEqual([]);
     expect(SOURCE).not.toMatch(/loadstring|load\(|dofile|redis\.(p?call)\(\s*[^'\s]/);
   });
 
-  it('touches no key but those that it is given as KEYS, so that clusters and rights hold', () => {
+  it('accesses only keys that are passed in KEYS, as Redis Cluster and ACLs require', () => {
     const calls = [...SOURCE.matchAll(/redis\.p?call\('([A-Z]+)'(?:, ([\w[\]]+))?/g)];
     expect(calls.length).toBeGreaterThan(20);
-    const strange = calls.filter(([, command = '', key = '']) => !WITHOUT_KEYS.has(command) && !KEYS.test(key));
-    expect(strange.map(([call]) => call)).toEqual([]);
+    const undeclared = calls.filter(
+      ([, command = '', key = '']) => !KEYLESS_COMMANDS.has(command) && !DECLARED_KEY.test(key),
+    );
+    expect(undeclared.map(([call]) => call)).toEqual([]);
   });
 
-  it('is the only script: the others pass it on', async () => {
+  it('is the only script that is run: the client wrappers just forward their arguments', async () => {
     const { stdout } = await promisify(execFile)('grep', ['-roE', '\\.(eval|evalsha|script)\\([^,)]*', 'lib/']);
     expect([...new Set(stdout.trim().split('\n'))].sort()).toEqual([
       'lib/backends/redis/client/ready.client.ts:.eval(...args',

@@ -8,12 +8,15 @@ import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 import { LockFile } from '../../support/stages/sqlite.lock-file.js';
 import { SqlStage } from '../../support/stages/sql.stage.js';
 
-/** A store of one spec's own under its URL, and what it says of itself behind the backends' back. */
+/** A server or file that belongs to one spec. Its methods inspect it directly, without going through a backend. */
 export interface OwnStore {
   readonly url: string;
-  /** What holds and waits have left: keys, rows with an owner, nodes of holders. Token floors are kept on purpose. */
+  /**
+   * Counts the keys, rows with an owner, or znodes that holders and waiters left. Token floors stay on purpose and do
+   * not count.
+   */
   residue(): Promise<number>;
-  /** Connections of those who lock. */
+  /** Counts the connections of lock clients. */
   connections(): Promise<number>;
   /** The number of entries behind the holder in the key's queue. Always 0 on SQLite, which has no queue. */
   queueLength(key: string): Promise<number>;
@@ -33,30 +36,33 @@ export const STORES = {
   },
   redis: async () => {
     const server = await startRedis();
-    const clients = (): Promise<string> => server.administer(async (admin) => String(await admin.client('LIST')));
+    const listClients = (): Promise<string> => server.administer(async (admin) => String(await admin.client('LIST')));
     return {
       url: server.url,
       residue: async () => (await leftovers(server)).length,
-      connections: async () => (await clients()).split('\n').filter((line) => line.includes('user=locker')).length,
+      connections: async () => (await listClients()).split('\n').filter((line) => line.includes('user=locker')).length,
       queueLength: (key) => server.administer((admin) => admin.zcard(`nestjs-locked:queue{lock:${key}}`)),
       stop: () => server.stop(),
     };
   },
   postgres: () =>
-    sqlStore('postgres', `SELECT count(*) AS n FROM pg_stat_activity WHERE usename = '${LOCKER.username}'`),
+    startSqlServer('postgres', `SELECT count(*) AS n FROM pg_stat_activity WHERE usename = '${LOCKER.username}'`),
   mariadb: () =>
-    sqlStore('mariadb', `SELECT count(*) AS n FROM information_schema.processlist WHERE user = '${LOCKER.username}'`),
+    startSqlServer(
+      'mariadb',
+      `SELECT count(*) AS n FROM information_schema.processlist WHERE user = '${LOCKER.username}'`,
+    ),
   zookeeper: async () => {
     const server = await ZookeeperServer.start();
     const admin = await ZookeeperAdmin.connect(server.address);
     return {
       url: `${server.url}?session=4s`,
-      // Each session has one node of its own, as long as it lives.
+      // Each live session has a znode of its own, which is not a leftover.
       residue: async () => {
         const nodes = (await admin.tree('/locks')).filter((path) => path.split('/').length > 3);
         return nodes.filter((path) => !path.startsWith('/locks/%sessions/')).length;
       },
-      // The administrator's own, and the one that asks.
+      // Subtract the admin client's connection and the one that sends `cons`.
       connections: async () => (await fourLetters(server.port, 'cons')).trim().split('\n').length - 2,
       queueLength: async (key) => Math.max(0, (await admin.children(`/locks/${key}`)).length - 1),
       stop: async () => {
@@ -71,14 +77,14 @@ export type StoreName = keyof typeof STORES;
 
 export const STORE_NAMES = Object.keys(STORES) as StoreName[];
 
-async function sqlStore(engine: 'postgres' | 'mariadb', sessions: string): Promise<OwnStore> {
-  const stage = await SqlStage.start(engine);
+async function startSqlServer(engine: 'postgres' | 'mariadb', countSessionsSql: string): Promise<OwnStore> {
+  const fixture = await SqlStage.start(engine);
   return {
-    url: stage.server.url,
-    residue: () => stage.count('owner IS NOT NULL'),
-    connections: async () => Number((await stage.sql(sessions))[0]?.['n']),
+    url: fixture.server.url,
+    residue: () => fixture.count('owner IS NOT NULL'),
+    connections: async () => Number((await fixture.sql(countSessionsSql))[0]?.['n']),
     // The column holds `holder|first waiter|second waiter|`.
-    queueLength: async (key) => Math.max(0, String((await stage.row(key))['owner']).split('|').length - 2),
-    stop: () => stage.stop(),
+    queueLength: async (key) => Math.max(0, String((await fixture.row(key))['owner']).split('|').length - 2),
+    stop: () => fixture.stop(),
   };
 }

@@ -17,15 +17,15 @@ import { LOCKER, DATABASE } from '../../support/servers/sql-accounts.js';
 import { type SqlServer, startMariadb, startPostgres } from '../../support/servers/sql-server.js';
 
 const openssl = (args: readonly string[]): Promise<unknown> => promisify(execFile)('openssl', args);
-const NOBODY = 65_534;
+const NOBODY_UID = 65_534;
 
-/** What a server shows, and proves to own. */
+/** The paths of a certificate and its private key. */
 interface Identity {
   readonly crt: string;
   readonly key: string;
 }
 
-/** Certificates of one afternoon: an authority, servers that it vouches for under one name each, and another authority. */
+/** Temporary certificates: a CA, two server certificates that it signed for one host name each, and an unrelated CA. */
 class Certificates {
   private constructor(
     readonly folder: string,
@@ -35,29 +35,42 @@ class Certificates {
     readonly elsewhere: Identity,
   ) {}
 
-  static async make(): Promise<Certificates> {
+  static async create(): Promise<Certificates> {
     const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-tls-'));
-    const make = async (name: string, args: readonly string[]): Promise<Identity> => {
+    const createCertificate = async (name: string, args: readonly string[]): Promise<Identity> => {
       const [crt, key] = [join(folder, `${name}.crt`), join(folder, `${name}.key`)];
-      const ownKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-keyout', key];
-      await openssl(['req', '-x509', ...ownKey, ...args, '-out', crt, '-days', '1', '-subj', `/CN=${name}`]);
+      const keyArgs = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-keyout', key];
+      await openssl(['req', '-x509', ...keyArgs, ...args, '-out', crt, '-days', '1', '-subj', `/CN=${name}`]);
       return { crt, key };
     };
-    const signed = async (name: string): Promise<Identity> => {
-      const identity = await make(name, ['-CA', ca.crt, '-CAkey', ca.key, '-addext', `subjectAltName=DNS:${name}`]);
+    const createSigned = async (name: string): Promise<Identity> => {
+      const identity = await createCertificate(name, [
+        '-CA',
+        ca.crt,
+        '-CAkey',
+        ca.key,
+        '-addext',
+        `subjectAltName=DNS:${name}`,
+      ]);
       await chmod(identity.key, 0o600);
-      // Databases do not run as root, and read no key that others may read.
-      if (process.getuid?.() === 0) await chown(identity.key, NOBODY, NOBODY);
+      // The databases do not run as root, and reject a key file that other users can read.
+      if (process.getuid?.() === 0) await chown(identity.key, NOBODY_UID, NOBODY_UID);
       return identity;
     };
-    const [ca, wrongCa] = [await make('ca', []), await make('other', [])];
+    const [ca, wrongCa] = [await createCertificate('ca', []), await createCertificate('other', [])];
     await chmod(folder, 0o755);
-    return new Certificates(folder, ca.crt, wrongCa.crt, await signed('localhost'), await signed('elsewhere'));
+    return new Certificates(
+      folder,
+      ca.crt,
+      wrongCa.crt,
+      await createSigned('localhost'),
+      await createSigned('elsewhere'),
+    );
   }
 }
 
-/** What somebody comes to who asks for a lock. */
-async function locked(backend: LockBackend): Promise<unknown> {
+/** Acquires a lock on the backend. Returns 'done', or the error. */
+async function tryLock(backend: LockBackend): Promise<unknown> {
   const locker = new Locker(backend);
   try {
     return await locker.using('order', { wait: 0 }, () => 'done');
@@ -68,46 +81,48 @@ async function locked(backend: LockBackend): Promise<unknown> {
   }
 }
 
-const REFUSED = { code: 'LOCK_BACKEND' };
+const BACKEND_ERROR = { code: 'LOCK_BACKEND' };
 
-describe('TLS: certificates are verified unless somebody says otherwise', () => {
+describe('TLS certificates are verified unless the user opts out', () => {
   let certificates: Certificates;
   let ca: string;
   let wrongCa: string;
   beforeAll(async () => {
-    certificates = await Certificates.make();
+    certificates = await Certificates.create();
     [ca, wrongCa] = [await readFile(certificates.ca, 'utf8'), await readFile(certificates.wrongCa, 'utf8')];
   });
   afterAll(() => rm(certificates.folder, { recursive: true }));
 
-  it('of Redis', async () => {
+  it('verifies a Redis server', async () => {
     const { key, crt } = certificates.localhost;
     const [port = 0] = await freePorts(1);
     const config = { 'tls-port': String(port), 'tls-cert-file': crt, 'tls-key-file': key, 'tls-auth-clients': 'no' };
     const server = await startRedis({ config });
     try {
-      const over = (host: string, tls: object): LockBackend =>
+      const connect = (host: string, tls: object): LockBackend =>
         redis({ connection: { host, port, ...REDIS_USER, tls: { servername: host, ...tls } } });
-      expect(await locked(over('localhost', { ca }))).toBe('done');
-      expect(await locked(over('localhost', { ca: wrongCa }))).toMatchObject(REFUSED);
-      expect(await locked(over('localhost', { ca, servername: 'elsewhere' }))).toMatchObject(REFUSED);
-      expect(await locked(over('localhost', {}))).toMatchObject(REFUSED);
-      // Of a refusal a socket tells twice: what nobody listens to ends the process, and this test.
-      const many = await Promise.all(Array.from({ length: 50 }, () => locked(over('localhost', { ca: wrongCa }))));
-      for (const one of many) expect(one).toMatchObject(REFUSED);
+      expect(await tryLock(connect('localhost', { ca }))).toBe('done');
+      expect(await tryLock(connect('localhost', { ca: wrongCa }))).toMatchObject(BACKEND_ERROR);
+      expect(await tryLock(connect('localhost', { ca, servername: 'elsewhere' }))).toMatchObject(BACKEND_ERROR);
+      expect(await tryLock(connect('localhost', {}))).toMatchObject(BACKEND_ERROR);
+      // A socket emits two errors for a failed handshake. An unhandled one would crash the process and fail this test.
+      const results = await Promise.all(
+        Array.from({ length: 50 }, () => tryLock(connect('localhost', { ca: wrongCa }))),
+      );
+      for (const result of results) expect(result).toMatchObject(BACKEND_ERROR);
       const url = `rediss://${REDIS_USER.username}:${REDIS_USER.password}@localhost:${port}`;
-      expect(await locked(await loadBackend(url))).toMatchObject(REFUSED);
+      expect(await tryLock(await loadBackend(url))).toMatchObject(BACKEND_ERROR);
     } finally {
       await server.stop();
     }
   }, 120_000);
 
-  it('of a Redis cluster, by the names of its hosts: certificates seldom have addresses', async () => {
+  it('verifies a Redis cluster by host name, because certificates rarely contain IP addresses', async () => {
     const { key, crt } = certificates.localhost;
     const [port = 0] = await freePorts(1);
     const cluster = await RedisCluster.start(1, {
       ...{ 'tls-port': String(port), 'tls-cert-file': crt, 'tls-key-file': key, 'tls-auth-clients': 'no' },
-      // Otherwise it would name its other port.
+      // Without `tls-cluster`, the node would announce its plaintext port.
       ...{ 'tls-cluster': 'yes', 'tls-ca-cert-file': certificates.ca },
       ...{ 'cluster-announce-hostname': 'localhost', 'cluster-preferred-endpoint-type': 'hostname' },
     });
@@ -128,30 +143,30 @@ describe('TLS: certificates are verified unless somebody says otherwise', () => 
     }
   }, 120_000);
 
-  it('of PostgreSQL', async () => {
+  it('verifies a PostgreSQL server', async () => {
     const { key, crt } = certificates.localhost;
     const server = await startPostgres({ config: { ssl: 'on', ssl_cert_file: crt, ssl_key_file: key } });
     try {
       await server.createTable(lockTableDdl('postgres'), 'nestjs_locked');
-      const over = (host: string, ssl: object): LockBackend =>
+      const connect = (host: string, ssl: object): LockBackend =>
         typeorm({ connection: { type: 'postgres', host, port: server.port, ...LOCKER, database: DATABASE, ssl } });
-      expect(await locked(over('localhost', { ca }))).toBe('done');
-      expect(await locked(over('localhost', { ca: wrongCa }))).toMatchObject(REFUSED);
-      expect(await locked(over('127.0.0.1', { ca }))).toMatchObject(REFUSED);
-      expect(await locked(over('localhost', {}))).toMatchObject(REFUSED);
+      expect(await tryLock(connect('localhost', { ca }))).toBe('done');
+      expect(await tryLock(connect('localhost', { ca: wrongCa }))).toMatchObject(BACKEND_ERROR);
+      expect(await tryLock(connect('127.0.0.1', { ca }))).toMatchObject(BACKEND_ERROR);
+      expect(await tryLock(connect('localhost', {}))).toMatchObject(BACKEND_ERROR);
       const url = server.url.replace('127.0.0.1', 'localhost');
-      expect(await locked(await loadBackend(`${url}?sslmode=require`))).toMatchObject(REFUSED);
-      expect(await locked(await loadBackend(`${url}?sslmode=no-verify`))).toBe('done');
+      expect(await tryLock(await loadBackend(`${url}?sslmode=require`))).toMatchObject(BACKEND_ERROR);
+      expect(await tryLock(await loadBackend(`${url}?sslmode=no-verify`))).toBe('done');
     } finally {
       await server.stop();
     }
   }, 120_000);
 
-  it('of PostgreSQL where it listens, by the options of the connection', async () => {
+  it("applies the connection's TLS options to PostgreSQL's LISTEN connection", async () => {
     const { key, crt } = certificates.localhost;
-    const stage = await SqlStage.start('postgres', { config: { ssl: 'on', ssl_cert_file: crt, ssl_key_file: key } });
+    const fixture = await SqlStage.start('postgres', { config: { ssl: 'on', ssl_cert_file: crt, ssl_key_file: key } });
     try {
-      const { port } = stage.server;
+      const { port } = fixture.server;
       const connection = {
         type: 'postgres',
         host: 'localhost',
@@ -160,12 +175,12 @@ describe('TLS: certificates are verified unless somebody says otherwise', () => 
         database: DATABASE,
         ssl: { ca },
       } as const;
-      const [url] = stage.server.url.replace('127.0.0.1', 'localhost').split('?');
-      const lease = await stage.locker().acquire('order', { lease: 30_000 });
-      const waiting = stage.locker({ connection, listen: url }).acquire('order', { wait: 20_000 });
+      const [url] = fixture.server.url.replace('127.0.0.1', 'localhost').split('?');
+      const lease = await fixture.locker().acquire('order', { lease: 30_000 });
+      const waiting = fixture.locker({ connection, listen: url }).acquire('order', { wait: 20_000 });
       let listening: Record<string, unknown>[] = [];
-      await askUntil('it listens', async () => {
-        listening = await stage.sql(
+      await askUntil('the LISTEN connection is open', async () => {
+        listening = await fixture.sql(
           `SELECT ssl FROM pg_stat_activity JOIN pg_stat_ssl USING (pid) WHERE query LIKE 'LISTEN%'`,
         );
         return listening.length > 0;
@@ -174,32 +189,32 @@ describe('TLS: certificates are verified unless somebody says otherwise', () => 
       await lease.release();
       await (await waiting).release();
     } finally {
-      await stage.stop();
+      await fixture.stop();
     }
   }, 120_000);
 
-  it('of MariaDB, and the name of its host only by those who ask for it', async () => {
+  it('verifies a MariaDB server, and its host name only with `sslmode=verify-full`', async () => {
     const start = async ({ key, crt }: Identity): Promise<SqlServer> => {
       const server = await startMariadb({ config: { 'ssl-cert': crt, 'ssl-key': key } });
       await server.createTable(lockTableDdl('mariadb'), 'nestjs_locked');
       return server;
     };
     const { localhost, elsewhere } = certificates;
-    const [fitting, other] = [await start(localhost), await start(elsewhere)];
-    const over = async ({ url }: SqlServer, query: string): Promise<unknown> =>
-      locked(await loadBackend(`${url.replace('127.0.0.1', 'localhost')}?${query}`));
-    const known = `ssl-ca=${certificates.ca}`;
+    const [matching, mismatched] = [await start(localhost), await start(elsewhere)];
+    const connect = async ({ url }: SqlServer, query: string): Promise<unknown> =>
+      tryLock(await loadBackend(`${url.replace('127.0.0.1', 'localhost')}?${query}`));
+    const trustedCa = `ssl-ca=${certificates.ca}`;
     try {
-      expect(await over(fitting, `sslmode=verify-full&${known}`)).toBe('done');
-      expect(await over(other, `sslmode=verify-full&${known}`)).toMatchObject(REFUSED);
-      expect(await over(other, `sslmode=require&${known}`)).toBe('done');
-      expect(await over(other, `sslmode=verify-ca&${known}`)).toBe('done');
-      expect(await over(fitting, `sslmode=require&ssl-ca=${certificates.wrongCa}`)).toMatchObject(REFUSED);
-      expect(await over(fitting, 'sslmode=require')).toMatchObject(REFUSED);
-      expect(await over(other, 'ssl-mode=REQUIRED')).toBe('done');
+      expect(await connect(matching, `sslmode=verify-full&${trustedCa}`)).toBe('done');
+      expect(await connect(mismatched, `sslmode=verify-full&${trustedCa}`)).toMatchObject(BACKEND_ERROR);
+      expect(await connect(mismatched, `sslmode=require&${trustedCa}`)).toBe('done');
+      expect(await connect(mismatched, `sslmode=verify-ca&${trustedCa}`)).toBe('done');
+      expect(await connect(matching, `sslmode=require&ssl-ca=${certificates.wrongCa}`)).toMatchObject(BACKEND_ERROR);
+      expect(await connect(matching, 'sslmode=require')).toMatchObject(BACKEND_ERROR);
+      expect(await connect(mismatched, 'ssl-mode=REQUIRED')).toBe('done');
     } finally {
-      await fitting.stop();
-      await other.stop();
+      await matching.stop();
+      await mismatched.stop();
     }
   }, 120_000);
 });

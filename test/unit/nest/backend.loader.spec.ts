@@ -8,7 +8,7 @@ import { inspect } from 'node:util';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 
 describe('loadBackend', () => {
-  it('makes a backend of a URL', async () => {
+  it('creates a backend from a URL', async () => {
     expect(await loadBackend('memory:')).toMatchObject({ name: 'memory' });
     const folder = await mkdtemp(join(tmpdir(), 'locks-'));
     const sqlite = await loadBackend(`sqlite:${join(folder, 'locks.db')}`);
@@ -36,37 +36,34 @@ describe('loadBackend', () => {
     '',
     'constructor:hunter2',
     '__proto__:hunter2',
-  ])('refuses %p and repeats none of it', async (url) => {
+  ])('rejects %p without exposing the password', async (url) => {
     const error: unknown = await loadBackend(url).catch((caught: unknown) => caught);
     expect(error).toMatchObject({ code: 'LOCK_OPTIONS' });
     expect(inspect(error, { depth: Infinity, showHidden: true })).not.toContain('hunter2');
   });
 
-  it('names the stores there are', async () => {
-    const refused = loadBackend('memcached://cache');
-    await expect(refused).rejects.toThrow(
-      'begins with memcached:, which is not supported. Known are memory:, sqlite:, postgres:',
+  it('lists the supported schemes when the scheme is unknown', async () => {
+    const loading = loadBackend('memcached://cache');
+    await expect(loading).rejects.toThrow(
+      "has the unsupported URL scheme 'memcached:'. Use a URL that starts with one of: memory:, sqlite:, postgres:",
     );
   });
 
-  it.each(['redis', 'rediss', 'redis+sentinel', 'redis+cluster'])(
-    'loads %s:// and connects to nothing',
-    async (scheme) => {
-      const server = createServer((socket) => socket.destroy());
-      let connections = 0;
-      server.on('connection', () => connections++);
-      await once(server.listen(0, '127.0.0.1'), 'listening');
-      const { port } = server.address() as AddressInfo;
-      const path = scheme.endsWith('sentinel') ? '/shop' : '';
-      const backend = await loadBackend(`${scheme}://127.0.0.1:${String(port)}${path}`);
-      expect(backend.name).toBe('redis');
-      await setImmediate();
-      // Connections are accepted in the order in which they were opened: one of the backend's would be counted before ours.
-      const ours = connect(port, '127.0.0.1');
-      await once(ours, 'close');
-      expect(connections).toBe(1);
-      await backend.close?.();
-      server.close();
-    },
-  );
+  it.each(['redis', 'rediss', 'redis+sentinel', 'redis+cluster'])('loads %s:// without connecting', async (scheme) => {
+    const server = createServer((socket) => socket.destroy());
+    let connections = 0;
+    server.on('connection', () => connections++);
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    const path = scheme.endsWith('sentinel') ? '/shop' : '';
+    const backend = await loadBackend(`${scheme}://127.0.0.1:${String(port)}${path}`);
+    expect(backend.name).toBe('redis');
+    await setImmediate();
+    // The server accepts connections in order, so a connection from the backend would be counted before the probe.
+    const probe = connect(port, '127.0.0.1');
+    await once(probe, 'close');
+    expect(connections).toBe(1);
+    await backend.close?.();
+    server.close();
+  });
 });

@@ -8,15 +8,15 @@ import { Stage } from '../core/support/stage.js';
 
 const HOUR = 3_600_000;
 const utc = (text: string): number => Date.parse(`${text}Z`);
-const shown = (instant: number): string => new Date(instant).toISOString().slice(5, 16);
+const formatTime = (instant: number): string => new Date(instant).toISOString().slice(5, 16);
 
-/** Those of a timer of `@Cron` that was started at this moment, one after another. */
-function* ringsOf(expression: string, timeZone: string, startedAt: number): Generator<number> {
+/** Yields the times at which a `@Cron` timer that starts at `startedAt` fires. */
+function* cronFireTimes(expression: string, timeZone: string, startedAt: number): Generator<number> {
   const time = new CronTime(expression, timeZone);
   for (let at = startedAt; ; yield at) at = time.getNextDateFrom(new Date(at), timeZone).toMillis();
 }
 
-describe('instants of a cron expression', () => {
+describe('createCronSchedule', () => {
   afterEach(() => jest.restoreAllMocks());
 
   const field = (min: number, max: number) =>
@@ -24,19 +24,21 @@ describe('instants of a cron expression', () => {
       fc.constant('*'),
       fc.integer({ min: 1, max: Math.min(20, max - 1) }).map((step) => `*/${step}`),
       fc.integer({ min, max }).map(String),
-      fc.tuple(fc.integer({ min, max }), fc.integer({ min, max })).map((ends) => ends.sort((a, b) => a - b).join('-')),
+      fc
+        .tuple(fc.integer({ min, max }), fc.integer({ min, max }))
+        .map((bounds) => bounds.sort((a, b) => a - b).join('-')),
       fc.uniqueArray(fc.integer({ min, max }), { minLength: 2, maxLength: 4 }).map((list) => list.join(',')),
     );
   const expressions = fc
     .tuple(field(0, 59), field(0, 59), field(0, 23), field(1, 28), field(1, 12), field(0, 7))
     .map((fields) => fields.join(' '));
 
-  test('are those at which the timers of @Cron ring', () => {
+  test('computes the same ticks as the timers of @Cron', () => {
     fc.assert(
       fc.property(expressions, fc.integer({ min: 0, max: 365 * 24 }), (expression, hours) => {
         const { lastDue, nextDue } = createCronSchedule(expression, { timeZone: 'UTC' });
         const from = utc('2026-01-01') + hours * HOUR + 1;
-        const next = ringsOf(expression, 'UTC', from).next().value as number;
+        const next = cronFireTimes(expression, 'UTC', from).next().value as number;
         expect(nextDue(from)).toBe(next);
         expect(lastDue(next)).toBe(next);
         expect(lastDue(next - 1)).not.toBe(next);
@@ -55,23 +57,26 @@ describe('instants of a cron expression', () => {
     '@secondly',
     '@weekdays',
     '@weekends',
-  ])('%s', (name) => {
+  ])('supports the preset %s', (name) => {
     const from = utc('2026-05-05T05:05:05');
-    expect(createCronSchedule(name, { timeZone: 'UTC' }).nextDue(from)).toBe(ringsOf(name, 'UTC', from).next().value);
+    expect(createCronSchedule(name, { timeZone: 'UTC' }).nextDue(from)).toBe(
+      cronFireTimes(name, 'UTC', from).next().value,
+    );
   });
 
-  test('are counted from an offset, too', () => {
+  test('supports a UTC offset', () => {
     const { nextDue } = createCronSchedule('0 3 * * *', { utcOffset: 120 });
     expect(nextDue(utc('2026-05-05T00:00'))).toBe(utc('2026-05-05T01:00'));
   });
 
-  test('refuses what cannot be read', () => {
+  test('rejects an invalid expression', () => {
     expect(() => createCronSchedule('61 * * * *', {})).toThrow(LockOptionsError);
   });
 
   const AUTUMN = '2026-10-25T';
   const SPRING = '2027-03-28T';
-  // In UTC. The clocks of Berlin go back from 3 to 2 o'clock at 01:00, and forward from 2 to 3 at 01:00.
+  // The expected times are in UTC. At 01:00 UTC, Berlin's clocks go back from 3:00 to 2:00 in autumn, and forward from
+  // 2:00 to 3:00 in spring.
   test.each([
     ['0 3 * * *', AUTUMN, ['02:00']],
     ['30 2 * * *', AUTUMN, ['00:30']],
@@ -79,29 +84,32 @@ describe('instants of a cron expression', () => {
     ['0 3 * * *', SPRING, ['01:00']],
     ['30 2 * * *', SPRING, ['01:00']],
     ['0 * * * *', SPRING, ['23:00', '00:00', '01:00', '02:00', '03:00']],
-  ])('%s in Berlin on %s: once for each, whenever a process was started', async (expression, day, expected) => {
-    const from = utc(`${day}00:00`) - 90 * 60_000;
-    const stage = new Stage();
-    stage.clock.jumpWall(from - stage.clock.wall());
-    const schedule = createCronSchedule(expression, { timeZone: 'Europe/Berlin' });
-    // Before the change, in the hour that comes twice or not at all, and after it.
-    const runs: number[] = [];
-    const work = (): number => runs.push(currentTick().getTime());
-    const processes = [0, 1.75, 2.25, 2.75, 3.5].map((hours) => {
-      const rings = ringsOf(expression, 'Europe/Berlin', from + hours * HOUR);
-      const job = stage.other().job('settle', schedule);
-      return { startsAt: from + hours * HOUR, job, rings, next: rings.next().value as number };
-    });
-    for (let at = from; at < from + 5 * HOUR; at += 5 * 60_000) {
-      const due = processes.filter((one) => one.next <= at);
-      const all = due.map((one) => {
-        one.next = one.rings.next().value as number;
-        return one.job.ring(work);
+  ])(
+    'runs each tick of %s once in Berlin on %s, regardless of when a process started',
+    async (expression, day, expected) => {
+      const from = utc(`${day}00:00`) - 90 * 60_000;
+      const fixture = new Stage();
+      fixture.clock.jumpWall(from - fixture.clock.wall());
+      const schedule = createCronSchedule(expression, { timeZone: 'Europe/Berlin' });
+      // The processes start before the change, during the repeated or skipped hour, and after it.
+      const runs: number[] = [];
+      const work = (): number => runs.push(currentTick().getTime());
+      const processes = [0, 1.75, 2.25, 2.75, 3.5].map((hours) => {
+        const fireTimes = cronFireTimes(expression, 'Europe/Berlin', from + hours * HOUR);
+        const job = fixture.other().job('settle', schedule);
+        return { startsAt: from + hours * HOUR, job, rings: fireTimes, next: fireTimes.next().value as number };
       });
-      for (const { startsAt, job } of processes) if (startsAt === at) all.push(job.catchUp(0, work));
-      await stage.clock.advance(5 * 60_000);
-      await Promise.all(all);
-    }
-    expect(runs.map((at) => shown(at).slice(6))).toEqual(expected);
-  });
+      for (let at = from; at < from + 5 * HOUR; at += 5 * 60_000) {
+        const due = processes.filter((instance) => instance.next <= at);
+        const pending = due.map((instance) => {
+          instance.next = instance.rings.next().value as number;
+          return instance.job.ring(work);
+        });
+        for (const { startsAt, job } of processes) if (startsAt === at) pending.push(job.catchUp(0, work));
+        await fixture.clock.advance(5 * 60_000);
+        await Promise.all(pending);
+      }
+      expect(runs.map((at) => formatTime(at).slice(6))).toEqual(expected);
+    },
+  );
 });

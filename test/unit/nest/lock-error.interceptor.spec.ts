@@ -5,28 +5,28 @@ import { LockBackendError, LockBusyError } from 'nestjs-locked';
 import { LockErrorInterceptor } from '../../../lib/nest/errors/lock-error.interceptor.js';
 import { LocalNonHttpLockError, NonHttpLockError } from '../../../lib/nest/errors/non-http-error.js';
 
-const contextOf = (type: string) =>
+const createContext = (type: string) =>
   ({ getType: () => type, switchToHttp: () => ({ getResponse: () => undefined }) }) as unknown as ExecutionContext;
 
-/** What comes out of the interceptors of a handler and of its application. */
-async function passed(error: unknown, type: string): Promise<unknown> {
+/** Passes an error through a handler's interceptor and then the global one, and returns the error that comes out. */
+async function interceptError(error: unknown, type: string): Promise<unknown> {
   const handler = { handle: () => throwError(() => error) };
-  const inner = { handle: () => new LockErrorInterceptor(false).intercept(contextOf(type), handler) };
-  const outer = new LockErrorInterceptor(true).intercept(contextOf(type), inner);
+  const inner = { handle: () => new LockErrorInterceptor(false).intercept(createContext(type), handler) };
+  const outer = new LockErrorInterceptor(true).intercept(createContext(type), inner);
   return await lastValueFrom(outer).catch((thrown: unknown) => thrown);
 }
 
 describe('LockErrorInterceptor', () => {
-  it('has filters for messages find an error that an HTTP client is told of, too, but not over HTTP', async () => {
+  it('tags a copy of the error for RPC, and leaves the original untagged for HTTP', async () => {
     jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
     const cause = new Error('down');
-    const error = new LockBackendError('The store is down.', { key: 'order:7', cause, outcome: 'unknown' });
-    const message = await passed(error, 'rpc');
-    expect(await passed(error, 'http')).toBe(error);
-    expect([error instanceof NonHttpLockError, message instanceof NonHttpLockError]).toEqual([false, true]);
-    expect(message).toBeInstanceOf(LockBackendError);
-    expect(message).toMatchObject({ code: 'LOCK_BACKEND', key: 'order:7', cause, message: error.message });
-    expect((message as Error).stack).toBe(error.stack);
+    const error = new LockBackendError('The backend is down.', { key: 'order:7', cause, outcome: 'unknown' });
+    const tagged = await interceptError(error, 'rpc');
+    expect(await interceptError(error, 'http')).toBe(error);
+    expect([error instanceof NonHttpLockError, tagged instanceof NonHttpLockError]).toEqual([false, true]);
+    expect(tagged).toBeInstanceOf(LockBackendError);
+    expect(tagged).toMatchObject({ code: 'LOCK_BACKEND', key: 'order:7', cause, message: error.message });
+    expect((tagged as Error).stack).toBe(error.stack);
     jest.restoreAllMocks();
   });
 
@@ -34,21 +34,25 @@ describe('LockErrorInterceptor', () => {
     ['rpc', false],
     ['graphql', false],
     ['ws', true],
-  ])('knows whether global filters come after it: %s', async (type, isLocal) => {
-    expect((await passed(new LockBusyError({}), type)) instanceof LocalNonHttpLockError).toBe(isLocal);
+  ])('records whether global filters will see the error: %s', async (type, isLocal) => {
+    expect((await interceptError(new LockBusyError({}), type)) instanceof LocalNonHttpLockError).toBe(isLocal);
   });
 
-  it('leaves other errors as they are', async () => {
+  it('passes on other errors unchanged', async () => {
     const error = new Error('other');
-    expect(await passed(error, 'rpc')).toBe(error);
+    expect(await interceptError(error, 'rpc')).toBe(error);
     expect(error instanceof NonHttpLockError).toBe(false);
   });
 });
 
-it('every LockError is an HttpException, without the `response` for which Apollo would change its code', () => {
+it('every LockError is an HttpException, but has no `response` property, which would make Apollo replace its code', () => {
   const busy = new LockBusyError({ key: 'order:7' });
   const error: unknown = busy;
-  if (!(error instanceof HttpException)) throw new Error('It is not.');
+  if (!(error instanceof HttpException)) throw new Error('Expected an HttpException.');
   expect([error.getStatus(), error.name, 'response' in error]).toEqual([409, 'LockBusyError', false]);
-  expect(error.getResponse()).toEqual({ statusCode: 409, code: 'LOCK_BUSY', message: busy.message });
+  expect(error.getResponse()).toEqual({
+    statusCode: 409,
+    code: 'LOCK_BUSY',
+    message: 'The resource is in use. Try again later.',
+  });
 });

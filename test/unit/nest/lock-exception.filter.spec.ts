@@ -39,7 +39,7 @@ describe('lockErrorToHttp', () => {
     [new LockOptionsError('wait', 'is secret', { key }), 500, undefined],
     [new LockUsageError('secret', { key }), 500, undefined],
     [new LockNotBoundError('secret', { key }), 500, undefined],
-  ])('%p', (error, status, retryAfter) => {
+  ])('maps %p to its status and headers, and hides the details', (error, status, retryAfter) => {
     const reply = lockErrorToHttp(error);
     expect(reply.status).toBe(status);
     expect(reply.headers['Retry-After']).toBe(retryAfter);
@@ -51,8 +51,8 @@ describe('lockErrorToHttp', () => {
 describe('LockExceptionFilter', () => {
   const filter = new LockExceptionFilter(new HttpAdapterHost());
   const busy = new LockBusyError({ key, holder });
-  const reply = { status: 'error', code: 'LOCK_BUSY', message: busy.message };
-  const hostOf = (type: string, client?: object) =>
+  const reply = { status: 'error', code: 'LOCK_BUSY', message: 'The resource is in use. Try again later.' };
+  const createHost = (type: string, client?: object) =>
     ({
       getType: () => type,
       getArgs: () => [],
@@ -66,39 +66,39 @@ describe('LockExceptionFilter', () => {
   });
   afterEach(() => jest.restoreAllMocks());
 
-  it('fails the reply to a message', async () => {
-    const answer = filter.catch(busy, hostOf('rpc')) as Observable<unknown>;
-    await expect(lastValueFrom(answer)).rejects.toEqual(reply);
+  it('replies to an RPC message with an error', async () => {
+    const result = filter.catch(busy, createHost('rpc')) as Observable<unknown>;
+    await expect(lastValueFrom(result)).rejects.toEqual(reply);
   });
 
-  it('tells the client of a WebSocket', () => {
+  it('emits an exception event to a WebSocket client', () => {
     const emit = jest.fn();
-    expect(filter.catch(busy, hostOf('ws', { emit }))).toBeUndefined();
+    expect(filter.catch(busy, createHost('ws', { emit }))).toBeUndefined();
     expect(emit).toHaveBeenCalledWith('exception', reply);
   });
 
-  it('gives GraphQL an error with extensions, and none of ours, whose stack names the key', () => {
-    const thrown = caught(() => filter.catch(busy, hostOf('graphql')));
-    expect(thrown).toMatchObject({ message: busy.message, extensions: { code: 'LOCK_BUSY', status: 409 } });
+  it("throws a new error with extensions for GraphQL, because the original's stack contains the key", () => {
+    const thrown = catchError(() => filter.catch(busy, createHost('graphql')));
+    expect(thrown).toMatchObject({ message: reply.message, extensions: { code: 'LOCK_BUSY', status: 409 } });
     expect((thrown as Error).stack).not.toContain(key);
   });
 
-  it('throws on what it has no form for', () => {
-    expect(caught(() => filter.catch(busy, hostOf('telegraf')))).toBe(busy);
+  it('rethrows the error for an unknown transport', () => {
+    expect(catchError(() => filter.catch(busy, createHost('telegraf')))).toBe(busy);
   });
 
-  it('logs what the client cannot help', () => {
-    caught(() => filter.catch(busy, hostOf('graphql')));
+  it('logs only errors with a 5xx status at the error level', () => {
+    catchError(() => filter.catch(busy, createHost('graphql')));
     expect(error).not.toHaveBeenCalled();
     const lost = new LockLostError('expired', { key });
-    caught(() => filter.catch(lost, hostOf('graphql')));
+    catchError(() => filter.catch(lost, createHost('graphql')));
     expect(error).toHaveBeenCalledWith(lost);
   });
 });
 
-function caught(act: () => unknown): unknown {
+function catchError(action: () => unknown): unknown {
   try {
-    act();
+    action();
   } catch (error) {
     return error;
   }

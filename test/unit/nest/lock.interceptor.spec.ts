@@ -14,30 +14,30 @@ class Handlers {
   }
 }
 
-const contextOf = (handler: object) =>
+const createContext = (handler: object) =>
   ({ getHandler: () => handler, getClass: () => Handlers, getType: () => 'graphql' }) as unknown as ExecutionContext;
 const next: CallHandler = { handle: () => of('worked') };
 
 describe('LockInterceptor', () => {
-  it('answers undefined, and not nothing at all, for a handler that was skipped', async () => {
+  it('emits undefined for a skipped handler, instead of completing without a value', async () => {
     const fake = new FakeLocks();
     const interceptor = new LockInterceptor(fake.locks);
-    const run = () => lastValueFrom(interceptor.intercept(contextOf(Handlers.prototype.skips), next));
+    const run = () => lastValueFrom(interceptor.intercept(createContext(Handlers.prototype.skips), next));
     expect(await run()).toBe('worked');
     fake.busy('busy');
     expect(await run()).toBeUndefined();
   });
 
-  it('leaves handlers alone that nobody locked', async () => {
+  it('acquires no lock for a handler without @UseLock', async () => {
     const fake = new FakeLocks();
     const interceptor = new LockInterceptor(fake.locks);
-    expect(await lastValueFrom(interceptor.intercept(contextOf(Handlers.prototype.free), next))).toBe('worked');
+    expect(await lastValueFrom(interceptor.intercept(createContext(Handlers.prototype.free), next))).toBe('worked');
     expect(fake.keys).toEqual([]);
   });
 
-  it('never runs unlocked with what is no LockService', async () => {
+  it('fails instead of running unlocked when LockService is mocked', async () => {
     const mock = { using: () => Promise.resolve('unlocked') } as unknown as LockService;
-    const result = new LockInterceptor(mock).intercept(contextOf(Handlers.prototype.skips), next);
+    const result = new LockInterceptor(mock).intercept(createContext(Handlers.prototype.skips), next);
     await expect(lastValueFrom(result)).rejects.toMatchObject({ code: 'LOCK_NOT_BOUND' });
   });
 });

@@ -1,21 +1,21 @@
 import { Readable } from 'node:stream';
 import { lockPromise, type RunUnderLock } from '../../../lib/nest/results/locked-result.js';
 
-describe('a stream under a lock', () => {
-  it('ends with its client, also where NestJS stops reading and says nothing', async () => {
+describe('a stream returned by a locked method', () => {
+  it('is closed and releases the lock when the client disconnects, even if NestJS just stops reading', async () => {
     let isHeld = true;
-    const underLock: RunUnderLock = async (work) => {
+    const runUnderLock: RunUnderLock = async (work) => {
       const result = await work({ signal: new AbortController().signal } as never);
       isHeld = false;
       return result;
     };
-    const client = new AbortController();
+    const disconnect = new AbortController();
     const stream = new Readable({ read: () => undefined });
     const closed = new Promise((resolve) => stream.once('close', resolve));
-    const reading = { stopsWhenLost: true, client: client.signal };
-    expect(await lockPromise(underLock, () => stream, reading)).toBe(stream);
+    const options = { stopsWhenLost: true, disconnectSignal: disconnect.signal };
+    expect(await lockPromise(runUnderLock, () => stream, options)).toBe(stream);
     expect(isHeld).toBe(true);
-    client.abort();
+    disconnect.abort();
     await closed;
     await new Promise(setImmediate);
     expect(isHeld).toBe(false);

@@ -6,9 +6,9 @@ import type { Provider } from '@nestjs/common';
 import { LocksModule, LocksStorage } from '../../../support/nestjs-locks/index.js';
 import { boot } from '../support.js';
 
-/** An application with Nest's module, which here is a stand-in written after its documentation. */
-const start = (options?: LockModuleOptions, store: Provider = LockedStore) =>
-  boot({ imports: [LocksModule.forRoot()], providers: [store] }, options);
+/** Starts an application with a stand-in for the LocksModule of `@nestjs/locks`, written from its documentation. */
+const start = (options?: LockModuleOptions, lockedStore: Provider = LockedStore) =>
+  boot({ imports: [LocksModule.forRoot()], providers: [lockedStore] }, options);
 
 const withoutMarks = (): LockBackend => {
   const backend = memory();
@@ -16,7 +16,7 @@ const withoutMarks = (): LockBackend => {
 };
 
 describe('LockedStore', () => {
-  it('is the store of @nestjs/locks', async () => {
+  it('registers itself as the storage of @nestjs/locks', async () => {
     const app = await start();
     const source = app.get(LocksStorage).source as LockedStore;
     expect(source).toBe(app.get(LockedStore));
@@ -27,7 +27,7 @@ describe('LockedStore', () => {
     await app.close();
   });
 
-  it('keeps its locks in the store of LockModule that it is told', async () => {
+  it('keeps its locks in the backend selected with on()', async () => {
     const [main, ledger] = [memory(), memory()];
     const app = await start({ backends: { default: main, ledger } }, LockedStore.on('ledger'));
     await app.get(LockedStore).acquire('job', 'a', 60_000);
@@ -36,7 +36,7 @@ describe('LockedStore', () => {
     await app.close();
   });
 
-  it('has the namespace of LockModule', async () => {
+  it('uses the namespace of LockModule', async () => {
     const backend = memory();
     const app = await start({ backend, namespace: 'shop' });
     await app.get(LockedStore).acquire('job', 'a', 60_000);
@@ -44,25 +44,25 @@ describe('LockedStore', () => {
     await app.close();
   });
 
-  it('refuses at boot a store that cannot keep its locks, and says what to do', async () => {
+  it('rejects a backend without marks at startup, and explains the fix', async () => {
     await expect(start({ backend: withoutMarks() })).rejects.toMatchObject({
       code: 'LOCK_OPTIONS',
-      message: expect.stringMatching(/is redis-quorum, which cannot keep .*LockedStore\.on\('name'\)/s),
+      message: expect.stringMatching(/is redis-quorum, which cannot store .*LockedStore\.on\('name'\)/s),
     });
   });
 
-  it('refuses at boot the name of a store that LockModule does not have', async () => {
+  it('rejects an unknown backend name at startup', async () => {
     await expect(start(undefined, LockedStore.on('ledger'))).rejects.toMatchObject({
       code: 'LOCK_OPTIONS',
       message: expect.stringContaining("'ledger'"),
     });
   });
 
-  it('does not open the connections of a closed application again', async () => {
+  it('does not reconnect after the application has closed', async () => {
     const app = await start();
-    const store = app.get(LockedStore);
+    const lockedStore = app.get(LockedStore);
     await app.close();
-    await expect(store.acquire('job', 'a', 60_000)).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' });
+    await expect(lockedStore.acquire('job', 'a', 60_000)).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' });
   });
 
   it('works in tests with fake locks', async () => {
@@ -72,7 +72,7 @@ describe('LockedStore', () => {
     await app.close();
   });
 
-  it('says so where LockService is a mock', async () => {
+  it('fails with an explanation when LockService is mocked', async () => {
     const mock = { provide: LockService, useValue: {} };
     const metadata = { imports: [LocksModule.forRoot()], providers: [LockedStore, mock] };
     await expect(Test.createTestingModule(metadata).compile()).rejects.toThrow(/LockService, which was replaced by/);
