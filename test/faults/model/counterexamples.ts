@@ -1,16 +1,16 @@
 import type { Command } from './commands.js';
 
-/** What the model has found, smallest form: replayed before anything new is tried. */
+/** A minimal failing case that the model has found. These cases are replayed before the random runs. */
 export interface Found {
   readonly what: string;
-  /** Seed of the order in which messages arrive and of core's jitter. */
+  /** The seed for the network delays, which determine the order of messages, and for the core's jitter. */
   readonly order: number;
   readonly commands: readonly Command[];
 }
 
 export const FOUND: readonly Found[] = [
   {
-    what: 'a grant that came with a repeated request was renewed too late, by the time of the repetition',
+    what: 'a grant from a retried request was renewed too late, because the renewal was timed from the retry',
     order: 962722624,
     commands: [
       { do: 'fault', at: 0, of: 'acquire', fate: 'failsApplied', ms: 1 },
@@ -22,7 +22,7 @@ export const FOUND: readonly Found[] = [
     ],
   },
   {
-    what: 'a wait that the own process’s holder outlasted ended as silence of the store',
+    what: 'a wait that timed out behind a local holder was reported as an unresponsive backend',
     order: 11,
     commands: [
       { do: 'acquire', at: 1, key: 'a', wish: { lease: 150, wait: 0, maxHold: 60 } },
@@ -35,7 +35,7 @@ export const FOUND: readonly Found[] = [
     ],
   },
   {
-    what: 'whoever stood behind a caller with a long lease was thought to look as often as its own would be renewed',
+    what: 'the model expected a waiter behind a caller with a long lease to poll at its own renewal interval',
     order: 0,
     commands: [
       { do: 'fault', at: 2, of: 'freed', fate: 'replyLost', ms: 1 },
@@ -48,7 +48,7 @@ export const FOUND: readonly Found[] = [
     ],
   },
   {
-    what: 'whoever stood behind a caller with a long lease that has left since was thought to look by its own lease',
+    what: 'the model expected a waiter to poll at its own renewal interval after a caller with a long lease had left',
     order: 4,
     commands: [
       { do: 'acquire', at: 0, key: 'b', wish: { lease: 20_000, wait: 0, minHold: 30 } },
@@ -61,7 +61,7 @@ export const FOUND: readonly Found[] = [
     ],
   },
   {
-    what: 'who waited for a key that somebody deleted was granted it before the model knew that it was free',
+    what: 'a waiter was granted a deleted key before the model had recorded the deletion',
     order: 0,
     commands: [
       { do: 'using', at: 0, key: 'b', wish: { lease: 150, wait: 0 }, workMs: 1 },

@@ -7,20 +7,20 @@ import type { CommandOf } from './commands.js';
 import type { Actor } from './play.js';
 import { ProcessClock } from './process-clock.js';
 
-/** How long each way everything takes while something is late. */
-const LATE_MS = 60;
+/** The latency in each direction during a delay fault. */
+const LATENCY_MS = 60;
 
-/** A Locker as a process would have it: time that can stop, and a link of its own to a real server. */
+/** A simulated process with a clock that can be stopped, and its own connection to a real backend. */
 export class RealMember implements Actor {
   readonly clock = new ProcessClock(systemClock);
   readonly locker: Locker;
   isClosing = false;
-  /** What ends its faults. */
-  readonly #ends = new Set<NodeJS.Timeout>();
+  /** The timers that end the active faults. */
+  readonly #faultTimers = new Set<NodeJS.Timeout>();
 
   constructor(
     readonly backend: LockBackend,
-    /** None: the store is a file. */
+    /** Undefined if the backend is a file. */
     private readonly proxy: TcpProxy | undefined,
   ) {
     this.locker = new Locker(backend, { clock: this.clock });
@@ -34,15 +34,15 @@ export class RealMember implements Actor {
     return this.clock.isDead;
   }
 
-  /** In real time something always may have been. */
+  /** In real time, a stall of the machine can never be ruled out. */
   isTroubledWithin(): boolean {
     return true;
   }
 
-  /** Nothing of its core runs, and nothing reaches it. */
+  /** Pauses the timers of the `Locker` and blocks its network traffic. */
   stop(how: 'stopped' | 'suspended', ms: number): void {
     this.clock.stop(how);
-    this.#during(ms, (proxy) => proxy.blackhole('both'));
+    this.#injectFault(ms, (proxy) => proxy.blackhole('both'));
     this.#after(ms, () => this.resume());
   }
 
@@ -51,11 +51,11 @@ export class RealMember implements Actor {
   }
 
   cut(ms: number, repliesOnly: boolean): void {
-    this.#during(ms, (proxy) => proxy.blackhole(repliesOnly ? 'toClient' : 'both'));
+    this.#injectFault(ms, (proxy) => proxy.blackhole(repliesOnly ? 'toClient' : 'both'));
   }
 
   plan({ fate, ms }: CommandOf<'fault'>): void {
-    this.#during(ms, (proxy) => {
+    this.#injectFault(ms, (proxy) => {
       switch (fate) {
         case 'replyLost':
         case 'failsApplied':
@@ -72,7 +72,7 @@ export class RealMember implements Actor {
           proxy.cut();
           return;
         default:
-          proxy.add(latency({ latencyMs: LATE_MS }));
+          proxy.add(latency({ latencyMs: LATENCY_MS }));
       }
     });
   }
@@ -81,7 +81,7 @@ export class RealMember implements Actor {
     this.clock.jumpWall(ms);
   }
 
-  /** As by a power cut: the server hears nothing of it. */
+  /** Simulates a power failure: the connections stay open, so the server does not notice. */
   crash(): void {
     this.clock.kill();
     this.proxy?.blackhole('both');
@@ -91,27 +91,27 @@ export class RealMember implements Actor {
     if (!this.isDead) await this.proxy?.heal();
   }
 
-  /** What a killed process leaves open in this one. */
+  /** Frees the timers and the proxy, and the connections that a simulated crash has left open. */
   async end(): Promise<void> {
-    for (const timer of this.#ends) clearTimeout(timer);
+    for (const timer of this.#faultTimers) clearTimeout(timer);
     await this.proxy?.close();
     if (this.isDead) await this.backend.close?.().catch(() => undefined);
   }
 
-  /** Faults overlap: the last one that ends heals all. */
-  #during(ms: number, begin: (proxy: TcpProxy) => void): void {
+  /** Injects a network fault for `ms`. Faults can overlap, so the proxy is healed only when the last one ends. */
+  #injectFault(ms: number, inject: (proxy: TcpProxy) => void): void {
     if (!this.proxy || this.isDead) return;
-    begin(this.proxy);
+    inject(this.proxy);
     this.#after(ms, () => {
-      if (this.#ends.size === 0) void this.heal();
+      if (this.#faultTimers.size === 0) void this.heal();
     });
   }
 
-  #after(ms: number, end: () => void): void {
+  #after(ms: number, callback: () => void): void {
     const timer = setTimeout(() => {
-      this.#ends.delete(timer);
-      end();
+      this.#faultTimers.delete(timer);
+      callback();
     }, ms);
-    this.#ends.add(timer);
+    this.#faultTimers.add(timer);
   }
 }

@@ -4,17 +4,17 @@ import type { Command, CommandName, CommandOf, Wish } from './commands.js';
 import type { ProcessClock } from './process-clock.js';
 import type { Verdicts } from './verdicts.js';
 
-/** One of several processes, and all that can happen to it. */
+/** A simulated process with one `Locker`, and the faults that can be injected into it. */
 export interface Actor {
   readonly locker: Locker;
   readonly clock: ProcessClock;
-  /** Whether its code runs at the moment. */
+  /** False while the process is stopped or suspended, and after it has crashed. */
   readonly isRunning: boolean;
   readonly isDead: boolean;
   isClosing: boolean;
-  /** Whether something may have been wrong with it within the last so many ms. */
+  /** Whether a fault may have affected the process within the last `ms`. */
   isTroubledWithin(ms: number): boolean;
-  stop(how: 'stopped' | 'suspended', ms: number): void;
+  stop(method: 'stopped' | 'suspended', ms: number): void;
   crash(): void;
   jump(ms: number): void;
   cut(ms: number, repliesOnly: boolean): void;
@@ -25,7 +25,7 @@ export interface Claimed<M extends Actor> {
   readonly member: M;
   readonly lease: Lease;
   readonly wish: Wish;
-  /** As its holder was told. */
+  /** The reason for the loss that was reported to the holder, if any. */
   readonly lost: LostReason | undefined;
 }
 
@@ -38,62 +38,63 @@ type Actions = { readonly [Name in CommandName]: (command: CommandOf<Name>) => v
 
 const DRAIN_MS = 100;
 
-/** Plays commands on several processes, and follows everything that was begun to its end. */
+/** Runs commands against several simulated processes, and tracks every operation until it settles. */
 export abstract class Play<M extends Actor, C extends Claimed<M>> {
   abstract readonly verdicts: Verdicts;
   protected abstract readonly claims: ClaimBook<M, C>;
   protected abstract readonly calls: Calls<M>;
   protected readonly members: M[] = [];
-  /** Killed, or closing. */
+  /** The processes that have crashed or are closing. */
   protected readonly retired: M[] = [];
   protected readonly held: C[] = [];
-  readonly #ended: { readonly claim: C; readonly end: Promise<unknown> }[] = [];
-  /** Whatever must settle. */
-  readonly #open = new Map<Promise<unknown>, M>();
+  readonly #released: { readonly claim: C; readonly end: Promise<unknown> }[] = [];
+  /** The operations that must still settle, and their processes. */
+  readonly #unsettled = new Map<Promise<unknown>, M>();
 
   protected abstract start(): M;
   protected abstract advance(ms: number): Promise<void>;
   protected abstract deleteKey(key: string): Promise<void>;
-  /** Whether the key may have been taken from it without its knowing. */
+  /** Whether the lease may have been lost without a notification to its holder. */
   protected abstract mayLose(claim: C): boolean;
 
   protected async play(command: Command): Promise<void> {
-    await (this.#actions[command.do] as (one: Command) => void | Promise<void>)(command);
+    await (this.#actions[command.do] as (command: Command) => void | Promise<void>)(command);
   }
 
   readonly #actions: Actions = {
     acquire: (command) => this.#acquire(command, command.wish),
     tryAcquire: (command) => this.#acquire(command, { ...command.wish, wait: 0 }),
     using: ({ at, key, wish, workMs }) => {
-      const member = this.#running(at);
-      if (member) this.#follow(member, this.#use(this.#begin(member, key, wish), workMs));
+      const member = this.#findRunning(at);
+      if (member) this.#track(member, this.#use(this.#begin(member, key, wish), workMs));
     },
     release: ({ pick }) => {
-      const claim = pickOf(this.held, pick);
+      const claim = pickItem(this.held, pick);
       if (claim?.member.isRunning) this.release(claim);
     },
     releaseAgain: ({ pick }) => {
-      const ended = pickOf(this.#ended, pick);
-      if (!ended?.claim.member.isRunning) return;
-      if (ended.claim.lease.release() !== ended.end) this.verdicts.break('F06: a second release is another one');
+      const released = pickItem(this.#released, pick);
+      if (!released?.claim.member.isRunning) return;
+      if (released.claim.lease.release() !== released.end)
+        this.verdicts.break('F06: a second release() returned a different promise');
     },
     cancel: ({ pick }) => {
-      const call = pickOf(this.calls.pending, pick);
+      const call = pickItem(this.calls.pending, pick);
       if (call?.member.isRunning) call.leaving.abort();
     },
     advance: ({ ms }) => this.advance(ms),
-    stop: ({ at, ms }) => this.#running(at)?.stop('stopped', ms),
-    sleep: ({ at, ms }) => this.#running(at)?.stop('suspended', ms),
+    stop: ({ at, ms }) => this.#findRunning(at)?.stop('stopped', ms),
+    sleep: ({ at, ms }) => this.#findRunning(at)?.stop('suspended', ms),
     cut: ({ at, ms }) => this.members[at]?.cut(ms, false),
     cutReplies: ({ at, ms }) => this.members[at]?.cut(ms, true),
-    jump: ({ at, ms }) => this.#running(at)?.jump(ms),
+    jump: ({ at, ms }) => this.#findRunning(at)?.jump(ms),
     fault: (command) => this.members[command.at]?.plan(command),
     crash: ({ at }) => {
       this.members[at]?.crash();
       this.#replace(at);
     },
     close: ({ at }) => {
-      const member = this.#running(at);
+      const member = this.#findRunning(at);
       if (!member) return;
       this.close(member);
       this.#replace(at);
@@ -105,9 +106,9 @@ export abstract class Play<M extends Actor, C extends Claimed<M>> {
     return this.claims.live.some((claim) => claim.member === member && claim.lease.storeKey === key);
   }
 
-  /** How much is begun and has not ended, in processes that live. */
+  /** The number of unsettled operations in live processes. */
   protected get unsettled(): number {
-    return [...this.#open.values()].filter(({ isDead }) => !isDead).length;
+    return [...this.#unsettled.values()].filter(({ isDead }) => !isDead).length;
   }
 
   protected get living(): M[] {
@@ -117,19 +118,19 @@ export abstract class Play<M extends Actor, C extends Claimed<M>> {
   protected release(claim: C): void {
     this.held.splice(this.held.indexOf(claim), 1);
     const end = claim.lease.release();
-    this.#ended.push({ claim, end });
-    const judged = end.then(
+    this.#released.push({ claim, end });
+    const checked = end.then(
       (result) => {
         const isLost = claim.lost !== undefined || this.mayLose(claim);
-        if (!result.released && !isLost) this.verdicts.break(`a release is told that it is ${result.reason}`);
-        if (result.released && claim.lost) this.verdicts.break('a lost lease is released');
+        if (!result.released && !isLost) this.verdicts.break(`release() of a valid lease reported ${result.reason}`);
+        if (result.released && claim.lost) this.verdicts.break('release() of a lost lease reported success');
       },
       (error: unknown) => {
-        const isUnknown = isLockError(error) && error.code === 'LOCK_BACKEND';
-        if (!isUnknown || !this.mayLose(claim)) this.verdicts.break(`a release throws ${String(error)}`);
+        const isBackendError = isLockError(error) && error.code === 'LOCK_BACKEND';
+        if (!isBackendError || !this.mayLose(claim)) this.verdicts.break(`release() threw ${String(error)}`);
       },
     );
-    this.#follow(claim.member, judged);
+    this.#track(claim.member, checked);
   }
 
   protected releaseAll(): void {
@@ -142,16 +143,16 @@ export abstract class Play<M extends Actor, C extends Claimed<M>> {
   protected close(member: M): void {
     member.isClosing = true;
     const closed = member.locker.close({ drain: DRAIN_MS }).catch((error: unknown) => {
-      if (!isLockError(error)) this.verdicts.break(`close throws ${String(error)}`);
+      if (!isLockError(error)) this.verdicts.break(`close() threw ${String(error)}`);
     });
-    this.#follow(member, closed);
+    this.#track(member, closed);
   }
 
   #replace(at: number): void {
     if (this.members[at]) this.retired.push(...this.members.splice(at, 1, this.start()));
   }
 
-  #running(at: number): M | undefined {
+  #findRunning(at: number): M | undefined {
     const member = this.members[at];
     return member?.isRunning ? member : undefined;
   }
@@ -160,21 +161,22 @@ export abstract class Play<M extends Actor, C extends Claimed<M>> {
     return this.calls.begin(member, key, wish, this.holds(member, key));
   }
 
-  #acquire({ do: how, at, key }: CommandOf<'acquire' | 'tryAcquire'>, wish: Wish): void {
-    const member = this.#running(at);
+  #acquire({ do: method, at, key }: CommandOf<'acquire' | 'tryAcquire'>, wish: Wish): void {
+    const member = this.#findRunning(at);
     if (!member) return;
     const call = this.#begin(member, key, wish);
-    const { wait, ...once } = { ...wish, signal: call.leaving.signal };
+    const { wait, ...tryOptions } = { ...wish, signal: call.leaving.signal };
     const { locker } = member;
-    const answer = how === 'acquire' ? locker.acquire(key, { wait, ...once }) : locker.tryAcquire(key, once);
-    const judged = answer.then(
+    const acquiring =
+      method === 'acquire' ? locker.acquire(key, { wait, ...tryOptions }) : locker.tryAcquire(key, tryOptions);
+    const checked = acquiring.then(
       (lease) => {
         if (lease) this.held.push(this.#granted(call, lease));
         else this.calls.busy(call);
       },
       (error: unknown) => this.calls.refused(call, error),
     );
-    this.#follow(member, judged);
+    this.#track(member, checked);
   }
 
   async #use(call: Call<M>, workMs: number): Promise<void> {
@@ -188,11 +190,11 @@ export abstract class Play<M extends Actor, C extends Claimed<M>> {
           lease.signal.addEventListener('abort', () => resolve());
         });
       });
-      if (claim?.lost) this.verdicts.break('work ends well though its lease was lost');
+      if (claim?.lost) this.verdicts.break('using() resolved although its lease was lost');
     } catch (error) {
       if (!claim) this.calls.refused(call, error);
       else if (!(error instanceof LockLostError) || !(claim.lost ?? this.mayLose(claim))) {
-        this.verdicts.break(`work that held its lease ends with ${String(error)}`);
+        this.verdicts.break(`using() threw an unexpected error after its grant: ${String(error)}`);
       }
     }
   }
@@ -202,16 +204,16 @@ export abstract class Play<M extends Actor, C extends Claimed<M>> {
     return this.claims.granted(call.member, lease, call.wish);
   }
 
-  #follow(member: M, work: Promise<unknown>): void {
-    this.#open.set(work, member);
-    const settled = (): void => void this.#open.delete(work);
-    work.then(settled, (error: unknown) => {
+  #track(member: M, operation: Promise<unknown>): void {
+    this.#unsettled.set(operation, member);
+    const settled = (): void => void this.#unsettled.delete(operation);
+    operation.then(settled, (error: unknown) => {
       settled();
-      this.verdicts.break(`throws ${String(error)}`);
+      this.verdicts.break(`An operation failed with an unexpected error: ${String(error)}`);
     });
   }
 }
 
-function pickOf<T>(all: readonly T[], pick: number): T | undefined {
-  return all[pick % Math.max(1, all.length)];
+function pickItem<T>(items: readonly T[], pick: number): T | undefined {
+  return items[pick % Math.max(1, items.length)];
 }

@@ -8,7 +8,10 @@ export interface RealClaim extends Claimed<RealMember> {
   lost: LostReason | undefined;
 }
 
-/** Who relies on which key, where it cannot be known what the store knows: no two at once, and tokens that grow. */
+/**
+ * Tracks leases on a real backend, whose internal state is unknown. Checks mutual exclusion, token order and the
+ * reasons for losses.
+ */
 export class RealClaims implements ClaimBook<RealMember, RealClaim> {
   readonly #all: RealClaim[] = [];
   readonly #tokens = new Map<string, bigint>();
@@ -25,33 +28,33 @@ export class RealClaims implements ClaimBook<RealMember, RealClaim> {
     const { storeKey: key, token } = lease;
     const claim: RealClaim = { member, lease, wish, lost: undefined };
     for (const other of this.live) {
-      if (other.lease.storeKey === key && isRelied(other.lease)) {
-        this.verdicts.break(`(a) ${key}: granted while token ${String(other.lease.token)} is relied on`);
+      if (other.lease.storeKey === key && appearsValid(other.lease)) {
+        this.verdicts.break(`${key}: a lease was granted while token ${String(other.lease.token)} was still valid`);
       }
     }
-    if (token <= (this.#tokens.get(key) ?? 0n)) this.verdicts.break(`(b) ${key}: token ${String(token)} does not grow`);
+    if (token <= (this.#tokens.get(key) ?? 0n)) this.verdicts.break(`${key}: token ${String(token)} did not increase`);
     this.#tokens.set(key, token);
     this.#all.push(claim);
-    lease.signal.addEventListener('abort', () => this.#told(claim, lease.signal.reason));
+    lease.signal.addEventListener('abort', () => this.#onLost(claim, lease.signal.reason));
     return claim;
   }
 
-  #told(claim: RealClaim, error: unknown): void {
+  #onLost(claim: RealClaim, error: unknown): void {
     if (!(error instanceof LockLostError)) {
-      this.verdicts.break(`the signal tells ${String(error)}`);
+      this.verdicts.break(`The signal of a lease was aborted with an unexpected reason: ${String(error)}`);
       return;
     }
     claim.lost = error.reason;
     this.verdicts.count(`lost: ${error.reason}`);
     const { member, wish } = claim;
-    const mayBe = { maxHold: wish.maxHold !== undefined, shutdown: member.isClosing, forced: false };
-    if (error.reason in mayBe && !mayBe[error.reason as keyof typeof mayBe]) {
-      this.verdicts.break(`${claim.lease.storeKey}: lost for nothing (${error.reason})`);
+    const isJustified = { maxHold: wish.maxHold !== undefined, shutdown: member.isClosing, forced: false };
+    if (error.reason in isJustified && !isJustified[error.reason as keyof typeof isJustified]) {
+      this.verdicts.break(`${claim.lease.storeKey}: a lease was lost (${error.reason}) without a cause`);
     }
   }
 }
 
-function isRelied(lease: Lease): boolean {
+function appearsValid(lease: Lease): boolean {
   if (lease.remainingMs <= 0) return false;
   try {
     lease.assertHeld();

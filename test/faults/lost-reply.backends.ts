@@ -4,59 +4,65 @@ import { asksFor, confirms } from '../support/proxy/zookeeper-messages.js';
 import { RedisStage } from '../support/stages/redis.stage.js';
 import { ZookeeperStage } from '../support/stages/zookeeper.stage.js';
 
-/** Long enough to make a connection anew and renew over it in time, also on a busy machine. */
+/** Long enough to reconnect and renew in time, even on a busy machine. */
 const LEASE_MS = 3_000;
-/** A session outlives a few cuts and what they take. */
+/** Long enough for a session to survive a few reconnects. */
 const SESSION_MS = 3_000;
 
 export const OPERATIONS = ['acquire', 'renew', 'release', 'enqueue', 'cancel'] as const;
 export type Operation = (typeof OPERATIONS)[number];
 
-/** Which request a lost reply belongs to, and which reply that is. */
-type Loss = Required<Pick<LostReplies, 'matches'>> & Pick<LostReplies, 'isReply'>;
+/** Selects the request whose reply is dropped, and recognises that reply. */
+type ReplyMatcher = Required<Pick<LostReplies, 'matches'>> & Pick<LostReplies, 'isReply'>;
 
-/** A store with a wire, and a look behind the backs of those who contend for its locks. */
+/** A networked backend, with functions that inspect its state without going through a `Locker`. */
 export interface LossyStore {
   readonly stage: RedisStage | SqlStage | ZookeeperStage;
-  /** What holds last, of themselves or with their session. */
+  /** How long a hold lasts without renewal: the lease, or the session timeout. */
   readonly leaseMs: number;
-  /** Whether who waits has a place in the store, which it has to leave. */
+  /** Whether a waiter has a queue entry in the backend, which it must remove when it cancels. */
   readonly queues: boolean;
-  /** Of the next request of this kind about a key. */
-  replyTo(operation: Operation, key: string): Loss;
-  /** First token of the present hold; 0: nobody holds the key. */
+  /** Returns a matcher for the reply to the next `operation` request on the key. */
+  replyTo(operation: Operation, key: string): ReplyMatcher;
+  /** Returns the first token of the current hold, or 0 if the key is free. */
   holder(key: string): Promise<bigint>;
   isAwaited(key: string): Promise<boolean>;
-  /** What is left of holds, and of those who waited for one. */
+  /** Returns the holds and queue entries that remain in the backend. */
   residue(): Promise<unknown>;
-  /** What `residue` is when nothing is left. */
+  /** The result of `residue()` when the backend is clean. */
   readonly nothing: unknown;
 }
 
 export const LOSSY_STORES = {
   async redis(): Promise<LossyStore> {
     const stage = await RedisStage.start();
-    const names = { acquire: 'acquire', renew: 'renew', release: 'release', enqueue: 'acquire', cancel: 'leave' };
+    const operationNames = {
+      acquire: 'acquire',
+      renew: 'renew',
+      release: 'release',
+      enqueue: 'acquire',
+      cancel: 'leave',
+    };
     return {
       ...{ stage, leaseMs: LEASE_MS, queues: true },
       replyTo: (operation, key) => ({
-        // No key, channel or owner contains a name.
-        matches: (request) => request.includes(names[operation]) && request.includes(key),
+        // No key, channel or owner contains one of the operation names.
+        matches: (request) => request.includes(operationNames[operation]) && request.includes(key),
       }),
       holder: (key) => stage.tokenOf(key),
       isAwaited: async (key) => (await stage.queued(key)) > 0,
       ...{ residue: () => stage.leftovers(), nothing: [] },
     };
   },
-  postgres: () => ofServer('postgres', 3),
-  mariadb: () => ofServer('mariadb', 4),
+  postgres: () => startSqlBackend('postgres', 3),
+  mariadb: () => startSqlBackend('mariadb', 4),
   async zookeeper(): Promise<LossyStore> {
     const stage = await ZookeeperStage.start(SESSION_MS);
     const requests = { acquire: 'create', release: 'remove', enqueue: 'create', cancel: 'remove' } as const;
     return {
       ...{ stage, leaseMs: SESSION_MS, queues: true },
       replyTo: (operation, key) => ({
-        // Not the holds are renewed but the session is.
+        // On ZooKeeper, the client renews the session instead of individual holds.
         matches: (request) =>
           operation === 'renew' ? asksFor(request, 'setData') : asksFor(request, requests[operation], key),
         isReply: confirms,
@@ -71,15 +77,17 @@ export const LOSSY_STORES = {
   },
 } satisfies Record<string, () => Promise<LossyStore>>;
 
-/** @param wordAt which of the statements about a key that is held leaves word that somebody waits */
-async function ofServer(engine: Engine, wordAt: number): Promise<LossyStore> {
+/**
+ * @param wordAt The position of the statement that writes the wait marker, among a waiter's statements for a held key.
+ */
+async function startSqlBackend(engine: Engine, wordAt: number): Promise<LossyStore> {
   const stage = await SqlStage.start(engine, { config: { max_connections: '300' } });
   return {
     ...{ stage, leaseMs: LEASE_MS, queues: false },
     replyTo: (operation, key) => {
-      let left = operation === 'enqueue' ? wordAt : 1;
-      // Values travel as they are in both protocols.
-      return { matches: (request) => request.includes(key) && --left === 0 };
+      let remaining = operation === 'enqueue' ? wordAt : 1;
+      // Both wire protocols send the key as plain text.
+      return { matches: (request) => request.includes(key) && --remaining === 0 };
     },
     holder: async (key) => {
       const row = await stage.row(key);

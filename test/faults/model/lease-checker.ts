@@ -16,10 +16,12 @@ export interface Claim {
   lost: LostReason | undefined;
 }
 
-/** Who relies on which key, by their own word; and the rules that this must keep. */
+/**
+ * Tracks the leases that callers have received, and checks mutual exclusion, token order and the reporting of losses.
+ */
 export class Claims {
   readonly #all: Claim[] = [];
-  /** The largest token of each key. */
+  /** The highest token of each key. */
   readonly #tokens = new Map<string, bigint>();
 
   constructor(
@@ -37,11 +39,11 @@ export class Claims {
   granted(member: Member, lease: Lease, wish: Wish): Claim {
     const { storeKey: key, token } = lease;
     const grant = member.store.grantOf(key, token);
-    if (!grant) throw new Error('A lease with a token that the store has not granted.');
+    if (!grant) throw new Error('The lease has a token that the backend did not grant.');
     const claim: Claim = { member, lease, wish, grant, from: this.world.mono(), lost: undefined };
-    if (!this.#isExcused(claim)) this.#checkGrant(claim);
+    if (!this.#isExempt(claim)) this.#checkGrant(claim);
     this.#all.push(claim);
-    lease.signal.addEventListener('abort', () => this.#told(claim, lease.signal.reason));
+    lease.signal.addEventListener('abort', () => this.#onLost(claim, lease.signal.reason));
     return claim;
   }
 
@@ -49,50 +51,55 @@ export class Claims {
     const { member, lease, wish, grant } = claim;
     const { storeKey: key, token } = lease;
     const isHandedOver = token > grant.first;
-    if (isHandedOver && !this.#passes(claim)) this.verdicts.break(`${key}: handed over in doubt`);
+    if (isHandedOver && !this.#passesAssertHeld(claim))
+      this.verdicts.break(`${key}: a local handover passed on an invalid lease`);
     if (grant.deadline - member.clock.mono() < wish.lease / 2)
-      this.verdicts.break(`R06: ${key}: granted nearly expired`);
+      this.verdicts.break(`R06: ${key}: a lease was granted with less than half of its time left`);
     for (const other of this.live) {
-      if (other.lease.storeKey === key && !this.#isExcused(other) && this.#isRelied(other)) {
-        this.verdicts.break(`(a) ${key}: granted while token ${String(other.lease.token)} is relied on`);
+      if (other.lease.storeKey === key && !this.#isExempt(other) && this.#appearsValid(other)) {
+        this.verdicts.break(`${key}: a lease was granted while token ${String(other.lease.token)} was still valid`);
       }
     }
-    if (token <= (this.#tokens.get(key) ?? 0n)) this.verdicts.break(`(b) ${key}: token ${String(token)} does not grow`);
+    if (token <= (this.#tokens.get(key) ?? 0n)) this.verdicts.break(`${key}: token ${String(token)} did not increase`);
     this.#tokens.set(key, token);
   }
 
-  /** What has to hold at any moment, also where nothing happens. */
+  /** Checks the invariants that must hold at all times, including between events. */
   check(): void {
     const now = this.world.mono();
     for (const claim of this.live) {
       const { member, lease, grant } = claim;
       const { storeKey: key } = lease;
       if (lease.remainingMs > 0 && member.clock.mono() + lease.remainingMs > grant.deadline) {
-        this.verdicts.break(`R17: ${key}: relied on beyond what the store has answered`);
+        this.verdicts.break(`R17: ${key}: remainingMs exceeds the deadline that the backend returned`);
       }
       if (member.isRunning && member.clock.mono() >= grant.deadline)
-        this.verdicts.break(`A: ${key}: was not told of its end`);
-      if (this.#isExcused(claim) || this.watch.worldsOf(key).mayBelongTo(grant.owner, now)) continue;
-      if (this.#isRelied(claim)) this.verdicts.break(`(a) ${key}: is relied on after its end at the store`);
+        this.verdicts.break(`${key}: the holder was not notified that its lease expired`);
+      if (this.#isExempt(claim) || this.watch.worldsOf(key).mayBelongTo(grant.owner, now)) continue;
+      if (this.#appearsValid(claim))
+        this.verdicts.break(`${key}: a lease is still valid after it ended in the backend`);
     }
   }
 
-  /** Its process runs again: what it says now must be true already. */
+  /** Checks a process that has just resumed. Its leases must report the correct state before any of its timers fire. */
   resumed(member: Member): void {
-    for (const claim of this.live) if (claim.member === member) this.#passes(claim);
+    for (const claim of this.live) if (claim.member === member) this.#passesAssertHeld(claim);
     this.check();
   }
 
-  /** A machine that sleeps relies on nothing; what was deleted behind its back, nobody could know. */
-  #isExcused({ member, grant }: Claim): boolean {
+  /**
+   * A lease is exempt while its machine is suspended and runs no code, or if its key was deleted, which the holder
+   * cannot know.
+   */
+  #isExempt({ member, grant }: Claim): boolean {
     return (!member.isRunning && member.clock.mono() < this.world.mono()) || this.watch.isRobbed(grant.owner);
   }
 
-  #isRelied(claim: Claim): boolean {
-    return claim.lease.remainingMs > 0 && this.#passes(claim);
+  #appearsValid(claim: Claim): boolean {
+    return claim.lease.remainingMs > 0 && this.#passesAssertHeld(claim);
   }
 
-  #passes({ lease, member, grant }: Claim): boolean {
+  #passesAssertHeld({ lease, member, grant }: Claim): boolean {
     try {
       lease.assertHeld();
     } catch (error) {
@@ -100,28 +107,30 @@ export class Claims {
       return false;
     }
     if (member.clock.mono() >= grant.deadline)
-      this.verdicts.break(`A': ${lease.storeKey}: assertHeld() passes after the end`);
+      this.verdicts.break(`${lease.storeKey}: assertHeld() passed after the deadline`);
     return true;
   }
 
-  #told(claim: Claim, error: unknown): void {
+  #onLost(claim: Claim, error: unknown): void {
     const { member, lease, grant } = claim;
     if (!(error instanceof LockLostError)) {
-      this.verdicts.break(`the signal tells ${String(error)}`);
+      this.verdicts.break(`The signal of a lease was aborted with an unexpected reason: ${String(error)}`);
       return;
     }
     claim.lost = error.reason;
     this.verdicts.count(`lost: ${error.reason}`);
-    if (error.reason === 'taken' || error.reason === 'expired') this.watch.lost(grant.owner);
-    if (!this.#mayBeLost(claim, error.reason))
-      this.verdicts.break(`${lease.storeKey}: lost for nothing (${error.reason})`);
+    if (error.reason === 'taken' || error.reason === 'expired') this.watch.onLost(grant.owner);
+    if (!this.#isLossJustified(claim, error.reason))
+      this.verdicts.break(`${lease.storeKey}: a lease was lost (${error.reason}) without a cause`);
     const isLate = member.clock.mono() >= grant.deadline && member.resumedAt !== this.world.mono();
-    if (error.reason === 'expired' && isLate) this.verdicts.break(`A: ${lease.storeKey}: told after its end`);
+    if (error.reason === 'expired' && isLate)
+      this.verdicts.break(`${lease.storeKey}: the holder was notified only after the deadline`);
   }
 
-  #mayBeLost({ member, wish, from, grant }: Claim, reason: LostReason): boolean {
+  #isLossJustified({ member, wish, from, grant }: Claim, reason: LostReason): boolean {
     switch (reason) {
-      // A renewal, its time-out and the longest pause before the next: after that one was answered.
+      // The window covers a renewal, its timeout and the longest retry delay. Without a fault in it, a renewal
+      // succeeds.
       case 'expired':
         return member.isTroubledWithin(0.45 * wish.lease + 4 * LONGEST_HOP_MS);
       case 'taken':

@@ -10,22 +10,22 @@ import { ProcessClock } from './process-clock.js';
 
 const OPERATIONS: readonly Operation[] = ['acquire', 'renew', 'release', 'abandon', 'freed', 'ping'];
 
-/** A kind of store, as a process sees it. */
+/** Creates one process's wrapper around the shared backend. */
 export type StoreKind = (clock: ProcessClock, real: LockBackend, storeClock: FakeClock) => FaultyStore;
 
-export const POLLED: StoreKind = (...parts) => new FaultyStore(...parts);
-/** Waiters stand in a queue of the store. */
-export const QUEUED: StoreKind = (...parts) => new QueueingStore(...parts);
+export const POLLED: StoreKind = (...args) => new FaultyStore(...args);
+/** Waiters queue in the backend instead of polling. */
+export const QUEUED: StoreKind = (...args) => new QueueingStore(...args);
 
-/** One of several processes on one store. */
+/** A simulated process with its own clock, network and `Locker`. All clients share one memory backend. */
 export class Member implements Actor {
   readonly clock: ProcessClock;
   readonly network: Network;
   readonly store: FaultyStore;
   readonly locker: Locker;
   isClosing = false;
-  #hasJumped = false;
-  /** When it last ran again after a stop, by the world's clock. */
+  #hasClockJumped = false;
+  /** When the process last resumed after a stop, by the global clock. */
   resumedAt = -Infinity;
 
   constructor(
@@ -43,7 +43,6 @@ export class Member implements Actor {
     this.locker = new Locker(this.store, { clock: this.clock });
   }
 
-  /** Whether its code runs at the moment. */
   get isRunning(): boolean {
     return this.clock.isRunning;
   }
@@ -52,14 +51,14 @@ export class Member implements Actor {
     return this.clock.isDead;
   }
 
-  /** Whether something has been wrong with it since then; a bound on how long ago, in ms. */
   isTroubledWithin(ms: number): boolean {
     return this.network.troubledAt >= this.world.mono() - ms;
   }
 
   stop(how: 'stopped' | 'suspended', ms: number): void {
-    // Two wrongs that hide each other: no clock tells of a sleep as long as the date was set back.
-    if (how === 'suspended' && this.#hasJumped) return;
+    // A wall clock that was set back can hide a suspension, because no clock then shows the gap. Do not combine the two
+    // faults.
+    if (how === 'suspended' && this.#hasClockJumped) return;
     this.clock.stop(how);
     this.network.trouble(ms);
     this.world.setTimer(() => this.resume(), ms);
@@ -83,7 +82,7 @@ export class Member implements Actor {
 
   jump(ms: number): void {
     this.clock.jumpWall(ms);
-    this.#hasJumped = true;
+    this.#hasClockJumped = true;
   }
 
   crash(): void {

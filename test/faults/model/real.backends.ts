@@ -9,28 +9,28 @@ import type { RealStore } from './real.model.js';
 
 const SESSION_MS = 1_000;
 
-async function sql(engine: Engine): Promise<RealStore> {
-  const stage = await SqlStage.start(engine, { config: { max_connections: '300' } });
+async function startSqlBackend(engine: Engine): Promise<RealStore> {
+  const fixture = await SqlStage.start(engine, { config: { max_connections: '300' } });
   return {
-    url: stage.server.url,
+    url: fixture.server.url,
     open: (url) => typeorm({ url: url ?? '' }),
-    leftovers: () => stage.held(),
-    stop: () => stage.stop(),
+    leftovers: () => fixture.held(),
+    stop: () => fixture.stop(),
   };
 }
 
 export const REAL_STORES: Readonly<Record<string, () => Promise<RealStore>>> = {
   redis: async () => {
-    const stage = await RedisStage.start();
+    const fixture = await RedisStage.start();
     return {
-      url: stage.server.url,
+      url: fixture.server.url,
       open: (url) => redis({ url: url ?? '' }),
-      leftovers: async () => (await stage.leftovers()).length,
-      stop: () => stage.stop(),
+      leftovers: async () => (await fixture.leftovers()).length,
+      stop: () => fixture.stop(),
     };
   },
-  postgres: () => sql('postgres'),
-  mariadb: () => sql('mariadb'),
+  postgres: () => startSqlBackend('postgres'),
+  mariadb: () => startSqlBackend('mariadb'),
   sqlite: async () => {
     const file = await LockFile.make();
     return {
@@ -41,12 +41,12 @@ export const REAL_STORES: Readonly<Record<string, () => Promise<RealStore>>> = {
     };
   },
   zookeeper: async () => {
-    const stage = await ZookeeperStage.start(SESSION_MS);
+    const fixture = await ZookeeperStage.start(SESSION_MS);
     return {
-      url: stage.url,
+      url: fixture.url,
       open: (url) => zookeeper({ url: url ?? '' }),
-      leftovers: async () => (await stage.lockNodes()).length,
-      stop: () => stage.stop(),
+      leftovers: async () => (await fixture.lockNodes()).length,
+      stop: () => fixture.stop(),
     };
   },
 };

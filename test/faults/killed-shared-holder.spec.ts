@@ -1,0 +1,57 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { SHARED_STORE_NAMES, SHARED_STORES, type SharedStore } from '../integration/backends/shared.stores.js';
+import { Contender } from '../support/processes/contender.js';
+import { assertInTime, retryOnStall } from '../support/timing/retry-on-stall.js';
+import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
+
+const LEASE_MS = 600;
+const WAIT_MS = 20_000;
+const READ_LOCK = { mode: 'shared', lease: LEASE_MS, wait: WAIT_MS } as const;
+const PERMIT = { permits: 2, lease: LEASE_MS, wait: WAIT_MS } as const;
+
+describe.each(SHARED_STORE_NAMES)('%s: kill -9 of a shared holder', (name) => {
+  let backend: SharedStore;
+  let [dead, alive, waiter]: Contender[] = [];
+
+  beforeEach(async () => {
+    backend = await SHARED_STORES[name]();
+    [dead, alive, waiter] = await Promise.all([1, 2, 3].map(() => Contender.start(backend.url)));
+  }, 120_000);
+  afterEach(async () => {
+    for (const contender of [dead, alive, waiter]) await contender?.kill();
+    await backend.stop();
+  });
+
+  it('makes a writer wait for live readers, and for a dead reader only until its lease expires', async () => {
+    await alive!.acquire('catalog', READ_LOCK);
+    await dead!.acquire('catalog', READ_LOCK);
+    const writeLock = waiter!.acquire('catalog', { lease: 5_000, wait: WAIT_MS });
+    await dead!.kill();
+    const early = await Promise.race([writeLock, pause(3 * LEASE_MS)]);
+    expect(early).toBeUndefined();
+    const startedAt = performance.now();
+    const { delayMs } = await withSchedulerDelay(async () => {
+      await alive!.release();
+      await writeLock;
+    });
+    expect(performance.now() - startedAt).toBeLessThan(LEASE_MS + 3 * delayMs);
+  });
+
+  it('grants the permit of a dead holder to the next waiter when its lease expires, and not before', async () => {
+    await retryOnStall(async (resetStall) => {
+      const victim = await Contender.start(backend.url);
+      await alive!.acquire('partner', PERMIT);
+      await resetStall();
+      const startedAt = performance.now();
+      await victim.acquire('partner', PERMIT);
+      const next = waiter!.acquire('partner', { ...PERMIT, lease: 5_000 });
+      await victim.kill();
+      const { delayMs } = await withSchedulerDelay(() => next);
+      const elapsedMs = performance.now() - startedAt;
+      expect(elapsedMs).toBeGreaterThanOrEqual(LEASE_MS - 5);
+      for (const holder of [alive, waiter]) expect(await holder!.release()).toEqual({ released: true });
+      // The holder may have renewed its lease just before it was killed.
+      assertInTime('The handoff of the permit', elapsedMs, 3 * LEASE_MS + 5 * delayMs);
+    });
+  });
+});

@@ -1,0 +1,130 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { askUntil } from '../support/timing/ask-until.js';
+import { connected } from '../support/clients/connected.js';
+import { lost } from '../support/lost.js';
+import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
+import { type Engine, SqlStage } from '../support/stages/sql.stage.js';
+import { RedisStage } from '../support/stages/redis.stage.js';
+import { ZookeeperStage } from '../support/stages/zookeeper.stage.js';
+
+const LEASE_MS = 900;
+/** The timeout of one backend call. */
+const CALL_TIMEOUT_MS = 2_000;
+
+/** The backend-specific functions and expectations of this spec. */
+interface TestBackend {
+  readonly stage: RedisStage | SqlStage | ZookeeperStage;
+  /** Resolves when the backend has recorded a waiter for the key. */
+  untilAwaited(key: string): Promise<void>;
+  /**
+   * The expected error of a call that gets no reply. The outcome is not always `unknown`: a call that found no free
+   * connection was certainly not applied.
+   */
+  readonly unanswered: object;
+  /** The expected outcome of a release that gets no reply, by which time the lease is lost. */
+  readonly unreturned: object;
+  /** Counts the holds and queue entries that remain in the backend. */
+  residue(): Promise<number>;
+}
+
+const BACKENDS = {
+  async redis(): Promise<TestBackend> {
+    const stage = await RedisStage.start();
+    const residue = async () => (await stage.leftovers()).length;
+    const unanswered = { code: 'LOCK_BACKEND', outcome: 'unknown' };
+    return { stage, untilAwaited: (key) => stage.untilQueued(key, 1), unanswered, unreturned: unanswered, residue };
+  },
+  postgres: () => startSqlBackend('postgres'),
+  mariadb: () => startSqlBackend('mariadb'),
+  async zookeeper(): Promise<TestBackend> {
+    // The client relies on a session for two thirds of its timeout.
+    const stage = await ZookeeperStage.start((LEASE_MS * 3) / 2);
+    return {
+      stage,
+      untilAwaited: (key) => stage.untilQueued(key, 2),
+      unanswered: { code: 'LOCK_BACKEND' },
+      // The lock ends with the session.
+      unreturned: { released: false },
+      residue: async () => (await stage.lockNodes()).length,
+    };
+  },
+};
+
+async function startSqlBackend(engine: Engine): Promise<TestBackend> {
+  const stage = await SqlStage.start(engine);
+  // A request that timed out may still be applied when the network recovers. Its hold then expires with the lease.
+  const residue = () => stage.count(`expires_at > ${String(Date.now())}`);
+  const unanswered = { code: 'LOCK_BACKEND' };
+  return { stage, untilAwaited: (key) => stage.untilAwaited(key), unanswered, unreturned: unanswered, residue };
+}
+
+/** F21, F42: the network delivers nothing, but no connection is closed. */
+describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: unresponsive backend', (name) => {
+  let backend: TestBackend;
+  let stage: TestBackend['fixture'];
+
+  beforeAll(async () => {
+    backend = await BACKENDS[name]();
+    stage = backend.stage;
+  }, 120_000);
+  afterAll(() => stage.stop());
+
+  /** Returns the duration of `work`, and its result or error. */
+  async function timed(work: () => Promise<unknown>): Promise<{ tookMs: number; outcome: unknown }> {
+    const startedAt = performance.now();
+    const outcome = await work().catch((error: unknown) => error);
+    return { tookMs: performance.now() - startedAt, outcome };
+  }
+
+  const DIRECTIONS = ['both', 'toServer', 'toClient'] as const;
+  it('ends every call within its timeout when traffic is blocked in either or both directions, then recovers', async () => {
+    // The cases run concurrently because they mostly wait.
+    await Promise.all(DIRECTIONS.map(testBlockedTraffic));
+    // Give requests that are still in flight time to arrive.
+    await pause(LEASE_MS);
+    await askUntil('the backend is clean', async () => (await backend.residue()) === 0, LEASE_MS);
+  });
+
+  async function testBlockedTraffic(direction: (typeof DIRECTIONS)[number]): Promise<void> {
+    const proxy = await stage.proxy();
+    const locker = await connected(stage.locker(proxy.url));
+    const toKey = (name: string) => `${name}-${direction}`;
+    const options = { lease: LEASE_MS, wait: 1_000 };
+    // Connect the second locker first. On a busy machine, connecting could delay the renewals of the short leases.
+    const other = await (await connected(stage.locker())).acquire(toKey('taken'), { ...options, lease: 10_000 });
+    const [held, toRelease] = await Promise.all([
+      locker.acquire(toKey('held'), options),
+      locker.acquire(toKey('given'), options),
+    ]);
+    const waiting = timed(() => locker.acquire(toKey('taken'), options));
+    await backend.untilAwaited(toKey('taken'));
+    const { result, delayMs } = await withSchedulerDelay(async () => {
+      proxy.blackhole(direction);
+      return Promise.all([
+        timed(() => lost(held)),
+        timed(() => locker.tryAcquire(toKey('tried'))),
+        timed(() => locker.acquire(toKey('waited'), options)),
+        waiting,
+        timed(() => toRelease.release()),
+      ]);
+    });
+    const [loss, tried, waited, queued, released] = result;
+    const slackMs = 50 + 5 * delayMs;
+    expect(loss.outcome).toMatchObject({ code: 'LOCK_LOST', reason: 'expired' });
+    expect(loss.tookMs).toBeLessThan(LEASE_MS + delayMs);
+    for (const { outcome, tookMs } of [tried, waited]) {
+      expect(outcome).toMatchObject(backend.unanswered);
+      expect(tookMs).toBeLessThan(CALL_TIMEOUT_MS + slackMs);
+    }
+    expect(queued.outcome).toMatchObject({ code: expect.stringMatching(/LOCK_(TIMEOUT|BACKEND)/) });
+    expect(queued.tookMs).toBeLessThan(CALL_TIMEOUT_MS + options.wait + slackMs);
+    expect(released.outcome).toMatchObject(backend.unreturned);
+    expect(released.tookMs).toBeLessThan(CALL_TIMEOUT_MS + slackMs);
+
+    await proxy.heal();
+    const reacquired = await locker.acquire(toKey('held'), { lease: LEASE_MS, wait: 10_000 });
+    expect(reacquired.token).toBeGreaterThan(held.token);
+    await reacquired.release();
+    await other.release();
+  }
+});
