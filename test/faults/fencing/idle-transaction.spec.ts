@@ -4,7 +4,7 @@ import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { LockBackendError, Locker } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
-import { FencedStage, sell, sold, someStock } from '../../integration/fencing/fenced.stage.js';
+import { FencingFixture, sell, readSold, createStock } from '../../integration/fencing/fenced.stage.js';
 
 const LEASE_MS = 2_000;
 
@@ -20,18 +20,18 @@ function blockEventLoop(ms: number): void {
 }
 
 describe('an idle fenced transaction on PostgreSQL', () => {
-  let fixture: FencedStage;
+  let fixture: FencingFixture;
   let dataSource: DataSource;
 
   beforeAll(async () => {
-    fixture = await FencedStage.start('postgres');
+    fixture = await FencingFixture.start('postgres');
     dataSource = await fixture.open({ poolSize: 1 });
   }, 120_000);
   afterAll(() => fixture.stop());
 
   /** Runs a write and then `step` in a fenced transaction. Checks that the write was rolled back, and returns the error. */
   async function runAndCatch(step: Step): Promise<Error> {
-    const { id, key } = await someStock(dataSource);
+    const { id, key } = await createStock(dataSource);
     // The fake clock keeps the lease held, so only the server's timeout can end the transaction.
     const clock = new FakeClock();
     const lease = await new Locker(new MemoryBackend(clock), { clock, lease: LEASE_MS }).acquire(key);
@@ -39,7 +39,7 @@ describe('an idle fenced transaction on PostgreSQL', () => {
       await sell(id)(manager);
       await step(manager);
     }).catch((thrown: unknown) => thrown);
-    expect(await sold(dataSource, id)).toBe(0);
+    expect(await readSold(dataSource, id)).toBe(0);
     return error as Error;
   }
 

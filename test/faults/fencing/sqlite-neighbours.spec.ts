@@ -7,41 +7,41 @@ import { askUntil } from '../../support/timing/ask-until.js';
 import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
 import { SQLITE_DRIVER_NAMES } from '../../support/clients/sqlite-engines.js';
 import {
-  FencedStage,
+  FencingFixture,
   newLocker,
-  rivals,
+  acquireOlderAndNewer,
   sell,
-  sold,
-  someStock,
+  readSold,
+  createStock,
   Stock,
 } from '../../integration/fencing/fenced.stage.js';
 
 const RUNS = 1_000;
-const AT_ONCE = 20;
+const CONCURRENCY = 20;
 
-/** Rolls back what it did, after a while in which a neighbour may have done something. */
-function changeMind(id: number): (manager: EntityManager) => Promise<void> {
+/** Writes, waits so that a concurrent transaction can run, and then throws to roll back. */
+function sellThenFail(id: number): (manager: EntityManager) => Promise<void> {
   return async (manager) => {
     await sell(id)(manager);
     await sleep(5);
-    throw new Error('changed my mind');
+    throw new Error('deliberate rollback');
   };
 }
 
-describe.each(SQLITE_DRIVER_NAMES)('transactions of one process on SQLite, by %s', (sqliteEngine) => {
-  let stage: FencedStage;
+describe.each(SQLITE_DRIVER_NAMES)('SQLite transactions within one process, on %s', (sqliteEngine) => {
+  let fixture: FencingFixture;
   let dataSource: DataSource;
 
   beforeAll(async () => {
-    stage = await FencedStage.start('sqlite', { sqliteEngine });
-    dataSource = await stage.open();
+    fixture = await FencingFixture.start('sqlite', { sqliteEngine });
+    dataSource = await fixture.open();
   });
 
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  it(`take nothing of their neighbours with them when they roll back, in ${RUNS} runs`, async () => {
-    const { id, key } = await someStock(dataSource);
-    const { older, newer } = await rivals(key);
+  it(`do not undo concurrent transactions when they roll back, in ${RUNS} runs`, async () => {
+    const { id, key } = await createStock(dataSource);
+    const { older, newer } = await acquireOlderAndNewer(key);
     let committed = 0;
     const kinds = [
       async () => {
@@ -53,155 +53,155 @@ describe.each(SQLITE_DRIVER_NAMES)('transactions of one process on SQLite, by %s
         committed++;
       },
       () => expect(fencedTransaction(dataSource, older, sell(id))).rejects.toThrow(StaleTokenError),
-      () => expect(plainTransaction(dataSource, changeMind(id))).rejects.toThrow('changed my mind'),
+      () => expect(plainTransaction(dataSource, sellThenFail(id))).rejects.toThrow('deliberate rollback'),
     ];
     await fencedTransaction(dataSource, newer, () => Promise.resolve());
-    for (let i = 0; i < RUNS; i += AT_ONCE) {
-      await Promise.all(Array.from({ length: AT_ONCE }, (_, j) => kinds[(i + j) % kinds.length]!()));
+    for (let i = 0; i < RUNS; i += CONCURRENCY) {
+      await Promise.all(Array.from({ length: CONCURRENCY }, (_, j) => kinds[(i + j) % kinds.length]!()));
     }
     expect(committed).toBe(RUNS / 2);
-    expect(await sold(dataSource, id)).toBe(committed);
+    expect(await readSold(dataSource, id)).toBe(committed);
   });
 
-  it('end for whoever still works with their manager: refused when they are over, and in the midst of the next one', async () => {
-    const { id, key } = await someStock(dataSource);
-    const { newer } = await rivals(key);
-    let late: EntityManager | undefined;
-    const straggler = fencedTransaction(dataSource, newer, async (manager) => {
-      late = manager;
+  it('reject queries on their manager after they end, even during the next transaction', async () => {
+    const { id, key } = await createStock(dataSource);
+    const { newer } = await acquireOlderAndNewer(key);
+    let staleManager: EntityManager | undefined;
+    const failing = fencedTransaction(dataSource, newer, async (manager) => {
+      staleManager = manager;
       await sell(id)(manager);
       await Promise.all([
-        sleep(5).then(() => Promise.reject(new Error('changed my mind'))),
+        sleep(5).then(() => Promise.reject(new Error('deliberate rollback'))),
         // oxlint-disable-next-line jest/valid-expect -- awaited by Promise.all
         sleep(20).then(() => expect(sell(id)(manager)).rejects.toThrow('released')),
       ]);
     });
-    await expect(straggler).rejects.toThrow('changed my mind');
+    await expect(failing).rejects.toThrow('deliberate rollback');
     await sleep(30);
     await plainTransaction(dataSource, async (manager) => {
       await sell(id)(manager);
-      await expect(sell(id)(late!)).rejects.toThrow('released');
+      await expect(sell(id)(staleManager!)).rejects.toThrow('released');
     });
-    expect(await sold(dataSource, id)).toBe(1);
+    expect(await readSold(dataSource, id)).toBe(1);
   });
 
-  it('lose what they committed with TypeORM’s own transactions', async () => {
-    const { id } = await someStock(dataSource);
-    const neighbour = dataSource.transaction(changeMind(id));
+  it("lose committed writes if they use TypeORM's own transaction() instead", async () => {
+    const { id } = await createStock(dataSource);
+    const concurrent = dataSource.transaction(sellThenFail(id));
     await sleep(0);
     await dataSource.transaction(sell(id));
-    await expect(neighbour).rejects.toThrow('changed my mind');
-    expect(await sold(dataSource, id)).toBe(0);
+    await expect(concurrent).rejects.toThrow('deliberate rollback');
+    expect(await readSold(dataSource, id)).toBe(0);
   });
 
-  it('keep nobody waiting when somebody ends one by hand, and leaves another open', async () => {
-    const { id } = await someStock(dataSource);
+  it('release the write lock if the callback commits manually and leaves another transaction open', async () => {
+    const { id } = await createStock(dataSource);
     const work = plainTransaction(dataSource, async (manager) => {
       await manager.queryRunner?.commitTransaction();
       await manager.query('SAVEPOINT own');
-      await changeMind(id)(manager);
+      await sellThenFail(id)(manager);
     });
-    await expect(work).rejects.toThrow('changed my mind');
+    await expect(work).rejects.toThrow('deliberate rollback');
     await dataSource.getRepository(Stock).update(id, { sold: 7 });
-    expect(await sold(dataSource, id)).toBe(7);
+    expect(await readSold(dataSource, id)).toBe(7);
   });
 
-  it('wait for another process without stopping the event loop', async () => {
-    const { id, key } = await someStock(dataSource);
+  it('wait for another process without blocking the event loop', async () => {
+    const { id, key } = await createStock(dataSource);
     const lease = await newLocker().acquire(key);
-    const other = await stage.open();
+    const other = await fixture.open();
     await other.query('BEGIN IMMEDIATE');
-    const works = [fencedTransaction(dataSource, lease, sell(id)), plainTransaction(dataSource, sell(id))];
+    const transactions = [fencedTransaction(dataSource, lease, sell(id)), plainTransaction(dataSource, sell(id))];
     await retryOnStall(async () => {
       const since = performance.now();
       for (let turn = 0; turn < 10; turn++) await sleep(5);
       assertInTime('Running ten timers of 5 ms', performance.now() - since, 200);
     });
     await other.query('COMMIT');
-    await Promise.all(works);
-    expect(await sold(dataSource, id)).toBe(2);
+    await Promise.all(transactions);
+    expect(await readSold(dataSource, id)).toBe(2);
   });
 
-  it('wait no longer than the lease is held', async () => {
-    const { id, key } = await someStock(dataSource);
+  it('stop waiting when the lease is lost', async () => {
+    const { id, key } = await createStock(dataSource);
     const lease = await newLocker().acquire(key, { maxHold: 150 });
-    const other = await stage.open();
+    const other = await fixture.open();
     await other.query('BEGIN IMMEDIATE');
     await expect(fencedTransaction(dataSource, lease, sell(id))).rejects.toThrow(/lock was lost/);
     await other.query('ROLLBACK');
     await plainTransaction(dataSource, sell(id));
-    expect(await sold(dataSource, id)).toBe(1);
+    expect(await readSold(dataSource, id)).toBe(1);
   });
 
-  it('commit beside readers also where the file has no write-ahead log, and tell subscribers of it once', async () => {
-    const old = await FencedStage.start('sqlite', { sqliteEngine, tables: false });
-    const writer = await old.open({ enableWAL: false });
+  it('wait for readers before they commit without WAL, and notify subscribers once', async () => {
+    const withoutWal = await FencingFixture.start('sqlite', { sqliteEngine, tables: false });
+    const writer = await withoutWal.open({ enableWAL: false });
     await writer.synchronize();
     await writer.query(fenceTableDdl('sqlite'));
-    const { id, key } = await someStock(writer);
-    const reader = await old.open({ enableWAL: false });
+    const { id, key } = await createStock(writer);
+    const reader = await withoutWal.open({ enableWAL: false });
     await reader.query('BEGIN');
     await reader.query('SELECT * FROM stock');
-    const told: string[] = [];
+    const events: string[] = [];
     writer.subscribers.push({
-      beforeTransactionCommit: () => void told.push('before'),
-      afterTransactionCommit: () => void told.push('after'),
+      beforeTransactionCommit: () => void events.push('before'),
+      afterTransactionCommit: () => void events.push('after'),
     });
     const lease = await newLocker().acquire(key);
     let done = false;
     const work = fencedTransaction(writer, lease, sell(id)).then(() => (done = true));
-    await askUntil('it is about to commit', () => Promise.resolve(told.length > 0));
+    await askUntil('the commit starts', () => Promise.resolve(events.length > 0));
     await sleep(100);
-    expect([done, told]).toEqual([false, ['before']]);
+    expect([done, events]).toEqual([false, ['before']]);
     await reader.query('COMMIT');
     await work;
-    expect(told).toEqual(['before', 'after']);
-    expect(await sold(writer, id)).toBe(1);
-    await old.stop();
+    expect(events).toEqual(['before', 'after']);
+    expect(await readSold(writer, id)).toBe(1);
+    await withoutWal.stop();
   });
 
-  it('tell the application’s subscribers, those of later included, and use its entities', async () => {
-    const told: string[] = [];
-    const own = await stage.open();
-    own.subscribers.push({
-      afterTransactionCommit: () => void told.push('commit'),
-      afterUpdate: () => void told.push('update'),
+  it("use the application's entities and notify its subscribers, including those added later", async () => {
+    const events: string[] = [];
+    const separate = await fixture.open();
+    separate.subscribers.push({
+      afterTransactionCommit: () => void events.push('commit'),
+      afterUpdate: () => void events.push('update'),
     });
-    const { id } = await someStock(own);
-    told.length = 0;
-    await plainTransaction(own, async (manager) => {
+    const { id } = await createStock(separate);
+    events.length = 0;
+    await plainTransaction(separate, async (manager) => {
       await manager.getRepository(Stock).save({ id, sold: 7, fence: null });
     });
-    expect(told).toEqual(['update', 'commit']);
-    expect(await sold(own, id)).toBe(7);
+    expect(events).toEqual(['update', 'commit']);
+    expect(await readSold(separate, id)).toBe(7);
   });
 
-  it('leave no way to write past the gate', async () => {
+  it('do not let a leaked manager start a transaction that bypasses the queue', async () => {
     let leaked: EntityManager | undefined;
     await plainTransaction(dataSource, async (manager) => void (leaked = manager));
     await expect(leaked!.transaction(() => Promise.resolve())).rejects.toThrow(/already released/);
   });
 
-  it('close their connection when nobody uses it any more', async () => {
-    const own = await stage.open();
+  it('close their dedicated connection when it is idle', async () => {
+    const separate = await fixture.open();
     let manager: EntityManager | undefined;
-    await plainTransaction(own, async (inside) => void (manager = inside));
-    expect(manager!.dataSource).not.toBe(own);
+    await plainTransaction(separate, async (inside) => void (manager = inside));
+    expect(manager!.dataSource).not.toBe(separate);
     expect(manager!.dataSource.isInitialized).toBe(true);
     await sleep(1_300);
     expect(manager!.dataSource.isInitialized).toBe(false);
-    await plainTransaction(own, () => Promise.resolve());
+    await plainTransaction(separate, () => Promise.resolve());
   });
 
-  it('are refused in memory', async () => {
-    const inMemory = await stage.open({ database: ':memory:', enableWAL: false });
+  it('reject an in-memory database', async () => {
+    const inMemory = await fixture.open({ database: ':memory:', enableWAL: false });
     const lease: Lease = await newLocker().acquire('any');
-    for (const refused of [
+    for (const attempt of [
       fencedTransaction(inMemory, lease, () => Promise.resolve()),
       plainTransaction(inMemory, () => Promise.resolve()),
     ]) {
-      await expect(refused).rejects.toThrow(LockUsageError);
-      await expect(refused).rejects.toThrow(/in memory/);
+      await expect(attempt).rejects.toThrow(LockUsageError);
+      await expect(attempt).rejects.toThrow(/in memory/);
     }
   });
 });

@@ -1,4 +1,4 @@
-// A process that begins a fenced transaction and stays in it. Started by stopped-process.spec.ts, from the built package.
+// Starts a fenced transaction and keeps it open. Forked by stopped-process.spec.ts, and uses the built package.
 import { DataSource } from 'typeorm';
 import { Locker } from 'nestjs-locked/core';
 import { memory } from 'nestjs-locked/memory';

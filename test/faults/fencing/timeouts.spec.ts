@@ -1,11 +1,11 @@
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { Locker } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { startHandoffStage } from '../../support/stages/handoff.stage.js';
 import { storeOf } from '../../support/clients/store-of.js';
-import { FencedStage, sell, sold, someStock } from '../../integration/fencing/fenced.stage.js';
+import { FencingFixture, sell, readSold, createStock } from '../../integration/fencing/fenced.stage.js';
 
 const LONG = { lease: '60s', wait: '60s' } as const;
 
@@ -13,27 +13,28 @@ describe.each([
   ['postgres', ['postgres', 'redis']],
   ['mariadb', ['mariadb']],
 ] as const)('%s: the timeouts of a fenced transaction', (engine, lockBackends) => {
-  let stage: FencedStage;
+  let fixture: FencingFixture;
   beforeAll(async () => {
-    stage = await FencedStage.start(engine);
+    fixture = await FencingFixture.start(engine);
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
   it.each(lockBackends)(
     'allow a call that outlasts the provisional grant, after a wait for a lock on %s',
     async (name) => {
-      const dataSource = await stage.open();
-      const { id, key } = await someStock(dataSource);
+      const dataSource = await fixture.open();
+      const { id, key } = await createStock(dataSource);
       const backend = await startHandoffStage(name);
       const locker = new Locker(await storeOf(backend.url));
       try {
         const holder = await backend.stage.contender();
-        // The first round creates the fence row and prepares the statements, so the second transaction begins right after its grant.
+        // The first round creates the fence row and prepares the statements, so the second transaction begins right
+        // after its grant.
         for (const callMs of [0, backend.provisionalMs + 1_000]) {
           await holder.acquire(key, LONG);
           const selling = locker.using(key, LONG, (lease) =>
             fencedTransaction(dataSource, lease, async (manager) => {
-              await pause(callMs);
+              await sleep(callMs);
               await sell(id)(manager);
             }),
           );
@@ -41,7 +42,7 @@ describe.each([
           await holder.release();
           await selling;
         }
-        expect(await sold(dataSource, id)).toBe(2);
+        expect(await readSold(dataSource, id)).toBe(2);
       } finally {
         await locker.close();
         await backend.stage.stop();
@@ -51,8 +52,8 @@ describe.each([
   );
 
   it('equal the length of the lease after a late local handover', async () => {
-    const dataSource = await stage.open();
-    const { key } = await someStock(dataSource);
+    const dataSource = await fixture.open();
+    const { key } = await createStock(dataSource);
     const clock = new FakeClock();
     const locker = new Locker(new MemoryBackend(clock), { clock, lease: '50s', handOver: { time: '1m' } });
     const first = await locker.acquire(key);

@@ -2,10 +2,10 @@ import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { describeLockBackend } from '../../../lib/testing/index.js';
 
 describeLockBackend('memory', () => {
-  const store = new MemoryBackend();
+  const backend = new MemoryBackend();
   return Promise.resolve({
-    open: () => store,
+    open: () => backend,
     close: () => Promise.resolve(),
-    residue: () => Promise.resolve(store.size),
+    residue: () => Promise.resolve(backend.size),
   });
 });

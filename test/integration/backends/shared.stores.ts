@@ -4,7 +4,7 @@ import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import { LockFile } from '../../support/stages/sqlite.lock-file.js';
 import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
 
-/** A SQL store, and a look below its policy. */
+/** A SQL backend under test, with direct access to its lock table. */
 export interface SharedStore {
   readonly url: string;
   open(): LockBackend;
@@ -13,8 +13,8 @@ export interface SharedStore {
 }
 
 export const SHARED_STORES = {
-  postgres: () => ofServer('postgres'),
-  mariadb: () => ofServer('mariadb'),
+  postgres: () => startOnServer('postgres'),
+  mariadb: () => startOnServer('mariadb'),
   async sqlite(): Promise<SharedStore> {
     const file = await LockFile.make();
     return {
@@ -28,12 +28,12 @@ export const SHARED_STORES = {
 
 export const SHARED_STORE_NAMES = Object.keys(SHARED_STORES) as (keyof typeof SHARED_STORES)[];
 
-async function ofServer(engine: Engine): Promise<SharedStore> {
-  const stage = await SqlStage.start(engine);
+async function startOnServer(engine: Engine): Promise<SharedStore> {
+  const fixture = await SqlStage.start(engine);
   return {
-    url: stage.server.url,
-    open: () => typeorm({ url: stage.server.url }),
-    table: () => stage.table(),
-    stop: () => stage.stop(),
+    url: fixture.server.url,
+    open: () => typeorm({ url: fixture.server.url }),
+    table: () => fixture.table(),
+    stop: () => fixture.stop(),
   };
 }

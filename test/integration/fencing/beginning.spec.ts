@@ -1,50 +1,50 @@
 import type { DataSource, QueryRunner } from 'typeorm';
 import { beginTransaction, runAndCommit } from '../../../lib/fencing/typeorm/transaction.js';
 
-/** A runner that only notes what it is asked, and cannot do some of it. */
-function stub(failing: Partial<QueryRunner> = {}): { source: DataSource; asked: string[] } {
-  const asked: string[] = [];
-  const note = (name: string) => (): Promise<void> => Promise.resolve(void asked.push(name));
+/** Creates a DataSource whose query runner only records its calls. `failing` overrides individual methods. */
+function createStub(failing: Partial<QueryRunner> = {}): { source: DataSource; calls: string[] } {
+  const calls: string[] = [];
+  const record = (name: string) => (): Promise<void> => Promise.resolve(void calls.push(name));
   const runner = {
     isReleased: false,
     isTransactionActive: false,
-    startTransaction: note('begin'),
-    release: note('release'),
-    query: note('query'),
+    startTransaction: record('begin'),
+    release: record('release'),
+    query: record('query'),
     ...failing,
   };
-  return { source: { createQueryRunner: () => runner } as unknown as DataSource, asked };
+  return { source: { createQueryRunner: () => runner } as unknown as DataSource, calls };
 }
 
 function failWith(message: string): () => Promise<never> {
   return () => Promise.reject(new Error(message));
 }
 
-describe('the beginning of a transaction', () => {
-  it('restores nothing on a connection that it did not have, and tells why it had none', async () => {
-    const { source, asked } = stub({ startTransaction: failWith('no connection') });
-    const restore = (): Promise<void> => Promise.resolve(void asked.push('restore'));
-    const never = (): Promise<void> => Promise.resolve(void asked.push('first'));
-    await expect(beginTransaction(source, { afterBegin: never, restore })).rejects.toThrow('no connection');
-    expect(asked).toEqual(['release']);
+describe('beginTransaction()', () => {
+  it('throws the connection error and restores no settings if it cannot connect', async () => {
+    const { source, calls } = createStub({ startTransaction: failWith('no connection') });
+    const restore = (): Promise<void> => Promise.resolve(void calls.push('restore'));
+    const afterBegin = (): Promise<void> => Promise.resolve(void calls.push('afterBegin'));
+    await expect(beginTransaction(source, { afterBegin, restore })).rejects.toThrow('no connection');
+    expect(calls).toEqual(['release']);
   });
 
-  it('tells what failed, also where the settings cannot be restored, and gives the connection back', async () => {
-    const { source, asked } = stub();
+  it('throws the original error and releases the connection, even if the settings cannot be restored', async () => {
+    const { source, calls } = createStub();
     await expect(
       beginTransaction(source, { afterBegin: failWith('refused'), restore: failWith('not restored') }),
     ).rejects.toThrow('refused');
-    expect(asked).toEqual(['begin', 'release']);
+    expect(calls).toEqual(['begin', 'release']);
   });
 
-  it('is not undone by settings that cannot be restored after COMMIT', async () => {
-    const { source, asked } = stub();
-    const opened = await beginTransaction(source, {
+  it('returns a transaction that succeeds even if the settings cannot be restored after COMMIT', async () => {
+    const { source, calls } = createStub();
+    const transaction = await beginTransaction(source, {
       afterBegin: () => Promise.resolve(),
       restore: failWith('not restored'),
     });
-    const commit = (): Promise<void> => Promise.resolve(void asked.push('commit'));
-    expect(await runAndCommit(opened, () => Promise.resolve('done'), commit)).toBe('done');
-    expect(asked).toEqual(['begin', 'commit', 'release']);
+    const commit = (): Promise<void> => Promise.resolve(void calls.push('commit'));
+    expect(await runAndCommit(transaction, () => Promise.resolve('done'), commit)).toBe('done');
+    expect(calls).toEqual(['begin', 'commit', 'release']);
   });
 });

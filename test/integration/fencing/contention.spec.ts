@@ -4,9 +4,9 @@ import type { DataSource, Logger } from 'typeorm';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { guard } from '../../../lib/fencing/index.js';
 import { rounds } from '../../support/rounds.js';
-import { FencedStage, newLocker, rivals, sell, sold, someStock } from './fenced.stage.js';
+import { FencingFixture, newLocker, acquireOlderAndNewer, sell, readSold, createStock } from './fenced.stage.js';
 
-const silent: Logger = {
+const silentLogger: Logger = {
   logQuery: () => undefined,
   logQueryError: () => undefined,
   logQuerySlow: () => undefined,
@@ -16,69 +16,73 @@ const silent: Logger = {
 };
 
 const RUNS = rounds('guardedRuns');
-const AT_ONCE = 16;
+const CONCURRENCY = 16;
 
 /*
- * PostgreSQL tells the newer holder 40001 when the older transaction, begun before, commits while it waits: at a level above
- * READ COMMITTED that is no staleness, but the order in which the two are.
+ * Above READ COMMITTED, PostgreSQL fails the newer holder with 40001 if the older transaction commits while the newer
+ * one is waiting. That is a serialisation conflict, not a stale token.
  */
-describe.each(['postgres', 'mariadb'] as const)('a newer holder against an open transaction on %s', (engine) => {
-  let stage: FencedStage;
+describe.each(['postgres', 'mariadb'] as const)('concurrent fenced transactions on %s', (engine) => {
+  let fixture: FencingFixture;
   let dataSource: DataSource;
 
   beforeAll(async () => {
-    stage = await FencedStage.start(engine);
-    dataSource = await stage.open();
+    fixture = await FencingFixture.start(engine);
+    dataSource = await fixture.open();
   }, 120_000);
 
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  it.each(['commits', 'rolls back'])(`goes through in ${RUNS} runs when the older one %s`, async (end) => {
-    const run = async (): Promise<void> => {
-      const { id, key } = await someStock(dataSource);
-      const { older, newer } = await rivals(key);
-      // The row is there: a guard of one's own would make it inside its transaction, and MariaDB finds deadlocks then.
-      await fencedTransaction(dataSource, older, () => Promise.resolve());
-      let runnerUp: Promise<void> | undefined;
-      const first = dataSource.transaction('REPEATABLE READ', async (manager) => {
-        const execute = async (sql: string, params: readonly unknown[]): Promise<number> =>
-          (await manager.queryRunner!.query(sql, [...params], true)).affected ?? 0;
-        await guard(older, execute, { engine });
-        await sell(id)(manager);
-        runnerUp = fencedTransaction(dataSource, newer, { isolation: 'REPEATABLE READ' }, sell(id));
-        await sleep(5 * Math.random());
-        if (end === 'rolls back') throw new Error('changed my mind');
-      });
-      if (end === 'commits') await first;
-      else await expect(first).rejects.toThrow('changed my mind');
-      await runnerUp;
-      expect(await sold(dataSource, id)).toBe(end === 'commits' ? 2 : 1);
-    };
-    for (let i = 0; i < RUNS; i += AT_ONCE) await Promise.all(Array.from({ length: AT_ONCE }, run));
-  });
+  it.each(['commits', 'rolls back'])(
+    `the newer holder succeeds in ${RUNS} runs when the older one %s`,
+    async (outcome) => {
+      const run = async (): Promise<void> => {
+        const { id, key } = await createStock(dataSource);
+        const { older, newer } = await acquireOlderAndNewer(key);
+        // Create the fence row first. Otherwise guard() would insert it inside its transaction, which causes deadlocks
+        // on MariaDB.
+        await fencedTransaction(dataSource, older, () => Promise.resolve());
+        let second: Promise<void> | undefined;
+        const first = dataSource.transaction('REPEATABLE READ', async (manager) => {
+          const execute = async (sql: string, params: readonly unknown[]): Promise<number> =>
+            (await manager.queryRunner!.query(sql, [...params], true)).affected ?? 0;
+          await guard(older, execute, { engine });
+          await sell(id)(manager);
+          second = fencedTransaction(dataSource, newer, { isolation: 'REPEATABLE READ' }, sell(id));
+          await sleep(5 * Math.random());
+          if (outcome === 'rolls back') throw new Error('deliberate rollback');
+        });
+        if (outcome === 'commits') await first;
+        else await expect(first).rejects.toThrow('deliberate rollback');
+        await second;
+        expect(await readSold(dataSource, id)).toBe(outcome === 'commits' ? 2 : 1);
+      };
+      for (let i = 0; i < RUNS; i += CONCURRENCY) await Promise.all(Array.from({ length: CONCURRENCY }, run));
+    },
+  );
 
-  it('lets many holders of one key through, one after another', async () => {
-    const { id, key } = await someStock(dataSource);
+  it('many consecutive holders of one key all succeed', async () => {
+    const { id, key } = await createStock(dataSource);
     const locker = newLocker();
     const sale = (): Promise<void> =>
       locker.using(key, { wait: '20s' }, (lease) =>
         fencedTransaction(dataSource, lease, { isolation: 'REPEATABLE READ' }, sell(id)),
       );
     await Promise.all(Array.from({ length: 100 }, sale));
-    expect(await sold(dataSource, id)).toBe(100);
+    expect(await readSold(dataSource, id)).toBe(100);
   });
 
-  it('R20: makes a missing row without a deadlock when many want it at once', async () => {
-    const { id, key } = await someStock(dataSource);
+  it('R20: a missing fence row is created without a deadlock when many transactions need it concurrently', async () => {
+    const { id, key } = await createStock(dataSource);
     const lease = await newLocker().acquire(key);
     const errors: string[] = [];
-    const logger = { ...silent, logQueryError: (error: string | Error) => void errors.push(inspect(error)) };
-    const crowd = await stage.open({ logger });
-    // Connections that are open already: else they come one after another.
-    await Promise.all(Array.from({ length: 20 }, () => crowd.transaction(() => sleep(50))));
-    const sale = (): Promise<void> => fencedTransaction(crowd, lease, { isolation: 'REPEATABLE READ' }, sell(id));
+    const logger = { ...silentLogger, logQueryError: (error: string | Error) => void errors.push(inspect(error)) };
+    const logged = await fixture.open({ logger });
+    // Open the connections first. Otherwise the transactions would start one after another.
+    await Promise.all(Array.from({ length: 20 }, () => logged.transaction(() => sleep(50))));
+    const sale = (): Promise<void> => fencedTransaction(logged, lease, { isolation: 'REPEATABLE READ' }, sell(id));
     await Promise.all(Array.from({ length: 20 }, sale));
     expect(errors.filter((error) => /deadlock/i.test(error))).toEqual([]);
-    expect(await sold(dataSource, id)).toBe(20);
+    expect(await readSold(dataSource, id)).toBe(20);
   });
 });

@@ -1,22 +1,22 @@
 import { DataSource } from 'typeorm';
 import { fencedUpdate } from '../../../lib/backends/typeorm/index.js';
 import { StaleTokenError } from '../../../lib/core/index.js';
-import { FencedStage, rivals, Stock } from './fenced.stage.js';
+import { FencingFixture, acquireOlderAndNewer, Stock } from './fenced.stage.js';
 
-/** Two servers of which nothing reaches the second: as a replica that lags. */
-describe.each(['postgres', 'mariadb'] as const)('fencedUpdate on %s with a replica that lags', (engine) => {
-  let master: FencedStage;
-  let replica: FencedStage;
+/** Simulates a lagging replica with a second server that receives no updates. */
+describe.each(['postgres', 'mariadb'] as const)('fencedUpdate on %s with a lagging replica', (engine) => {
+  let master: FencingFixture;
+  let replica: FencingFixture;
 
   beforeAll(async () => {
-    [master, replica] = await Promise.all([FencedStage.start(engine), FencedStage.start(engine)]);
+    [master, replica] = await Promise.all([FencingFixture.start(engine), FencingFixture.start(engine)]);
   }, 120_000);
 
-  afterAll(() => Promise.all([master, replica].map((stage) => stage.stop())));
+  afterAll(() => Promise.all([master, replica].map((fixture) => fixture.stop())));
 
-  it('a stale holder is told so, whatever the replica says', async () => {
-    for (const stage of [master, replica]) {
-      await (await stage.open()).getRepository(Stock).insert({ id: 1, sold: 0 });
+  it('rejects a stale holder even if the replica has no newer token', async () => {
+    for (const fixture of [master, replica]) {
+      await (await fixture.open()).getRepository(Stock).insert({ id: 1, sold: 0 });
     }
     const dataSource = new DataSource({
       type: engine,
@@ -26,7 +26,7 @@ describe.each(['postgres', 'mariadb'] as const)('fencedUpdate on %s with a repli
     await dataSource.initialize();
     try {
       const { manager } = dataSource;
-      const { older, newer } = await rivals('stock:1');
+      const { older, newer } = await acquireOlderAndNewer('stock:1');
       expect(await fencedUpdate(manager, Stock, newer, { id: 1 }, { sold: 1 })).toBe(1);
       expect(await manager.findOneByOrFail(Stock, { id: 1 })).toMatchObject({ sold: 0 });
       await expect(fencedUpdate(manager, Stock, older, { id: 1 }, { sold: 9 })).rejects.toThrow(StaleTokenError);

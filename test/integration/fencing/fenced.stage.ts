@@ -25,46 +25,50 @@ export const Stock = new EntitySchema<Stock>({
   },
 });
 
-const STOCK = 'CREATE TABLE stock (id int NOT NULL PRIMARY KEY, sold int NOT NULL, fence bigint)';
+const STOCK_DDL = 'CREATE TABLE stock (id int NOT NULL PRIMARY KEY, sold int NOT NULL, fence bigint)';
 
-export type StageEngine = 'sqlite' | 'postgres' | 'mariadb';
-export const STAGE_ENGINES: readonly StageEngine[] = ['sqlite', 'postgres', 'mariadb'];
+export type FixtureEngine = 'sqlite' | 'postgres' | 'mariadb';
+export const FIXTURE_ENGINES: readonly FixtureEngine[] = ['sqlite', 'postgres', 'mariadb'];
 
-interface Wish {
+interface StartOptions {
   readonly tables?: boolean;
   readonly sqliteEngine?: SqliteDriverName;
 }
 
-/** A database with the table of fences and one of the application's, both empty. */
-export class FencedStage {
+/** A database with an empty fence table and an empty application table. */
+export class FencingFixture {
   readonly #opened: DataSource[] = [];
 
   private constructor(
-    readonly engine: StageEngine,
+    readonly engine: FixtureEngine,
     readonly url: string,
     readonly server: SqlServer | undefined,
     private readonly remove: () => Promise<void>,
     private readonly sqliteEngine?: SqliteDriverName,
   ) {}
 
-  static async start(engine: StageEngine, { tables = true, sqliteEngine }: Wish = {}): Promise<FencedStage> {
-    const stage = engine === 'sqlite' ? await FencedStage.#file(sqliteEngine) : await FencedStage.#server(engine);
+  static async start(
+    engine: FixtureEngine,
+    { tables = true, sqliteEngine }: StartOptions = {},
+  ): Promise<FencingFixture> {
+    const fixture =
+      engine === 'sqlite' ? await FencingFixture.#startSqlite(sqliteEngine) : await FencingFixture.#startServer(engine);
     if (tables) {
-      await stage.createTable(fenceTableDdl(engine), 'nestjs_locked_fences');
-      await stage.createTable(STOCK, 'stock');
+      await fixture.createTable(fenceTableDdl(engine), 'nestjs_locked_fences');
+      await fixture.createTable(STOCK_DDL, 'stock');
     }
-    return stage;
+    return fixture;
   }
 
-  static async #file(sqliteEngine?: SqliteDriverName): Promise<FencedStage> {
+  static async #startSqlite(sqliteEngine?: SqliteDriverName): Promise<FencingFixture> {
     const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-fenced-'));
     const remove = () => rm(folder, { recursive: true });
-    return new FencedStage('sqlite', join(folder, 'shop.db'), undefined, remove, sqliteEngine);
+    return new FencingFixture('sqlite', join(folder, 'shop.db'), undefined, remove, sqliteEngine);
   }
 
-  static async #server(engine: 'postgres' | 'mariadb'): Promise<FencedStage> {
+  static async #startServer(engine: 'postgres' | 'mariadb'): Promise<FencingFixture> {
     const server = await startSqlServer(engine, { config: { max_connections: '120' } });
-    return new FencedStage(engine, server.url, server, () => server.stop());
+    return new FencingFixture(engine, server.url, server, () => server.stop());
   }
 
   async createTable(ddl: string, table: string): Promise<void> {
@@ -72,7 +76,7 @@ export class FencedStage {
     else await (await this.open()).query(ddl);
   }
 
-  /** For an application with the least rights. */
+  /** The DataSource options of an application with minimal privileges. */
   options(options: Partial<DataSourceOptions> = {}): DataSourceOptions {
     const driver = sqliteDriver(this.sqliteEngine);
     const file = { type: 'better-sqlite3', database: this.url, driver, enableWAL: true, timeout: 0 };
@@ -92,23 +96,23 @@ export class FencedStage {
   }
 }
 
-/** A store of its own: what it grants is held, whoever holds the same key of another. */
+/** Creates a locker with its own memory backend, so it can acquire a key that another locker holds. */
 export function newLocker(): Locker {
   return new Locker(memory({ singleProcess: true }), { lease: '30s' });
 }
 
-/** Two leases on a key, both in good faith: the second is newer, as after a first holder who was taken for dead. */
-export async function rivals(key: string): Promise<{ older: Lease; newer: Lease }> {
+/** Returns two leases on one key that both appear to be held, as when a paused holder has been replaced. */
+export async function acquireOlderAndNewer(key: string): Promise<{ older: Lease; newer: Lease }> {
   const older = await newLocker().acquire(key);
   await sleep(2);
   return { older, newer: await newLocker().acquire(key) };
 }
 
-let ids = 0;
+let lastId = 0;
 
-/** A row of stock, and a key of its own. */
-export async function someStock(dataSource: DataSource): Promise<{ id: number; key: string }> {
-  const id = ++ids;
+/** Inserts a stock row, and returns its ID and a unique lock key. */
+export async function createStock(dataSource: DataSource): Promise<{ id: number; key: string }> {
+  const id = ++lastId;
   await dataSource.getRepository(Stock).insert({ id, sold: 0 });
   return { id, key: `stock:${id}` };
 }
@@ -119,12 +123,15 @@ export function sell(id: number): (manager: EntityManager) => Promise<void> {
   };
 }
 
-export async function sold(dataSource: DataSource, id: number): Promise<number> {
+export async function readSold(dataSource: DataSource, id: number): Promise<number> {
   return (await dataSource.getRepository(Stock).findOneByOrFail({ id })).sold;
 }
 
-/** The fences of keys that begin so, in locking order. */
-export async function fences(dataSource: DataSource, prefix: string): Promise<{ storeKey: string; token: bigint }[]> {
+/** Reads the fences of all keys with the given prefix, in locking order. */
+export async function readFences(
+  dataSource: DataSource,
+  prefix: string,
+): Promise<{ storeKey: string; token: bigint }[]> {
   const rows = await dataSource.query<{ resource: string | Buffer; token: string | number }[]>(
     `SELECT resource, token FROM nestjs_locked_fences WHERE resource LIKE '${prefix}%' ORDER BY resource`,
   );

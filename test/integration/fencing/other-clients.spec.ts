@@ -9,20 +9,20 @@ import { guard } from '../../../lib/fencing/index.js';
 import { npmIn, pack } from '../../package/packed.js';
 import { isWhole } from '../../support/rounds.js';
 import { runNode } from '../../support/processes/run-node.js';
-import { FencedStage, rivals } from './fenced.stage.js';
+import { FencingFixture, acquireOlderAndNewer } from './fenced.stage.js';
 
-/** An application that reaches its database by another library than TypeORM. */
+/** An application that accesses its database with a library other than TypeORM. */
 interface Client {
-  /** Sells one of stock 1 under the guard, in one transaction. */
+  /** Runs the fencing check and sells one unit of stock row 1, in one transaction. */
   sell(lease: Lease): Promise<void>;
   close(): Promise<unknown>;
 }
 
 const SELL = 'UPDATE stock SET sold = sold + 1 WHERE id = 1';
 
-function withKnex(url: string, engine: 'postgres' | 'mariadb'): Client {
+function createKnexClient(url: string, engine: 'postgres' | 'mariadb'): Client {
   const db = knex({ client: engine === 'postgres' ? 'pg' : 'mysql2', connection: url.replace('mariadb:', 'mysql:') });
-  const executeIn =
+  const createExecutor =
     (trx: Knex.Transaction) =>
     async (text: string, params: readonly unknown[]): Promise<number> => {
       const result: unknown = await trx.raw(text, params as Knex.RawBinding[]);
@@ -33,14 +33,14 @@ function withKnex(url: string, engine: 'postgres' | 'mariadb'): Client {
   return {
     sell: (lease) =>
       db.transaction(async (trx) => {
-        await guard(lease, executeIn(trx), { engine, placeholder: '?' });
+        await guard(lease, createExecutor(trx), { engine, placeholder: '?' });
         await trx.raw(SELL);
       }),
     close: () => db.destroy(),
   };
 }
 
-function withDrizzle(url: string): Client {
+function createDrizzleClient(url: string): Client {
   const pool = new Pool({ connectionString: url });
   const db = drizzle(pool);
   const bind = (text: string, params: string[]) =>
@@ -56,7 +56,7 @@ function withDrizzle(url: string): Client {
   };
 }
 
-async function withMikroOrm(url: string): Promise<Client> {
+async function createMikroOrmClient(url: string): Promise<Client> {
   const stock = new EntitySchema<{ id: number; sold: number }>({
     name: 'Stock',
     tableName: 'stock',
@@ -79,41 +79,41 @@ async function withMikroOrm(url: string): Promise<Client> {
 
 /** As in docs/guides/fencing.md. */
 describe.each([
-  ['Knex', 'postgres', withKnex],
-  ['Knex', 'mariadb', withKnex],
-  ['Drizzle', 'postgres', withDrizzle],
-  ['MikroORM', 'postgres', withMikroOrm],
-] as const)('the guard with %s on %s', (_name, engine, open) => {
-  let stage: FencedStage;
+  ['Knex', 'postgres', createKnexClient],
+  ['Knex', 'mariadb', createKnexClient],
+  ['Drizzle', 'postgres', createDrizzleClient],
+  ['MikroORM', 'postgres', createMikroOrmClient],
+] as const)('guard() with %s on %s', (_name, engine, open) => {
+  let fixture: FencingFixture;
   let client: Client;
 
   beforeAll(async () => {
-    stage = await FencedStage.start(engine);
-    await (await stage.open()).query('INSERT INTO stock (id, sold) VALUES (1, 0)');
-    client = await open(stage.url, engine);
+    fixture = await FencingFixture.start(engine);
+    await (await fixture.open()).query('INSERT INTO stock (id, sold) VALUES (1, 0)');
+    client = await open(fixture.url, engine);
   }, 120_000);
 
   afterAll(async () => {
     await client.close();
-    await stage.stop();
+    await fixture.stop();
   });
 
-  it('lets the newer holder through and refuses the older one', async () => {
-    const { older, newer } = await rivals('stock:1');
+  it('accepts the newer holder and rejects the older one', async () => {
+    const { older, newer } = await acquireOlderAndNewer('stock:1');
     await client.sell(older);
     await client.sell(newer);
     await client.sell(newer);
     await expect(client.sell(older)).rejects.toThrow(StaleTokenError);
-    expect(await (await stage.open()).query('SELECT sold FROM stock')).toEqual([{ sold: 3 }]);
+    expect(await (await fixture.open()).query('SELECT sold FROM stock')).toEqual([{ sold: 3 }]);
   });
 });
 
-// Its packages take 300 MB, so they are only there for this.
+// Prisma's packages take 300 MB, so they are installed only for this test, and only in the full test run.
 if (isWhole) {
-  it('the guard with Prisma on postgres lets the newer holder through and refuses the older one', async () => {
-    const [stage, packed] = await Promise.all([FencedStage.start('postgres'), pack()]);
+  it('guard() with Prisma on postgres accepts the newer holder and rejects the older one', async () => {
+    const [fixture, packed] = await Promise.all([FencingFixture.start('postgres'), pack()]);
     const run = async (...args: string[]): Promise<string> => {
-      // Its engine for migrations is not wanted, and would come from a place of its own.
+      // Prisma's schema engine is not needed. Setting its path stops Prisma from downloading it.
       const env = {
         ...process.env,
         NODE_OPTIONS: '',
@@ -125,18 +125,18 @@ if (isWhole) {
       return output;
     };
     try {
-      await (await stage.open()).query('INSERT INTO stock (id, sold) VALUES (1, 0)');
+      await (await fixture.open()).query('INSERT INTO stock (id, sold) VALUES (1, 0)');
       await cp('test/integration/fencing/prisma', packed.folder, { recursive: true });
       const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts', '--loglevel=error'];
       await npmIn(packed.folder, 'install', packed.tarball, ...quiet);
       await run('node_modules/prisma/build/index.js', 'generate', '--schema=schema.prisma');
 
-      const { older, newer } = await rivals('stock:1');
+      const { older, newer } = await acquireOlderAndNewer('stock:1');
       const leases = [older, newer, newer, older].map((lease) => JSON.stringify(lease));
-      expect(await run('sell.mjs', stage.url, ...leases)).toBe('sold\nsold\nsold\nStaleTokenError\n');
-      expect(await (await stage.open()).query('SELECT sold FROM stock')).toEqual([{ sold: 3 }]);
+      expect(await run('sell.mjs', fixture.url, ...leases)).toBe('sold\nsold\nsold\nStaleTokenError\n');
+      expect(await (await fixture.open()).query('SELECT sold FROM stock')).toEqual([{ sold: 3 }]);
     } finally {
-      await Promise.all([stage.stop(), packed.remove()]);
+      await Promise.all([fixture.stop(), packed.remove()]);
     }
   }, 300_000);
 }

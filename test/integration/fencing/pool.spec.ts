@@ -1,26 +1,26 @@
 import type { DataSource } from 'typeorm';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { Gate } from '../nest/gate.js';
-import { FencedStage, newLocker, someStock } from './fenced.stage.js';
+import { FencingFixture, newLocker, createStock } from './fenced.stage.js';
 
-/** A pool that gives up by itself, and one that never does. */
+/** One pool has a connection timeout, and the other waits indefinitely. */
 const POOLS = [
   ['postgres', { max: 1, connectionTimeoutMillis: 300 }, { code: 'LOCK_BACKEND', outcome: 'not-applied' }],
   ['mariadb', { connectionLimit: 1 }, { code: 'LOCK_LOST', reason: 'maxHold' }],
 ] as const;
 
-describe.each(POOLS)('a pool of %s whose connections all are in transactions', (engine, extra, expected) => {
-  let stage: FencedStage;
+describe.each(POOLS)('a fenced transaction on an exhausted %s pool', (engine, extra, expected) => {
+  let fixture: FencingFixture;
   let dataSource: DataSource;
 
   beforeAll(async () => {
-    stage = await FencedStage.start(engine);
-    dataSource = await stage.open({ extra });
+    fixture = await FencingFixture.start(engine);
+    dataSource = await fixture.open({ extra });
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  it('is what a guarded transaction names, or it ends with its lease; a connection that comes later goes back', async () => {
-    const { key } = await someStock(dataSource);
+  it('fails when the pool times out or the lease is lost, and returns a connection that arrives later', async () => {
+    const { key } = await createStock(dataSource);
     const gate = new Gate();
     const other = dataSource.transaction(() => gate.pass());
     await gate.entered;
@@ -28,7 +28,8 @@ describe.each(POOLS)('a pool of %s whose connections all are in transactions', (
       fencedTransaction(dataSource, lease, () => Promise.resolve()),
     );
     await expect(work).rejects.toMatchObject(expected);
-    if (engine === 'postgres') await expect(work).rejects.toThrow(/pool of database connections gave none/);
+    if (engine === 'postgres')
+      await expect(work).rejects.toThrow(/No connection became available in the DataSource's pool/);
     gate.open();
     await other;
     expect(await dataSource.query('SELECT 1')).toHaveLength(1);

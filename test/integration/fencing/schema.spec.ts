@@ -5,29 +5,29 @@ import {
   type FenceRow,
   fencedTransaction,
 } from '../../../lib/backends/typeorm/index.js';
-import { FencedStage, newLocker, STAGE_ENGINES } from './fenced.stage.js';
+import { FencingFixture, newLocker, FIXTURE_ENGINES } from './fenced.stage.js';
 
 class OtherName1767225600002 extends CreateFences1767225600001 {
   override readonly name = 'OtherName1767225600002';
   protected override readonly table = 'other_fences';
 }
 
-describe.each(STAGE_ENGINES)('the migration of the fence table on %s', (engine) => {
-  let stage: FencedStage;
+describe.each(FIXTURE_ENGINES)('the migration of the fence table on %s', (engine) => {
+  let fixture: FencingFixture;
 
   beforeAll(async () => {
-    stage = await FencedStage.start(engine, { tables: false });
+    fixture = await FencingFixture.start(engine, { tables: false });
   }, 120_000);
 
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
   it.each([
     [undefined, CreateFences1767225600001],
     ['other_fences', OtherName1767225600002],
-  ])('makes what the entity says, and takes it away again (%s)', async (table, migration) => {
-    const admin = stage.server && { url: stage.server.adminUrl };
+  ])('creates a table that matches the entity, and drops it on revert (%s)', async (table, migration) => {
+    const admin = fixture.server && { url: fixture.server.adminUrl };
     const options = { ...admin, entities: [fenceEntity(engine, table)], migrations: [migration] };
-    const dataSource = await new DataSource(stage.options(options)).initialize();
+    const dataSource = await new DataSource(fixture.options(options)).initialize();
     await dataSource.runMigrations();
     const { upQueries } = await dataSource.driver.createSchemaBuilder().log();
     expect(upQueries.map(({ query }) => query)).toEqual([]);

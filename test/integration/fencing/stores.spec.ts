@@ -8,16 +8,16 @@ import { fencedTransaction, sqlite } from '../../../lib/backends/typeorm/index.j
 import { Locker, LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
 import { type FenceExecutor, guard, parseFencingToken, resetFence } from '../../../lib/fencing/index.js';
 import { startRedis, type RedisServer } from '../../support/servers/redis-server.js';
-import { FencedStage, sell, sold, someStock, STAGE_ENGINES } from './fenced.stage.js';
+import { FencingFixture, sell, readSold, createStock, FIXTURE_ENGINES } from './fenced.stage.js';
 
-describe('a fence, whichever store gave the lock', () => {
+describe('fencing with leases from different backends', () => {
   let server: RedisServer;
   let folder: string;
   let lockers: Readonly<Record<'memory' | 'sqlite' | 'redis', Locker>>;
 
   beforeAll(async () => {
     server = await startRedis();
-    folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-stores-'));
+    folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-backends-'));
     lockers = {
       memory: new Locker(memory({ singleProcess: true })),
       sqlite: new Locker(sqlite({ file: join(folder, 'locks.db') })),
@@ -31,14 +31,14 @@ describe('a fence, whichever store gave the lock', () => {
     await rm(folder, { recursive: true });
   });
 
-  describe.each(STAGE_ENGINES)('on %s', (engine) => {
-    let stage: FencedStage;
+  describe.each(FIXTURE_ENGINES)('on %s', (engine) => {
+    let fixture: FencingFixture;
     let dataSource: DataSource;
     let execute: FenceExecutor;
 
     beforeAll(async () => {
-      stage = await FencedStage.start(engine);
-      dataSource = await stage.open();
+      fixture = await FencingFixture.start(engine);
+      dataSource = await fixture.open();
       execute = async (sql, params) => {
         const runner = dataSource.createQueryRunner();
         try {
@@ -49,40 +49,42 @@ describe('a fence, whichever store gave the lock', () => {
       };
     }, 120_000);
 
-    afterAll(() => stage.stop());
+    afterAll(() => fixture.stop());
 
-    it.each(['memory', 'sqlite', 'redis'] as const)('takes leases of %s', async (store) => {
-      const { id, key } = await someStock(dataSource);
+    it.each(['memory', 'sqlite', 'redis'] as const)('accepts leases from %s', async (kind) => {
+      const { id, key } = await createStock(dataSource);
       for (let i = 0; i < 3; i++) {
-        await lockers[store].using(key, (lease) => fencedTransaction(dataSource, lease, sell(id)));
+        await lockers[kind].using(key, (lease) => fencedTransaction(dataSource, lease, sell(id)));
       }
-      const earlier = await lockers[store].acquire(key);
+      const earlier = await lockers[kind].acquire(key);
       await earlier.release();
-      await lockers[store].using(key, (lease) => fencedTransaction(dataSource, lease, sell(id)));
-      const late = parseFencingToken(JSON.stringify(earlier));
-      expect(late).toEqual({ storeKey: key, token: earlier.token, backend: store });
-      await expect(guard(late, execute, { engine })).rejects.toThrow(StaleTokenError);
-      expect(await sold(dataSource, id)).toBe(4);
+      await lockers[kind].using(key, (lease) => fencedTransaction(dataSource, lease, sell(id)));
+      const staleToken = parseFencingToken(JSON.stringify(earlier));
+      expect(staleToken).toEqual({ storeKey: key, token: earlier.token, backend: kind });
+      await expect(guard(staleToken, execute, { engine })).rejects.toThrow(StaleTokenError);
+      expect(await readSold(dataSource, id)).toBe(4);
     });
 
-    it('is moved from one store to another in one step', async () => {
-      const { id, key } = await someStock(dataSource);
+    it('moves a fence to another backend with one resetFence() call', async () => {
+      const { id, key } = await createStock(dataSource);
       const old = await lockers.memory.acquire(key);
       const next = await lockers.redis.acquire(key);
       await fencedTransaction(dataSource, old, sell(id));
       await expect(fencedTransaction(dataSource, next, sell(id))).rejects.toThrow(LockUsageError);
-      await expect(fencedTransaction(dataSource, next, sell(id))).rejects.toThrow(/another kind of store.*resetFence/);
+      await expect(fencedTransaction(dataSource, next, sell(id))).rejects.toThrow(
+        /different kind of backend.*resetFence/,
+      );
       await expect(guard(next, execute, { engine })).rejects.toThrow(LockUsageError);
       await resetFence(key, 'redis', execute, { engine });
       await expect(fencedTransaction(dataSource, old, sell(id))).rejects.toThrow(LockUsageError);
       await fencedTransaction(dataSource, next, sell(id));
-      expect(await sold(dataSource, id)).toBe(2);
+      expect(await readSold(dataSource, id)).toBe(2);
       await old.release();
       await next.release();
     });
 
-    it('can be reset before it was ever raised, and to let smaller tokens in', async () => {
-      const { key } = await someStock(dataSource);
+    it('can reset a fence that does not exist yet, and accepts smaller tokens after a reset', async () => {
+      const { key } = await createStock(dataSource);
       await resetFence(key, 'redis', execute, { engine });
       const token = (value: bigint): { storeKey: string; token: bigint; backend: string } => ({
         storeKey: key,
@@ -95,8 +97,8 @@ describe('a fence, whichever store gave the lock', () => {
       await guard(token(999n), execute, { engine });
     });
 
-    it('tells tokens up to 2^63 apart', async () => {
-      const { key } = await someStock(dataSource);
+    it('compares tokens exactly up to 2^63', async () => {
+      const { key } = await createStock(dataSource);
       const token = (value: bigint): { storeKey: string; token: bigint; backend: string } => ({
         storeKey: key,
         token: value,
@@ -110,14 +112,16 @@ describe('a fence, whichever store gave the lock', () => {
       await expect(guard(token(largest - 1n), execute, { engine })).rejects.toThrow(StaleTokenError);
     });
 
-    it('keeps keys apart byte by byte', async () => {
-      const { key } = await someStock(dataSource);
-      const keys = ['é', 'e\u0301', 'E', 'e', 'e ', 'ß', 'ss', '😀', "'--", '%', '\\'].map((end) => `${key}:${end}`);
+    it('compares keys byte by byte', async () => {
+      const { key } = await createStock(dataSource);
+      const keys = ['é', 'e\u0301', 'E', 'e', 'e ', 'ß', 'ss', '😀', "'--", '%', '\\'].map(
+        (suffix) => `${key}:${suffix}`,
+      );
       const token = (storeKey: string, value: bigint) => ({ storeKey, token: value, backend: 'redis' });
-      for (const [i, each] of keys.entries()) await guard(token(each, 100n + BigInt(i)), execute, { engine });
-      for (const [i, each] of keys.entries()) {
-        await guard(token(each, 100n + BigInt(i)), execute, { engine });
-        await expect(guard(token(each, 99n + BigInt(i)), execute, { engine })).rejects.toThrow(StaleTokenError);
+      for (const [i, fenceKey] of keys.entries()) await guard(token(fenceKey, 100n + BigInt(i)), execute, { engine });
+      for (const [i, fenceKey] of keys.entries()) {
+        await guard(token(fenceKey, 100n + BigInt(i)), execute, { engine });
+        await expect(guard(token(fenceKey, 99n + BigInt(i)), execute, { engine })).rejects.toThrow(StaleTokenError);
       }
     });
   });

@@ -5,165 +5,165 @@ import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeo
 import { systemClock } from '../../../lib/core/util/clock.js';
 import { Locker } from '../../../lib/core/index.js';
 import { Gate } from '../nest/gate.js';
-import { FencedStage, newLocker, sell, sold, someStock, STAGE_ENGINES } from './fenced.stage.js';
+import { FencingFixture, newLocker, sell, readSold, createStock, FIXTURE_ENGINES } from './fenced.stage.js';
 
-describe.each(STAGE_ENGINES)('the end of a transaction on %s', (engine) => {
-  let stage: FencedStage;
+describe.each(FIXTURE_ENGINES)('the end of a transaction on %s', (engine) => {
+  let fixture: FencingFixture;
   let dataSource: DataSource;
-  /** A transaction of the one kind or the other, which has sold one already when `work` begins. */
-  let ways: Readonly<
+  /** Runs a fenced or plain transaction that sells one unit and then calls `work`. */
+  let transactions: Readonly<
     Record<string, (id: number, work: (manager: EntityManager) => Promise<unknown>) => Promise<unknown>>
   >;
 
   beforeAll(async () => {
-    stage = await FencedStage.start(engine);
-    // One connection: whoever comes next has the same.
-    dataSource = await stage.open(engine === 'sqlite' ? {} : { poolSize: 1 });
+    fixture = await FencingFixture.start(engine);
+    // With a single connection, the next transaction reuses the previous one's connection.
+    dataSource = await fixture.open(engine === 'sqlite' ? {} : { poolSize: 1 });
     const lease = await newLocker().acquire('stock');
-    const after =
+    const sellThen =
       (id: number, work: (manager: EntityManager) => Promise<unknown>) => async (manager: EntityManager) => {
         await sell(id)(manager);
         return await work(manager);
       };
-    ways = {
-      guarded: (id, work) => fencedTransaction(dataSource, lease, after(id, work)),
-      plain: (id, work) => plainTransaction(dataSource, after(id, work)),
+    transactions = {
+      fenced: (id, work) => fencedTransaction(dataSource, lease, sellThen(id, work)),
+      plain: (id, work) => plainTransaction(dataSource, sellThen(id, work)),
     };
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  describe.each(['guarded', 'plain'])('%s', (way) => {
-    const changeMind = () => Promise.reject(new Error('changed my mind'));
+  describe.each(['fenced', 'plain'])('%s', (kind) => {
+    const fail = () => Promise.reject(new Error('deliberate rollback'));
 
-    it('after an error nothing is written any more, however much was still being done', async () => {
-      const { id } = await someStock(dataSource);
-      let others: Promise<unknown> = Promise.resolve();
-      const work = ways[way]!(id, async (manager) => {
+    it('writes nothing after an error, even if the callback is still sending queries', async () => {
+      const { id } = await createStock(dataSource);
+      let pendingWrites: Promise<unknown> = Promise.resolve();
+      const work = transactions[kind]!(id, async (manager) => {
         const first = sell(id)(manager);
-        others = (async () => {
+        pendingWrites = (async () => {
           await first;
           for (let i = 0; i < 10; i++) await sell(id)(manager);
         })();
-        await Promise.all([others, first.then(changeMind)]);
+        await Promise.all([pendingWrites, first.then(fail)]);
       });
-      await expect(work).rejects.toThrow('changed my mind');
-      await expect(others).rejects.toThrow('released');
-      expect(await sold(dataSource, id)).toBe(0);
+      await expect(work).rejects.toThrow('deliberate rollback');
+      await expect(pendingWrites).rejects.toThrow('released');
+      expect(await readSold(dataSource, id)).toBe(0);
     });
 
-    it('an error beside a nested transaction ends both', async () => {
-      const { id } = await someStock(dataSource);
+    it('rolls back both transactions if an error occurs while a nested one is open', async () => {
+      const { id } = await createStock(dataSource);
       const gate = new Gate();
-      const work = ways[way]!(id, async (manager) => {
+      const work = transactions[kind]!(id, async (manager) => {
         const nested = manager.transaction(async (inner) => {
           await sell(id)(inner);
           await gate.pass();
         });
-        await Promise.all([nested, gate.entered.then(changeMind)]);
+        await Promise.all([nested, gate.entered.then(fail)]);
       });
-      await expect(work).rejects.toThrow('changed my mind');
+      await expect(work).rejects.toThrow('deliberate rollback');
       gate.open();
       await dataSource.transaction((manager) => manager.query('SELECT 1'));
-      expect(await sold(dataSource, id)).toBe(0);
+      expect(await readSold(dataSource, id)).toBe(0);
     });
 
-    it('a nested transaction that nobody has waited for is told, and nothing is written', async () => {
-      const { id } = await someStock(dataSource);
+    it('throws and writes nothing if a nested transaction was not awaited', async () => {
+      const { id } = await createStock(dataSource);
       const gate = new Gate();
       let nested: Promise<unknown> = Promise.resolve();
-      const work = ways[way]!(id, async (manager) => {
+      const work = transactions[kind]!(id, async (manager) => {
         nested = manager.transaction(() => gate.pass()).catch(() => undefined);
         await gate.entered;
       });
       await expect(work).rejects.toThrow(/nested transaction.*await/);
       gate.open();
       await nested;
-      expect(await sold(dataSource, id)).toBe(0);
+      expect(await readSold(dataSource, id)).toBe(0);
     });
 
-    it('a failed statement that the work has caught is no silent end of the transaction', async () => {
-      const { id } = await someStock(dataSource);
-      const work = ways[way]!(id, async (manager) => {
+    it('does not roll back silently after the callback catches a query error', async () => {
+      const { id } = await createStock(dataSource);
+      const work = transactions[kind]!(id, async (manager) => {
         await manager.query('SELECT nonsense').catch(() => undefined);
         return 'done';
       });
-      // PostgreSQL does nothing more after an error, and answers COMMIT with a roll-back.
+      // After an error, PostgreSQL rejects further statements and turns COMMIT into a rollback.
       if (engine === 'postgres') await expect(work).rejects.toThrow(/transaction is aborted/);
       else expect(await work).toBe('done');
-      expect(await sold(dataSource, id)).toBe(engine === 'postgres' ? 0 : 1);
+      expect(await readSold(dataSource, id)).toBe(engine === 'postgres' ? 0 : 1);
     });
 
-    it('what the work has not awaited is written with the transaction, or not at all', async () => {
-      const { id } = await someStock(dataSource);
+    it('either commits or rejects each query that the callback did not await', async () => {
+      const { id } = await createStock(dataSource);
       let written = 1;
-      let others: Promise<unknown> = Promise.resolve();
-      await ways[way]!(id, (manager) => {
-        others = (async () => {
+      let pendingWrites: Promise<unknown> = Promise.resolve();
+      await transactions[kind]!(id, (manager) => {
+        pendingWrites = (async () => {
           for (; written < 6; written++) await sell(id)(manager);
         })();
-        others.catch(() => undefined);
+        pendingWrites.catch(() => undefined);
         return Promise.resolve();
       });
-      await expect(others).rejects.toThrow('await');
-      expect(await sold(dataSource, id)).toBe(written);
+      await expect(pendingWrites).rejects.toThrow('await');
+      expect(await readSold(dataSource, id)).toBe(written);
     });
   });
 
   if (engine === 'postgres') {
-    it('an error that comes when the work has ended already is no silent end either', async () => {
-      const { id } = await someStock(dataSource);
-      const work = ways['guarded']!(id, (manager) => {
+    it('does not roll back silently if a query fails after the callback has returned', async () => {
+      const { id } = await createStock(dataSource);
+      const work = transactions['fenced']!(id, (manager) => {
         manager.query('SELECT nonsense').catch(() => undefined);
         return Promise.resolve();
       });
       await expect(work).rejects.toThrow(/transaction is aborted/);
-      expect(await sold(dataSource, id)).toBe(0);
+      expect(await readSold(dataSource, id)).toBe(0);
     });
 
-    it('after an error nothing is written without the guard, though TypeORM rolls back and the work goes on', async () => {
-      const { id } = await someStock(dataSource);
-      const work = ways['guarded']!(id, async (manager) => {
+    it('allows no unfenced write if TypeORM rolls back after an error and the callback continues', async () => {
+      const { id } = await createStock(dataSource);
+      const work = transactions['fenced']!(id, async (manager) => {
         await manager.query('SELECT nonsense').catch(() => undefined);
         for (let i = 0; i < 3; i++) await manager.transaction(sell(id)).catch(() => undefined);
         await sell(id)(manager).catch(() => undefined);
       });
       await expect(work).rejects.toThrow();
-      expect(await sold(dataSource, id)).toBe(0);
+      expect(await readSold(dataSource, id)).toBe(0);
     });
   }
 
   if (engine === 'mariadb') {
-    it('a deadlock that the work has caught ends it: the server has rolled back the guard, too', async () => {
+    it('fails even if the callback catches a deadlock, because the server has also rolled back the fencing check', async () => {
       const [ours, theirs, later] = [
-        await someStock(dataSource),
-        await someStock(dataSource),
-        await someStock(dataSource),
+        await createStock(dataSource),
+        await createStock(dataSource),
+        await createStock(dataSource),
       ];
-      const other = await stage.open();
-      const rival = other.createQueryRunner();
-      await rival.startTransaction();
-      // The server ends the one that has written less.
-      for (let i = 0; i < 20; i++) await rival.query(`UPDATE stock SET sold = sold + 1 WHERE id = ${theirs.id}`);
-      const work = ways['guarded']!(ours.id, async (manager) => {
-        const blocked = rival.query(`UPDATE stock SET sold = 9 WHERE id = ${ours.id}`);
+      const other = await fixture.open();
+      const contender = other.createQueryRunner();
+      await contender.startTransaction();
+      // The server aborts the transaction that has written less.
+      for (let i = 0; i < 20; i++) await contender.query(`UPDATE stock SET sold = sold + 1 WHERE id = ${theirs.id}`);
+      const work = transactions['fenced']!(ours.id, async (manager) => {
+        const blocked = contender.query(`UPDATE stock SET sold = 9 WHERE id = ${ours.id}`);
         await sell(theirs.id)(manager).catch(() => undefined);
         await blocked;
         await sell(later.id)(manager).catch(() => undefined);
       });
       await expect(work).rejects.toMatchObject({ errno: 1213 });
-      await rival.commitTransaction();
-      await rival.release();
-      expect([await sold(dataSource, ours.id), await sold(dataSource, later.id)]).toEqual([9, 0]);
+      await contender.commitTransaction();
+      await contender.release();
+      expect([await readSold(dataSource, ours.id), await readSold(dataSource, later.id)]).toEqual([9, 0]);
     });
   }
 
   if (engine === 'sqlite') {
-    it('inside of a transaction of one’s own it is refused in the end, and does not wait for itself for ever', async () => {
-      const { id } = await someStock(dataSource);
+    it("times out instead of deadlocking inside the application's own transaction", async () => {
+      const { id } = await createStock(dataSource);
       const now = (): number => Number(process.hrtime.bigint()) / 1e6;
       const start = now();
       const locker = new Locker(memory({ singleProcess: true }), { clock: { ...systemClock, mono: now } });
-      // For everybody else a minute lasts a second.
+      // Speed up the system clock 60 times. The locker keeps the real clock.
       jest.spyOn(systemClock, 'mono').mockImplementation(() => start + 60 * (now() - start));
       try {
         const outer = dataSource.transaction(async (manager) => {
@@ -174,7 +174,7 @@ describe.each(STAGE_ENGINES)('the end of a transaction on %s', (engine) => {
       } finally {
         jest.restoreAllMocks();
       }
-      expect(await sold(dataSource, id)).toBe(0);
+      expect(await readSold(dataSource, id)).toBe(0);
     });
   }
 });

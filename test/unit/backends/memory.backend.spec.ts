@@ -6,8 +6,8 @@ import { FakeClock } from '../../../lib/testing/index.js';
 
 const signal = new AbortController().signal;
 
-async function grant(store: LockBackend, key: string, turns = 1, leaseMs = 1_000): Promise<Hold> {
-  const answer = await store.acquire({
+async function acquireHold(backend: LockBackend, key: string, turns = 1, leaseMs = 1_000): Promise<Hold> {
+  const result = await backend.acquire({
     key,
     owner: randomUUID(),
     leaseMs,
@@ -16,8 +16,8 @@ async function grant(store: LockBackend, key: string, turns = 1, leaseMs = 1_000
     mayWait: false,
     signal,
   });
-  if (isBusy(answer)) throw new Error('busy');
-  return answer;
+  if (isBusy(result)) throw new Error('busy');
+  return result;
 }
 
 describe('memory()', () => {
@@ -26,70 +26,72 @@ describe('memory()', () => {
     process.env['NODE_ENV'] = environment;
   });
 
-  it('refuses to start in production, unless there is a single process', () => {
+  it('throws in production unless `singleProcess` is set', () => {
     process.env['NODE_ENV'] = 'production';
     expect(() => memory()).toThrow(LockOptionsError);
     expect(() => memory({ singleProcess: false })).toThrow('Option `backend`');
     expect(memory({ singleProcess: true }).name).toBe('memory');
   });
 
-  it('keeps every lease to its clock', async () => {
+  it('measures leases with the given clock', async () => {
     const clock = new FakeClock();
-    const store = memory({ clock });
-    const hold = await grant(store, 'k');
+    const backend = memory({ clock });
+    const hold = await acquireHold(backend, 'k');
     expect(hold.deadline).toBe(990);
     await clock.advance(999);
-    await expect(grant(store, 'k')).rejects.toThrow('busy');
+    await expect(acquireHold(backend, 'k')).rejects.toThrow('busy');
     await clock.advance(1);
-    const next = await grant(store, 'k');
+    const next = await acquireHold(backend, 'k');
     await clock.advance(500);
     expect(await next.renew?.(2_000)).toBe(1_000 + 500 + 2_000 - 20);
   });
 
-  it('R17: judges leases by monotonic time alone', async () => {
+  it('R17: expires leases by monotonic time only', async () => {
     const clock = new FakeClock();
-    const store = memory({ clock });
-    await grant(store, 'k');
+    const backend = memory({ clock });
+    await acquireHold(backend, 'k');
     clock.jumpWall(3_600_000);
-    await expect(grant(store, 'k')).rejects.toThrow('busy');
+    await expect(acquireHold(backend, 'k')).rejects.toThrow('busy');
   });
 
-  it('mints tokens from the wall clock, so that they grow over a restart', async () => {
+  it('derives tokens from the wall clock, so that they increase across restarts', async () => {
     const clock = new FakeClock(Date.UTC(2030, 0, 1));
-    const { first } = await grant(memory({ clock }), 'k');
+    const { first } = await acquireHold(memory({ clock }), 'k');
     expect(first).toBe(BigInt(Date.UTC(2030, 0, 1)) * 1000n);
     await clock.advance(1);
-    expect((await grant(memory({ clock }), 'k')).first).toBe(first + 1000n);
+    expect((await acquireHold(memory({ clock }), 'k')).first).toBe(first + 1000n);
   });
 
-  it('mints growing tokens though the wall clock is set back by years, also after it forgot the key', async () => {
+  it('issues increasing tokens after the wall clock is set back by years, even for a key that it has removed', async () => {
     const clock = new FakeClock();
-    const store = memory({ clock });
-    const before = await grant(store, 'k', 8);
+    const backend = memory({ clock });
+    const before = await acquireHold(backend, 'k', 8);
     await before.release({ used: 3 });
     clock.jumpWall(-100_000_000_000);
-    const after = await grant(store, 'k');
+    const after = await acquireHold(backend, 'k');
     expect(after.first).toBe(before.first + 3n);
   });
 
-  it('R16: forgets expired keys that nobody asks for again', async () => {
+  it('R16: removes expired keys that are never requested again', async () => {
     const clock = new FakeClock();
-    const store = new MemoryBackend(clock);
+    const backend = new MemoryBackend(clock);
     for (let i = 0; i < 10_000; i++) {
-      await grant(store, `k${String(i)}`);
+      await acquireHold(backend, `k${String(i)}`);
       clock.block(10);
     }
-    expect(store.size).toBeLessThanOrEqual(1_024);
-    const held = await grant(store, 'k9999x', 1, 60_000);
+    expect(backend.size).toBeLessThanOrEqual(1_024);
+    const held = await acquireHold(backend, 'k9999x', 1, 60_000);
     expect(await held.release({ used: 1 })).toBe(true);
   });
 
-  it('keeps what is held while it forgets the rest', async () => {
+  it('keeps held keys when it removes expired ones', async () => {
     const clock = new FakeClock();
-    const store = new MemoryBackend(clock);
-    const held = await Promise.all(Array.from({ length: 3_000 }, (_, i) => grant(store, `h${String(i)}`, 1, 60_000)));
-    expect(store.size).toBe(3_000);
+    const backend = new MemoryBackend(clock);
+    const held = await Promise.all(
+      Array.from({ length: 3_000 }, (_, i) => acquireHold(backend, `h${String(i)}`, 1, 60_000)),
+    );
+    expect(backend.size).toBe(3_000);
     expect(await Promise.all(held.map((hold) => hold.release({ used: 1 })))).not.toContain(false);
-    expect(store.size).toBe(0);
+    expect(backend.size).toBe(0);
   });
 });

@@ -4,8 +4,8 @@ import { LockBackendError } from '../../../../lib/core/index.js';
 import { LEAST_RIGHTS } from '../../../support/servers/least-rights.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 
-/** Pings once, as LockModule does at boot. */
-async function pinged(
+/** Pings once, as LockModule does at startup. */
+async function pingOnce(
   url: string,
   options: Partial<RedisLockOptions> = {},
 ): Promise<{ warnings: string[]; error: unknown }> {
@@ -26,39 +26,39 @@ async function pinged(
   }
 }
 
-describe('the check-up of a Redis at boot', () => {
+describe('redis: startup checks', () => {
   let server: RedisServer;
   beforeAll(async () => {
     server = await startRedis();
   }, 120_000);
   afterAll(() => server.stop());
 
-  it('finds nothing wrong with a server that is set up for locks, and leaves nothing but a token floor', async () => {
-    expect(await pinged(server.url, { strict: true })).toEqual({ warnings: [], error: undefined });
+  it('pass on a correctly configured server, and leave only a token floor', async () => {
+    expect(await pingOnce(server.url, { strict: true })).toEqual({ warnings: [], error: undefined });
     const keys = await server.administer((admin) => admin.keys('*'));
     expect(keys).toEqual([expect.stringContaining('floor')]);
   });
 
-  it('F50: warns of a server that evicts, and refuses it when strict', async () => {
+  it('F50: warn if the server evicts keys, and fail in strict mode', async () => {
     await server.administer((admin) => admin.config('SET', 'maxmemory-policy', 'allkeys-lru'));
-    expect(await pinged(server.url, { strict: true })).toEqual({ warnings: [], error: undefined });
+    expect(await pingOnce(server.url, { strict: true })).toEqual({ warnings: [], error: undefined });
     await server.administer((admin) => admin.config('SET', 'maxmemory', '100mb'));
-    const { warnings, error } = await pinged(server.url);
+    const { warnings, error } = await pingOnce(server.url);
     expect([warnings, error]).toEqual([[expect.stringContaining('allkeys-lru')], undefined]);
-    const strict = await pinged(server.url, { strict: true });
+    const strict = await pingOnce(server.url, { strict: true });
     expect(strict.error).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied', transient: false });
     await server.administer((admin) => admin.config('SET', 'maxmemory-policy', 'noeviction'));
     await server.administer((admin) => admin.config('SET', 'maxmemory', '0'));
   });
 
   it.each(['zadd', 'hset', 'publish', 'pexpire', 'time'])(
-    'names the command that the user may not run: %s',
+    'name a command that the user is not allowed to run: %s',
     async (command) => {
       await server.administer((admin) => admin.call('ACL', 'SETUSER', 'locker', `-${command}`));
-      const { error } = await pinged(server.url);
+      const { error } = await pingOnce(server.url);
       await server.administer((admin) => admin.call('ACL', 'SETUSER', 'locker', `+${command}`));
       if (command === 'publish') {
-        // Without it waiters look by themselves: slower, and no reason not to start.
+        // Without PUBLISH, waiters poll. That is slower, but must not prevent startup.
         expect(error).toBeUndefined();
         return;
       }
@@ -67,26 +67,26 @@ describe('the check-up of a Redis at boot', () => {
     },
   );
 
-  it('needs the rights that SECURITY.md lists, and no others', async () => {
+  it('require exactly the privileges that SECURITY.md lists', async () => {
     const documented = (await readFile('SECURITY.md', 'utf8')).match(/(?<=[\s`])[+~&-]@?[a-z][a-z:*|-]*(?=[\s`])/g);
     expect(new Set(documented)).toEqual(new Set([...LEAST_RIGHTS, '~lock:shop:*', '~nestjs-locked:*lock:shop:*']));
   });
 
-  it('is content with a user whose rights end at its namespace', async () => {
+  it("pass for a user that can access only its own namespace's keys", async () => {
     await server.administer((admin) =>
       admin.call('ACL', 'SETUSER', 'tenant', 'on', '>pw', '~lock:shop:*', '~nestjs-locked:*lock:shop:*', '&*', '+@all'),
     );
     const tenant = new URL(server.url);
     [tenant.username, tenant.password] = ['tenant', 'pw'];
-    expect((await pinged(tenant.href)).error).toBeUndefined();
+    expect((await pingOnce(tenant.href)).error).toBeUndefined();
   });
 
-  it('refuses a database that is not there, instead of using another one', async () => {
-    expect((await pinged(`${server.url}/99`)).error).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied' });
+  it('fail for a database number that does not exist, instead of using another database', async () => {
+    expect((await pingOnce(`${server.url}/99`)).error).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied' });
   });
 
-  it('tells the log, and not callers, where nobody answers', async () => {
-    const { error } = await pinged('redis://user:canary-secret@127.0.0.1:1');
+  it("put an unreachable server's address in the error's cause, not in its message", async () => {
+    const { error } = await pingOnce('redis://user:canary-secret@127.0.0.1:1');
     const { message, cause } = error as LockBackendError;
     expect([message, String(cause)]).toEqual([
       expect.not.stringContaining('127'),
@@ -95,10 +95,10 @@ describe('the check-up of a Redis at boot', () => {
     expect(`${message} ${String(cause)}`).not.toContain('canary');
   });
 
-  it('says that credentials are wrong, without repeating them', async () => {
-    const wrong = new URL(server.url);
-    wrong.password = 'canary-secret';
-    const { error } = await pinged(wrong.href);
+  it('fail for wrong credentials without echoing them', async () => {
+    const wrongUrl = new URL(server.url);
+    wrongUrl.password = 'canary-secret';
+    const { error } = await pingOnce(wrongUrl.href);
     expect(error).toBeInstanceOf(LockBackendError);
     const { stack, cause } = error as LockBackendError;
     expect(`${String(stack)} ${JSON.stringify(error)} ${String(cause)}`).not.toContain('canary-secret');

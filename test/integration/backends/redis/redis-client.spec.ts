@@ -13,7 +13,7 @@ const servers = new RedisPool();
 afterAll(() => servers.stop());
 
 describeLockBackend(
-  'redis, through clients that the user made, with a key prefix',
+  'redis, user-provided ioredis clients with a key prefix',
   async () => {
     const server = await servers.take();
     await server.administer((admin) => admin.call('ACL', 'SETUSER', 'locker', '~app:*'));
@@ -36,7 +36,7 @@ describeLockBackend(
 );
 
 describeLockBackend(
-  'redis, least rights, through clients of node-redis',
+  'redis, minimal privileges, node-redis clients',
   async () => {
     const server = await servers.take();
     const clients: NodeRedis[] = [];
@@ -58,57 +58,57 @@ describeLockBackend(
   everyThird(1, AT_ONCE),
 );
 
-it('has marks, whichever client it was given', async () => {
+it('supports marks with both ioredis and node-redis clients', async () => {
   const ioredis = new Redis({ lazyConnect: true });
   for (const client of [ioredis, createClient()]) expect(redis({ client }).marks).toBeDefined();
   ioredis.disconnect();
 });
 
-describe('the connections of a Redis backend', () => {
+describe('redis: connections', () => {
   let server: RedisServer;
   beforeAll(async () => {
     server = await startRedis();
   }, 120_000);
   afterAll(() => server.stop());
 
-  const connected = (): Promise<number> =>
+  const countConnections = (): Promise<number> =>
     server.administer(async (admin) => String(await admin.client('LIST')).split('user=locker').length - 1);
 
-  it('are two, however many locks are held and waited for, and none when it is closed', async () => {
+  it('opens two per backend regardless of the number of holders and waiters, and closes them on close()', async () => {
     const [one, two] = [new Locker(redis({ url: server.url })), new Locker(redis({ url: server.url }))];
     const keys = Array.from({ length: 200 }, (_, i) => `k${String(i)}`);
     const held = await Promise.all(keys.map((key) => one.acquire(key)));
     const waiting = Promise.all(keys.map((key) => two.acquire(key)));
-    await two.tryAcquire('something to be answered last');
-    expect(await connected()).toBe(4);
+    await two.tryAcquire('last request');
+    expect(await countConnections()).toBe(4);
     await Promise.all(held.map((lease) => lease.release()));
     await Promise.all((await waiting).map((lease) => lease.release()));
-    expect(await connected()).toBe(4);
+    expect(await countConnections()).toBe(4);
     await Promise.all([one.close(), two.close({ drain: 0 })]);
-    expect(await connected()).toBe(0);
+    expect(await countConnections()).toBe(0);
   });
 
-  it('are of no use while the client that the user gave is in a transaction: that is an error, not "busy"', async () => {
+  it("throws instead of reporting a busy key while the user's client is in a transaction", async () => {
     const client = new Redis(server.adminUrl);
-    const locks = new Locker(redis({ client }));
+    const locker = new Locker(redis({ client }));
     await client.multi({ pipeline: false });
-    await expect(locks.tryAcquire('k')).rejects.toMatchObject({
+    await expect(locker.tryAcquire('k')).rejects.toMatchObject({
       code: 'LOCK_BACKEND',
       message: expect.stringContaining('transaction'),
     });
     await client.discard();
-    await locks.using('k', { wait: 0 }, () => undefined);
-    await locks.close();
+    await locker.using('k', { wait: 0 }, () => undefined);
+    await locker.close();
     await client.quit();
   });
 
-  it('of a client that the user gave stay open when the locks are closed', async () => {
+  it("leaves the user's client open on close()", async () => {
     const client = new Redis(server.url);
-    const locks = new Locker(redis({ client }));
-    await locks.using('k', () => undefined);
-    await locks.close();
+    const locker = new Locker(redis({ client }));
+    await locker.using('k', () => undefined);
+    await locker.close();
     expect(await client.ping()).toBe('PONG');
-    expect(await connected()).toBe(1);
+    expect(await countConnections()).toBe(1);
     await client.quit();
   });
 });

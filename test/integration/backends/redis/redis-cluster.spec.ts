@@ -12,16 +12,16 @@ describe('redis on a cluster', () => {
   }, 300_000);
   afterAll(() => cluster.stop());
 
-  it('has marks', () => {
+  it('supports marks', () => {
     expect(redis({ url: cluster.url }).marks).toBeDefined();
   });
 
   describeLockBackend(
-    'redis, three masters, least rights',
+    'redis, three masters, minimal privileges',
     async () => {
       await Promise.all(cluster.nodes.map((node) => node.administer((admin) => admin.flushall())));
       return {
-        // A lone } has no fixed place in a cluster and is refused there.
+        // On a cluster, the backend rejects a key that contains } but has no hash tag.
         open: () => redis({ url: cluster.url, keyOf: (key) => `lock:${encodeURIComponent(key)}` }),
         close: () => Promise.resolve(),
         residue: async () => (await Promise.all(cluster.nodes.map(leftovers))).flat().length,

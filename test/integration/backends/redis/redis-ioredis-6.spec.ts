@@ -17,7 +17,7 @@ describe('ioredis 6', () => {
   }, 300_000);
   afterAll(() => Promise.all([server.stop(), cluster.stop()]));
 
-  describeLockBackend('redis, least rights, ioredis 6', async () => {
+  describeLockBackend('redis, minimal privileges, ioredis 6', async () => {
     await server.administer((admin) => admin.flushall());
     return {
       open: () => openRedis({ url: server.url }, driver),

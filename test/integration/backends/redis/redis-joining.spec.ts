@@ -3,27 +3,27 @@ import { redis } from '../../../../lib/backends/redis/index.js';
 import { type Hold, isBusy } from '../../../../lib/core/contract/backend.js';
 import { RedisStage } from '../../../support/stages/redis.stage.js';
 
-describe('redis: who may join those who read', () => {
-  let stage: RedisStage;
+describe('redis: joining a shared hold', () => {
+  let fixture: RedisStage;
 
   beforeAll(async () => {
-    stage = await RedisStage.start();
+    fixture = await RedisStage.start();
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  it('nobody, when the server has forgotten them: another process may have the key alone by now', async () => {
-    const backend = redis({ url: stage.server.url });
-    const wish = { key: 'catalog', leaseMs: 10_000, turns: 1, mayWait: false, signal: new AbortController().signal };
-    const take = async (mode: 'shared' | 'exclusive'): Promise<Hold> => {
-      const answer = await backend.acquire({ ...wish, mode, owner: randomUUID() });
-      if (isBusy(answer)) throw new Error('it is taken');
-      return answer;
+  it('admits no new reader after the server has lost the hold, because a writer may have the key by now', async () => {
+    const backend = redis({ url: fixture.server.url });
+    const request = { key: 'catalog', leaseMs: 10_000, turns: 1, mayWait: false, signal: new AbortController().signal };
+    const acquire = async (mode: 'shared' | 'exclusive'): Promise<Hold> => {
+      const result = await backend.acquire({ ...request, mode, owner: randomUUID() });
+      if (isBusy(result)) throw new Error('The key is busy');
+      return result;
     };
-    const reader = await take('shared');
+    const reader = await acquire('shared');
     expect(await reader.admits!()).toBe(true);
-    await stage.admin.flushall();
+    await fixture.admin.flushall();
     expect(await reader.admits!()).toBe(false);
-    const writer = await take('exclusive');
+    const writer = await acquire('exclusive');
     expect(await reader.admits!()).toBe(false);
     await writer.release({ used: 1 });
     await backend.close!();

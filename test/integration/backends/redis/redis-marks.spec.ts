@@ -8,50 +8,53 @@ const LEASE_MS = 200;
 const MARK = 'nestjs-locked:mark{lock:order}';
 
 describe('redis: the mark of a key', () => {
-  let stage: RedisStage;
+  let fixture: RedisStage;
   let backend: LockBackend;
   let marks: MarkStore;
 
   beforeAll(async () => {
-    stage = await RedisStage.start();
-    backend = redis({ url: stage.server.url });
+    fixture = await RedisStage.start();
+    backend = redis({ url: fixture.server.url });
     marks = backend.marks!;
   }, 120_000);
-  beforeEach(() => stage.admin.flushall());
+  beforeEach(() => fixture.admin.flushall());
   afterAll(async () => {
     await backend.close?.();
-    await stage.stop();
+    await fixture.stop();
   });
 
   it('survives the expiry of the lock', async () => {
     const signal = new AbortController().signal;
-    const wish = { key: 'order', leaseMs: LEASE_MS, turns: 1, mode: 'exclusive', mayWait: false, signal } as const;
-    expect(isBusy(await backend.acquire({ ...wish, owner: 'dead' }))).toBe(false);
+    const request = { key: 'order', leaseMs: LEASE_MS, turns: 1, mode: 'exclusive', mayWait: false, signal } as const;
+    expect(isBusy(await backend.acquire({ ...request, owner: 'dead' }))).toBe(false);
     expect(await marks.replace('order', undefined, 'begun')).toBe(true);
     await sleep(1.5 * LEASE_MS);
-    expect(await stage.admin.exists('lock:order')).toBe(0);
-    expect(await stage.admin.get(MARK)).toBe('begun');
+    expect(await fixture.admin.exists('lock:order')).toBe(0);
+    expect(await fixture.admin.get(MARK)).toBe('begun');
   });
 
-  it('has an end only if it was put with one', async () => {
+  it('expires only if it was written with a TTL', async () => {
     await marks.replace('order', undefined, 'a');
-    expect(await stage.admin.pttl(MARK)).toBe(-1);
+    expect(await fixture.admin.pttl(MARK)).toBe(-1);
     await marks.replace('order', 'a', 'b', 60_000);
-    expect(await stage.admin.pttl(MARK)).toBeGreaterThan(0);
+    expect(await fixture.admin.pttl(MARK)).toBeGreaterThan(0);
     await marks.replace('order', 'b', 'c');
-    expect(await stage.admin.pttl(MARK)).toBe(-1);
+    expect(await fixture.admin.pttl(MARK)).toBe(-1);
   });
 
-  /** Redis 7.0 waits for all that was written before. Newer servers wait only for what the connection has written. */
-  it('is written again by who repeats the call, so that replicas are waited for, and keeps its end', async () => {
-    const changes = async (): Promise<number> =>
-      Number(/rdb_changes_since_last_save:(\d+)/.exec(await stage.admin.info('persistence'))?.[1]);
+  /**
+   * The write makes WAIT effective. Redis 7.0 waits for all earlier writes, but newer servers wait only for the writes
+   * of the same connection.
+   */
+  it('is written again on a retry, so that the retry waits for replicas, and keeps its TTL', async () => {
+    const countWrites = async (): Promise<number> =>
+      Number(/rdb_changes_since_last_save:(\d+)/.exec(await fixture.admin.info('persistence'))?.[1]);
     await marks.replace('order', undefined, 'a', 60_000);
-    const before = await changes();
+    const before = await countWrites();
     expect(await marks.replace('order', undefined, 'a', 120_000)).toBe(true);
-    expect(await changes()).toBeGreaterThan(before);
-    const leftMs = await stage.admin.pttl(MARK);
-    expect(leftMs).toBeGreaterThan(0);
-    expect(leftMs).toBeLessThanOrEqual(60_000);
+    expect(await countWrites()).toBeGreaterThan(before);
+    const ttlMs = await fixture.admin.pttl(MARK);
+    expect(ttlMs).toBeGreaterThan(0);
+    expect(ttlMs).toBeLessThanOrEqual(60_000);
   });
 });

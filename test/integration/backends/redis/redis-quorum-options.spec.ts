@@ -6,41 +6,46 @@ import { askUntil } from '../../../support/timing/ask-until.js';
 import { QuorumStage } from '../../../support/stages/quorum-stage.js';
 
 const server = (port: number) => ({ url: `redis://user:canary@127.0.0.1:${String(port)}` });
-const THREE = [server(1), server(2), server(3)];
+const THREE_SERVERS = [server(1), server(2), server(3)];
 
 describe('redisQuorum', () => {
-  it.each<[what: string, targets: unknown, options: unknown, option: string]>([
-    ['no list', {}, {}, 'targets'],
+  it.each<[description: string, targets: unknown, options: unknown, option: string]>([
+    ['targets that are not an array', {}, {}, 'targets'],
     ['two servers', [server(1), server(2)], {}, 'targets'],
-    ['a server that is named twice', [server(1), server(2), server(1)], {}, 'targets'],
+    ['a duplicate server', [server(1), server(2), server(1)], {}, 'targets'],
     ['a server without an address', [server(1), server(2), {}], {}, 'url'],
-    ['options of one server', [server(1), server(2), { ...server(3), foreignRetry: 5 }], {}, 'foreignRetry'],
-    ['an unknown option', THREE, { prefx: 'a' }, 'prefx'],
-    ['a prefix that is no string', THREE, { prefix: 5 }, 'prefix'],
-    ['names that are no function', THREE, { keyOf: 'a' }, 'keyOf'],
-    ['warnings to nobody', THREE, { onWarning: true }, 'onWarning'],
-  ])('refuses %s', (_what, targets, options, option) => {
-    const make = (): unknown => redisQuorum(targets as typeof THREE, options as RedisQuorumOptions);
-    expect(make).toThrow(LockOptionsError);
-    expect(make).toThrow(expect.objectContaining({ option }));
-    expect(make).not.toThrow('canary');
+    [
+      'an option of the single-server backend',
+      [server(1), server(2), { ...server(3), foreignRetry: 5 }],
+      {},
+      'foreignRetry',
+    ],
+    ['an unknown option', THREE_SERVERS, { prefx: 'a' }, 'prefx'],
+    ['a `prefix` that is not a string', THREE_SERVERS, { prefix: 5 }, 'prefix'],
+    ['a `keyOf` that is not a function', THREE_SERVERS, { keyOf: 'a' }, 'keyOf'],
+    ['an `onWarning` that is not a function', THREE_SERVERS, { onWarning: true }, 'onWarning'],
+  ])('rejects %s', (_case, targets, options, option) => {
+    const createBackend = (): unknown => redisQuorum(targets as typeof THREE_SERVERS, options as RedisQuorumOptions);
+    expect(createBackend).toThrow(LockOptionsError);
+    expect(createBackend).toThrow(expect.objectContaining({ option }));
+    expect(createBackend).not.toThrow('canary');
   });
 
-  it('warns of an even number of servers', () => {
+  it('warns about an even number of servers', () => {
     const warnings: string[] = [];
-    redisQuorum([...THREE, server(4)], { onWarning: (message) => warnings.push(message) });
+    redisQuorum([...THREE_SERVERS, server(4)], { onWarning: (message) => warnings.push(message) });
     expect(warnings).toEqual([expect.stringContaining('4 Redis servers')]);
   });
 
-  it('warns of a server that may evict locks, and says which one it is', async () => {
-    const stage = await QuorumStage.open();
+  it('warns about a server that may evict locks, and identifies it', async () => {
+    const fixture = await QuorumStage.open();
     const warnings: string[] = [];
     const quorum = redisQuorum(
-      stage.servers.map(({ url }) => ({ url })),
+      fixture.servers.map(({ url }) => ({ url })),
       { onWarning: (message) => warnings.push(message) },
     );
     try {
-      const [, second] = stage.servers;
+      const [, second] = fixture.servers;
       await second?.administer((redis) => redis.config('SET', 'maxmemory-policy', 'allkeys-lru'));
       await second?.administer((redis) => redis.config('SET', 'maxmemory', '100mb'));
       await quorum.ping();
@@ -49,13 +54,13 @@ describe('redisQuorum', () => {
       expect(warnings).toEqual([expect.stringMatching(/^node 2 \(127\.0\.0\.1:\d+\): .*allkeys-lru/)]);
     } finally {
       await quorum.close?.();
-      await stage.close();
+      await fixture.close();
     }
   });
 
-  it("uses the user's own clients under the names that it is given, and leaves them open and as they were", async () => {
-    const stage = await QuorumStage.open();
-    const clients = stage.servers.map(({ url }) => new Redis(url));
+  it("uses the user's clients and `keyOf`, and leaves the clients open and unchanged", async () => {
+    const fixture = await QuorumStage.open();
+    const clients = fixture.servers.map(({ url }) => new Redis(url));
     try {
       const listeners = () => clients.map((client) => client.eventNames().map((name) => client.listenerCount(name)));
       await Promise.all(clients.map((client) => client.ping()));
@@ -64,14 +69,14 @@ describe('redisQuorum', () => {
         clients.map((client) => ({ client })),
         { keyOf: (key) => `lock:mine:${key}` },
       );
-      expect(isBusy(await stage.ask(quorum, { key: 'k' }))).toBe(false);
+      expect(isBusy(await fixture.ask(quorum, { key: 'k' }))).toBe(false);
       expect(await clients[0]?.get('lock:mine:k')).toMatch(/^\d+\.5\./);
       await quorum.close?.();
       expect(listeners()).toEqual(before);
       expect(await clients[0]?.get('lock:mine:k')).toMatch(/^\d+\.5\./);
     } finally {
       for (const client of clients) client.disconnect();
-      await stage.close();
+      await fixture.close();
     }
   });
 });

@@ -24,13 +24,13 @@ describeLockBackend(
       close: async () => {
         await Promise.all(servers.map((server) => pool.giveBack(server)));
       },
-      residue: async () => (await Promise.all(servers.map(leftOn))).reduce((a, b) => a + b),
+      residue: async () => (await Promise.all(servers.map(countLeftoverKeys))).reduce((a, b) => a + b),
     };
   },
   { ...AT_ONCE, it: (name, rule) => AT_ONCE.it(name, () => retryTimeouts(rule)) },
 );
 
-/** The quorum reports servers that answer too late as a transient error. */
+/** The quorum reports late replies as a transient error. */
 function retryTimeouts(rule: () => Promise<void>): Promise<void> {
   return retryOnStall(() =>
     rule().catch((error: unknown) => {
@@ -40,7 +40,7 @@ function retryTimeouts(rule: () => Promise<void>): Promise<void> {
   );
 }
 
-function leftOn(server: RedisServer): Promise<number> {
+function countLeftoverKeys(server: RedisServer): Promise<number> {
   return server.administer(async (redis) => {
     const keys = await redis.keys('*');
     return keys.filter((key) => !key.startsWith('nestjs-locked:floor')).length;

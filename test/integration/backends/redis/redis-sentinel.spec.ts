@@ -13,7 +13,7 @@ describe('redis through Sentinel', () => {
   afterAll(() => sentinel.stop());
 
   describeLockBackend(
-    'redis, through Sentinel, least rights',
+    'redis, through Sentinel, minimal privileges',
     async () => {
       const master = await sentinel.master();
       await master.administer((admin) => admin.flushall());

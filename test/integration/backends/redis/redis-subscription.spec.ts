@@ -1,24 +1,24 @@
 import { jest } from '@jest/globals';
 import { RedisStage } from '../../../support/stages/redis.stage.js';
 
-describe('redis: the right to subscribe', () => {
-  let stage: RedisStage;
+describe('redis: the privilege to subscribe', () => {
+  let fixture: RedisStage;
 
   beforeAll(async () => {
-    stage = await RedisStage.start();
+    fixture = await RedisStage.start();
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  it('comes later: from the next connection on grants are told again', async () => {
+  it('restores wake-up notifications on the next connection if it is granted later', async () => {
     const warnings = jest.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-    const { username } = new URL(stage.server.url);
-    await stage.admin.call('ACL', 'SETUSER', username, 'resetchannels');
-    const lease = await stage.locker().acquire('order', { lease: 60_000 });
-    const waiting = stage.locker().acquire('order', { lease: 60_000, wait: 60_000 });
-    await stage.untilQueued('order', 1);
-    await stage.admin.call('ACL', 'SETUSER', username, '&nestjs-locked:wake:*');
-    await stage.admin.call('CLIENT', 'KILL', 'USER', username);
-    await stage.untilHeard('order');
+    const { username } = new URL(fixture.server.url);
+    await fixture.admin.call('ACL', 'SETUSER', username, 'resetchannels');
+    const lease = await fixture.locker().acquire('order', { lease: 60_000 });
+    const waiting = fixture.locker().acquire('order', { lease: 60_000, wait: 60_000 });
+    await fixture.untilQueued('order', 1);
+    await fixture.admin.call('ACL', 'SETUSER', username, '&nestjs-locked:wake:*');
+    await fixture.admin.call('CLIENT', 'KILL', 'USER', username);
+    await fixture.untilHeard('order');
     await lease.release();
     await (await waiting).release();
     warnings.mockRestore();

@@ -7,7 +7,7 @@ const servers = new RedisPool();
 afterAll(() => servers.stop());
 
 describeLockBackend(
-  'redis, under a user with the least rights',
+  'redis, minimal privileges',
   async () => {
     const server = await servers.take();
     return {
@@ -20,6 +20,6 @@ describeLockBackend(
   AT_ONCE,
 );
 
-it('has marks', () => {
+it('supports marks', () => {
   expect(redis({ url: 'redis://127.0.0.1' }).marks).toBeDefined();
 });

@@ -7,7 +7,7 @@ import { startMysql } from '../../../support/servers/mysql-server.js';
 import { AT_ONCE } from '../../../support/rounds.js';
 import type { Server } from '../../../support/servers/start-server.js';
 
-/** The other specs run on MariaDB, which accepts SQL that MySQL refuses. */
+/** The other specs run on MariaDB, which accepts some SQL that MySQL rejects. */
 describe('MySQL 8', () => {
   let server: Server;
   let tables = 0;
@@ -17,29 +17,31 @@ describe('MySQL 8', () => {
   }, 600_000);
   afterAll(() => server.stop());
 
-  // It comes first: the server needs its key only for the first login of a user.
-  it('without TLS, the key of the server is fetched only if the URL allows it', async () => {
-    const allowing = (value: string) =>
+  // This test must run first: the server's public key is needed only for a user's first login.
+  it("fetches the server's public key without TLS only if the URL allows it", async () => {
+    const createBackend = (value: string) =>
       mysql({ url: server.url.replace(/true$/, value), table: 'login', createTable: true });
-    expect(() => allowing('yes')).toThrow('must be true or false');
-    await expect(allowing('false').ping()).rejects.toThrow('you can set `allowPublicKeyRetrieval=true`');
-    const allowed = allowing('true');
+    expect(() => createBackend('yes')).toThrow('must be true or false');
+    await expect(createBackend('false').ping()).rejects.toThrow(
+      'on a trusted network, set `allowPublicKeyRetrieval=true`',
+    );
+    const allowed = createBackend('true');
     await allowed.ping();
     await allowed.close?.();
   });
 
   it('accepts every statement', async () => {
     const connection = await createConnection({ uri: server.url, charset: 'utf8mb4' });
-    const refused: string[] = [];
+    const failures: string[] = [];
     try {
       for (const ddl of [lockTableDdl, markTableDdl]) await connection.query(ddl('mysql'));
       for (const [name, { text }] of Object.entries(mysqlStatements('nestjs_locked', 'nestjs_locked_marks'))) {
-        await connection.prepare(text).catch((error: unknown) => refused.push(`${name}: ${String(error)}`));
+        await connection.prepare(text).catch((error: unknown) => failures.push(`${name}: ${String(error)}`));
       }
     } finally {
       await connection.end();
     }
-    expect(refused).toEqual([]);
+    expect(failures).toEqual([]);
   });
 
   describeLockBackend(

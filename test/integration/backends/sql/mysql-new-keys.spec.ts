@@ -1,24 +1,24 @@
 import { SqlStage } from '../../../support/stages/sql.stage.js';
 
-describe('mariadb: a key that nobody else wants', () => {
-  let stage: SqlStage;
+describe('mariadb: an uncontended key', () => {
+  let fixture: SqlStage;
 
   beforeAll(async () => {
-    stage = await SqlStage.start('mariadb');
+    fixture = await SqlStage.start('mariadb');
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  const executed = async (): Promise<number> =>
-    Number((await stage.sql(`SHOW GLOBAL STATUS LIKE 'Com_stmt_execute'`))[0]?.['Value']);
+  const countStatements = async (): Promise<number> =>
+    Number((await fixture.sql(`SHOW GLOBAL STATUS LIKE 'Com_stmt_execute'`))[0]?.['Value']);
 
-  it('is taken by one statement and released by one, also when it is new', async () => {
-    const table = await stage.table();
+  it('is acquired with one statement and released with one, even if it is new', async () => {
+    const table = await fixture.table();
     const counts: number[] = [];
     for (const owner of ['first', 'second']) {
-      const before = await executed();
+      const before = await countStatements();
       await table.acquire('k', owner, 1, 60_000);
       expect(await table.release('k', owner, { used: 1, keepMs: 0 })).toBeDefined();
-      counts.push((await executed()) - before);
+      counts.push((await countStatements()) - before);
     }
     await table.close();
     expect(counts).toEqual([2, 2]);

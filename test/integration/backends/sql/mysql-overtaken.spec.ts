@@ -9,42 +9,42 @@ const OWNER = 'owner';
 const NAME = toShortName(OWNER);
 const PARAMS = { key: 'k', name: NAME, entry: `${NAME}|`, turns: 1, leaseMs: LEASE_MS, maxLength: 0 };
 
-/** A statement's clock stands still from its beginning, however long it waits for the table while later ones pass. */
-describe('mariadb: statements that were overtaken', () => {
+/** A statement's clock is fixed when it starts. If it then waits for the table, later statements can finish first. */
+describe('mariadb: delayed statements', () => {
   const { acquire, renew } = mysqlStatements('nestjs_locked', 'nestjs_locked_marks');
-  let stage: SqlStage;
+  let fixture: SqlStage;
 
   beforeAll(async () => {
-    stage = await SqlStage.start('mariadb');
+    fixture = await SqlStage.start('mariadb');
   }, 120_000);
 
   beforeEach(async () => {
-    await stage.clear();
-    const table = await stage.table();
+    await fixture.clear();
+    const table = await fixture.table();
     expect(isGrant(await table.acquire('k', OWNER, 1, LEASE_MS))).toBe(true);
     await table.close();
   });
 
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  const endsAt = async (): Promise<number> => Number((await stage.row('k'))['expires_at']);
+  const readExpiry = async (): Promise<number> => Number((await fixture.row('k'))['expires_at']);
 
   it.each([
     ['a renewal', renew.text, renew.bind(PARAMS)],
-    ['a repeated request', acquire.text, acquire.bind(PARAMS)],
+    ['a retried acquire', acquire.text, acquire.bind(PARAMS)],
   ])(
-    '%s that comes late does not shorten the lease, and ends one of a clock that was ahead',
+    '%s does not shorten the lease if it is delayed, but corrects an expiry set by a clock that was ahead',
     async (_, sql, values) => {
-      const before = await endsAt();
-      await stage.server.administer(async (query) => {
+      const before = await readExpiry();
+      await fixture.server.administer(async (query) => {
         await query('SET timestamp = UNIX_TIMESTAMP(SYSDATE(6)) - 5');
         await query(sql, values);
       });
-      expect(await endsAt()).toBe(before);
+      expect(await readExpiry()).toBe(before);
 
-      await stage.sql(`UPDATE nestjs_locked SET expires_at = expires_at + ${HOUR_MS}`);
-      await stage.sql(sql, values);
-      expect(await endsAt()).toBeLessThan(before + 3 * LEASE_MS);
+      await fixture.sql(`UPDATE nestjs_locked SET expires_at = expires_at + ${HOUR_MS}`);
+      await fixture.sql(sql, values);
+      expect(await readExpiry()).toBeLessThan(before + 3 * LEASE_MS);
     },
   );
 });

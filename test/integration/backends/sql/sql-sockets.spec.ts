@@ -4,25 +4,25 @@ import { join } from 'node:path';
 import { LOCKER } from '../../../support/servers/sql-accounts.js';
 import { type Engine, SqlStage } from '../../../support/stages/sql.stage.js';
 
-/** As Cloud SQL and Prisma have them: nothing stands where the host would. */
+/** The URL formats of Cloud SQL and Prisma, which put the socket in a query parameter instead of the host. */
 describe.each<[Engine, setting: string, url: (folder: string, port: number) => string]>([
   ['postgres', 'unix_socket_directories', (folder, port) => `@/locked?host=${folder}&port=${String(port)}`],
   ['mariadb', 'socket', (folder) => `@localhost/locked?socket=${join(folder, 'socket')}`],
-])('%s: a URL with a Unix socket', (engine, setting, wayOf) => {
-  it('leads to the server', async () => {
+])('%s: a URL with a Unix socket', (engine, setting, formatAddress) => {
+  it('connects to the server', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'locked-'));
-    // The server is run by somebody else than root.
+    // The server runs as a non-root user.
     await chmod(folder, 0o777);
-    const stage = await SqlStage.start(engine, {
+    const fixture = await SqlStage.start(engine, {
       config: { [setting]: engine === 'postgres' ? folder : join(folder, 'socket') },
     });
     try {
-      const url = `${engine}://${LOCKER.username}:${LOCKER.password}${wayOf(folder, stage.server.port)}`;
-      const lease = await stage.locker(url).acquire('order');
-      expect(await stage.tokenOf('order')).toBe(lease.token);
+      const url = `${engine}://${LOCKER.username}:${LOCKER.password}${formatAddress(folder, fixture.server.port)}`;
+      const lease = await fixture.locker(url).acquire('order');
+      expect(await fixture.tokenOf('order')).toBe(lease.token);
       await lease.release();
     } finally {
-      await stage.stop();
+      await fixture.stop();
       await rm(folder, { recursive: true });
     }
   }, 120_000);

@@ -3,12 +3,12 @@ import { AT_ONCE } from '../../../support/rounds.js';
 import { type Engine, SqlStage } from '../../../support/stages/sql.stage.js';
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s', (engine) => {
-  let stage: SqlStage;
+  let database: SqlStage;
 
   beforeAll(async () => {
-    stage = await SqlStage.start(engine);
+    database = await SqlStage.start(engine);
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => database.stop());
 
-  describeLockBackend(engine, () => stage.fixture(), AT_ONCE);
+  describeLockBackend(engine, () => database.fixture(), AT_ONCE);
 });

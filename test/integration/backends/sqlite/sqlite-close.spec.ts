@@ -13,23 +13,23 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: close()', (engine) => {
 
   afterEach(() => file.remove());
 
-  it('ends what is under way: nothing is granted after it, and nothing opens the file again', async () => {
+  it('rejects a call in flight, which neither acquires the key nor reopens the file', async () => {
     await backend.ping();
-    const foreign = file.connect();
+    const otherConnection = file.connect();
     try {
-      foreign.exec('BEGIN IMMEDIATE');
+      otherConnection.exec('BEGIN IMMEDIATE');
       const acquiring = backend.acquire(request());
       await backend.close?.();
-      foreign.exec('ROLLBACK');
+      otherConnection.exec('ROLLBACK');
       await expect(acquiring).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied' });
-      // A later call may open it again, and finds the key free.
+      // A later call reopens the file and finds the key free.
       await granted(backend);
     } finally {
-      foreign.close();
+      otherConnection.close();
     }
   });
 
-  it('refuses what waited while the file was opened', async () => {
+  it('rejects a call that is waiting for the file to open', async () => {
     // oxlint-disable-next-line jest/valid-expect -- awaited below
     const acquiring = expect(backend.acquire(request())).rejects.toMatchObject({ outcome: 'not-applied' });
     await backend.close?.();

@@ -4,26 +4,26 @@ import { LockFile, granted, request } from '../../../support/stages/sqlite.lock-
 
 const COUNT = 10_000;
 
-/** Every hostile key, and joined ones that begin, end or fold alike, until there are enough of them. */
-function hostileKeys(): string[] {
+/** Returns COUNT keys: every edge-case key, plus concatenations that share a prefix, suffix or case-folded form. */
+function generateKeys(): string[] {
   const short = EDGE_CASE_KEYS.filter((key) => Buffer.byteLength(key) < 200);
   const keys = new Set(EDGE_CASE_KEYS);
-  for (const joint of ['', ':', ' ', '\u0301', '/']) {
+  for (const separator of ['', ':', ' ', '\u0301', '/']) {
     for (const head of short) {
       for (const tail of short) {
         if (keys.size === COUNT) return [...keys];
-        keys.add(head + joint + tail);
+        keys.add(head + separator + tail);
       }
     }
   }
   throw new Error(`only ${keys.size} keys`);
 }
 
-describe.each(SQLITE_ENGINES)('sqlite on %s: hostile keys', (engine) => {
-  it(`${COUNT} of them do not collide`, async () => {
+describe.each(SQLITE_ENGINES)('sqlite on %s: edge-case keys', (engine) => {
+  it(`stores ${COUNT} keys without a collision`, async () => {
     const file = await LockFile.make({ engine });
     const [one, two] = [file.open(), file.open()];
-    const keys = hostileKeys();
+    const keys = generateKeys();
     for (const key of keys) await granted(one, { key });
     expect(file.count('owner IS NOT NULL')).toBe(COUNT);
     expect(new Set(file.rows('SELECT name FROM nestjs_locked').flat())).toEqual(new Set(keys));

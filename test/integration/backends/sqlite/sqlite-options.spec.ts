@@ -12,53 +12,78 @@ import { SQLITE_DRIVER_NAMES, SQLITE_ENGINES, sqliteDriver } from '../../../supp
 import { LockFile, granted, request } from '../../../support/stages/sqlite.lock-file.js';
 
 describe('sqlite: options', () => {
-  const refused: [what: string, make: () => unknown, option: string, message: RegExp][] = [
-    ['a database in memory', () => sqlite({ file: ':memory:' }), 'file', /memory\(\)/],
-    ['one with blanks around it, as SQLite trims them', () => sqlite({ file: ' :memory: ' }), 'file', /memory\(\)/],
-    ['a temporary database', () => sqlite({ file: '' }), 'file', /memory\(\)/],
-    ['a file that is no string', () => sqlite({ file: 7 as never }), 'file', /path/],
-    ['a path with NUL', () => sqlite({ file: 'a\0b' }), 'file', /path/],
-    ['no options', () => sqlite(undefined as never), 'options', /object/],
-    ['an unknown option', () => sqlite({ file: 'x.db', tabel: 'x' } as never), 'tabel', /unknown/],
-    ['another synchronous', () => sqlite({ file: 'x.db', synchronous: 'off' as never }), 'synchronous', /normal/],
-    ['no store at all', () => typeorm({} as never), 'dataSource', /`url`/],
-    ['two stores', () => typeorm({ url: 'sqlite:x', dataSource: {} } as never), 'dataSource', /only one/],
-    ['a DataSource that is none', () => typeorm({ dataSource: {} as never }), 'dataSource', /TypeORM/],
-    ['a DataSource of another engine', () => typeorm({ dataSource: of({ type: 'oracle' }) }), 'dataSource', /oracle/],
+  const invalidCases: [description: string, create: () => unknown, option: string, message: RegExp][] = [
+    ['an in-memory database', () => sqlite({ file: ':memory:' }), 'file', /memory\(\)/],
     [
-      'an option of servers',
-      () => typeorm({ dataSource: of({ type: 'better-sqlite3', database: 'x.db' }), poolSize: 3 }),
+      '`:memory:` with surrounding spaces, which are trimmed',
+      () => sqlite({ file: ' :memory: ' }),
+      'file',
+      /memory\(\)/,
+    ],
+    ['a temporary database', () => sqlite({ file: '' }), 'file', /memory\(\)/],
+    ['a `file` that is not a string', () => sqlite({ file: 7 as never }), 'file', /path/],
+    ['a path with NUL', () => sqlite({ file: 'a\0b' }), 'file', /path/],
+    ['missing options', () => sqlite(undefined as never), 'options', /object/],
+    ['an unknown option', () => sqlite({ file: 'x.db', tabel: 'x' } as never), 'tabel', /unknown/],
+    [
+      'an unsupported `synchronous`',
+      () => sqlite({ file: 'x.db', synchronous: 'off' as never }),
+      'synchronous',
+      /normal/,
+    ],
+    ['options without a database', () => typeorm({} as never), 'dataSource', /`url`/],
+    [
+      'both `url` and `dataSource`',
+      () => typeorm({ url: 'sqlite:x', dataSource: {} } as never),
+      'dataSource',
+      /only one/,
+    ],
+    ['an invalid DataSource', () => typeorm({ dataSource: {} as never }), 'dataSource', /TypeORM/],
+    [
+      'a DataSource of an unsupported type',
+      () => typeorm({ dataSource: createDataSource({ type: 'oracle' }) }),
+      'dataSource',
+      /oracle/,
+    ],
+    [
+      'an option for database servers',
+      () => typeorm({ dataSource: createDataSource({ type: 'better-sqlite3', database: 'x.db' }), poolSize: 3 }),
       'poolSize',
       /unknown/,
     ],
-    ['a DataSource in memory', () => typeorm({ dataSource: inMemory() }), 'dataSource', /memory\(\)/],
-    ['a URL of another engine', () => typeorm({ url: 'oracle://shop:secret@db/locks' }), 'url', /oracle:.*SQLite/],
-    ['a URL that is none', () => typeorm({ url: 'locks.db' }), 'url', /no URL/],
-    ['a URL that is no string', () => typeorm({ url: 7 as never }), 'url', /string/],
+    ['an in-memory DataSource', () => typeorm({ dataSource: createInMemoryDataSource() }), 'dataSource', /memory\(\)/],
+    [
+      'a URL with an unsupported scheme',
+      () => typeorm({ url: 'oracle://shop:secret@db/locks' }),
+      'url',
+      /oracle:.*SQLite/,
+    ],
+    ['an invalid URL', () => typeorm({ url: 'locks.db' }), 'url', /not a valid URL/],
+    ['a `url` that is not a string', () => typeorm({ url: 7 as never }), 'url', /string/],
     ['a URL with a host', () => typeorm({ url: 'sqlite://host/x.db' }), 'url', /host/],
     ['a URL with an unknown parameter', () => typeorm({ url: 'sqlite:x.db?mode=memory' }), 'mode', /unknown/],
-    ['a URL in memory', () => typeorm({ url: 'sqlite::memory:' }), 'file', /memory\(\)/],
-    ['a URL with a broken escape', () => typeorm({ url: 'sqlite:100%.db' }), 'url', /%25/],
+    ['an in-memory URL', () => typeorm({ url: 'sqlite::memory:' }), 'file', /memory\(\)/],
+    ['a URL with invalid percent-encoding', () => typeorm({ url: 'sqlite:100%.db' }), 'url', /%25/],
   ];
 
-  it.each(refused)('refuses %s', (_what, make, option, message) => {
-    expect(make).toThrow(refusal(option, message));
+  it.each(invalidCases)('rejects %s', (_case, create, option, message) => {
+    expect(create).toThrow(optionsError(option, message));
   });
 
-  it('names no password of a URL it refuses', () => {
+  it('does not echo the password of a rejected URL', () => {
     expect(() => typeorm({ url: 'mysql://shop:secret@db/locks' })).not.toThrow(/secret/);
     expect(() => typeorm({ url: 'secret secret' })).not.toThrow(/secret/);
   });
 
   it.each(['', '1a', 'a b', 'a"b', "a'; DROP TABLE x; --", 'ä', 'a.b', 'x'.repeat(64), 7, null])(
-    'refuses a table named %j, everywhere',
+    'rejects the table name %j in every API that takes one',
     (name) => {
       const table = name as string;
-      for (const make of [
+      for (const create of [
         () => sqlite({ file: 'x.db', table }),
         () => typeorm({ url: 'sqlite:x.db', table }),
         () => typeorm({ url: `sqlite:x.db?table=${encodeURIComponent(String(name))}x y` }),
-        () => typeorm({ dataSource: of({ type: 'better-sqlite3', database: 'x.db' }), table }),
+        () => typeorm({ dataSource: createDataSource({ type: 'better-sqlite3', database: 'x.db' }), table }),
         () => lockEntity('better-sqlite3', table),
         () => lockEntity('postgres', table),
         () => lockTableDdl('better-sqlite3', table),
@@ -66,12 +91,12 @@ describe('sqlite: options', () => {
         () => typeorm({ url: 'postgres://db/shop', table }),
         () => typeorm({ connection: { type: 'mysql' }, table }),
       ]) {
-        expect(make).toThrow(refusal('table', /letters/));
+        expect(create).toThrow(optionsError('table', /letters/));
       }
     },
   );
 
-  it('takes a relative and an absolute URL, a table and a durability', async () => {
+  it('accepts relative and absolute URLs, `table` and `synchronous`', async () => {
     const file = await LockFile.make();
     const backends = [
       typeorm({ url: `sqlite:${file.path}?table=own&synchronous=full` }),
@@ -86,7 +111,7 @@ describe('sqlite: options', () => {
   });
 });
 
-describe.each(SQLITE_ENGINES)('sqlite on %s: a file that cannot be used', (engine) => {
+describe.each(SQLITE_ENGINES)('sqlite on %s: an unusable file', (engine) => {
   let file: LockFile;
 
   beforeEach(async () => {
@@ -95,15 +120,19 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: a file that cannot be used', (engin
 
   afterEach(() => file.remove());
 
-  const trouble: [what: string, arrange: () => Promise<string>, message: RegExp][] = [
-    ['in no folder', async () => join(file.folder, 'no', 'locks.db'), /folder/],
-    ['that is a folder', async () => file.folder, /cannot be opened/],
-    ['that is damaged', damaged, /damaged/],
-    ['that is something else', () => written('This is no database. '.repeat(99)), /no SQLite database/],
-    ['whose table is something else', () => withTable('CREATE TABLE nestjs_locked (x)'), /SQLITE_ERROR/],
+  const unusableFiles: [description: string, arrange: () => Promise<string>, message: RegExp][] = [
+    ['a missing folder', async () => join(file.folder, 'no', 'locks.db'), /folder of the lock file does not exist/],
+    ['a path that is a folder', async () => file.folder, /cannot be opened/],
+    ['a damaged file', createDamagedFile, /damaged/],
+    [
+      'a file that is not a database',
+      () => createTextFile('This is no database. '.repeat(99)),
+      /not a SQLite database/,
+    ],
+    ['a table with the wrong columns', () => createFileWithTable('CREATE TABLE nestjs_locked (x)'), /SQLITE_ERROR/],
   ];
 
-  it.each(trouble)('%s: certainly not applied, says what to do', async (_what, arrange, message) => {
+  it.each(unusableFiles)('reports %s as a permanent error that was not applied', async (_case, arrange, message) => {
     const backend = file.at(await arrange());
     const expected = { code: 'LOCK_BACKEND', outcome: 'not-applied', transient: false };
     await expect(backend.ping()).rejects.toMatchObject({ ...expected, message: expect.stringMatching(message) });
@@ -111,15 +140,15 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: a file that cannot be used', (engin
     await backend.close?.();
   });
 
-  it('does not make the folder', async () => {
+  it('does not create a missing folder', async () => {
     const backend = file.at(join(file.folder, 'no', 'locks.db'));
-    await expect(backend.ping()).rejects.toThrow(/folder/);
+    await expect(backend.ping()).rejects.toThrow(/folder of the lock file does not exist/);
     await mkdir(join(file.folder, 'no'));
     await backend.ping();
     await backend.close?.();
   });
 
-  it('says so when rows cannot be written', async () => {
+  it('throws if rows cannot be written', async () => {
     await file.open().ping();
     file.execute("CREATE TRIGGER full BEFORE INSERT ON nestjs_locked BEGIN SELECT RAISE(ABORT, 'no'); END");
     await expect(file.open().acquire(request())).rejects.toMatchObject({
@@ -128,12 +157,12 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: a file that cannot be used', (engin
     });
   });
 
-  async function written(text: string): Promise<string> {
+  async function createTextFile(text: string): Promise<string> {
     await writeFile(file.path, text);
     return file.path;
   }
 
-  async function damaged(): Promise<string> {
+  async function createDamagedFile(): Promise<string> {
     file.execute('CREATE TABLE a (x)');
     const handle = await open(file.path, 'r+');
     await handle.write(Buffer.alloc(2048, 0xee), 0, 2048, 100);
@@ -141,7 +170,7 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: a file that cannot be used', (engin
     return file.path;
   }
 
-  async function withTable(ddl: string): Promise<string> {
+  async function createFileWithTable(ddl: string): Promise<string> {
     file.execute(ddl);
     return file.path;
   }
@@ -157,8 +186,8 @@ describe.each(SQLITE_DRIVER_NAMES)("sqlite on %s: the application's own DataSour
 
   afterEach(() => file.remove());
 
-  it('locks in its file, outside its transactions', async () => {
-    const dataSource = of({ type: 'better-sqlite3', database: file.path, driver, enableWAL: true });
+  it("stores locks in the DataSource's file, outside its transactions", async () => {
+    const dataSource = createDataSource({ type: 'better-sqlite3', database: file.path, driver, enableWAL: true });
     await dataSource.initialize();
     const backend = typeorm({ dataSource, table: 'app_locks' });
     await backend.ping();
@@ -179,8 +208,8 @@ describe.each(SQLITE_DRIVER_NAMES)("sqlite on %s: the application's own DataSour
     await dataSource.destroy();
   });
 
-  it('has a migration for the table, and an entity that says the same as its DDL', async () => {
-    const dataSource = of({
+  it('provides a migration for the table, and an entity that matches its DDL', async () => {
+    const dataSource = createDataSource({
       type: 'better-sqlite3',
       database: file.path,
       driver,
@@ -201,17 +230,17 @@ describe.each(SQLITE_DRIVER_NAMES)("sqlite on %s: the application's own DataSour
   });
 });
 
-function refusal(option: string, message: RegExp): Error {
+function optionsError(option: string, message: RegExp): Error {
   return expect.objectContaining({ code: 'LOCK_OPTIONS', option, message: expect.stringMatching(message) }) as Error;
 }
 
-function of(options: Partial<DataSourceOptions>): DataSource {
+function createDataSource(options: Partial<DataSourceOptions>): DataSource {
   if (options.type === 'better-sqlite3')
     return new DataSource({ driver: sqliteDriver(), ...options } as DataSourceOptions);
-  // A driver that is not installed would not even construct; only the type is read.
+  // The DataSource constructor throws if the driver is not installed. The backend reads only the type.
   return { options } as DataSource;
 }
 
-function inMemory(): DataSource {
-  return of({ type: 'better-sqlite3', database: ':memory:' });
+function createInMemoryDataSource(): DataSource {
+  return createDataSource({ type: 'better-sqlite3', database: ':memory:' });
 }

@@ -14,7 +14,7 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: idle rows', (engine) => {
     await file.remove();
   });
 
-  it('R16: are forgotten after a day, slice by slice; rows that are held, kept or young stay', async () => {
+  it('R16: are purged in slices after a day, while held, reserved and recent rows remain', async () => {
     const backend = file.open();
     for (let i = 0; i < 450; i++) await (await granted(backend, { key: `idle ${i}` })).release({ used: 1 });
     await granted(backend, { key: 'held' });
@@ -23,17 +23,17 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: idle rows', (engine) => {
     file.execute("UPDATE nestjs_locked SET last_token = last_token - 86400e6 - 1e6 WHERE name <> 'young'");
 
     const table = await file.table();
-    const ends: (string | undefined)[] = [];
-    do ends.push(await table.purge(ends.at(-1) ?? ''));
-    while (ends.at(-1) !== undefined);
+    const cursors: (string | undefined)[] = [];
+    do cursors.push(await table.purge(cursors.at(-1) ?? ''));
+    while (cursors.at(-1) !== undefined);
     await table.close();
 
-    expect(ends).toHaveLength(3);
+    expect(cursors).toHaveLength(3);
     expect(file.rows('SELECT name FROM nestjs_locked ORDER BY name').flat()).toEqual(['held', 'kept', 'young']);
   });
 });
 
-describe('janitor', () => {
+describe('PurgeScheduler', () => {
   beforeEach(() => {
     jest.useFakeTimers();
   });
@@ -42,20 +42,20 @@ describe('janitor', () => {
     jest.useRealTimers();
   });
 
-  it('goes through the table, and again an hour later, until it is stopped', async () => {
-    const asked: string[] = [];
-    const rest: Record<string, string> = { '': 'a', a: 'b' };
-    const janitor = new PurgeScheduler((after) => {
-      asked.push(after);
-      return asked.length === 5 ? Promise.reject(new Error('trouble')) : Promise.resolve(rest[after]);
+  it('purges the whole table every hour until it is stopped', async () => {
+    const cursors: string[] = [];
+    const nextCursor: Record<string, string> = { '': 'a', a: 'b' };
+    const scheduler = new PurgeScheduler((after) => {
+      cursors.push(after);
+      return cursors.length === 5 ? Promise.reject(new Error('purge failed')) : Promise.resolve(nextCursor[after]);
     });
-    janitor.start(0);
+    scheduler.start(0);
     await jest.advanceTimersByTimeAsync(10_000);
-    expect(asked).toEqual(['', 'a', 'b']);
+    expect(cursors).toEqual(['', 'a', 'b']);
     await jest.advanceTimersByTimeAsync(3 * 3600_000);
-    // The second round met trouble in its second slice; the third comes all the same.
-    expect(asked.slice(0, 6)).toEqual(['', 'a', 'b', '', 'a', '']);
-    janitor.stop();
+    // The second pass failed in its second slice. The third pass still runs.
+    expect(cursors.slice(0, 6)).toEqual(['', 'a', 'b', '', 'a', '']);
+    scheduler.stop();
     expect(jest.getTimerCount()).toBe(0);
   });
 });

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { setImmediate, setTimeout as pause } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { zookeeper } from '../../../../lib/backends/zookeeper/index.js';
 import {
   type AcquireRequest,
@@ -46,7 +46,7 @@ describe('zookeeper: close()', () => {
 
   afterAll(() => server.stop());
 
-  it('ends the session by the connection that there is: what it held is free at once', async () => {
+  it('ends the session over the existing connection, which releases its locks immediately', async () => {
     const backend = zookeeper({ url: `${proxy.url}?session=10s` });
     expect(isBusy(await backend.acquire(request()))).toBe(false);
     await backend.close?.();
@@ -54,7 +54,7 @@ describe('zookeeper: close()', () => {
     expect(handshakes()).toBe(1);
   });
 
-  it('ends a session whose connection was cut by another one', async () => {
+  it('reconnects to end the session if the connection is lost', async () => {
     const backend = zookeeper({ url: `${proxy.url}?session=10s` });
     expect(isBusy(await backend.acquire(request()))).toBe(false);
     const lost = proxy.dropNextReply();
@@ -63,7 +63,7 @@ describe('zookeeper: close()', () => {
     expect(handshakes()).toBe(2);
   });
 
-  it('does not wait for a server that is silent', async () => {
+  it('does not wait for an unresponsive server', async () => {
     const backend = zookeeper({ url: `${proxy.url}?session=10s` });
     expect(isBusy(await backend.acquire(request()))).toBe(false);
     proxy.blackhole('both');
@@ -71,20 +71,20 @@ describe('zookeeper: close()', () => {
     expect(isBusy(await other.acquire(request()))).toBe(true);
   });
 
-  it.each(['at once', 'in the next tick', 'when it is connecting'])(
-    'in the middle of the first request, %s, ends that as well, and leaves nothing',
+  it.each(['immediately', 'in the next tick', 'while connecting'])(
+    'cancels the first request and leaves no lock when called %s',
     async (when) => {
       const backend = zookeeper({ url: `${proxy.url}?session=2s` });
-      const asked = backend.acquire(request()).then(isBusy, () => undefined);
+      const acquiring = backend.acquire(request()).then(isBusy, () => undefined);
       if (when === 'in the next tick') await setImmediate();
-      if (when === 'when it is connecting') await askUntil('it connects', () => Promise.resolve(handshakes() > 0));
+      if (when === 'while connecting') await askUntil('the handshake starts', () => Promise.resolve(handshakes() > 0));
       await backend.close?.();
-      await asked;
+      await acquiring;
       expect(isBusy(await other.acquire(request()))).toBe(false);
     },
   );
 
-  it('a backend that is opened again is as good as new: who waits outlives the session', async () => {
+  it('allows the backend to be reopened, and a waiter then survives a session expiry', async () => {
     const backend = zookeeper({ url: `${proxy.url}?session=1s` });
     expect(isBusy(await backend.acquire(request()))).toBe(false);
     await backend.close?.();
@@ -95,14 +95,14 @@ describe('zookeeper: close()', () => {
     });
     await isQueued;
     proxy.blackhole('both');
-    await pause(1_000);
+    await sleep(1_000);
     await proxy.heal();
     if (!isBusy(holder)) await holder.release({ used: 1 });
     expect(await waiting).toMatchObject({ count: 1 });
     await backend.close?.();
   });
 
-  it('opens nothing that nobody has asked for', async () => {
+  it('does not connect if the backend was never used', async () => {
     const backend = zookeeper({ url: `${proxy.url}?session=2s` });
     await backend.close?.();
     expect(handshakes()).toBe(0);

@@ -10,18 +10,18 @@ import { ZookeeperServer } from '../../../support/servers/zookeeper-server.js';
 
 const SESSION_MS = 2_500;
 
-/** Each client reaches a server of its own, as far as there are so many. */
-async function fixtureOn(servers: readonly ZookeeperServer[]): Promise<BackendFixture> {
+/** Connects each client to a different server, if there is more than one. */
+async function createFixture(servers: readonly ZookeeperServer[]): Promise<BackendFixture> {
   const proxies = new Map<LockBackend, TcpProxy>();
-  const all = await Promise.all([...servers, ...servers].slice(0, 2).map(({ url }) => TcpProxy.start(url)));
-  const free = [...all];
+  const allProxies = await Promise.all([...servers, ...servers].slice(0, 2).map(({ url }) => TcpProxy.start(url)));
+  const unusedProxies = [...allProxies];
   const chroot = randomUUID();
   return {
-    // Sessions end with a tick of the server.
+    // The server expires sessions only on a tick.
     leaseMs: SESSION_MS + 2 * TICK_MS,
     ownNumbers: true,
     open: () => {
-      const proxy = free.shift() as TcpProxy;
+      const proxy = unusedProxies.shift() as TcpProxy;
       const client = zookeeper({ url: `${proxy.url}/${chroot}?session=${SESSION_MS}ms` });
       proxies.set(client, proxy);
       return client;
@@ -32,25 +32,25 @@ async function fixtureOn(servers: readonly ZookeeperServer[]): Promise<BackendFi
       return () => proxy.heal();
     },
     close: async () => {
-      await Promise.all(all.map((proxy) => proxy.close()));
+      await Promise.all(allProxies.map((proxy) => proxy.close()));
     },
   };
 }
 
-it('has marks, and shares keys', () => {
+it('supports marks and shared locks', () => {
   const { marks, shares } = zookeeper({ url: 'zookeeper://127.0.0.1' });
   expect([typeof marks, shares]).toEqual(['object', true]);
 });
 
-/** Each rule has a node of its own. */
-describe.each(some([ZookeeperServer, ZookeeperEnsemble]))('%p', (extent) => {
-  let started: ZookeeperServer | ZookeeperEnsemble;
+/** Each conformance rule uses its own chroot. */
+describe.each(some([ZookeeperServer, ZookeeperEnsemble]))('%p', (topology) => {
+  let deployment: ZookeeperServer | ZookeeperEnsemble;
 
   beforeAll(async () => {
-    started = await extent.start();
+    deployment = await topology.start();
   }, 120_000);
-  afterAll(() => started.stop());
+  afterAll(() => deployment.stop());
 
-  const servers = () => (started instanceof ZookeeperServer ? [started] : started.servers);
-  describeLockBackend('zookeeper', () => fixtureOn(servers()), AT_ONCE);
+  const servers = () => (deployment instanceof ZookeeperServer ? [deployment] : deployment.servers);
+  describeLockBackend('zookeeper', () => createFixture(servers()), AT_ONCE);
 });

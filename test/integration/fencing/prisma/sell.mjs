@@ -1,4 +1,4 @@
-// Sells one after another under the leases that it is given as JSON; prints what came of each.
+// Attempts one sale for each lease that is passed as a JSON argument, in order, and prints each result.
 import { PrismaPg } from '@prisma/adapter-pg';
 import { PrismaClient } from '@prisma/client';
 import { guard, parseFencingToken } from 'nestjs-locked/fencing';

@@ -2,28 +2,28 @@ import { MessageChannel } from 'node:worker_threads';
 import { collectVotes } from '../../../../lib/backends/redis/quorum/votes.js';
 import { blockEventLoop } from '../../../../lib/testing/conformance/rule-context.js';
 
-describe('a poll of several servers', () => {
-  it('counts an answer that came while this process stood still', async () => {
+describe('collectVotes()', () => {
+  it('counts a reply that arrived while the event loop was blocked', async () => {
     const { port1: server, port2: client } = new MessageChannel();
-    const answer = new Promise<string>((resolve) => client.once('message', resolve));
-    const polled = collectVotes([answer], {
+    const reply = new Promise<string>((resolve) => client.once('message', resolve));
+    const votes = collectVotes([reply], {
       decide: ([vote]) => vote,
       deadline: performance.now() + 5,
-      timeoutError: () => 'silent',
+      timeoutError: () => 'timeout',
     });
     server.postMessage('yes');
     blockEventLoop(50);
-    expect((await polled).verdict).toEqual({ answer: 'yes' });
+    expect((await votes).verdict).toEqual({ answer: 'yes' });
     client.close();
   });
 
-  it('counts silence as a failure', async () => {
-    const silent = new Promise<string>(() => undefined);
+  it('counts a missing reply as a failure', async () => {
+    const noReply = new Promise<string>(() => undefined);
     const rules = {
       decide: ([vote]: readonly unknown[]) => vote,
       deadline: performance.now() + 5,
-      timeoutError: () => 'silent',
+      timeoutError: () => 'timeout',
     };
-    expect((await collectVotes([silent], rules)).verdict).toEqual({ failure: 'silent' });
+    expect((await collectVotes([noReply], rules)).verdict).toEqual({ failure: 'timeout' });
   });
 });

@@ -3,146 +3,146 @@ import { createKeyNames } from '../../../../lib/backends/redis/protocol/key-name
 import { LockOperations } from '../../../../lib/backends/redis/protocol/lock.operations.js';
 import type { ScriptClient } from '../../../../lib/backends/redis/client/redis.client.js';
 
-/** A server that answers when it is told to. */
-class SlowServer implements ScriptClient {
-  /** Names of the operations that it was sent, batch by batch. */
+/** A fake Redis server that replies only when the test calls `reply()`. */
+class ManualServer implements ScriptClient {
+  /** The operation names in each batch received. */
   readonly batches: string[][] = [];
-  readonly #answers: ((reply: unknown) => void)[] = [];
+  readonly #pendingReplies: ((reply: unknown) => void)[] = [];
 
   evalsha(_sha: string, _keyCount: number, ...rest: (string | number)[]): Promise<unknown> {
     const [, , ...lines] = String(rest.at(-1)).split('\n');
     const names = lines.filter((_line, i) => i % 5 === 0).slice(0, -1);
     this.batches.push(names);
-    return new Promise((resolve) => this.#answers.push((reply = names.map(() => '1')) => resolve(reply)));
+    return new Promise((resolve) => this.#pendingReplies.push((reply = names.map(() => '1')) => resolve(reply)));
   }
 
   eval(): Promise<unknown> {
-    return Promise.reject(new Error('the script is known'));
+    return Promise.reject(new Error('Unexpected EVAL: the script is already cached'));
   }
 
-  get isAsked(): boolean {
-    return this.#answers.length > 0;
+  get hasPendingBatch(): boolean {
+    return this.#pendingReplies.length > 0;
   }
 
-  /** Answers the oldest batch; what its callers do then has been done when this settles. */
-  async answer(reply?: unknown): Promise<void> {
-    this.#answers.shift()?.(reply);
-    await turn();
+  /** Replies to the oldest batch. Resolves after the callers have processed the reply. */
+  async reply(results?: unknown): Promise<void> {
+    this.#pendingReplies.shift()?.(results);
+    await nextIteration();
   }
 }
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-describe('many operations at once on one Redis', () => {
-  let server: SlowServer;
+describe('batching of concurrent operations on one Redis server', () => {
+  let server: ManualServer;
   let operations: LockOperations;
   const names = createKeyNames('k', 'k', { isCluster: false });
 
   beforeEach(() => {
-    server = new SlowServer();
+    server = new ManualServer();
     operations = new LockOperations(() => server, { isCluster: false, gapMs: 0, wakeAddress: () => '' });
   });
 
   afterEach(() => jest.useRealTimers());
 
   const release = (): Promise<boolean> => operations.release(names, '1.1.o', { used: 1 });
-  const sizes = (): number[] => server.batches.map(({ length }) => length);
+  const batchSizes = (): number[] => server.batches.map(({ length }) => length);
 
-  it.each([[[]], [[null]], [[7]]])('an answer that was spoilt on its way ends its call: %j', async (spoilt) => {
+  it.each([[[]], [[null]], [[7]]])('rejects the call if its reply is corrupted: %j', async (corrupted) => {
     const released = release();
-    await turn();
+    await nextIteration();
     // oxlint-disable-next-line jest/valid-expect -- awaited below
-    const refusal = expect(released).rejects.toThrow('What Redis answered was spoilt on its way.');
-    await server.answer(spoilt);
-    await refusal;
+    const rejection = expect(released).rejects.toThrow('The reply from Redis was corrupted in transit.');
+    await server.reply(corrupted);
+    await rejection;
   });
 
-  it('an idle server gets its work before the event loop turns, and a busy one after that', async () => {
-    const tick = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
+  it('sends to an idle server in the same event loop iteration, and to a busy server in the next', async () => {
+    const nextTick = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
     const released = [release(), release()];
-    await tick();
-    expect(sizes()).toEqual([2]);
+    await nextTick();
+    expect(batchSizes()).toEqual([2]);
     for (let i = 0; i < 3; i++) {
       released.push(release());
-      await tick();
+      await nextTick();
     }
-    await turn();
-    expect(sizes()).toEqual([2, 3]);
-    while (server.isAsked) await server.answer();
+    await nextIteration();
+    expect(batchSizes()).toEqual([2, 3]);
+    while (server.hasPendingBatch) await server.reply();
     await Promise.all(released);
   });
 
-  it('few batches are under way; the next ones go when an answer has come, and all are done', async () => {
+  it('limits the batches in flight, sends another after each reply, and completes all operations', async () => {
     const released = Promise.all(Array.from({ length: 1_000 }, release));
-    await turn();
-    expect(sizes()).toEqual(Array.from({ length: 16 }, () => 32));
-    await server.answer();
-    expect(sizes()).toHaveLength(17);
-    while (server.isAsked) await server.answer();
+    await nextIteration();
+    expect(batchSizes()).toEqual(Array.from({ length: 16 }, () => 32));
+    await server.reply();
+    expect(batchSizes()).toHaveLength(17);
+    while (server.hasPendingBatch) await server.reply();
     expect(await released).toEqual(Array.from({ length: 1_000 }, () => true));
   });
 
-  it('a renewal overtakes what is not written yet, and its time begins when it is written', async () => {
+  it('sends a renewal ahead of queued operations, and measures its lease from the time it is sent', async () => {
     const released = Promise.all(Array.from({ length: 1_000 }, release));
-    const asked = performance.now();
+    const requestedAt = performance.now();
     const renewed = operations.renew(names, '1.1.o', 10_000);
-    await turn();
-    const written = performance.now();
-    await server.answer();
+    await nextIteration();
+    const unblockedAt = performance.now();
+    await server.reply();
     expect(server.batches.at(-1)?.slice(0, 2)).toEqual(['renew', 'release']);
-    while (server.isAsked) await server.answer();
-    const sent = await renewed;
+    while (server.hasPendingBatch) await server.reply();
+    const sentAt = await renewed;
     await released;
-    expect(sent).toBeGreaterThanOrEqual(written);
-    expect(written).toBeGreaterThan(asked);
+    expect(sentAt).toBeGreaterThanOrEqual(unblockedAt);
+    expect(unblockedAt).toBeGreaterThan(requestedAt);
   });
 
-  it('where the server is silent, what waits behind it fails as well, and is never written', async () => {
+  it('fails queued operations without sending them when the server does not reply', async () => {
     jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick'] });
-    const ends = Array.from({ length: 1_000 }, () => release().catch((error: unknown) => error));
-    await turn();
+    const results = Array.from({ length: 1_000 }, () => release().catch((error: unknown) => error));
+    await nextIteration();
     jest.advanceTimersByTime(1_801);
-    for (const error of await Promise.all(ends)) {
+    for (const error of await Promise.all(results)) {
       expect(error).toMatchObject({ code: 'LOCK_BACKEND', transient: true, outcome: 'unknown' });
     }
-    expect(sizes()).toHaveLength(16);
+    expect(batchSizes()).toHaveLength(16);
     const next = release();
-    await turn();
-    expect(sizes()).toHaveLength(17);
-    while (server.isAsked) await server.answer();
+    await nextIteration();
+    expect(batchSizes()).toHaveLength(17);
+    while (server.hasPendingBatch) await server.reply();
     expect(await next).toBe(true);
   });
 
-  it('where the server cannot be reached, what waits fails as well; where it refuses, the rest is sent', async () => {
-    const ends = Array.from({ length: 1_000 }, () => release().catch((error: unknown) => error));
-    await turn();
-    await server.answer(Promise.reject(new Error('OOM command not allowed')));
-    expect(sizes()).toHaveLength(17);
-    await server.answer(Promise.reject(new Error('Connection is closed.')));
-    const failed = await Promise.all([ends[0], ends[32], ends.at(-1)]);
+  it('fails queued operations after a connection error, but sends them after an error reply', async () => {
+    const results = Array.from({ length: 1_000 }, () => release().catch((error: unknown) => error));
+    await nextIteration();
+    await server.reply(Promise.reject(new Error('OOM command not allowed')));
+    expect(batchSizes()).toHaveLength(17);
+    await server.reply(Promise.reject(new Error('Connection is closed.')));
+    const failed = await Promise.all([results[0], results[32], results.at(-1)]);
     expect(failed).toMatchObject([{ outcome: 'not-applied' }, { outcome: 'unknown' }, { outcome: 'unknown' }]);
-    while (server.isAsked) await server.answer();
-    expect(sizes()).toHaveLength(17);
+    while (server.hasPendingBatch) await server.reply();
+    expect(batchSizes()).toHaveLength(17);
   });
 
-  it('what is asked for when a late answer has come is not forgotten', async () => {
+  it('sends an operation that starts right after a late reply', async () => {
     jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick'] });
     const twice = release().then(release);
-    await turn();
+    await nextIteration();
     jest.advanceTimersByTime(1_800);
-    await server.answer();
-    await turn();
-    while (server.isAsked) await server.answer();
+    await server.reply();
+    await nextIteration();
+    while (server.hasPendingBatch) await server.reply();
     expect(await twice).toBe(true);
   });
 
-  it('an answer that came while this process stood still counts', async () => {
+  it('accepts a reply that arrived while the event loop was blocked', async () => {
     jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick'] });
     const released = release();
-    await turn();
-    // The timer is due, and only then is the answer read.
+    await nextIteration();
+    // The timeout fires before the reply is read.
     jest.advanceTimersByTime(1_800);
-    await server.answer();
+    await server.reply();
     expect(await released).toBe(true);
   });
 });

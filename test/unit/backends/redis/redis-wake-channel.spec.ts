@@ -3,35 +3,35 @@ import { setImmediate } from 'node:timers/promises';
 import type { RedisClient } from '../../../../lib/backends/redis/client/redis.client.js';
 import { WakeChannel } from '../../../../lib/backends/redis/wake-channel.js';
 
-/** A connection that can subscribe. */
-class Connection extends EventEmitter {
+/** A fake connection on which SUBSCRIBE always succeeds. */
+class FakeConnection extends EventEmitter {
   readonly status = 'ready';
   readonly subscribe = (): Promise<void> => Promise.resolve();
 }
 
-const NOBODY = {
+const NOOP_LISTENER = {
   onWake: () => undefined,
   onSubscribed: () => undefined,
   onSubscribeDenied: () => undefined,
 };
 
-it('says that its listeners are counted only while the server counts them, and it listens', async () => {
-  const client = new Connection();
+it('marks its address as counted only while it is subscribed and the server counts its subscribers', async () => {
+  const client = new FakeConnection();
   let count = 1;
-  const channel = new WakeChannel(client as unknown as RedisClient, NOBODY, () => Promise.resolve(count));
-  const addressAfter = async (event: string): Promise<string> => {
+  const channel = new WakeChannel(client as unknown as RedisClient, NOOP_LISTENER, () => Promise.resolve(count));
+  const suffixAfter = async (event: string): Promise<string> => {
     client.emit(event);
     await setImmediate();
     return channel.address.slice(channel.name.length);
   };
-  // Before it listens, and after the connection was cut.
+  // The suffix is absent before the subscription, and after the connection is lost.
   expect(channel.address).toBe(channel.name);
-  expect([await addressAfter('ready'), await addressAfter('close'), await addressAfter('ready')]).toEqual([
+  expect([await suffixAfter('ready'), await suffixAfter('close'), await suffixAfter('ready')]).toEqual([
     ':counted',
     '',
     ':counted',
   ]);
-  // Connected to a replica, or to a cluster.
+  // The count is 0 on a replica or a cluster.
   count = 0;
-  expect(await addressAfter('ready')).toBe('');
+  expect(await suffixAfter('ready')).toBe('');
 });

@@ -1,6 +1,8 @@
+import { inspect } from 'node:util';
 import { jest } from '@jest/globals';
 import { parseRedisUrl } from '../../../../lib/backends/redis/client/redis.url.js';
 import { redis } from '../../../../lib/backends/redis/index.js';
+import { LockOptionsError } from '../../../../lib/core/contract/errors.js';
 import * as ioredis from 'ioredis';
 
 /*
@@ -14,16 +16,26 @@ beforeAll(() => {
 
 afterAll(() => jest.restoreAllMocks());
 
-function madeFrom(url: string): { client: ioredis.Redis | ioredis.Cluster; isCluster: boolean } {
-  const { create: make, isCluster } = parseRedisUrl(url, ioredis);
-  return { client: make() as unknown as ioredis.Redis | ioredis.Cluster, isCluster };
+function createClient(url: string): { client: ioredis.Redis | ioredis.Cluster; isCluster: boolean } {
+  const { create, isCluster } = parseRedisUrl(url, ioredis);
+  return { client: create() as unknown as ioredis.Redis | ioredis.Cluster, isCluster };
 }
 
-function optionsOf(url: string): Record<string, unknown> {
-  return { ...madeFrom(url).client.options };
+function getClientOptions(url: string): Record<string, unknown> {
+  return { ...createClient(url).client.options };
 }
 
-describe('the URL of a Redis', () => {
+function getError(url: string): LockOptionsError {
+  try {
+    parseRedisUrl(url, ioredis);
+  } catch (error) {
+    if (error instanceof LockOptionsError) return error;
+    throw error;
+  }
+  throw new Error('The URL was accepted.');
+}
+
+describe('parseRedisUrl()', () => {
   it.each([
     ['redis://localhost', { host: 'localhost', port: 6379, db: 0 }],
     ['redis://localhost:7000/3', { host: 'localhost', port: 7000, db: 3 }],
@@ -43,20 +55,20 @@ describe('the URL of a Redis', () => {
         ],
       },
     ],
-  ])('%s', (url, expected) => {
-    const options = optionsOf(url);
+  ])('parses %s', (url, expected) => {
+    const options = getClientOptions(url);
     for (const [name, value] of Object.entries(expected))
       expect([name, options[name] ?? undefined]).toEqual([name, value]);
   });
 
-  it('rediss+sentinel:// is encrypted all the way: to the Sentinels, and to the servers that they name', () => {
-    const options = optionsOf('rediss+sentinel://u:p@a/shop');
+  it('uses TLS for both the Sentinels and the master with rediss+sentinel://', () => {
+    const options = getClientOptions('rediss+sentinel://u:p@a/shop');
     expect(options).toMatchObject({ tls: {}, sentinelTLS: {}, enableTLSForSentinelMode: true });
-    expect(optionsOf('redis+sentinel://u:p@a/shop')).toMatchObject({ enableTLSForSentinelMode: false });
+    expect(getClientOptions('redis+sentinel://u:p@a/shop')).toMatchObject({ enableTLSForSentinelMode: false });
   });
 
-  it('redis+cluster:// makes a cluster with the credentials for every node', () => {
-    const { client, isCluster } = madeFrom('rediss+cluster://u:p@a:7000,b:7001');
+  it('creates a cluster client that uses the credentials and TLS for every node', () => {
+    const { client, isCluster } = createClient('rediss+cluster://u:p@a:7000,b:7001');
     expect([isCluster, client.isCluster]).toEqual([true, true]);
     expect((client as ioredis.Cluster).options.redisOptions).toMatchObject({ username: 'u', password: 'p', tls: {} });
   });
@@ -75,7 +87,7 @@ describe('the URL of a Redis', () => {
     'redis://u:%ZZ@h',
     'redis://canary-secret@@h',
     'redis://u:canary-secret@h h',
-  ])('%s is refused, and not repeated in the error', (url) => {
+  ])('rejects %s without echoing credentials', (url) => {
     expect(() => redis({ url })).toThrow(expect.objectContaining({ code: 'LOCK_OPTIONS', option: 'url' }));
     try {
       redis({ url });
@@ -85,7 +97,44 @@ describe('the URL of a Redis', () => {
   });
 });
 
-describe('options of redis()', () => {
+describe.each([
+  ['redis', 'h:6379/0'],
+  ['rediss', 'h'],
+  ['redis+sentinel', 'a,b/shop'],
+  ['redis+cluster', 'a:7000,b:7001'],
+])('a password that is not percent-encoded in a %s:// URL', (scheme, address) => {
+  it.each([
+    'canary@canary',
+    'canary/canary',
+    '/canary',
+    'canary/canary?canary',
+    '123/canary?canary',
+    'canary@canary/canary',
+    'canary@canary#canary',
+    'canary@canary?canary',
+  ])('%s gets a hint, and is not echoed', (password) => {
+    const error = getError(`${scheme}://app:${password}@${address}`);
+    expect(error.option).toBe('url');
+    expect(error.message).toMatch(/password.*Percent-encode.*%40.*%2F.*%23.*%3F/);
+    expect(inspect(error, { depth: 9, showHidden: true })).not.toContain('canary');
+    const options = getClientOptions(`${scheme}://app:${encodeURIComponent(password)}@${address}`);
+    expect(options['redisOptions'] ?? options).toMatchObject({ password });
+  });
+
+  it('gets a hint for a raw %, and is not echoed', () => {
+    const error = getError(`${scheme}://app:100%canary@${address}`);
+    expect(error.message).toContain('Write a literal % as %25');
+    expect(inspect(error, { depth: 9, showHidden: true })).not.toContain('canary');
+  });
+
+  it('is not blamed for an invalid port', () => {
+    const { message } = getError(`${scheme}://app:secret@h:99999`);
+    expect(message).toContain('invalid host or port. Supported formats:');
+    expect(message).not.toMatch(/percent-encode/i);
+  });
+});
+
+describe('redis() options', () => {
   const url = 'redis://localhost';
   it.each([
     [{}, 'url'],
@@ -100,7 +149,7 @@ describe('options of redis()', () => {
     [{ url: 'redis+cluster://h', minReplicas: 1 }, 'minReplicas'],
     [{ url, strict: 'yes' }, 'strict'],
     [{ url, retryDelay: 1 }, 'retryDelay'],
-  ])('%j is refused by name', (options, option) => {
+  ])('rejects %j and names the option', (options, option) => {
     expect(() => redis(options as never)).toThrow(expect.objectContaining({ code: 'LOCK_OPTIONS', option }));
   });
 });

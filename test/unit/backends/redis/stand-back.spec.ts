@@ -1,40 +1,40 @@
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { FairnessDelay } from '../../../../lib/backends/redis/quorum/fairness-delay.js';
 
-describe('standing back from a key', () => {
-  async function passes(standBack: FairnessDelay, key: string): Promise<'at once' | 'later'> {
+describe('FairnessDelay of the Redis quorum', () => {
+  async function getTiming(delay: FairnessDelay, key: string): Promise<'immediate' | 'delayed'> {
     return await Promise.race([
-      standBack.waitIfDue(key).then(() => 'at once' as const),
-      setImmediate().then(() => 'later' as const),
+      delay.waitIfDue(key).then(() => 'immediate' as const),
+      setImmediate().then(() => 'delayed' as const),
     ]);
   }
 
-  it('lets others try after the process has had the key for a while, in one go or in several', async () => {
-    const standBack = new FairnessDelay();
-    standBack.recordRelease('once', performance.now() - 30);
-    const onceAt = performance.now();
-    await standBack.waitIfDue('once');
-    // A timer may fire within the ms before it is due.
-    expect(performance.now() - onceAt).toBeGreaterThan(2.5);
+  it('pauses after one long hold, or after several consecutive short holds', async () => {
+    const delay = new FairnessDelay();
+    delay.recordRelease('once', performance.now() - 30);
+    const firstReleasedAt = performance.now();
+    await delay.waitIfDue('once');
+    // A timer can fire up to 1 ms early.
+    expect(performance.now() - firstReleasedAt).toBeGreaterThan(2.5);
 
-    const began = performance.now();
-    standBack.recordRelease('key', began - 14);
+    const startedAt = performance.now();
+    delay.recordRelease('key', startedAt - 14);
     await sleep(14);
-    standBack.recordRelease('key', began + 1);
+    delay.recordRelease('key', startedAt + 1);
     const releasedAt = performance.now();
-    await standBack.waitIfDue('key');
+    await delay.waitIfDue('key');
     expect(performance.now() - releasedAt).toBeGreaterThan(2.5);
-    expect(await passes(standBack, 'key')).toBe('at once');
+    expect(await getTiming(delay, 'key')).toBe('immediate');
   });
 
-  it('costs nothing else', async () => {
-    const standBack = new FairnessDelay();
-    expect(await passes(standBack, 'new')).toBe('at once');
-    standBack.recordRelease('short', performance.now());
-    expect(await passes(standBack, 'short')).toBe('at once');
-    standBack.recordRelease('long', performance.now() - 1_000);
-    expect(await passes(standBack, 'other')).toBe('at once');
+  it('does not pause for a new key, a short hold, another key or an earlier release', async () => {
+    const delay = new FairnessDelay();
+    expect(await getTiming(delay, 'new')).toBe('immediate');
+    delay.recordRelease('short', performance.now());
+    expect(await getTiming(delay, 'short')).toBe('immediate');
+    delay.recordRelease('long', performance.now() - 1_000);
+    expect(await getTiming(delay, 'other')).toBe('immediate');
     await sleep(8);
-    expect(await passes(standBack, 'long')).toBe('at once');
+    expect(await getTiming(delay, 'long')).toBe('immediate');
   });
 });

@@ -3,30 +3,30 @@ import { diagnose } from '../../../../lib/sql-common/diagnosis.js';
 import { SqlBackend } from '../../../../lib/backends/sql/sql.backend.js';
 import { request } from '../../../support/stages/sqlite.lock-file.js';
 
-/** A key that others share, who are quicker all the time. */
-function crowded(): LockTable {
-  const seen = (): RowSnapshot => ({
+/** A table with a shared row on which every update loses to a concurrent one. */
+function createContendedTable(): LockTable {
+  const createSnapshot = (): RowSnapshot => ({
     ...{ sent: performance.now(), owner: '~a', expiresAt: 1e12 + 60_000, remainingMs: 60_000, isShared: true },
     ...{ wantedMs: 0, firstToken: 1n, last: 1n },
   });
   const table: Partial<LockTable> = {
-    acquireShared: () => Promise.resolve(seen()),
-    readSnapshot: () => Promise.resolve(seen()),
+    acquireShared: () => Promise.resolve(createSnapshot()),
+    readSnapshot: () => Promise.resolve(createSnapshot()),
     swapHolders: () => Promise.resolve(false),
     close: () => undefined,
   };
   return table as LockTable;
 }
 
-it('who is overtaken all the time is told that the key is busy, before core takes the store for silent', async () => {
+it('reports a shared key as busy, before the operation times out, if every update conflicts', async () => {
   const dialect: Dialect = {
-    name: 'crowded',
-    open: () => Promise.resolve(crowded()),
+    name: 'contended',
+    open: () => Promise.resolve(createContendedTable()),
     diagnose: (error) => diagnose(error, []),
   };
   const backend = new SqlBackend(dialect);
-  const since = performance.now();
+  const startedAt = performance.now();
   expect(await backend.acquire(request({ mode: 'shared' }))).toEqual({ busy: true, remainingMs: 0 });
-  expect(performance.now() - since).toBeGreaterThan(900);
+  expect(performance.now() - startedAt).toBeGreaterThan(900);
   await backend.close();
 });

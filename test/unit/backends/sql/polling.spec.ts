@@ -3,63 +3,63 @@ import { seeded } from '../../../support/random.js';
 
 const HELD_MS = 30;
 const PROCESSES = 4;
-/** How long a word of waiting outlives the release that answered it. */
-const ECHO_MS = 10;
+/** How long a wait marker remains after the key has been granted. */
+const MARKER_GRACE_MS = 10;
 
 interface Waiter {
   readonly process: number;
-  readonly polling: PollSchedule;
-  looksAt: number;
+  readonly schedule: PollSchedule;
+  nextPollAt: number;
 }
 
-/** Processes that all want one key again as soon as they have given it back; returns who had it, in order. */
-function turns(count: number): number[] {
+/** Simulates processes that request one key again right after releasing it. Returns the holders, in order. */
+function simulateGrants(count: number): number[] {
   const random = seeded(1);
   const granted: number[] = [];
   const waiters: Waiter[] = [];
   const wait = (process: number, at: number): unknown =>
-    waiters.push({ process, polling: new PollSchedule(at), looksAt: at });
+    waiters.push({ process, schedule: new PollSchedule(at), nextPollAt: at });
   for (let process = 0; process < PROCESSES; process++) wait(process, process);
-  let wantedUntil = 0;
+  let markerExpiresAt = 0;
   let freeAt = 0;
   while (granted.length < count) {
-    const waiter = waiters.reduce((next, other) => (other.looksAt < next.looksAt ? other : next));
-    const now = waiter.looksAt;
+    const waiter = waiters.reduce((next, other) => (other.nextPollAt < next.nextPollAt ? other : next));
+    const now = waiter.nextPollAt;
     if (now >= freeAt) {
       waiters.splice(waiters.indexOf(waiter), 1);
       granted.push(waiter.process);
-      wantedUntil = Math.min(wantedUntil, now + ECHO_MS);
+      markerExpiresAt = Math.min(markerExpiresAt, now + MARKER_GRACE_MS);
       freeAt = now + HELD_MS;
-      wait(waiter.process, freeAt + ECHO_MS);
+      wait(waiter.process, freeAt + MARKER_GRACE_MS);
     } else {
-      const word = waiter.polling.marker(now);
-      const row = { last: BigInt(granted.length), remainingMs: 1_000, wantedMs: wantedUntil - now };
-      if (row.wantedMs < word.refreshBelowMs) wantedUntil = now + word.ttlMs;
-      waiter.looksAt = now + waiter.polling.nextDelayMs(row, word, now) * (0.75 + random() / 2);
+      const marker = waiter.schedule.marker(now);
+      const row = { last: BigInt(granted.length), remainingMs: 1_000, wantedMs: markerExpiresAt - now };
+      if (row.wantedMs < marker.refreshBelowMs) markerExpiresAt = now + marker.ttlMs;
+      waiter.nextPollAt = now + waiter.schedule.nextDelayMs(row, marker, now) * (0.75 + random() / 2);
     }
   }
   return granted;
 }
 
-describe('polling', () => {
-  it('lets nobody wait for many turns while others come back', () => {
-    const had = turns(1_000);
+describe('PollSchedule', () => {
+  it('starves no waiter while other processes keep reacquiring the key', () => {
+    const holders = simulateGrants(1_000);
     for (let process = 0; process < PROCESSES; process++) {
-      const at = had.flatMap((who, turn) => (who === process ? [turn] : []));
-      const passedOver = [...at, had.length].map((turn, i) => turn - (at[i - 1] ?? 0));
-      expect(Math.max(...passedOver)).toBeLessThanOrEqual(4 * PROCESSES);
+      const at = holders.flatMap((holder, turn) => (holder === process ? [turn] : []));
+      const gaps = [...at, holders.length].map((turn, i) => turn - (at[i - 1] ?? 0));
+      expect(Math.max(...gaps)).toBeLessThanOrEqual(4 * PROCESSES);
     }
   });
 
-  it('looks the less often the longer a hold lasts, and every 100 ms at least while it is one of seconds', () => {
-    const polling = new PollSchedule(0);
-    const pace = (now: number, wantedMs: number): number =>
-      polling.nextDelayMs({ last: 1n, remainingMs: 1_000, wantedMs }, polling.marker(now), now);
-    // Who has waited longest, and then the others.
-    expect([0, 80, 160, 5_000].map((now) => pace(now, 0))).toEqual([1, 10, 20, 50]);
-    expect([0, 80, 160, 5_000].map((now) => pace(now, 60_000))).toEqual([4, 40, 80, 100]);
-    // A leader's.
-    expect([20_000, 3_600_000].map((now) => pace(now, 0))).toEqual([200, 1_000]);
-    expect([20_000, 3_600_000].map((now) => pace(now, 1e9))).toEqual([400, 2_000]);
+  it('polls less often as a hold gets older, but at least every 100 ms during a hold of a few seconds', () => {
+    const schedule = new PollSchedule(0);
+    const delayAt = (now: number, wantedMs: number): number =>
+      schedule.nextDelayMs({ last: 1n, remainingMs: 1_000, wantedMs }, schedule.marker(now), now);
+    // The oldest waiter, then the other waiters.
+    expect([0, 80, 160, 5_000].map((now) => delayAt(now, 0))).toEqual([1, 10, 20, 50]);
+    expect([0, 80, 160, 5_000].map((now) => delayAt(now, 60_000))).toEqual([4, 40, 80, 100]);
+    // A very long hold, such as a leader's.
+    expect([20_000, 3_600_000].map((now) => delayAt(now, 0))).toEqual([200, 1_000]);
+    expect([20_000, 3_600_000].map((now) => delayAt(now, 1e9))).toEqual([400, 2_000]);
   });
 });

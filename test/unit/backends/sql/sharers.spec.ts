@@ -8,8 +8,8 @@ import {
 const NOW = 1_700_000_000_000;
 const LEASE_MS = 10_000;
 
-/** As a row tells it at this time. */
-function seen(owner: string, expiresAt: number, now = NOW, wantedMs = 0): RowSnapshot {
+/** The snapshot of a row that is read at time `now`. */
+function createSnapshot(owner: string, expiresAt: number, now = NOW, wantedMs = 0): RowSnapshot {
   const token = { firstToken: 1n, last: 1n };
   return {
     ...token,
@@ -18,56 +18,60 @@ function seen(owner: string, expiresAt: number, now = NOW, wantedMs = 0): RowSna
   };
 }
 
-function open(...row: Parameters<typeof seen>): SharedHolderList {
-  return SharedHolderList.fromRow(seen(...row));
+function parseHolders(...row: Parameters<typeof createSnapshot>): SharedHolderList {
+  return SharedHolderList.fromRow(createSnapshot(...row));
 }
 
-describe('those who share a key', () => {
-  it('are all in one text, each with an end and a say of its own', () => {
-    const one = open(encodeFirstHolder('a', 3), NOW + 500);
-    expect(one.remainingMs('a')).toBe(500);
-    const { owner, expiresAt } = one.withHolder('b', Infinity, LEASE_MS).columns;
+describe('SharedHolderList', () => {
+  it('encodes all holders in one string, each with its own expiry and permit limit', () => {
+    const single = parseHolders(encodeFirstHolder('a', 3), NOW + 500);
+    expect(single.remainingMs('a')).toBe(500);
+    const { owner, expiresAt } = single.withHolder('b', Infinity, LEASE_MS).columns;
     expect(owner).toBe(`~a:${NOW + 500}:3,b:${NOW + LEASE_MS}`);
     expect(expiresAt).toBe(NOW + LEASE_MS);
 
-    const both = open(owner, expiresAt, NOW + 100);
+    const both = parseHolders(owner, expiresAt, NOW + 100);
     expect([both.remainingMs('a'), both.remainingMs('b'), both.remainingMs('c')]).toEqual([400, 9_900, undefined]);
     expect([both.limit(Infinity), both.limit(2)]).toEqual([3, 2]);
-    expect(open(owner, expiresAt, NOW + 500).remainingMs('a')).toBeUndefined();
+    expect(parseHolders(owner, expiresAt, NOW + 500).remainingMs('a')).toBeUndefined();
     expect(both.withRenewal('a', LEASE_MS).columns).toEqual({
       owner: `~a:${NOW + 100 + LEASE_MS}:3,b:${NOW + LEASE_MS}`,
       expiresAt: NOW + 100 + LEASE_MS,
     });
   });
 
-  it('leave a place that may be kept for a while', () => {
-    const sharers = open(`~a:${NOW + 500}:2,b:${NOW + LEASE_MS}:2`, NOW + LEASE_MS);
-    expect([sharers.msUntilVacancy(2), sharers.msUntilVacancy(3)]).toEqual([500, 500]);
-    expect(sharers.withRelease('b', 0).columns).toEqual({ owner: `~a:${NOW + 500}:2`, expiresAt: NOW + 500 });
-    const kept = sharers.withRelease('b', 700);
+  it('frees a released permit, or keeps it reserved for the given time', () => {
+    const holders = parseHolders(`~a:${NOW + 500}:2,b:${NOW + LEASE_MS}:2`, NOW + LEASE_MS);
+    expect([holders.msUntilVacancy(2), holders.msUntilVacancy(3)]).toEqual([500, 500]);
+    expect(holders.withRelease('b', 0).columns).toEqual({ owner: `~a:${NOW + 500}:2`, expiresAt: NOW + 500 });
+    const kept = holders.withRelease('b', 700);
     expect(kept.columns).toEqual({ owner: `~a:${NOW + 500}:2,:${NOW + 700}:2`, expiresAt: NOW + 700 });
     expect([kept.isReleased, kept.withRelease('a', 0).isReleased, kept.msUntilVacancy(2)]).toEqual([false, true, 500]);
-    expect(open(`~a:${NOW + 500}:2`, NOW + 500).withRelease('a', 0).columns).toEqual({ owner: '~', expiresAt: 0 });
+    expect(parseHolders(`~a:${NOW + 500}:2`, NOW + 500).withRelease('a', 0).columns).toEqual({
+      owner: '~',
+      expiresAt: 0,
+    });
   });
 
-  it('let nobody join while somebody waits for the key alone', () => {
-    const closed = (...row: Parameters<typeof seen>): number => blockedForMs(seen(...row), open(...row), Infinity, 0);
-    expect(closed('~a', NOW + 500)).toBeLessThanOrEqual(0);
-    expect(closed('~a', NOW + 500, NOW, 1_000)).toBe(1_000);
-    // Nor when all of them have just left.
-    expect(closed('~', 0, NOW, 1_000)).toBe(1_000);
-    expect(closed('one', NOW + 500)).toBe(500);
+  it('blocks new holders while a writer is waiting or holds the key', () => {
+    const blockedMs = (...row: Parameters<typeof createSnapshot>): number =>
+      blockedForMs(createSnapshot(...row), parseHolders(...row), Infinity, 0);
+    expect(blockedMs('~a', NOW + 500)).toBeLessThanOrEqual(0);
+    expect(blockedMs('~a', NOW + 500, NOW, 1_000)).toBe(1_000);
+    // This applies even if the last shared holder has just left.
+    expect(blockedMs('~', 0, NOW, 1_000)).toBe(1_000);
+    expect(blockedMs('one', NOW + 500)).toBe(500);
   });
 
-  it('let all join who come together with the first of them, whoever waits', () => {
-    const wanted = seen('~a', NOW + 500, NOW, 1_000);
-    const closed = (sharedMs: number): number => {
-      const row = { ...wanted, sent: performance.now(), firstToken: BigInt(NOW - sharedMs) * 1_000n };
+  it('admits holders that arrive right after the first one, even while a writer is waiting', () => {
+    const withWaitingWriter = createSnapshot('~a', NOW + 500, NOW, 1_000);
+    const blockedMs = (holdAgeMs: number): number => {
+      const row = { ...withWaitingWriter, sent: performance.now(), firstToken: BigInt(NOW - holdAgeMs) * 1_000n };
       return blockedForMs(row, SharedHolderList.fromRow(row), Infinity, 0);
     };
-    expect(closed(5)).toBeLessThanOrEqual(0);
-    expect(closed(100)).toBe(1_000);
-    // Somebody has set the clock back.
-    expect(closed(-5_000)).toBe(1_000);
+    expect(blockedMs(5)).toBeLessThanOrEqual(0);
+    expect(blockedMs(100)).toBe(1_000);
+    // The clock was set back.
+    expect(blockedMs(-5_000)).toBe(1_000);
   });
 });

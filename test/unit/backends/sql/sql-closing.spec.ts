@@ -5,8 +5,8 @@ import { SqlBackend } from '../../../../lib/backends/sql/sql.backend.js';
 
 const SHARED_BY_OTHERS = { last: 1n, remainingMs: 3_600_000, wantedMs: 0, isShared: true };
 
-it('whoever gives up a wait while the store is closed does not open it again', async () => {
-  let opened = 0;
+it('does not reopen a closing backend when a waiter cancels', async () => {
+  let openCount = 0;
   const table: Partial<LockTable> = {
     listen: () => ({ isListening: true, close: () => undefined }),
     waitExclusive: () => Promise.resolve(SHARED_BY_OTHERS),
@@ -15,14 +15,14 @@ it('whoever gives up a wait while the store is closed does not open it again', a
   };
   const backend = new SqlBackend({
     name: 'fake',
-    open: () => Promise.resolve((opened++, table as LockTable)),
+    open: () => Promise.resolve((openCount++, table as LockTable)),
     diagnose: (error) => diagnose(error, []),
   });
-  const patience = new AbortController();
-  const waiting = backend.freed('k', patience.signal).catch(() => undefined);
+  const controller = new AbortController();
+  const waiting = backend.freed('k', controller.signal).catch(() => undefined);
   await setImmediate();
   const closed = backend.close();
-  patience.abort();
+  controller.abort();
   await Promise.all([closed, waiting]);
-  expect(opened).toBe(1);
+  expect(openCount).toBe(1);
 });

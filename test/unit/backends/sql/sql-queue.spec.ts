@@ -1,24 +1,24 @@
 import { countWaitersAhead, hasQueue } from '../../../../lib/backends/sql/table/queue.js';
 import { ExpiringMap } from '../../../../lib/core/util/expiring-map.js';
 
-describe('the names in a row', () => {
-  it('are a queue if each of them has its end', () => {
+describe('the queue in the `owner` column', () => {
+  it('is recognised by the terminator after each name', () => {
     expect(['a|', 'a|b|'].map(hasQueue)).toEqual([true, true]);
-    // Free or kept, held by version 0.1.0, shared.
+    // A free or reserved row, a row held by version 0.1.0, and a shared row.
     expect(['', 'a', '~a:1,b:2'].map(hasQueue)).toEqual([false, false, false]);
   });
 
-  it('say how many are before somebody, who is the last if he is not there yet', () => {
+  it('counts the waiters ahead of a name, and treats an unknown name as the last', () => {
     expect(['a', 'b', 'c', 'd'].map((name) => countWaitersAhead(name, 'a|b|c|'))).toEqual([-1, 0, 1, 2]);
   });
 });
 
-describe('a short memory', () => {
-  it('gives a thing once, and not when its time is over', () => {
-    const memory = new ExpiringMap<string>();
-    memory.set('old', 'a', performance.now() - 1);
-    memory.set('new', 'b', performance.now() + 60_000);
-    expect([memory.has('old'), memory.take('old')]).toEqual([false, undefined]);
-    expect([memory.has('new'), memory.take('new'), memory.take('new')]).toEqual([true, 'b', undefined]);
+describe('ExpiringMap', () => {
+  it('returns a value from take() only once, and never after it has expired', () => {
+    const map = new ExpiringMap<string>();
+    map.set('old', 'a', performance.now() - 1);
+    map.set('new', 'b', performance.now() + 60_000);
+    expect([map.has('old'), map.take('old')]).toEqual([false, undefined]);
+    expect([map.has('new'), map.take('new'), map.take('new')]).toEqual([true, 'b', undefined]);
   });
 });

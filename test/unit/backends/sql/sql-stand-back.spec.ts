@@ -1,25 +1,28 @@
 import { basePollIntervalMs } from '../../../../lib/backends/sql/waiting/poll-schedule.js';
 import { FairnessDelay } from '../../../../lib/backends/sql/waiting/fairness-delay.js';
 
-const LAST = 7n;
+const LAST_TOKEN = 7n;
 
-describe('standing back from a row', () => {
-  async function standBack(heldMs: number, lastSeen: bigint): Promise<{ readonly ms: number; readonly looks: number }> {
-    const standBack = new FairnessDelay();
-    standBack.start('key', LAST, heldMs, 0);
-    const began = performance.now();
-    let looks = 0;
-    const look = () => (looks++, { last: lastSeen, remainingMs: 0, wantedMs: 0 });
-    await standBack.wait('key', look, new AbortController().signal);
-    expect(standBack.has('key')).toBe(false);
-    return { ms: performance.now() - began, looks };
+describe('FairnessDelay of the SQL backends', () => {
+  async function measureDelay(
+    heldMs: number,
+    lastSeen: bigint,
+  ): Promise<{ readonly ms: number; readonly polls: number }> {
+    const delay = new FairnessDelay();
+    delay.start('key', LAST_TOKEN, heldMs, 0);
+    const startedAt = performance.now();
+    let polls = 0;
+    const poll = () => (polls++, { last: lastSeen, remainingMs: 0, wantedMs: 0 });
+    await delay.wait('key', poll, new AbortController().signal);
+    expect(delay.has('key')).toBe(false);
+    return { ms: performance.now() - startedAt, polls };
   }
 
-  it('lasts until the first of those who wait has looked, which takes longer after a long hold', async () => {
-    expect((await standBack(2_000, LAST)).ms).toBeGreaterThanOrEqual(0.75 * basePollIntervalMs(2_000));
+  it("lasts for the oldest waiter's poll interval, which is longer after a long hold", async () => {
+    expect((await measureDelay(2_000, LAST_TOKEN)).ms).toBeGreaterThanOrEqual(0.75 * basePollIntervalMs(2_000));
   });
 
-  it('ends when somebody has had the key', async () => {
-    expect((await standBack(2_000, LAST + 1n)).looks).toBe(1);
+  it('ends once another process has acquired the key', async () => {
+    expect((await measureDelay(2_000, LAST_TOKEN + 1n)).polls).toBe(1);
   });
 });

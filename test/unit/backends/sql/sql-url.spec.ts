@@ -4,7 +4,7 @@ import { typeorm } from '../../../../lib/backends/typeorm/index.js';
 
 const PLAIN = { engine: 'postgres', host: 'db', database: 'x' };
 
-describe('URLs of database servers', () => {
+describe('parseServerUrl()', () => {
   it.each([
     ['postgres://db/shop', { engine: 'postgres', host: 'db', database: 'shop' }],
     ['postgresql://u@db:5433/shop', { engine: 'postgres', host: 'db', port: 5433, user: 'u', database: 'shop' }],
@@ -15,11 +15,11 @@ describe('URLs of database servers', () => {
     ['postgres://db/x?sslmode=disable', { ...PLAIN, ssl: false }],
     ['postgres://db/x?application_name=shop', { ...PLAIN, application_name: 'shop' }],
     ['postgres://db/x?channel_binding=require', { ...PLAIN, enableChannelBinding: true }],
-  ])('%s', (url, { engine, ...way }) => {
-    expect(parseServerUrl(url)).toEqual({ engine, way, own: {} });
+  ])('parses %s', (url, { engine, ...driverOptions }) => {
+    expect(parseServerUrl(url)).toEqual({ engine, driverOptions, backendOptions: {} });
   });
 
-  it('carry our own options', () => {
+  it('reads backend options from the query', () => {
     const url = 'postgres://db/x?table=t&schema=s&createTable=true&poolSize=7&listen=false';
     expect(parseServerUrl(url)?.backendOptions).toEqual({
       table: 't',
@@ -30,7 +30,7 @@ describe('URLs of database servers', () => {
     });
   });
 
-  it.each(['sqlite:x.db', 'redis://h', 'x', ''])('%p is none', (url) => {
+  it.each(['sqlite:x.db', 'redis://h', 'x', ''])('returns undefined for %p', (url) => {
     expect(parseServerUrl(url)).toBeUndefined();
   });
 
@@ -51,11 +51,11 @@ describe('URLs of database servers', () => {
     ['postgres://db/x?schema=can.ary', 'schema'],
     ['mysql://db/x?schema=canary', 'schema'],
     ['mysql://db/x?listen=false', 'listen'],
-  ])('%s is refused, and not repeated', (url, option) => {
-    const refuse = (): unknown => typeorm({ url });
-    expect(refuse).toThrow(expect.objectContaining({ code: 'LOCK_OPTIONS', option }) as Error);
+  ])('rejects %s without echoing its values', (url, option) => {
+    const createBackend = (): unknown => typeorm({ url });
+    expect(createBackend).toThrow(expect.objectContaining({ code: 'LOCK_OPTIONS', option }) as Error);
     try {
-      refuse();
+      createBackend();
     } catch (error) {
       expect(inspect(error, { depth: 9, showHidden: true }).split('\n')[0]).not.toContain('canary');
     }

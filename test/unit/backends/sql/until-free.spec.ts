@@ -3,40 +3,40 @@ import { waitUntilFree, createExclusiveWait } from '../../../../lib/backends/sql
 
 const HELD = { last: 1n, remainingMs: 3_600_000, wantedMs: 0 };
 
-describe('waiting until a key is free', () => {
-  it('R08: a release that comes with the answer to who leaves word is heard', async () => {
+describe('waitUntilFree()', () => {
+  it('R08: notices a release that happens while the wait marker is being written', async () => {
     let wake: (() => void) | undefined;
-    let asked = 0;
+    let polls = 0;
     const table = {
-      listen: (_key: string, woken: () => void) => {
-        wake = woken;
+      listen: (_key: string, onWake: () => void) => {
+        wake = onWake;
         return { isListening: true, close: () => undefined };
       },
-      // Held, and before the waiter has heard of it, given back.
-      waitExclusive: () => (asked++, wake?.(), Promise.resolve(HELD)),
+      // The statement finds the key held, but the release is notified before the reply arrives.
+      waitExclusive: () => (polls++, wake?.(), Promise.resolve(HELD)),
     } as Partial<LockTable> as LockTable;
-    const operate: RunOperation = async (operation) => await operation(table, false);
-    await waitUntilFree(table, 'k', new AbortController().signal, 0, createExclusiveWait('k', operate, undefined));
-    expect(asked).toBe(1);
+    const runOperation: RunOperation = async (operation) => await operation(table, false);
+    await waitUntilFree(table, 'k', new AbortController().signal, 0, createExclusiveWait('k', runOperation, undefined));
+    expect(polls).toBe(1);
   });
 
-  it('takes its word back when its caller leaves while it finds the key free', async () => {
+  it('expires its wait marker if the caller aborts during a poll that finds the key free', async () => {
     const caller = new AbortController();
-    const done: string[] = [];
+    const calls: string[] = [];
     const table = {
       listen: () => ({ isListening: true, close: () => undefined }),
       waitExclusive: () => {
-        done.push('want');
+        calls.push('waitExclusive');
         caller.abort();
         return Promise.resolve(undefined);
       },
       expireWriterMarker: () => {
-        done.push('withdraw');
+        calls.push('expireWriterMarker');
         return Promise.resolve();
       },
     } as Partial<LockTable> as LockTable;
-    const operate: RunOperation = async (operation) => await operation(table, false);
-    await waitUntilFree(table, 'k', caller.signal, 0, createExclusiveWait('k', operate, undefined));
-    expect(done).toEqual(['want', 'withdraw']);
+    const runOperation: RunOperation = async (operation) => await operation(table, false);
+    await waitUntilFree(table, 'k', caller.signal, 0, createExclusiveWait('k', runOperation, undefined));
+    expect(calls).toEqual(['waitExclusive', 'expireWriterMarker']);
   });
 });

@@ -1,32 +1,34 @@
 import { FrameDecoder } from '../../../../lib/backends/zookeeper/client/frame-decoder.js';
 
-function message(text: string): Buffer {
+function encodeFrame(text: string): Buffer {
   const body = Buffer.from(text);
-  const head = Buffer.alloc(4);
-  head.writeInt32BE(body.length);
-  return Buffer.concat([head, body]);
+  const header = Buffer.alloc(4);
+  header.writeInt32BE(body.length);
+  return Buffer.concat([header, body]);
 }
 
-describe('messages of a stream', () => {
-  const messages = ['first', '', 'third one'].map(message);
+describe('FrameDecoder', () => {
+  const messages = ['first', '', 'third one'].map(encodeFrame);
   const stream = Buffer.concat(messages);
 
-  it('are told whole, wherever the stream is cut in two', () => {
-    for (let cut = 0; cut <= stream.length; cut++) {
-      const frames = new FrameDecoder();
-      const told = [stream.subarray(0, cut), stream.subarray(cut)].flatMap((chunk) => [...frames.add(chunk)]);
-      expect(told).toEqual(messages);
+  it('emits whole frames wherever the stream is split', () => {
+    for (let splitAt = 0; splitAt <= stream.length; splitAt++) {
+      const decoder = new FrameDecoder();
+      const decoded = [stream.subarray(0, splitAt), stream.subarray(splitAt)].flatMap((chunk) => [
+        ...decoder.add(chunk),
+      ]);
+      expect(decoded).toEqual(messages);
     }
   });
 
-  it('are told whole when they come byte by byte', () => {
-    const frames = new FrameDecoder();
-    expect([...stream].flatMap((byte) => [...frames.add(Buffer.of(byte))])).toEqual(messages);
+  it('emits whole frames from single bytes', () => {
+    const decoder = new FrameDecoder();
+    expect([...stream].flatMap((byte) => [...decoder.add(Buffer.of(byte))])).toEqual(messages);
   });
 
-  it.each([-1, 2 ** 26 + 1])('a length of %i makes no sense', (length) => {
-    const head = Buffer.alloc(4);
-    head.writeInt32BE(length);
-    expect(() => [...new FrameDecoder().add(head)]).toThrow('no message of ZooKeeper');
+  it.each([-1, 2 ** 26 + 1])('rejects a frame length of %i', (length) => {
+    const header = Buffer.alloc(4);
+    header.writeInt32BE(length);
+    expect(() => [...new FrameDecoder().add(header)]).toThrow('invalid ZooKeeper frame');
   });
 });

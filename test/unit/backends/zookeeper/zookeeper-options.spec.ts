@@ -5,7 +5,7 @@ import { realProcess } from '../../core/support/stage.js';
 
 const LOOPBACK = { host: '127.0.0.1', port: 2181 };
 
-describe('URLs of ZooKeeper', () => {
+describe('parseZookeeperUrl()', () => {
   it.each([
     ['zookeeper://127.0.0.1', { servers: [LOOPBACK], chroot: '' }],
     ['ZOOKEEPER://127.0.0.1:2181/', { servers: [LOOPBACK], chroot: '' }],
@@ -23,7 +23,7 @@ describe('URLs of ZooKeeper', () => {
       },
     ],
     ['zookeeper://u%3A:p%40ss@127.0.0.1', { servers: [LOOPBACK], chroot: '', credentials: 'u::p@ss' }],
-  ])('%s', (url, target) => {
+  ])('parses %s', (url, target) => {
     expect(parseZookeeperUrl(url)).toEqual(target);
   });
 
@@ -39,13 +39,49 @@ describe('URLs of ZooKeeper', () => {
     'zookeeper://u:canary@one#x',
     'zookeeper://u:%canary@one',
     'canary',
-  ])('%s is refused, and not repeated', (url) => {
-    expect(refusal({ url })).toMatchObject({ code: 'LOCK_OPTIONS', option: 'url' });
-    expect(inspect(refusal({ url }), { depth: 9, showHidden: true }).split('\n')[0]).not.toContain('canary');
+  ])('rejects %s without echoing credentials', (url) => {
+    expect(getError({ url })).toMatchObject({ code: 'LOCK_OPTIONS', option: 'url' });
+    expect(inspect(getError({ url }), { depth: 9, showHidden: true }).split('\n')[0]).not.toContain('canary');
   });
 });
 
-describe('options of ZooKeeper', () => {
+describe('a ZooKeeper password that is not percent-encoded', () => {
+  it.each([
+    'canary@canary',
+    'canary/canary',
+    '/canary',
+    '123//canary',
+    'canary@canary:canary/canary',
+    'canary@canary#canary',
+    'canary@canary?canary',
+    '123/canary?canary',
+    '123/canary?session=canary',
+  ])('%s gets a hint, and is not echoed', (password) => {
+    const error = getError({ url: `zookeeper://app:${password}@127.0.0.1:2181/shop` });
+    expect(error).toMatchObject({ code: 'LOCK_OPTIONS', option: 'url' });
+    expect((error as Error).message).toMatch(/Percent-encode.*password.*%40.*%2F/);
+    expect(inspect(error, { depth: 9, showHidden: true })).not.toContain('canary');
+    expect(parseZookeeperUrl(`zookeeper://app:${encodeURIComponent(password)}@127.0.0.1:2181/shop`)).toEqual({
+      servers: [LOOPBACK],
+      chroot: '/shop',
+      credentials: `app:${password}`,
+    });
+  });
+
+  it('gets a hint for a raw %, and is not echoed', () => {
+    const error = getError({ url: 'zookeeper://app:100%canary@127.0.0.1' });
+    expect((error as Error).message).toContain('Write a literal % as %25');
+    expect(inspect(error, { depth: 9, showHidden: true })).not.toContain('canary');
+  });
+
+  it('is not blamed for an unknown query parameter', () => {
+    const { message } = getError({ url: 'zookeeper://app:secret@127.0.0.1?sesion=4s' }) as Error;
+    expect(message).toContain('unknown query parameter "sesion"');
+    expect(message).not.toMatch(/percent-encode/i);
+  });
+});
+
+describe('zookeeper() options', () => {
   const url = 'zookeeper://127.0.0.1';
   const environment = process.env['NODE_ENV'];
   afterEach(() => {
@@ -68,15 +104,15 @@ describe('options of ZooKeeper', () => {
     ['access', { access: 'creator' }],
     ['containers', { containers: 1 }],
     ['onWarning', { onWarning: true }],
-  ])('%s: %j is refused', (option, wrong) => {
-    expect(refusal({ url, ...wrong })).toMatchObject({ code: 'LOCK_OPTIONS', option });
+  ])('rejects an invalid %s: %j', (option, invalid) => {
+    expect(getError({ url, ...invalid })).toMatchObject({ code: 'LOCK_OPTIONS', option });
   });
 
-  it('a session below two seconds is refused in production', () => {
-    expect(refusal({ url, session: '1s' })).toBeUndefined();
+  it('rejects a session timeout below two seconds in production', () => {
+    expect(getError({ url, session: '1s' })).toBeUndefined();
     process.env['NODE_ENV'] = 'production';
-    expect(refusal({ url, session: '1999ms' })).toMatchObject({ option: 'session' });
-    expect(refusal({ url, session: '2s' })).toBeUndefined();
+    expect(getError({ url, session: '1999ms' })).toMatchObject({ option: 'session' });
+    expect(getError({ url, session: '2s' })).toBeUndefined();
   });
 
   it.each([
@@ -85,18 +121,22 @@ describe('options of ZooKeeper', () => {
     ['127.0.0.1,10.1.2.3,172.31.0.1,192.168.0.1,[::1],[fd12::1],[fe80::1]', []],
     ['172.32.0.1', ['172.32.0.1']],
     ['localhost,zk-0.zk.default.svc,zookeeper,zk.shop.internal,zk-0.zk.svc.cluster.local', []],
-  ])('of %s, warns that nothing is encrypted on the way to %j', (hosts, told) => {
+  ])('for the hosts %s, warns about an unencrypted connection to %j', (hosts, publicHosts) => {
     const warnings: string[] = [];
     zookeeper({ url: `zookeeper://user:canary@${hosts}`, onWarning: (message) => warnings.push(message) });
-    expect(warnings).toEqual(told.length === 0 ? [] : [expect.stringContaining(`the way to ${told.join(', ')}:`)]);
+    expect(warnings).toEqual(
+      publicHosts.length === 0
+        ? []
+        : [expect.stringContaining(`connection to ${publicHosts.join(', ')} is not encrypted`)],
+    );
     expect(warnings.join()).not.toContain('canary');
   });
 
-  it('the process is warned where nobody else is', async () => {
+  it('emits a process warning if `onWarning` is not set', async () => {
     const warned = new Promise((resolve) => {
-      realProcess().on('warning', function hear(warning: Error) {
+      realProcess().on('warning', function onWarning(warning: Error) {
         if (warning.name !== 'LockWarning') return;
-        realProcess().off('warning', hear);
+        realProcess().off('warning', onWarning);
         resolve(warning);
       });
     });
@@ -107,14 +147,14 @@ describe('options of ZooKeeper', () => {
     });
   });
 
-  it('a backend shows no credentials to whoever looks at it', () => {
+  it('does not expose credentials when the backend is inspected or serialised', () => {
     const backend = zookeeper({ url: 'zookeeper://user:canary@127.0.0.1' });
     expect(inspect(backend, { depth: 9, showHidden: true })).not.toContain('canary');
     expect(JSON.stringify(backend)).not.toContain('canary');
   });
 });
 
-function refusal(options: unknown): unknown {
+function getError(options: unknown): unknown {
   try {
     zookeeper(options as ZookeeperLockOptions);
     return undefined;

@@ -3,102 +3,105 @@ import { seeded } from '../../../support/random.js';
 
 const SESSION_MS = 10_000;
 
-/** A leader that ends a session when it has not heard of it for so long; told by a follower, twice per tick. */
+/**
+ * Models a ZooKeeper leader, which expires a session after SESSION_MS without activity. A follower reports activity
+ * every `everyMs` (twice per server tick).
+ */
 class Leader {
   readonly #touches: number[] = [];
   #expiry: number;
-  #told: number;
+  #nextReportAt: number;
 
   constructor(
-    opened: number,
+    openedAt: number,
     private readonly everyMs: number,
     phase: number,
   ) {
-    this.#expiry = opened + SESSION_MS;
-    this.#told = opened + phase;
+    this.#expiry = openedAt + SESSION_MS;
+    this.#nextReportAt = openedAt + phase;
   }
 
-  /** The follower has heard something of the client. */
+  /** Records that the follower received a request from the client. */
   touch(at: number): void {
-    this.#tell(at);
+    this.#reportUntil(at);
     this.#touches.push(at);
   }
 
-  /** When the session ends at the leader if the follower is cut off now. */
+  /** The time at which the leader expires the session if the follower is partitioned from it at `now`. */
   expiry(now: number): number {
-    this.#tell(now);
+    this.#reportUntil(now);
     return this.#expiry;
   }
 
-  #tell(now: number): void {
-    for (; this.#told <= now; this.#told += this.everyMs) {
-      if (this.#touches.splice(0).length > 0) this.#expiry = this.#told + SESSION_MS;
+  #reportUntil(now: number): void {
+    for (; this.#nextReportAt <= now; this.#nextReportAt += this.everyMs) {
+      if (this.#touches.splice(0).length > 0) this.#expiry = this.#nextReportAt + SESSION_MS;
     }
   }
 }
 
-describe('how long an answered write proves a session', () => {
-  const proven = (...sent: number[]): number => {
-    const proof = new SessionDeadline(SESSION_MS);
-    proof.recordHandshake(0, SESSION_MS);
-    for (const at of sent) proof.recordWrite(at);
-    return proof.deadline;
+describe('SessionDeadline', () => {
+  const deadlineAfter = (...writeTimes: number[]): number => {
+    const session = new SessionDeadline(SESSION_MS);
+    session.recordHandshake(0, SESSION_MS);
+    for (const at of writeTimes) session.recordWrite(at);
+    return session.deadline;
   };
-  const beats = (until: number): number[] => Array.from({ length: until / 1_250 }, (_, i) => (i + 1) * 1_250);
+  const heartbeatsUntil = (until: number): number[] => Array.from({ length: until / 1_250 }, (_, i) => (i + 1) * 1_250);
 
-  it('two thirds of the session from a handshake on, and from each write of a steady beat on', () => {
-    expect(proven()).toBeCloseTo(6_666.7, 0);
-    expect(proven(...beats(20_000))).toBeCloseTo(26_666.7, 0);
+  it('is two thirds of the session timeout after a handshake, or after the last of regular heartbeats', () => {
+    expect(deadlineAfter()).toBeCloseTo(6_666.7, 0);
+    expect(deadlineAfter(...heartbeatsUntil(20_000))).toBeCloseTo(26_666.7, 0);
   });
 
-  it('no longer than what the leader has heard of for certain, after a silence', () => {
-    const steady = beats(5_000);
-    // The last one that is a quarter older than the last but one.
-    expect(proven(...steady, 11_000)).toBeCloseTo(5_000 + (SESSION_MS * 11) / 12, 0);
-    expect(proven(...steady, 11_000, 11_100, 11_200)).toBeCloseTo(5_000 + (SESSION_MS * 11) / 12, 0);
-    expect(proven(...steady, 11_000, 13_500)).toBeCloseTo(13_500 + (SESSION_MS * 2) / 3, 0);
+  it('is limited, after a gap in the heartbeats, by the last write that was certainly reported to the leader', () => {
+    const steady = heartbeatsUntil(5_000);
+    // Only a write that is at least a quarter of the timeout older than a confirmed write counts as reported.
+    expect(deadlineAfter(...steady, 11_000)).toBeCloseTo(5_000 + (SESSION_MS * 11) / 12, 0);
+    expect(deadlineAfter(...steady, 11_000, 11_100, 11_200)).toBeCloseTo(5_000 + (SESSION_MS * 11) / 12, 0);
+    expect(deadlineAfter(...steady, 11_000, 13_500)).toBeCloseTo(13_500 + (SESSION_MS * 2) / 3, 0);
   });
 
-  it('an answer to an older one shortens nothing', () => {
-    const proof = new SessionDeadline(SESSION_MS);
-    proof.recordHandshake(0, SESSION_MS);
-    proof.recordWrite(4_000);
-    const { deadline } = proof;
-    proof.recordWrite(3_000);
-    expect(proof.deadline).toBe(deadline);
+  it('is not shortened by the reply to an older write', () => {
+    const session = new SessionDeadline(SESSION_MS);
+    session.recordHandshake(0, SESSION_MS);
+    session.recordWrite(4_000);
+    const { deadline } = session;
+    session.recordWrite(3_000);
+    expect(session.deadline).toBe(deadline);
   });
 
-  it('a handshake with a shorter session counts at once; a longer one only from the next write on', () => {
-    const proof = new SessionDeadline(SESSION_MS);
-    proof.recordHandshake(0, SESSION_MS);
-    proof.recordHandshake(1_000, 3_000);
-    expect(proof.deadline).toBe(3_000);
-    proof.recordHandshake(1_100, 30_000);
-    expect(proof.deadline).toBe(3_000);
-    proof.recordWrite(1_200);
-    expect(proof.deadline).toBe(21_200);
+  it('applies a shorter negotiated timeout immediately, and a longer one from the next write', () => {
+    const session = new SessionDeadline(SESSION_MS);
+    session.recordHandshake(0, SESSION_MS);
+    session.recordHandshake(1_000, 3_000);
+    expect(session.deadline).toBe(3_000);
+    session.recordHandshake(1_100, 30_000);
+    expect(session.deadline).toBe(3_000);
+    session.recordWrite(1_200);
+    expect(session.deadline).toBe(21_200);
   });
 
-  it('ends before the leader can end it, whenever a follower is cut off from the leader, whatever was sent before', () => {
+  it("always precedes the leader's expiry, for random write times and any moment of partition", () => {
     const random = seeded(7);
-    let closest = Infinity;
+    let minMarginMs = Infinity;
     for (let run = 0; run < 2_000; run++) {
       const everyMs = (SESSION_MS / 4) * (0.1 + 0.9 * random());
       const leader = new Leader(0, everyMs, everyMs * random());
-      const proof = new SessionDeadline(SESSION_MS);
-      proof.recordHandshake(0, SESSION_MS);
+      const session = new SessionDeadline(SESSION_MS);
+      session.recordHandshake(0, SESSION_MS);
       for (let now = 0; ;) {
         now += random() < 0.7 ? 1_250 : random() * 9_000 * random();
-        if (now >= proof.deadline) break;
+        if (now >= session.deadline) break;
         leader.touch(now);
-        proof.recordWrite(now);
-        const left = leader.expiry(now) - proof.deadline;
-        closest = Math.min(closest, left);
+        session.recordWrite(now);
+        const marginMs = leader.expiry(now) - session.deadline;
+        minMarginMs = Math.min(minMarginMs, marginMs);
         if (now > 200_000) break;
       }
     }
-    expect(closest).toBeGreaterThan(0);
-    // Not for nothing: it is not as careful as that.
-    expect(closest).toBeLessThan(SESSION_MS / 4);
+    expect(minMarginMs).toBeGreaterThan(0);
+    // The deadline must not be needlessly conservative either.
+    expect(minMarginMs).toBeLessThan(SESSION_MS / 4);
   });
 });

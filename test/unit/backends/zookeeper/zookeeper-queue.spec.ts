@@ -5,56 +5,56 @@ import { casesOf } from '../../../support/rounds.js';
 
 const NAMES = RECIPES.mutex;
 
-/** The children of one key's node, and what each of them knows: it looks again only when one that was in its way has gone. */
+/** Models the lock nodes of one key. Each node rereads the queue only when one of its blockers is deleted. */
 class Queue {
   #next = 0;
-  readonly #seen = new Map<string, readonly string[]>();
+  readonly #blockers = new Map<string, readonly string[]>();
 
   get names(): string[] {
-    return [...this.#seen.keys()];
+    return [...this.#blockers.keys()];
   }
 
   get holders(): string[] {
-    return this.names.filter((name) => this.#seen.get(name)?.length === 0);
+    return this.names.filter((name) => this.#blockers.get(name)?.length === 0);
   }
 
-  /** @param permits 1: wants the key alone; Infinity: shares it with any number */
+  /** @param permits 1 for an exclusive lock, Infinity for a shared lock without a limit */
   enter(permits: number): string {
-    const wish =
+    const access =
       permits === 1
         ? ({ mode: 'exclusive' } as const)
         : ({ mode: 'shared', permits: permits === Infinity ? undefined : permits } as const);
-    const name = NAMES.getPrefix('me', wish) + String(this.#next++).padStart(10, '0');
-    this.#seen.set(name, []);
-    this.#look(name);
+    const name = NAMES.getPrefix('me', access) + String(this.#next++).padStart(10, '0');
+    this.#blockers.set(name, []);
+    this.#readBlockers(name);
     return name;
   }
 
-  /** @returns how many it wakes */
+  /** @returns the number of waiters that are woken */
   leave(name: string): number {
-    this.#seen.delete(name);
-    const woken = this.names.filter((other) => this.#seen.get(other)?.includes(name));
-    for (const other of woken) this.#look(other);
+    this.#blockers.delete(name);
+    const woken = this.names.filter((other) => this.#blockers.get(other)?.includes(name));
+    for (const other of woken) this.#readBlockers(other);
     return woken.length;
   }
 
-  #look(name: string): void {
-    // In no order, as the server tells them.
-    this.#seen.set(name, getQueuePosition(name, this.names.toReversed(), NAMES).blockers);
+  #readBlockers(name: string): void {
+    // The server lists children in no particular order.
+    this.#blockers.set(name, getQueuePosition(name, this.names.toReversed(), NAMES).blockers);
   }
 }
 
-/** Who holds the key in a queue in which nobody is passed over. */
-function dueHolders(names: readonly string[]): string[] {
-  let most = Infinity;
-  return names.filter((name, before) => {
-    most = Math.min(most, NAMES.parsePermits(name));
-    return before < most;
+/** The nodes that should hold the key in a strictly FIFO queue. */
+function getExpectedHolders(names: readonly string[]): string[] {
+  let limit = Infinity;
+  return names.filter((name, index) => {
+    limit = Math.min(limit, NAMES.parsePermits(name));
+    return index < limit;
   });
 }
 
-describe('the queue of a key in ZooKeeper', () => {
-  it('grants the key to whom it is due, at once, and to nobody else, whoever comes and goes', () => {
+describe("a key's queue in ZooKeeper", () => {
+  it('immediately grants the key to exactly the expected holders, for any sequence of arrivals and departures', () => {
     const step = fc.oneof(
       fc.record({ enter: fc.constantFrom(1, 2, 3, 5, Infinity) }),
       fc.record({ leave: fc.nat({ max: 20 }) }),
@@ -62,13 +62,13 @@ describe('the queue of a key in ZooKeeper', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const queue = new Queue();
-        for (const taken of steps) {
-          if ('enter' in taken) queue.enter(taken.enter);
-          else if (queue.names.length > 0) queue.leave(queue.names[taken.leave % queue.names.length] as string);
+        for (const action of steps) {
+          if ('enter' in action) queue.enter(action.enter);
+          else if (queue.names.length > 0) queue.leave(queue.names[action.leave % queue.names.length] as string);
           const { names, holders } = queue;
-          expect(holders).toEqual(dueHolders(names));
+          expect(holders).toEqual(getExpectedHolders(names));
           expect(holders.length).toBeLessThanOrEqual(
-            Math.min(Infinity, ...holders.map((one) => NAMES.parsePermits(one))),
+            Math.min(Infinity, ...holders.map((holder) => NAMES.parsePermits(holder))),
           );
           expect(hasWaiters(names.toReversed(), NAMES)).toBe(holders.length < names.length);
         }
@@ -78,19 +78,19 @@ describe('the queue of a key in ZooKeeper', () => {
   });
 
   it.each([
-    ['who wants the key alone wakes one', 1, 1],
-    ['who gives one of five permits back wakes five at most', 5, 5],
-  ])('%s, however many wait', (_what, permits, most) => {
+    ['releasing an exclusive lock wakes at most one waiter', 1, 1],
+    ['releasing one of five permits wakes at most five waiters', 5, 5],
+  ])('%s, however long the queue is', (_case, permits, limit) => {
     const queue = new Queue();
     const [first] = Array.from({ length: 100 }, () => queue.enter(permits));
-    expect(queue.leave(first as string)).toBeLessThanOrEqual(most);
+    expect(queue.leave(first as string)).toBeLessThanOrEqual(limit);
     expect(queue.holders).toHaveLength(permits);
   });
 
-  it('tells how many permits count, where somebody before it names fewer', () => {
+  it('reports the effective permit limit if an earlier node has a lower one', () => {
     const queue = new Queue();
     const [few, many] = [queue.enter(2), queue.enter(5)];
-    expect(getQueuePosition(few, queue.names, NAMES)).toEqual({ inTheWay: [], permits: undefined });
-    expect(getQueuePosition(many, queue.names, NAMES)).toEqual({ inTheWay: [], permits: 2 });
+    expect(getQueuePosition(few, queue.names, NAMES)).toEqual({ blockers: [], permits: undefined });
+    expect(getQueuePosition(many, queue.names, NAMES)).toEqual({ blockers: [], permits: 2 });
   });
 });

@@ -1,59 +1,59 @@
 import { DeletionWatches } from '../../../../lib/backends/zookeeper/client/watches.js';
 
-describe('watches', () => {
-  /** The paths of watches that were left at the server. */
-  let armed: string[];
+describe('DeletionWatches', () => {
+  /** The path of each watch that was set on the server. */
+  let watchedPaths: string[];
   let watches: DeletionWatches;
   beforeEach(() => {
-    armed = [];
+    watchedPaths = [];
     watches = new DeletionWatches((path) => {
-      armed.push(path);
+      watchedPaths.push(path);
       return Promise.resolve(true);
     });
   });
 
-  it('there is one for a path, however many wait for it', () => {
-    const told: number[] = [];
-    for (const waiter of [1, 2, 3]) watches.add('/a', () => told.push(waiter));
-    expect(armed).toHaveLength(1);
+  it('sets one watch per path, however many listeners it has', () => {
+    const notified: number[] = [];
+    for (const waiter of [1, 2, 3]) watches.add('/a', () => notified.push(waiter));
+    expect(watchedPaths).toHaveLength(1);
     watches.handleEvent('/a', true);
-    expect(told).toEqual([1, 2, 3]);
+    expect(notified).toEqual([1, 2, 3]);
     watches.add('/a', () => undefined);
-    expect(armed).toHaveLength(2);
+    expect(watchedPaths).toHaveLength(2);
   });
 
-  it('a node that was only written to is watched again, and nobody is told', () => {
-    const told: unknown[] = [];
-    watches.add('/a', (trouble) => told.push(trouble));
+  it('sets the watch again after a data change, without notifying listeners', () => {
+    const notified: unknown[] = [];
+    watches.add('/a', (error) => notified.push(error));
     watches.handleEvent('/a', false);
-    expect(armed).toHaveLength(2);
-    expect(told).toEqual([]);
+    expect(watchedPaths).toHaveLength(2);
+    expect(notified).toEqual([]);
     watches.handleEvent('/a', true);
-    expect(told).toEqual([undefined]);
+    expect(notified).toEqual([undefined]);
   });
 
-  it('one that nobody needs any more serves whoever comes next, and is not renewed', () => {
+  it('reuses a watch without listeners for the next listener, but does not set it again after it fires', () => {
     watches.add('/a', () => undefined)();
-    const told: unknown[] = [];
-    const stop = watches.add('/a', (trouble) => told.push(trouble));
-    expect(armed).toHaveLength(1);
+    const notified: unknown[] = [];
+    const stop = watches.add('/a', (error) => notified.push(error));
+    expect(watchedPaths).toHaveLength(1);
     stop();
     watches.handleEvent('/a', false);
-    expect(armed).toHaveLength(1);
+    expect(watchedPaths).toHaveLength(1);
     watches.add('/a', () => undefined);
-    expect(armed).toHaveLength(2);
-    expect(told).toEqual([]);
+    expect(watchedPaths).toHaveLength(2);
+    expect(notified).toEqual([]);
   });
 
-  it('their end is told with its reason, once, and also where no watch could be left', async () => {
-    const why = new Error('cut');
-    const told: unknown[] = [];
-    watches.add('/a', (trouble) => told.push(trouble));
-    watches.end(why);
+  it('notifies listeners once when the watches end, a watch cannot be set, or the node is missing', async () => {
+    const cause = new Error('connection lost');
+    const notified: unknown[] = [];
+    watches.add('/a', (error) => notified.push(error));
+    watches.end(cause);
     watches.handleEvent('/a', true);
-    expect(told).toEqual([why]);
-    const none = new DeletionWatches(() => Promise.reject(why));
-    expect(await new Promise((resolve) => none.add('/b', resolve))).toBe(why);
+    expect(notified).toEqual([cause]);
+    const failing = new DeletionWatches(() => Promise.reject(cause));
+    expect(await new Promise((resolve) => failing.add('/b', resolve))).toBe(cause);
     const missing = new DeletionWatches(() => Promise.resolve(false));
     expect(await new Promise((resolve) => missing.add('/b', resolve))).toBeUndefined();
   });
