@@ -14,7 +14,7 @@ import {
   readSold,
   createStock,
   Stock,
-} from '../../integration/fencing/fenced.stage.js';
+} from '../../integration/fencing/fencing.fixture.js';
 
 const RUNS = 1_000;
 const CONCURRENCY = 20;

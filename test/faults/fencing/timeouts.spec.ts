@@ -5,7 +5,7 @@ import { Locker } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { startHandoffStage } from '../../support/stages/handoff.stage.js';
 import { storeOf } from '../../support/clients/store-of.js';
-import { FencingFixture, sell, readSold, createStock } from '../../integration/fencing/fenced.stage.js';
+import { FencingFixture, sell, readSold, createStock } from '../../integration/fencing/fencing.fixture.js';
 
 const LONG = { lease: '60s', wait: '60s' } as const;
 

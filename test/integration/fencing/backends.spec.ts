@@ -8,7 +8,7 @@ import { fencedTransaction, sqlite } from '../../../lib/backends/typeorm/index.j
 import { Locker, LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
 import { type FenceExecutor, guard, parseFencingToken, resetFence } from '../../../lib/fencing/index.js';
 import { startRedis, type RedisServer } from '../../support/servers/redis-server.js';
-import { FencingFixture, sell, readSold, createStock, FIXTURE_ENGINES } from './fenced.stage.js';
+import { FencingFixture, sell, readSold, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
 
 describe('fencing with leases from different backends', () => {
   let server: RedisServer;

@@ -4,7 +4,7 @@ import type { DataSource, Logger } from 'typeorm';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { guard } from '../../../lib/fencing/index.js';
 import { rounds } from '../../support/rounds.js';
-import { FencingFixture, newLocker, acquireOlderAndNewer, sell, readSold, createStock } from './fenced.stage.js';
+import { FencingFixture, newLocker, acquireOlderAndNewer, sell, readSold, createStock } from './fencing.fixture.js';
 
 const silentLogger: Logger = {
   logQuery: () => undefined,

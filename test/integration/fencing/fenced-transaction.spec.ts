@@ -10,7 +10,7 @@ import {
   readSold,
   createStock,
   FIXTURE_ENGINES,
-} from './fenced.stage.js';
+} from './fencing.fixture.js';
 
 const LEVELS: readonly (Isolation | undefined)[] = [undefined, 'READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'];
 

@@ -9,7 +9,7 @@ import {
   createStock,
   FIXTURE_ENGINES,
   Stock,
-} from './fenced.stage.js';
+} from './fencing.fixture.js';
 
 describe.each(FIXTURE_ENGINES)('fencedUpdate on %s', (engine) => {
   let fixture: FencingFixture;

@@ -7,7 +7,7 @@ import {
   plainTransaction,
 } from '../../../lib/backends/typeorm/index.js';
 import { type Lease, LockUsageError } from '../../../lib/core/index.js';
-import { FencingFixture, newLocker, sell, readSold, createStock, FIXTURE_ENGINES } from './fenced.stage.js';
+import { FencingFixture, newLocker, sell, readSold, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
 
 describe.each(FIXTURE_ENGINES)('nested transactions on %s', (engine) => {
   let fixture: FencingFixture;

@@ -9,7 +9,7 @@ import { guard } from '../../../lib/fencing/index.js';
 import { npmIn, pack } from '../../package/packed.js';
 import { isWhole } from '../../support/rounds.js';
 import { runNode } from '../../support/processes/run-node.js';
-import { FencingFixture, acquireOlderAndNewer } from './fenced.stage.js';
+import { FencingFixture, acquireOlderAndNewer } from './fencing.fixture.js';
 
 /** An application that accesses its database with a library other than TypeORM. */
 interface Client {

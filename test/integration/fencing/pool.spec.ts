@@ -1,7 +1,7 @@
 import type { DataSource } from 'typeorm';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { Gate } from '../nest/gate.js';
-import { FencingFixture, newLocker, createStock } from './fenced.stage.js';
+import { FencingFixture, newLocker, createStock } from './fencing.fixture.js';
 
 /** One pool has a connection timeout, and the other waits indefinitely. */
 const POOLS = [

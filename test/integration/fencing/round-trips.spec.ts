@@ -1,6 +1,6 @@
 import type { DataSource, Logger } from 'typeorm';
 import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeorm/index.js';
-import { FencingFixture, newLocker, sell, createStock, FIXTURE_ENGINES } from './fenced.stage.js';
+import { FencingFixture, newLocker, sell, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
 
 /** Records the statements that TypeORM sends to the driver. These are all the round trips of a transaction. */
 class StatementRecorder implements Logger {

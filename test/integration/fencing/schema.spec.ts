@@ -5,7 +5,7 @@ import {
   type FenceRow,
   fencedTransaction,
 } from '../../../lib/backends/typeorm/index.js';
-import { FencingFixture, newLocker, FIXTURE_ENGINES } from './fenced.stage.js';
+import { FencingFixture, newLocker, FIXTURE_ENGINES } from './fencing.fixture.js';
 
 class OtherName1767225600002 extends CreateFences1767225600001 {
   override readonly name = 'OtherName1767225600002';

@@ -5,7 +5,7 @@ import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeo
 import { systemClock } from '../../../lib/core/util/clock.js';
 import { Locker } from '../../../lib/core/index.js';
 import { Gate } from '../nest/gate.js';
-import { FencingFixture, newLocker, sell, readSold, createStock, FIXTURE_ENGINES } from './fenced.stage.js';
+import { FencingFixture, newLocker, sell, readSold, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
 
 describe.each(FIXTURE_ENGINES)('the end of a transaction on %s', (engine) => {
   let fixture: FencingFixture;
