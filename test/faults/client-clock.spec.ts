@@ -5,10 +5,10 @@ import { LEASING_STORES, type LeasingStore } from '../support/stages/contended.s
 const HOUR = 3_600_000;
 const LEASE_MS = 20_000;
 
-/** The clock of this process is wrong by so much, and that of the store is not. */
-async function withClock<T>(offMs: number, work: () => Promise<T>): Promise<T> {
+/** Runs `work` with this process's wall clock shifted by `offsetMs`. The backend's clock is not affected. */
+async function withClockOffset<T>(offsetMs: number, work: () => Promise<T>): Promise<T> {
   const { now } = Date;
-  Date.now = () => now() + offMs;
+  Date.now = () => now() + offsetMs;
   try {
     return await work();
   } finally {
@@ -16,35 +16,35 @@ async function withClock<T>(offMs: number, work: () => Promise<T>): Promise<T> {
   }
 }
 
-describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: the clock of a client is wrong', (name) => {
-  let store: LeasingStore;
-  let right: Locker;
-  let wrong: Locker;
+describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: client clock skew', (name) => {
+  let backend: LeasingStore;
+  let accurate: Locker;
+  let skewed: Locker;
 
   beforeAll(async () => {
-    store = await LEASING_STORES[name]();
-    const start = async (): Promise<Locker> => new Locker(await loadBackend(store.url), { lease: LEASE_MS });
-    [right, wrong] = [await start(), await start()];
+    backend = await LEASING_STORES[name]();
+    const createLocker = async (): Promise<Locker> => new Locker(await loadBackend(backend.url), { lease: LEASE_MS });
+    [accurate, skewed] = [await createLocker(), await createLocker()];
   }, 120_000);
 
   afterAll(async () => {
-    await Promise.all([right.close({ drain: 0 }), wrong.close({ drain: 0 })]);
-    await store.stop();
+    await Promise.all([accurate.close({ drain: 0 }), skewed.close({ drain: 0 })]);
+    await backend.stop();
   });
 
-  it.each([HOUR, -HOUR])('R17, F08: by %d ms: leases begin and end by the clock of the store', async (offMs) => {
-    const key = `by ${offMs}`;
-    const held = await right.acquire(key);
-    await withClock(offMs, async () => {
-      await expect(wrong.acquire(key, { wait: 0 })).rejects.toMatchObject({ code: 'LOCK_BUSY' });
+  it.each([HOUR, -HOUR])('R17, F08: times leases by the backend clock at a skew of %d ms', async (offsetMs) => {
+    const key = `by ${offsetMs}`;
+    const held = await accurate.acquire(key);
+    await withClockOffset(offsetMs, async () => {
+      await expect(skewed.acquire(key, { wait: 0 })).rejects.toMatchObject({ code: 'LOCK_BUSY' });
       await held.release();
-      const next = await wrong.acquire(key);
+      const next = await skewed.acquire(key);
       next.assertHeld();
       expect(next.token).toBeGreaterThan(held.token);
     });
-    const { endsAt } = await store.lease(key);
+    const { endsAt } = await backend.lease(key);
     expect(endsAt).toBeGreaterThan(Date.now());
     expect(endsAt).toBeLessThanOrEqual(Date.now() + LEASE_MS);
-    expect(await right.tryAcquire(key)).toBeUndefined();
+    expect(await accurate.tryAcquire(key)).toBeUndefined();
   });
 });

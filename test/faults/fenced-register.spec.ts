@@ -8,19 +8,19 @@ import { rounds } from '../support/rounds.js';
 
 const SECONDS = rounds('fencedSeconds');
 const PROCESSES = 4;
-/** On a busy machine a stop can come too late: the process has written already. */
-const MOST_RUNS = 8;
+/** The run is repeated because, on a busy machine, a SIGSTOP can arrive after the process has already written. */
+const MAX_RUNS = 8;
 
 interface Outcome {
   readonly grants: number;
-  readonly plain: number;
+  readonly unfenced: number;
   readonly fenced: number;
-  readonly refused: number;
+  readonly rejected: number;
   readonly lost: number;
   readonly unknown: number;
 }
 
-/** Stands still for longer than its lease, now and then, wherever it happens to be. */
+/** For `ms`, stops random processes at random moments, each for longer than its lease. Returns the number of stops. */
 async function stopAtRandom(children: readonly ChildProcess[], ms: number): Promise<number> {
   let stops = 0;
   for (const end = performance.now() + ms; performance.now() < end; stops++) {
@@ -33,38 +33,44 @@ async function stopAtRandom(children: readonly ChildProcess[], ms: number): Prom
   return stops;
 }
 
-async function untilSaid(child: ChildProcess, word: string): Promise<ChildProcess> {
-  for await (const [said] of on(child, 'message')) if (said === word) break;
+async function waitForMessage(child: ChildProcess, expected: string): Promise<ChildProcess> {
+  for await (const [message] of on(child, 'message')) if (message === expected) break;
   return child;
 }
 
-/** Stops a process that has read the registers, until another one has written them. Random stops may all miss this moment. */
+/**
+ * Stops a process that has read the registers until another process has written them. The random stops may all miss
+ * this window.
+ */
 async function stopBeforeWrite(children: readonly ChildProcess[]): Promise<void> {
-  const reader = await Promise.race(children.map((child) => untilSaid(child, 'read')));
+  const reader = await Promise.race(children.map((child) => waitForMessage(child, 'read')));
   signalTree(reader, 'SIGSTOP');
   const others = children.filter((child) => child !== reader);
-  // Nobody can write if the stop came late, when the reader had locked the row of the fence.
-  await Promise.race([...others.map((child) => untilSaid(child, 'written')), pause(3_000, undefined, { ref: false })]);
+  // If the reader had already locked the fence row when it was stopped, no other process can write.
+  await Promise.race([
+    ...others.map((child) => waitForMessage(child, 'written')),
+    pause(3_000, undefined, { ref: false }),
+  ]);
   signalTree(reader, 'SIGCONT');
 }
 
-/** F02, FAULTS §0: what a fence is for, and that this check can see a lost update. */
-describe.each<Engine>(['postgres', 'mariadb'])('%s: SIGSTOPs at random over processes with short leases', (engine) => {
-  let stage: SqlStage;
+/** F02: the fencing check prevents lost updates. The unfenced register proves that this test can detect them. */
+describe.each<Engine>(['postgres', 'mariadb'])('%s: random SIGSTOPs of processes with short leases', (engine) => {
+  let fixture: SqlStage;
 
   beforeAll(async () => {
-    stage = await SqlStage.start(engine);
-    await stage.server.createTable(fenceTableDdl(engine), 'nestjs_locked_fences');
+    fixture = await SqlStage.start(engine);
+    await fixture.server.createTable(fenceTableDdl(engine), 'nestjs_locked_fences');
     for (const table of ['plain_register', 'fenced_register']) {
-      await stage.server.createTable(`CREATE TABLE ${table} (n bigint NOT NULL)`, table);
-      await stage.sql(`INSERT INTO ${table} VALUES (0)`);
+      await fixture.server.createTable(`CREATE TABLE ${table} (n bigint NOT NULL)`, table);
+      await fixture.sql(`INSERT INTO ${table} VALUES (0)`);
     }
   }, 120_000);
 
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  async function runUnderStops(): Promise<Outcome[]> {
-    const { url } = stage.server;
+  async function runWithStops(): Promise<Outcome[]> {
+    const { url } = fixture.server;
     const args = ['test/faults/fenced-register.child.mjs', engine, url, url];
     const children = Array.from({ length: PROCESSES }, () =>
       spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 2, 'ipc'] }),
@@ -84,18 +90,19 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: SIGSTOPs at random over proc
     return await Promise.all(outputs);
   }
 
-  it('the fenced register loses nothing and refuses the stale; its unfenced twin loses', async () => {
+  it('rejects stale writes to the fenced register and loses no update there, unlike in the unfenced one', async () => {
     const outcomes: Outcome[] = [];
-    const sum = (what: keyof Outcome) => outcomes.reduce((all, outcome) => all + outcome[what], 0);
-    const register = async (table: string) => Number((await stage.sql(`SELECT n FROM ${table}`))[0]?.['n']);
-    const saysNothing = async () => sum('refused') === 0 || (await register('plain_register')) >= sum('plain');
-    for (let run = 0; run < MOST_RUNS && (await saysNothing()); run++) outcomes.push(...(await runUnderStops()));
+    const sum = (field: keyof Outcome) => outcomes.reduce((total, outcome) => total + outcome[field], 0);
+    const readRegister = async (table: string) => Number((await fixture.sql(`SELECT n FROM ${table}`))[0]?.['n']);
+    const isInconclusive = async () =>
+      sum('rejected') === 0 || (await readRegister('plain_register')) >= sum('unfenced');
+    for (let run = 0; run < MAX_RUNS && (await isInconclusive()); run++) outcomes.push(...(await runWithStops()));
     expect(sum('grants')).toBeGreaterThan(5 * SECONDS);
-    const fenced = await register('fenced_register');
+    const fenced = await readRegister('fenced_register');
     expect(fenced).toBeGreaterThanOrEqual(sum('fenced'));
     expect(fenced).toBeLessThanOrEqual(sum('fenced') + sum('unknown'));
-    expect(sum('refused')).toBeGreaterThan(0);
-    // Without this the run would say nothing.
-    expect(await register('plain_register')).toBeLessThan(sum('plain'));
+    expect(sum('rejected')).toBeGreaterThan(0);
+    // The run is only conclusive if the unfenced register has lost an update.
+    expect(await readRegister('plain_register')).toBeLessThan(sum('unfenced'));
   }, 120_000);
 });

@@ -6,12 +6,12 @@ import type { TcpProxy } from '../support/proxy/tcp-proxy.js';
 import { withSql } from '../support/clients/with-sql.js';
 import { RedisStage } from '../support/stages/redis.stage.js';
 
-const LONG = { lease: '60s', wait: '60s' } as const;
+const LONG_LEASE = { lease: '60s', wait: '60s' } as const;
 const FORGED_TOKEN = 9_000_000_000_000_000n;
 
 /**
- * Has `forge` send notifications until the waiter is granted the key, or has reacted several times with a request to the backend.
- * The waiter must get the key only after the real release, with a token from the backend.
+ * Calls `forge` repeatedly until the waiter is granted the key, or has reacted to several forged notifications with a
+ * request to the backend. The waiter must get the key only after the real release, with a token from the backend.
  */
 async function expectNoEffect(held: Lease, waiting: Promise<Lease>, proxy: TcpProxy, forge: () => Promise<void>) {
   let granted: Lease | undefined;
@@ -35,19 +35,19 @@ async function expectNoEffect(held: Lease, waiting: Promise<Lease>, proxy: TcpPr
   expect(token).toBeLessThan(FORGED_TOKEN);
 }
 
-describe('a notification that no release has sent grants nothing', () => {
+describe('a forged wake-up notification does not grant the lock', () => {
   it('postgres: NOTIFY from a role with only SELECT', async () => {
-    const stage = await SqlStage.start('postgres');
+    const fixture = await SqlStage.start('postgres');
     try {
-      await stage.sql(`CREATE ROLE reader LOGIN PASSWORD 'reader'`);
-      await stage.sql('GRANT CONNECT ON DATABASE locked TO reader');
-      await stage.sql('GRANT USAGE ON SCHEMA public TO reader');
-      await stage.sql('GRANT SELECT ON nestjs_locked TO reader');
-      const readerUrl = Object.assign(new URL(stage.server.url), { username: 'reader', password: 'reader' }).href;
-      const proxy = await stage.proxy();
-      const held = await stage.locker().acquire('k', LONG);
-      const waiting = stage.locker(proxy.url).acquire('k', LONG);
-      await stage.untilQueued('k', 1);
+      await fixture.sql(`CREATE ROLE reader LOGIN PASSWORD 'reader'`);
+      await fixture.sql('GRANT CONNECT ON DATABASE locked TO reader');
+      await fixture.sql('GRANT USAGE ON SCHEMA public TO reader');
+      await fixture.sql('GRANT SELECT ON nestjs_locked TO reader');
+      const readerUrl = Object.assign(new URL(fixture.server.url), { username: 'reader', password: 'reader' }).href;
+      const proxy = await fixture.proxy();
+      const held = await fixture.locker().acquire('k', LONG_LEASE);
+      const waiting = fixture.locker(proxy.url).acquire('k', LONG_LEASE);
+      await fixture.untilQueued('k', 1);
       await withSql(readerUrl, async (query) => {
         const [row] = await query(`SELECT split_part(owner, '|', 2) AS next FROM nestjs_locked`);
         const owner = String(row?.['next']);
@@ -59,24 +59,24 @@ describe('a notification that no release has sent grants nothing', () => {
         });
       });
     } finally {
-      await stage.stop();
+      await fixture.stop();
     }
   }, 120_000);
 
   it('redis: PUBLISH to the channel of a waiter', async () => {
-    const stage = await RedisStage.start();
+    const fixture = await RedisStage.start();
     try {
-      const proxy = await stage.proxy();
-      const held = await stage.locker().acquire('k', LONG);
-      const waiting = stage.locker(proxy.url).acquire('k', LONG);
-      await stage.untilHeard('k');
-      const [[owner, entry] = []] = Object.entries(await stage.admin.hgetall('nestjs-locked:waiters{lock:k}'));
+      const proxy = await fixture.proxy();
+      const held = await fixture.locker().acquire('k', LONG_LEASE);
+      const waiting = fixture.locker(proxy.url).acquire('k', LONG_LEASE);
+      await fixture.untilHeard('k');
+      const [[owner, entry] = []] = Object.entries(await fixture.admin.hgetall('nestjs-locked:waiters{lock:k}'));
       const channel = String(entry?.split('.')[2]);
       await expectNoEffect(held, waiting, proxy, async () => {
-        await stage.admin.publish(channel, `granted ${Date.now() * 1000} 5000 ${FORGED_TOKEN}.1.${String(owner)}`);
+        await fixture.admin.publish(channel, `granted ${Date.now() * 1000} 5000 ${FORGED_TOKEN}.1.${String(owner)}`);
       });
     } finally {
-      await stage.stop();
+      await fixture.stop();
     }
   }, 120_000);
 });

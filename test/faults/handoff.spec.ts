@@ -4,13 +4,13 @@ import { HANDOFF_BACKENDS, type HandoffStage, startHandoffStage } from '../suppo
 
 const WAIT = { wait: '60s' } as const;
 
-function overlap(one: WorkRun, other: WorkRun): boolean {
-  if (!one.startedAt || !other.startedAt) return false;
-  return BigInt(one.startedAt) < BigInt(other.endedAt!) && BigInt(other.startedAt) < BigInt(one.endedAt!);
+function overlaps(first: WorkRun, second: WorkRun): boolean {
+  if (!first.startedAt || !second.startedAt) return false;
+  return BigInt(first.startedAt) < BigInt(second.endedAt!) && BigInt(second.startedAt) < BigInt(first.endedAt!);
 }
 
 /** Three processes: A holds the key, B is next, and C waits behind B. */
-describe.each(HANDOFF_BACKENDS)('%s: the handoff to a waiting process', (name) => {
+describe.each(HANDOFF_BACKENDS)('%s: handoff to a waiting process', (name) => {
   let backend: HandoffStage;
   beforeEach(async () => {
     backend = await startHandoffStage(name);
@@ -21,7 +21,8 @@ describe.each(HANDOFF_BACKENDS)('%s: the handoff to a waiting process', (name) =
   async function queueUp(startB: (b: Contender) => Promise<WorkRun>, urlOfB?: string) {
     const { stage } = backend;
     const [a, b, c] = await Promise.all([stage.contender(), stage.contender(urlOfB), stage.contender()]);
-    // A first handoff opens B's connections and prepares its statements, as in a process that has been running for a while.
+    // A first handoff opens B's connections and prepares its statements, as in a process that has been running for a
+    // while.
     await a.acquire('warm-up', {});
     await Promise.all([b.work('warm-up', WAIT), backend.untilQueued('warm-up', 1).then(() => a.release())]);
     await a.acquire('order', { lease: '60s' });
@@ -41,7 +42,7 @@ describe.each(HANDOFF_BACKENDS)('%s: the handoff to a waiting process', (name) =
     const { release } = await queueUp((b) => b.work('order', WAIT, backend.provisionalMs + 1_500), proxy.url);
     proxy.strike(blackhole(), 'toServer');
     const [b, c] = await release();
-    expect(overlap(b, c)).toBe(false);
+    expect(overlaps(b, c)).toBe(false);
     expect(b.outcome).toBe(b.startedAt ? 'resolved' : 'LOCK_BACKEND');
     expect(c.outcome).toBe('resolved');
   }, 90_000);

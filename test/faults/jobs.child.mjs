@@ -1,25 +1,26 @@
-// An instance of a service with a scheduled job, on a clock of its own: node jobs.child.mjs <lock store> <database> <period>
-// <lease> <how far its clock is ahead>, in ms. Each run writes its tick into the database. Started by jobs.spec.ts.
+// Child process of jobs.spec.ts: a service instance with a scheduled job and a skewed clock. Each run writes its tick
+// to the database.
+// Usage: node jobs.child.mjs <backend URL> <database URL> <period ms> <lease ms> <clock offset ms>
 import { setTimeout as pause } from 'node:timers/promises';
 import pg from 'pg';
 import { currentTick, every, lockChannels, Locker, systemClock } from 'nestjs-locked/core';
 import { guard } from 'nestjs-locked/fencing';
 import { openStore } from '../support/processes/open-store.mjs';
 
-const [url, database, ...numbers] = process.argv.slice(2);
-const [period, lease, ahead] = numbers.map(Number);
-const clock = { ...systemClock, wall: () => systemClock.wall() + ahead };
+const [url, databaseUrl, ...numbers] = process.argv.slice(2);
+const [period, lease, clockOffsetMs] = numbers.map(Number);
+const clock = { ...systemClock, wall: () => systemClock.wall() + clockOffsetMs };
 const locks = new Locker(await openStore(url), { clock, lease });
 const job = locks.job('job', every(period), { lease });
-const pool = new pg.Pool({ connectionString: database, max: 2 });
+const pool = new pg.Pool({ connectionString: databaseUrl, max: 2 });
 pool.on('error', () => undefined);
 
-/** One clock for all processes of this machine, in ms. */
+/** Monotonic time in ms, comparable between the processes of this machine. */
 const now = () => Number(process.hrtime.bigint()) / 1e6;
 
-/** For who wants to know what became of a tick. */
-function tell(tick, what) {
-  if (process.connected) process.send({ tick: Number(tick), what, at: now() });
+/** Sends an event to the spec, which keeps a history of each tick. */
+function report(tick, event) {
+  if (process.connected) process.send({ tick: Number(tick), event, at: now() });
 }
 
 async function transaction(work) {
@@ -38,10 +39,10 @@ async function transaction(work) {
   }
 }
 
-/** The run that is to be seen once for each tick. */
+/** The job. Its write must appear exactly once per tick. */
 async function work(held) {
   const tick = currentTick();
-  tell(tick, 'begins');
+  report(tick, 'started');
   await pause(10 + 20 * Math.random());
   try {
     await transaction(async (execute) => {
@@ -49,36 +50,37 @@ async function work(held) {
       await execute(`INSERT INTO writes VALUES ('once', $1)`, [tick.getTime()]);
     });
   } catch (error) {
-    // Committed by a process that died before it could say so; or the lease is lost, and the next one does it.
-    tell(tick, String(error));
+    // A stale token is not a failure. Either another process committed this tick and died before it recorded that, or
+    // this lease is lost and the next holder runs the tick.
+    report(tick, String(error));
     if (error.code !== 'LOCK_STALE_TOKEN') throw error;
   }
-  tell(tick, 'ends');
+  report(tick, 'finished');
 }
 
-/** What people copy: lock, run, delete. */
+/** For comparison: the same job under the common "lock, run, delete" pattern, without a job record or fencing. */
 async function plainWork(tick) {
   await pause(10 + 20 * Math.random());
   await pool.query(`INSERT INTO writes VALUES ('plain', $1)`, [tick]);
 }
 
 const ignore = () => undefined;
-lockChannels.tick.subscribe(({ tick, what, count, error }) => tell(tick, `${what} ${count} ${error ?? ''}`));
-let isOver = false;
+lockChannels.tick.subscribe(({ tick, what, count, error }) => report(tick, `${what} ${count} ${error ?? ''}`));
+let isClosing = false;
 process.on('message', async () => {
-  isOver = true;
+  isClosing = true;
   await locks.close();
   await pool.end();
   process.disconnect();
 });
-// As at the start of an application: its timers run by then.
+// Not awaited: when an application starts, its timers also run during the catch-up.
 job.catchUp(60_000, work).catch(ignore);
 await locks.ping().catch(ignore);
 process.send('ready');
-for (let tick = Math.ceil(clock.wall() / period) * period; !isOver; tick += period) {
+for (let tick = Math.ceil(clock.wall() / period) * period; !isClosing; tick += period) {
   await pause(Math.max(0, tick - clock.wall()));
-  if (isOver) break;
-  // The process stood still: these timers have rung for nothing.
+  if (isClosing) break;
+  // Skip the ticks that passed while the process was stopped.
   if (clock.wall() - tick > period) continue;
   job.ring(work).catch(ignore);
   locks.using('plain', { wait: 0, onBusy: 'skip' }, () => plainWork(tick)).catch(ignore);

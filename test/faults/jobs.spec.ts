@@ -10,89 +10,99 @@ import { boundOfRounds, rounds, SEED, some } from '../support/rounds.js';
 import { CONTENDED_STORES, type ContendedStore } from '../support/stages/contended.store.js';
 
 const CHILD = join(process.cwd(), 'test/faults/jobs.child.mjs');
-/** `JOB_TICKS=1000 npx jest test/faults/jobs` for a long look. */
+/** For a longer run: `JOB_TICKS=1000 npx jest test/faults/jobs`. */
 const TICKS = Number(process.env['JOB_TICKS'] ?? rounds('ticks'));
 const INSTANCES = 4;
-/** How far the clocks of the instances are ahead, in ms. */
-const CLOCKS = [0, 700, 1_200, -800];
+/** The offset of each instance's wall clock, in ms. */
+const CLOCK_OFFSETS_MS = [0, 700, 1_200, -800];
 const LEASE_MS = 200;
-/** Longer than two leases and two runs, so that no tick need be merged. A session ends later than a lease. */
+/**
+ * Overrides of the default period. A period exceeds two leases plus two runs, so that no ticks are merged. A ZooKeeper
+ * session takes longer to expire than a lease.
+ */
 const PERIOD_MS = { zookeeper: 1_100 } as Readonly<Record<string, number>>;
 
-/** What a process says of a tick. */
-interface Said {
+/** An event in the history of a tick. */
+interface TickEvent {
   readonly tick: number;
-  readonly what: string;
+  readonly event: string;
   readonly at: number;
 }
 
-/** One clock for all processes of this machine, in ms. */
+/** Monotonic time in ms, comparable between the processes of this machine. */
 const now = (): number => Number(process.hrtime.bigint()) / 1e6;
 
-/** The instances of a service, some of which die or stand still while they run its job. */
+/** The instances of a service. Some are killed or stopped while they run the job. */
 class Fleet {
-  /** From the death of a process to the next run of its tick, in ms, less what the machine has kept the others waiting. */
-  readonly takeOvers: number[] = [];
+  /**
+   * The times from a kill or stop to the next run of the same tick, in ms, minus the time that the other processes
+   * waited for a CPU.
+   */
+  readonly takeoverDelaysMs: number[] = [];
   readonly #running = new Set<ChildProcess>();
   readonly #random = seeded(SEED);
-  #struckLast = 0;
+  #lastFaultTick = 0;
   readonly #history: [tick: number, line: string][] = [];
-  #struck: { readonly tick: number; readonly at: number; readonly withheldMs: () => number } | undefined;
+  #pendingFault: { readonly tick: number; readonly at: number; readonly cpuWaitMs: () => number } | undefined;
 
   constructor(private readonly args: readonly string[]) {}
 
   async start(): Promise<void> {
-    const starting = CLOCKS.slice(0, INSTANCES).map((ahead) => this.#add(ahead));
+    const starting = CLOCK_OFFSETS_MS.slice(0, INSTANCES).map((clockOffsetMs) => this.#add(clockOffsetMs));
     await Promise.all(starting.map((child) => once(child, 'message')));
   }
 
-  #add(ahead: number): ChildProcess {
-    const child = fork(CHILD, [...this.args, String(ahead)], { execArgv: ['--no-warnings'] });
+  #add(clockOffsetMs: number): ChildProcess {
+    const child = fork(CHILD, [...this.args, String(clockOffsetMs)], { execArgv: ['--no-warnings'] });
     this.#running.add(child);
-    child.on('message', (said: Said | 'ready') => {
-      if (said === 'ready') return;
-      this.#note(child, said);
-      if (said.what === 'begins') this.#begun(child, said, ahead);
+    child.on('message', (message: TickEvent | 'ready') => {
+      if (message === 'ready') return;
+      this.#record(child, message);
+      if (message.event === 'started') this.#onRunStarted(child, message, clockOffsetMs);
     });
     child.once('exit', () => this.#running.delete(child));
     return child;
   }
 
-  #note({ pid }: ChildProcess, { tick, what, at }: Said): void {
-    this.#history.push([tick, `${at.toFixed(0)} ms: ${pid} ${what}`]);
+  #record({ pid }: ChildProcess, { tick, event, at }: TickEvent): void {
+    this.#history.push([tick, `${at.toFixed(0)} ms: ${pid} ${event}`]);
   }
 
-  /** All that was said of a tick, and of the one before it. */
-  historyOf(tick: number, period: number): string[] {
-    return this.#history.flatMap(([of, line]) => (of === tick || of === tick - period ? [`${of}: ${line}`] : []));
+  /** Returns the events of a tick and of the previous tick. */
+  getHistory(tick: number, period: number): string[] {
+    return this.#history.flatMap(([eventTick, line]) =>
+      eventTick === tick || eventTick === tick - period ? [`${eventTick}: ${line}`] : [],
+    );
   }
 
-  #begun(child: ChildProcess, { tick, at }: Said, ahead: number): void {
-    if (this.#struck?.tick === tick) this.takeOvers.push(at - this.#struck.at - this.#struck.withheldMs());
-    if (this.#struck && this.#struck.tick <= tick) this.#struck = undefined;
-    // Three in a row would last longer than the period: the tick would be merged into the next one.
-    if (tick === this.#struckLast || this.#random() >= 0.15) return;
-    this.#struckLast = tick;
-    // Some die at once, others in the middle of their transaction, or behind it.
-    void this.#strike(child, tick, ahead, 40 * this.#random());
+  #onRunStarted(child: ChildProcess, { tick, at }: TickEvent, clockOffsetMs: number): void {
+    if (this.#pendingFault?.tick === tick)
+      this.takeoverDelaysMs.push(at - this.#pendingFault.at - this.#pendingFault.cpuWaitMs());
+    if (this.#pendingFault && this.#pendingFault.tick <= tick) this.#pendingFault = undefined;
+    // At most one fault per tick. Three runs in a row would exceed the period, and the tick would be merged into the
+    // next.
+    if (tick === this.#lastFaultTick || this.#random() >= 0.15) return;
+    this.#lastFaultTick = tick;
+    // The random delay places the fault before, during or after the job's transaction.
+    void this.#injectFault(child, tick, clockOffsetMs, 40 * this.#random());
   }
 
-  async #strike(child: ChildProcess, tick: number, ahead: number, afterMs: number): Promise<void> {
+  async #injectFault(child: ChildProcess, tick: number, clockOffsetMs: number, afterMs: number): Promise<void> {
     await sleep(afterMs);
     const isKilled = this.#random() < 0.6;
     if (!child.kill(isKilled ? 'SIGKILL' : 'SIGSTOP')) return;
-    this.#note(child, { tick, what: isKilled ? 'is killed' : 'is stopped', at: now() });
+    this.#record(child, { tick, event: isKilled ? 'was killed' : 'was stopped', at: now() });
     const others = [...this.#running].flatMap(({ pid }) => (pid === undefined || pid === child.pid ? [] : [pid]));
-    this.#struck = { tick, at: now(), withheldMs: watchCpuWait([...others, ...childPids()]) };
+    this.#pendingFault = { tick, at: now(), cpuWaitMs: watchCpuWait([...others, ...childPids()]) };
     if (isKilled) {
-      this.#add(ahead);
+      this.#add(clockOffsetMs);
       return;
     }
     await sleep(2.5 * LEASE_MS);
     child.kill('SIGCONT');
   }
 
-  /** All end as they do in a deploy. */
+  /** Shuts all instances down gracefully, as in a deployment. */
   async stop(): Promise<void> {
     await Promise.all(
       [...this.#running].map(async (child) => {
@@ -105,47 +115,49 @@ class Fleet {
 }
 
 describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb', 'zookeeper'] as const))('jobs on %s', (name) => {
-  let store: ContendedStore;
+  let backend: ContendedStore;
   let database: SqlStage;
   let fleet: Fleet;
   const period = PERIOD_MS[name] ?? 900;
 
   beforeAll(async () => {
-    [store, database] = await Promise.all([CONTENDED_STORES[name](), SqlStage.start('postgres')]);
+    [backend, database] = await Promise.all([CONTENDED_STORES[name](), SqlStage.start('postgres')]);
     await database.server.createTable('CREATE TABLE writes (kind text, tick bigint)', 'writes');
     await database.server.createTable(fenceTableDdl('postgres'), 'nestjs_locked_fences');
   }, 120_000);
   afterAll(async () => {
     await fleet.stop();
-    await Promise.all([store.stop(), database.stop()]);
+    await Promise.all([backend.stop(), database.stop()]);
   });
 
-  async function writesOf(kind: string): Promise<Map<number, number>> {
+  async function countWrites(kind: string): Promise<Map<number, number>> {
     const rows = await database.sql(`SELECT tick, count(*) AS n FROM writes WHERE kind = '${kind}' GROUP BY tick`);
     return new Map(rows.map(({ tick, n }) => [Number(tick), Number(n)]));
   }
 
   it(
-    `${TICKS} ticks, each written once, whatever instance dies or stands still; "lock, run, delete" loses or doubles some`,
+    `writes each of ${TICKS} ticks once although instances are killed or stopped, unlike "lock, run, delete"`,
     async () => {
-      fleet = new Fleet([store.url, database.server.url, String(period), String(LEASE_MS)]);
+      fleet = new Fleet([backend.url, database.server.url, String(period), String(LEASE_MS)]);
       await fleet.start();
       const first = Math.ceil((Date.now() + 1_000) / period) * period;
       const end = first + TICKS * period;
       await sleep(end + 3_000 - Date.now());
       const ticks = Array.from({ length: TICKS }, (_, i) => first + i * period);
-      const [writes, plain] = [await writesOf('once'), await writesOf('plain')];
-      const wrong = (counts: Map<number, number>) => ticks.filter((tick) => counts.get(tick) !== 1);
-      const sorted = fleet.takeOvers.toSorted((a, b) => a - b);
+      const [writes, plain] = [await countWrites('once'), await countWrites('plain')];
+      const findMiscountedTicks = (counts: Map<number, number>) => ticks.filter((tick) => counts.get(tick) !== 1);
+      const sorted = fleet.takeoverDelaysMs.toSorted((a, b) => a - b);
       const p95 = sorted[Math.ceil(0.95 * sorted.length) - 1];
       if ('JOB_TICKS' in process.env) {
         console.log(
-          `${name}: ${TICKS} ticks, ${sorted.length} taken over, p95 ${p95?.toFixed(0)} ms after the death; ` +
-            `not written once: ${wrong(writes).length}; by "lock, run, delete": ${wrong(plain).length}`,
+          `${name}: ${TICKS} ticks, ${sorted.length} taken over, p95 ${p95?.toFixed(0)} ms after the fault; ` +
+            `ticks not written exactly once: ${findMiscountedTicks(writes).length}; with "lock, run, delete": ${findMiscountedTicks(plain).length}`,
         );
       }
-      expect(wrong(writes).map((tick) => [tick, writes.get(tick), fleet.historyOf(tick, period)])).toEqual([]);
-      expect(wrong(plain).length).toBeGreaterThan(0);
+      expect(
+        findMiscountedTicks(writes).map((tick) => [tick, writes.get(tick), fleet.getHistory(tick, period)]),
+      ).toEqual([]);
+      expect(findMiscountedTicks(plain).length).toBeGreaterThan(0);
       expect(sorted.length).toBeGreaterThan(TICKS / 20);
     },
     boundOfRounds(120_000) + TICKS * period,

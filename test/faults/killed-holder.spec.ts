@@ -8,48 +8,51 @@ import { LEASING_STORES, type LeasingStore } from '../support/stages/contended.s
 const ROUNDS = rounds('killedHolders');
 const WAIT_MS = 5_000;
 const LEASE_MS = 600;
-const HELD = { lease: LEASE_MS, wait: WAIT_MS };
+const HOLDER_OPTIONS = { lease: LEASE_MS, wait: WAIT_MS };
 /** The holder renews after a third of its lease and gives up shortly before the end, so it survives a shorter pause. */
 const FATAL_PAUSE_MS = LEASE_MS / 2;
-/** A waiter looks every third of its lease: one that only did that would come much too late. */
-const AWAITED = { lease: 5_000, wait: WAIT_MS };
+/**
+ * A waiter polls at intervals of a third of its own lease. With this lease, a waiter that relied on polling alone would
+ * fail the test.
+ */
+const WAITER_OPTIONS = { lease: 5_000, wait: WAIT_MS };
 
-/** F01: the lease of a process that was killed is the next one's when it has ended, and not before. */
+/** F01: the lock of a killed process passes to the next waiter when the lease expires, and not before. */
 describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: kill -9 of the holder', (name) => {
-  let store: LeasingStore;
+  let backend: LeasingStore;
   const started: Promise<Contender>[] = [];
-  let servers: readonly number[];
+  let serverPids: readonly number[];
 
-  const start = (): Promise<Contender> => {
-    const starting = Contender.start(store.url);
+  const startContender = (): Promise<Contender> => {
+    const starting = Contender.start(backend.url);
     started.push(starting);
     return starting;
   };
 
   beforeAll(async () => {
-    store = await LEASING_STORES[name]();
-    servers = childPids();
+    backend = await LEASING_STORES[name]();
+    serverPids = childPids();
   }, 120_000);
 
   afterAll(async () => {
     for (const contender of started) await (await contender).kill();
-    await store.stop();
+    await backend.stop();
   });
 
   /** Kills a holder, and returns how long after the end of its lease the waiter got the key, in ms. */
   async function killHolder(waiter: Contender, tokens: bigint[], resetStall: () => Promise<unknown>): Promise<number> {
-    const holder = await start();
+    const holder = await startContender();
     await resetStall();
-    const held = await holder.acquire('order', HELD);
+    const held = await holder.acquire('order', HOLDER_OPTIONS);
     const deadlines = [await holder.heldUntil()];
-    const waiting = waiter.acquire('order', AWAITED);
-    await Promise.race([store.untilAwaited('order'), waiting]);
+    const waiting = waiter.acquire('order', WAITER_OPTIONS);
+    await Promise.race([backend.untilAwaited('order'), waiting]);
     deadlines.push(await holder.heldUntil());
-    const cpuWaitMs = watchCpuWait([...servers, waiter.pid]);
+    const cpuWaitMs = watchCpuWait([...serverPids, waiter.pid]);
     await holder.kill();
-    const stored = await store.lease('order');
+    const stored = await backend.lease('order');
     const next = await waiting;
-    const excusedMs = cpuWaitMs();
+    const cpuDelayMs = cpuWaitMs();
     await waiter.release();
 
     for (const deadline of deadlines) expect(BigInt(next.at)).toBeGreaterThan(deadline);
@@ -61,15 +64,15 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: kill -9 
       throw new TimingFailure('The lease ended before the test could read it', { pauseMs: FATAL_PAUSE_MS });
     // A token is the backend's clock at the time of the grant, in µs.
     expect(Number(BigInt(next.token) / 1000n)).toBeGreaterThanOrEqual(stored.endsAt);
-    return next.wallMs - stored.endsAt - excusedMs;
+    return next.wallMs - stored.endsAt - cpuDelayMs;
   }
 
   it(
-    `passes to the waiter at the lease's end, never before, ${ROUNDS} times; tokens only grow`,
+    `grants the lock to the waiter when the lease expires, never before, with increasing tokens (${ROUNDS} rounds)`,
     async () => {
-      const waiter = await start();
+      const waiter = await startContender();
       // Opens the waiter's connections before the first short lease starts.
-      await waiter.acquire('warm-up', AWAITED);
+      await waiter.acquire('warm-up', WAITER_OPTIONS);
       await waiter.release();
       const lateMs: number[] = [];
       const tokens: bigint[] = [];

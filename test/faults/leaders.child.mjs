@@ -1,40 +1,41 @@
-// Stands for a role, and says all the time whether it leads: node leaders.child.mjs <url>. Started by leaders.spec.ts.
+// Child process of leaders.spec.ts: a leader election candidate. While it is the leader, it reports this every 2 ms.
+// Usage: node leaders.child.mjs <backend URL>
 import { Locker } from 'nestjs-locked/core';
 import { openStore } from '../support/processes/open-store.mjs';
 
-/** One clock for all processes of this machine, in ms. */
+/** Monotonic time in ms, comparable between the processes of this machine. */
 const now = () => Number(process.hrtime.bigint()) / 1e6;
 
 const locks = new Locker(await openStore(process.argv[2]));
 let fail = () => undefined;
 void locks.lead('role', { lease: 300 }, async (lease) => {
   const token = String(lease.token);
-  const look = () => {
-    // Before the look: the process may be stopped at any moment.
+  const reportIfLeader = () => {
+    // Read the time before the check, because the process can be stopped between the two.
     const at = now();
     try {
       lease.assertHeld();
       process.send({ token, at });
     } catch {
-      // It does not lead any more.
+      // This process is no longer the leader.
     }
   };
-  look();
-  const looking = setInterval(look, 2);
+  reportIfLeader();
+  const timer = setInterval(reportIfLeader, 2);
   try {
     await new Promise((resolve, reject) => {
-      fail = () => reject(new Error('as it was told to'));
+      fail = () => reject(new Error('Failure requested by the spec.'));
       lease.signal.addEventListener('abort', resolve);
     });
   } finally {
-    clearInterval(looking);
+    clearInterval(timer);
     process.send({ token, settledAt: now() });
   }
 });
 
-process.on('message', async (order) => {
-  if (order === 'fail') fail();
-  if (order !== 'close') return;
+process.on('message', async (command) => {
+  if (command === 'fail') fail();
+  if (command !== 'close') return;
   await locks.close();
   process.disconnect();
 });

@@ -11,14 +11,16 @@ const CHILD = join(process.cwd(), 'test/faults/leaders.child.mjs');
 const CANDIDATES = 4;
 const TERMS = rounds('terms');
 
-/** What a leader says: when it still led, and when its function had ended. */
-interface Told {
+/**
+ * A message from a leader: either a time at which it still held the lease, or the time at which its callback settled.
+ */
+interface LeaderMessage {
   readonly token: string;
   readonly at?: number;
   readonly settledAt?: number;
 }
 
-/** From when to when somebody was seen to lead. */
+/** The period in which a process reported that it was the leader. */
 interface Term {
   readonly leader: ChildProcess;
   readonly from: number;
@@ -26,10 +28,10 @@ interface Term {
   settledAt: number | undefined;
 }
 
-/** Processes that stand for one role, and what they say of it. */
+/** The processes that compete for one role, and the terms that they report. */
 class Candidates {
   readonly terms = new Map<string, Term>();
-  readonly #all = new Set<ChildProcess>();
+  readonly #children = new Set<ChildProcess>();
 
   constructor(private readonly url: string) {
     for (let i = 0; i < CANDIDATES; i++) this.add();
@@ -37,89 +39,89 @@ class Candidates {
 
   add(): void {
     const child = fork(CHILD, [this.url], { execArgv: ['--no-warnings'] });
-    this.#all.add(child);
-    child.on('message', ({ token, at, settledAt }: Told) => {
+    this.#children.add(child);
+    child.on('message', ({ token, at, settledAt }: LeaderMessage) => {
       const term = this.terms.get(token);
       if (term && at !== undefined) term.to = at;
       else if (term) term.settledAt = settledAt;
       else if (at !== undefined) this.terms.set(token, { leader: child, from: at, to: at, settledAt: undefined });
     });
-    child.once('exit', () => this.#all.delete(child));
+    child.once('exit', () => this.#children.delete(child));
   }
 
-  /** Settles when somebody leads whose term is another than this one. */
+  /** Waits for a term that is newer than `last`. */
   async next(last: Term | undefined): Promise<Term> {
     const newest = () => [...this.terms.values()].at(-1);
-    await askUntil('somebody leads', () => Promise.resolve(newest() !== last), 60_000);
+    await askUntil('a new leader is elected', () => Promise.resolve(newest() !== last), 60_000);
     return newest()!;
   }
 
   async stop(): Promise<void> {
-    for (const child of this.#all) child.kill('SIGKILL');
-    await Promise.all([...this.#all].map((child) => once(child, 'exit')));
+    for (const child of this.#children) child.kill('SIGKILL');
+    await Promise.all([...this.#children].map((child) => once(child, 'exit')));
   }
 }
 
-/** How a term ends; settles when the next one may begin. */
-const ENDS: Readonly<Record<string, (term: Term, all: Candidates) => Promise<unknown>>> = {
-  async kill({ leader }, all) {
+/** The ways to end a term. Each resolves when the next term can begin. */
+const TERM_ENDINGS: Readonly<Record<string, (term: Term, candidates: Candidates) => Promise<unknown>>> = {
+  async kill({ leader }, candidates) {
     leader.kill('SIGKILL');
-    all.add();
+    candidates.add();
     await once(leader, 'exit');
   },
-  async stop(term, all) {
+  async stop(term, candidates) {
     term.leader.kill('SIGSTOP');
-    await all.next(term);
+    await candidates.next(term);
     term.leader.kill('SIGCONT');
   },
   async error({ leader }) {
     leader.send('fail');
     return Promise.resolve();
   },
-  async shutdown({ leader }, all) {
+  async shutdown({ leader }, candidates) {
     leader.send('close');
-    all.add();
+    candidates.add();
     await once(leader, 'exit');
   },
 };
 
 describe.each(some(['redis', ...STORE_NAMES.filter((name) => name !== 'redis')] as const))('leaders on %s', (name) => {
-  let store: OwnStore;
-  let all: Candidates;
+  let backend: OwnStore;
+  let candidates: Candidates;
 
   beforeAll(async () => {
-    store = await STORES[name]();
-    all = new Candidates(store.url);
+    backend = await STORES[name]();
+    candidates = new Candidates(backend.url);
   }, 120_000);
   afterAll(async () => {
-    await all.stop();
-    await store.stop();
+    await candidates.stop();
+    await backend.stop();
   });
 
   it(
-    `never two at once, in ${TERMS} terms that end by a kill, a stop, an error or a shutdown`,
+    `never has two leaders concurrently, in ${TERMS} terms that end with a kill, a stop, an error or a shutdown`,
     async () => {
       const random = seeded(SEED);
-      const waits: number[] = [];
+      const gapsMs: number[] = [];
       let term: Term | undefined;
       for (let i = 0; i < TERMS; i++) {
-        const before = term;
-        term = await all.next(before);
-        if (before?.settledAt !== undefined) waits.push(term.from - before.settledAt);
+        const previous = term;
+        term = await candidates.next(previous);
+        if (previous?.settledAt !== undefined) gapsMs.push(term.from - previous.settledAt);
         await sleep(40 * random());
-        const [end] = Object.values(ENDS).slice(i % 4);
-        await end!(term, all);
+        const [endTerm] = Object.values(TERM_ENDINGS).slice(i % 4);
+        await endTerm!(term, candidates);
       }
-      await all.next(term);
+      await candidates.next(term);
 
-      const terms = [...all.terms.values()];
+      const terms = [...candidates.terms.values()];
       const overlaps = terms.filter(({ from }, i) => i > 0 && from <= terms[i - 1]!.to);
       expect(overlaps.map(({ from, to }) => ({ from, to }))).toEqual([]);
       expect(terms.length).toBeGreaterThan(TERMS);
       if ('LEADER_WAITS' in process.env) {
-        const sorted = waits.sort((a, b) => a - b);
+        const sorted = gapsMs.sort((a, b) => a - b);
         console.log(
-          `${name}: from the end of a leader to the next one, p50 ${sorted[sorted.length >> 1]?.toFixed(1)} ms`,
+          `${name}: time between the end of a term and the next leader: p50 ${sorted[sorted.length >> 1]?.toFixed(1)} ms`,
         );
       }
     },

@@ -15,7 +15,9 @@ const LONG_MS = 60_000;
 
 interface Fixture {
   open(): LockBackend | Promise<LockBackend>;
-  /** Settles when a waiter has been refused. Backends that keep no record of waiters get time for that. */
+  /**
+   * Resolves when a waiter has found the key busy. Uses a fixed delay for backends that do not record their waiters.
+   */
   untilAwaited(key: string): Promise<void>;
   stop(): Promise<void>;
 }
@@ -27,28 +29,34 @@ async function startFixture(name: 'memory' | 'quorum' | keyof typeof CONTENDED_S
     return { open: () => backend, untilAwaited, stop: () => Promise.resolve() };
   }
   if (name === 'quorum') {
-    const stage = await QuorumStage.open();
-    return { open: () => stage.client(), untilAwaited, stop: () => stage.close() };
+    const quorum = await QuorumStage.open();
+    return { open: () => quorum.client(), untilAwaited, stop: () => quorum.close() };
   }
-  const store = await CONTENDED_STORES[name]();
-  return { ...store, open: () => storeOf(store.url.replace(/session=\w+/, `session=${LEASE_MS}ms`)) };
+  const server = await CONTENDED_STORES[name]();
+  return { ...server, open: () => storeOf(server.url.replace(/session=\w+/, `session=${LEASE_MS}ms`)) };
 }
 
 /**
- * Imitates lost replies on a real backend: a renewal extends the lease there by a minute, or the session lives on, and the holder
- * never learns of it.
+ * Simulates lost renewal replies on a real backend. Each renewal extends the lease in the backend by a minute (or the
+ * session stays alive), but the holder never receives a confirmation.
  */
-function withUnansweredRenewals(backend: LockBackend, onGrant: (deadline: number) => void): LockBackend {
+function withLostRenewalReplies(backend: LockBackend, onGrant: (deadline: number) => void): LockBackend {
   const wrap = (hold: Hold): Hold => {
     const { first, count, deadline, grantedMs = LEASE_MS } = hold;
     const renew = (): Promise<never> => hold.renew!(LONG_MS).then(() => new Promise<never>(() => undefined));
     onGrant(deadline);
-    return { first, count, deadline, release: (how) => hold.release(how), ...(hold.renew ? { renew } : { grantedMs }) };
+    return {
+      first,
+      count,
+      deadline,
+      release: (options) => hold.release(options),
+      ...(hold.renew ? { renew } : { grantedMs }),
+    };
   };
   return {
     ...{ name: backend.name, waits: backend.waits, maxTurns: backend.maxTurns },
-    acquire: (request) => backend.acquire(request).then((answer) => (isBusy(answer) ? answer : wrap(answer))),
-    abandon: (...call) => backend.abandon(...call),
+    acquire: (request) => backend.acquire(request).then((reply) => (isBusy(reply) ? reply : wrap(reply))),
+    abandon: (...args) => backend.abandon(...args),
     ping: () => backend.ping(),
     close: async () => await backend.close?.(),
   };
@@ -65,7 +73,7 @@ describe.each(['memory', 'sqlite', 'redis', 'quorum', 'postgres', 'mariadb', 'zo
     afterEach(() => Promise.all(lockers.splice(0).map((locker) => locker.close({ drain: 0 }))));
     afterAll(() => fixture.stop());
 
-    async function newLocker(wrap = (backend: LockBackend) => backend): Promise<Locker> {
+    async function createLocker(wrap = (backend: LockBackend) => backend): Promise<Locker> {
       const locker = new Locker(wrap(await fixture.open()), { lease: LEASE_MS, wait: 20_000 });
       lockers.push(locker);
       return await connected(locker);
@@ -73,25 +81,25 @@ describe.each(['memory', 'sqlite', 'redis', 'quorum', 'postgres', 'mariadb', 'zo
 
     /** Runs `work` after another client has held the key and released it. */
     async function afterWaiting<T>(options: UsingOptions, work: (lease: Lease) => T): Promise<T> {
-      const [key, holder, waiter] = [randomUUID(), await newLocker(), await newLocker()];
+      const [key, holder, waiter] = [randomUUID(), await createLocker(), await createLocker()];
       const held = await holder.acquire(key, { lease: LONG_MS });
       const using = waiter.using(key, { ...options, onBusy: 'throw' }, work);
-      const handOff = fixture.untilAwaited(key).then(() => held.release());
-      return (await Promise.all([using, handOff]))[0];
+      const handoff = fixture.untilAwaited(key).then(() => held.release());
+      return (await Promise.all([using, handoff]))[0];
     }
 
-    it('starts work with at least half of the lease, whether or not the caller waited', async () => {
+    it('starts the callback with at least half of the lease, whether or not the caller waited', async () => {
       const remainingMs = (lease: Lease): number => lease.remainingMs;
       const options = { lease: LONG_MS };
-      const free = await (await newLocker()).using(randomUUID(), options, remainingMs);
+      const free = await (await createLocker()).using(randomUUID(), options, remainingMs);
       const waited = await afterWaiting(options, remainingMs);
-      // `remainingMs` leaves out at least a quarter of a ZooKeeper session, as a safety margin.
-      const leastMs = name === 'zookeeper' ? LEASE_MS * (1 / 2 - 1 / 4) : LONG_MS / 2;
-      expect(Math.min(free, waited)).toBeGreaterThan(leastMs);
+      // `remainingMs` excludes at least a quarter of a ZooKeeper session, as a safety margin.
+      const minimumMs = name === 'zookeeper' ? LEASE_MS * (1 / 2 - 1 / 4) : LONG_MS / 2;
+      expect(Math.min(free, waited)).toBeGreaterThan(minimumMs);
     });
 
-    it('rejects using() when the work has outlived its deadline, unless onLost is "return"', async () => {
-      const other = await newLocker();
+    it('rejects using() when the callback has outlived its deadline, unless onLost is "return"', async () => {
+      const other = await createLocker();
       const [started, blocked] = [gate(), gate()];
       const returning = other.using(randomUUID(), { onLost: 'return' }, async (lease) => {
         started.open();
@@ -109,8 +117,8 @@ describe.each(['memory', 'sqlite', 'redis', 'quorum', 'postgres', 'mariadb', 'zo
 
     it('releases a lost lease at its deadline, although the backend has extended it', async () => {
       let deadline = Infinity;
-      const holder = await newLocker((backend) => withUnansweredRenewals(backend, (at) => (deadline = at)));
-      const [key, waiter] = [randomUUID(), await newLocker()];
+      const holder = await createLocker((backend) => withLostRenewalReplies(backend, (at) => (deadline = at)));
+      const [key, waiter] = [randomUUID(), await createLocker()];
       const { signal } = await holder.acquire(key);
       await waiter.acquire(key);
       expect(performance.now()).toBeGreaterThanOrEqual(deadline);

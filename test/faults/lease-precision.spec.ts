@@ -5,35 +5,35 @@ import { LEASING_STORES, type LeasingStore } from '../support/stages/contended.s
 import { request } from '../support/stages/sqlite.lock-file.js';
 
 const SECOND_MS = 1_000;
-/** Of what is told in whole ms. */
+/** The tolerance for times that are reported in whole ms. */
 const ROUNDING_MS = 1;
 
-describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: how exact a lease is', (name) => {
-  let store: LeasingStore;
+describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: lease precision', (name) => {
+  let fixture: LeasingStore;
   let backend: LockBackend;
 
   beforeAll(async () => {
-    store = await LEASING_STORES[name]();
-    backend = await loadBackend(store.url);
+    fixture = await LEASING_STORES[name]();
+    backend = await loadBackend(fixture.url);
     await backend.ping();
   }, 120_000);
 
   afterAll(async () => {
     await backend.close?.();
-    await store.stop();
+    await fixture.stop();
   });
 
   it.each([
-    ['of a fraction of a ms', 3_333.4, 0.1],
-    ['of less than a second, just before one ends', 900.5, 0.9],
-    ['of less than a second, just after one began', 900.5, 0.05],
-  ])('R19: a lease %s lasts as long as it was asked for, and no longer', async (what, leaseMs, moment) => {
-    await pause((SECOND_MS * (1 + moment) - (Date.now() % SECOND_MS)) % SECOND_MS);
+    ['with a fractional number of ms', 3_333.4, 0.1],
+    ['under 1 s that starts late in a second', 900.5, 0.9],
+    ['under 1 s that starts early in a second', 900.5, 0.05],
+  ])('R19: a lease %s lasts as long as requested, and no longer', async (key, leaseMs, fractionOfSecond) => {
+    await pause((SECOND_MS * (1 + fractionOfSecond) - (Date.now() % SECOND_MS)) % SECOND_MS);
     const before = Date.now();
-    const hold = (await backend.acquire(request({ key: what, leaseMs }))) as Hold;
+    const hold = (await backend.acquire(request({ key, leaseMs }))) as Hold;
     expect(isBusy(hold)).toBe(false);
     const after = Date.now();
-    const { endsAt } = await store.lease(what);
+    const { endsAt } = await fixture.lease(key);
     expect(endsAt).toBeGreaterThanOrEqual(before + leaseMs - ROUNDING_MS);
     expect(endsAt).toBeLessThanOrEqual(after + leaseMs + 2 * ROUNDING_MS);
     expect(await hold.renew?.(leaseMs)).toBeGreaterThan(hold.deadline);

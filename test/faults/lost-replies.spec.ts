@@ -5,55 +5,58 @@ import { askUntil } from '../support/timing/ask-until.js';
 import { connected } from '../support/clients/connected.js';
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 import { boundOfRounds, rounds } from '../support/rounds.js';
-import { type LossyStore, LOSSY_STORES, OPERATIONS } from './lossy.store.js';
-import { IN_TIME, LossyRound, type Tally } from './lost-reply.rounds.js';
+import { type LossyBackend, LOSSY_BACKENDS, OPERATIONS } from './lost-reply.backends.js';
+import { TIMELY_RETRY_FRACTION, LostReplyRound, type RoundCounts } from './lost-reply.rounds.js';
 
 const ROUNDS = rounds('lostReplies');
-/** So many go on side by side, each with a connection of its own. */
-const ABREAST = 10;
+/** The number of rounds that run concurrently, each on its own connection. */
+const CONCURRENCY = 10;
 
 const FAULTS = { acquire: 'F23', renew: 'F22', release: 'F24', enqueue: 'F22', cancel: 'F22' } as const;
 
 const CASES = OPERATIONS.map((operation) => ({ operation, fault: FAULTS[operation] }));
 
-/** The server does its part, and its answer is lost with the connection. */
+/** The server applies a request, and the connection breaks before the reply arrives. */
 describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: lost replies', (name) => {
-  let store: LossyStore;
+  let backend: LossyBackend;
 
   beforeAll(async () => {
-    store = await LOSSY_STORES[name]();
+    backend = await LOSSY_BACKENDS[name]();
   }, 120_000);
-  afterAll(() => store.stage.stop());
+  afterAll(() => backend.fixture.stop());
 
   it.each(CASES)(
-    `$fault $operation: ${String(ROUNDS)} replies are lost, each is granted once`,
+    `$fault $operation: grants each lock once although ${String(ROUNDS)} replies are lost`,
     async ({ operation }) => {
-      const other = await connected(store.stage.locker());
-      const lane = async (tally: Tally): Promise<void> => {
-        const proxy = await store.stage.proxy();
-        const locker = await connected(store.stage.locker(proxy.url));
-        for (let round = 0; round < ROUNDS / ABREAST; round++) {
-          await new LossyRound(store, proxy, locker, other, randomUUID(), tally).play(operation);
+      const other = await connected(backend.fixture.locker());
+      const runRounds = async (counts: RoundCounts): Promise<void> => {
+        const proxy = await backend.fixture.proxy();
+        const locker = await connected(backend.fixture.locker(proxy.url));
+        for (let round = 0; round < ROUNDS / CONCURRENCY; round++) {
+          await new LostReplyRound(backend, proxy, locker, other, randomUUID(), counts).run(operation);
         }
         await locker.close();
       };
       await retryOnStall(async () => {
-        const tally: Tally = { drops: 0, repeated: 0 };
-        await Promise.all(Array.from({ length: ABREAST }, () => lane(tally)));
-        expect(tally.drops).toBe(ROUNDS);
-        // Each round has checked that a repeated request gets the same grant if it is in time, so all of them were late.
-        if (operation === 'acquire' && tally.repeated === 0)
-          throw new TimingFailure('No request was repeated in time', { delayMs: (store.leaseMs * IN_TIME) / 2 });
+        const counts: RoundCounts = { drops: 0, repeated: 0 };
+        await Promise.all(Array.from({ length: CONCURRENCY }, () => runRounds(counts)));
+        expect(counts.drops).toBe(ROUNDS);
+        // Each round has checked that a timely retry gets the same grant. If no grant was repeated, all retries were
+        // late.
+        if (operation === 'acquire' && counts.repeated === 0)
+          throw new TimingFailure('No request was retried in time', {
+            delayMs: (backend.leaseMs * TIMELY_RETRY_FRACTION) / 2,
+          });
       });
       await other.close();
     },
     boundOfRounds(120_000),
   );
 
-  it('nothing of all these is left after two leases', async () => {
-    const isClean = async (): Promise<boolean> => isDeepStrictEqual(await store.residue(), store.nothing);
-    // What is still on its way would come now.
-    await pause(store.leaseMs);
-    await askUntil('nothing is left', isClean, store.leaseMs);
+  it('leaves no holds or queue entries two leases after these tests', async () => {
+    const isClean = async (): Promise<boolean> => isDeepStrictEqual(await backend.residue(), backend.emptyResidue);
+    // Give requests that are still in flight time to arrive.
+    await pause(backend.leaseMs);
+    await askUntil('the backend is clean', isClean, backend.leaseMs);
   });
 });

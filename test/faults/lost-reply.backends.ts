@@ -16,26 +16,26 @@ export type Operation = (typeof OPERATIONS)[number];
 type ReplyMatcher = Required<Pick<LostReplies, 'matches'>> & Pick<LostReplies, 'isReply'>;
 
 /** A networked backend, with functions that inspect its state without going through a `Locker`. */
-export interface LossyStore {
-  readonly stage: RedisStage | SqlStage | ZookeeperStage;
+export interface LossyBackend {
+  readonly fixture: RedisStage | SqlStage | ZookeeperStage;
   /** How long a hold lasts without renewal: the lease, or the session timeout. */
   readonly leaseMs: number;
   /** Whether a waiter has a queue entry in the backend, which it must remove when it cancels. */
-  readonly queues: boolean;
+  readonly hasQueue: boolean;
   /** Returns a matcher for the reply to the next `operation` request on the key. */
-  replyTo(operation: Operation, key: string): ReplyMatcher;
+  matchReply(operation: Operation, key: string): ReplyMatcher;
   /** Returns the first token of the current hold, or 0 if the key is free. */
-  holder(key: string): Promise<bigint>;
-  isAwaited(key: string): Promise<boolean>;
+  readHolderToken(key: string): Promise<bigint>;
+  hasWaiter(key: string): Promise<boolean>;
   /** Returns the holds and queue entries that remain in the backend. */
   residue(): Promise<unknown>;
   /** The result of `residue()` when the backend is clean. */
-  readonly nothing: unknown;
+  readonly emptyResidue: unknown;
 }
 
-export const LOSSY_STORES = {
-  async redis(): Promise<LossyStore> {
-    const stage = await RedisStage.start();
+export const LOSSY_BACKENDS = {
+  async redis(): Promise<LossyBackend> {
+    const fixture = await RedisStage.start();
     const operationNames = {
       acquire: 'acquire',
       renew: 'renew',
@@ -44,56 +44,56 @@ export const LOSSY_STORES = {
       cancel: 'leave',
     };
     return {
-      ...{ stage, leaseMs: LEASE_MS, queues: true },
-      replyTo: (operation, key) => ({
+      ...{ fixture, leaseMs: LEASE_MS, hasQueue: true },
+      matchReply: (operation, key) => ({
         // No key, channel or owner contains one of the operation names.
         matches: (request) => request.includes(operationNames[operation]) && request.includes(key),
       }),
-      holder: (key) => stage.tokenOf(key),
-      isAwaited: async (key) => (await stage.queued(key)) > 0,
-      ...{ residue: () => stage.leftovers(), nothing: [] },
+      readHolderToken: (key) => fixture.tokenOf(key),
+      hasWaiter: async (key) => (await fixture.queued(key)) > 0,
+      ...{ residue: () => fixture.leftovers(), emptyResidue: [] },
     };
   },
   postgres: () => startSqlBackend('postgres', 3),
   mariadb: () => startSqlBackend('mariadb', 4),
-  async zookeeper(): Promise<LossyStore> {
-    const stage = await ZookeeperStage.start(SESSION_MS);
+  async zookeeper(): Promise<LossyBackend> {
+    const fixture = await ZookeeperStage.start(SESSION_MS);
     const requests = { acquire: 'create', release: 'remove', enqueue: 'create', cancel: 'remove' } as const;
     return {
-      ...{ stage, leaseMs: SESSION_MS, queues: true },
-      replyTo: (operation, key) => ({
+      ...{ fixture, leaseMs: SESSION_MS, hasQueue: true },
+      matchReply: (operation, key) => ({
         // On ZooKeeper, the client renews the session instead of individual holds.
         matches: (request) =>
           operation === 'renew' ? asksFor(request, 'setData') : asksFor(request, requests[operation], key),
         isReply: confirms,
       }),
-      holder: async (key) => {
-        const [first] = await stage.queue(key);
-        return first === undefined ? 0n : (await stage.admin.czxidOf(first)) << 12n;
+      readHolderToken: async (key) => {
+        const [first] = await fixture.queue(key);
+        return first === undefined ? 0n : (await fixture.admin.czxidOf(first)) << 12n;
       },
-      isAwaited: async (key) => (await stage.queue(key)).length > 1,
-      ...{ residue: () => stage.lockNodes(), nothing: [] },
+      hasWaiter: async (key) => (await fixture.queue(key)).length > 1,
+      ...{ residue: () => fixture.lockNodes(), emptyResidue: [] },
     };
   },
-} satisfies Record<string, () => Promise<LossyStore>>;
+} satisfies Record<string, () => Promise<LossyBackend>>;
 
 /**
  * @param wordAt The position of the statement that writes the wait marker, among a waiter's statements for a held key.
  */
-async function startSqlBackend(engine: Engine, wordAt: number): Promise<LossyStore> {
-  const stage = await SqlStage.start(engine, { config: { max_connections: '300' } });
+async function startSqlBackend(engine: Engine, waitMarkerPosition: number): Promise<LossyBackend> {
+  const fixture = await SqlStage.start(engine, { config: { max_connections: '300' } });
   return {
-    ...{ stage, leaseMs: LEASE_MS, queues: false },
-    replyTo: (operation, key) => {
-      let remaining = operation === 'enqueue' ? wordAt : 1;
+    ...{ fixture, leaseMs: LEASE_MS, hasQueue: false },
+    matchReply: (operation, key) => {
+      let remaining = operation === 'enqueue' ? waitMarkerPosition : 1;
       // Both wire protocols send the key as plain text.
       return { matches: (request) => request.includes(key) && --remaining === 0 };
     },
-    holder: async (key) => {
-      const row = await stage.row(key);
+    readHolderToken: async (key) => {
+      const row = await fixture.row(key);
       return Number(row['expires_at']) > 0 ? BigInt(row['first_token'] as string | number) : 0n;
     },
-    isAwaited: (key) => stage.isAwaited(key),
-    ...{ residue: () => stage.held(), nothing: 0 },
+    hasWaiter: (key) => fixture.isAwaited(key),
+    ...{ residue: () => fixture.held(), emptyResidue: 0 },
   };
 }

@@ -1,5 +1,6 @@
-// A process of which many callers ask for one cached value at once: node refresh.child.mjs <lock store> <Redis of the cache>. It tells
-// when it loads a value, and is told when that has come. Started by refresh.spec.ts.
+// Child process of refresh.spec.ts, in which many callers request the same cached value concurrently. It reports each
+// load that it starts, and the spec decides when the load finishes.
+// Usage: node refresh.child.mjs <backend URL> <Redis URL of the cache>
 import { Redis } from 'ioredis';
 import { lockChannels, Locker } from 'nestjs-locked/core';
 import { openStore } from '../support/processes/open-store.mjs';
@@ -11,29 +12,29 @@ const cache = {
   get: async (key) => JSON.parse((await redis.get(key)) ?? 'null'),
   set: (key, value, ttlMs) => redis.set(key, JSON.stringify(value), 'PX', ttlMs),
 };
-const loading = [];
+const pendingLoads = [];
 // Reports timeouts and lost leases. The label of each lock is the key of its value.
-for (const trouble of ['trouble', 'lost', 'refused']) {
-  lockChannels[trouble].subscribe(({ label, error, reason, code }) => {
-    // Behind the answers a last one may just have begun to look when all is closed.
+for (const channel of ['trouble', 'lost', 'refused']) {
+  lockChannels[channel].subscribe(({ label, error, reason, code }) => {
+    // A final background refresh may have just started when the locker closes.
     if (code === 'LOCK_SHUTDOWN') return;
-    if (process.connected) process.send({ key: label, what: 'error', why: `${trouble}: ${error ?? reason ?? code}` });
+    if (process.connected) process.send({ key: label, type: 'error', cause: `${channel}: ${error ?? reason ?? code}` });
   });
 }
 
 const commands = {
-  async ask({ key, callers, options }) {
+  async request({ key, callers, options }) {
     const load = () =>
       new Promise((resolve) => {
-        loading.push({ key, resolve });
-        process.send({ key, what: 'loads' });
+        pendingLoads.push({ key, resolve });
+        process.send({ key, type: 'loading' });
       });
-    const answers = Array.from({ length: callers }, () => locks.refresh(cache, key, { ...options, label: key }, load));
-    process.send({ key, what: 'asked' });
-    process.send({ key, what: 'answered', values: [...new Set(await Promise.all(answers))] });
+    const results = Array.from({ length: callers }, () => locks.refresh(cache, key, { ...options, label: key }, load));
+    process.send({ key, type: 'requested' });
+    process.send({ key, type: 'resolved', values: [...new Set(await Promise.all(results))] });
   },
   async loaded({ key, value }) {
-    for (const one of loading) if (one.key === key) one.resolve(value);
+    for (const load of pendingLoads) if (load.key === key) load.resolve(value);
   },
   async close() {
     await locks.close();

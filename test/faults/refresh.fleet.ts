@@ -5,135 +5,143 @@ import { join } from 'node:path';
 const CHILD = join(process.cwd(), 'test/faults/refresh.child.mjs');
 const PROCESSES = 4;
 
-/** What a process says of a value. */
-interface Said {
+/** A message from a child process about one cache key. */
+interface ChildMessage {
   readonly key: string;
-  readonly what: 'asked' | 'loads' | 'answered' | 'error';
+  readonly type: 'requested' | 'loading' | 'resolved' | 'error';
   readonly values?: readonly unknown[];
-  readonly why?: string;
+  readonly cause?: string;
 }
 
-/** What came of a value for which all callers have asked. */
-export interface Asked {
-  /** How often a process has begun to load it. */
+/** The result after all callers have requested one key. */
+export interface RequestResult {
+  /** The number of loads that were started. */
   loads: number;
-  /** All that callers have got, each once. */
+  /** The distinct values that the callers received. */
   readonly values: Set<unknown>;
   /** The timeouts and lost leases that the processes reported. Each can cause one more load. */
   readonly errors: string[];
 }
 
-interface AskOptions {
+interface RequestOptions {
   /** Callers in each process. */
   readonly callers: number;
-  /** A load lasts until all callers have asked, or until all have their answers. */
-  readonly loadsUntil: 'asked' | 'answered';
-  /** The first process that loads is killed. */
-  readonly kills?: boolean;
+  /** A load lasts until all callers have made their request, or until all their calls have resolved. */
+  readonly loadsUntil: 'requested' | 'resolved';
+  /** Kills the first process that starts a load. */
+  readonly killsFirstLoader?: boolean;
 }
 
-/** Settles when every process that is still alive has done something. */
-class Everybody {
-  readonly #done = new Set<ChildProcess>();
-  readonly all: Promise<void>;
+/** Opens when every process that is still alive has arrived. */
+class Barrier {
+  readonly #arrived = new Set<ChildProcess>();
+  readonly opened: Promise<void>;
   #resolve!: () => void;
 
   constructor(private readonly alive: () => readonly ChildProcess[]) {
-    this.all = new Promise((resolve) => (this.#resolve = resolve));
+    this.opened = new Promise((resolve) => (this.#resolve = resolve));
   }
 
-  has(child: ChildProcess): void {
-    this.#done.add(child);
-    this.look();
+  arrive(child: ChildProcess): void {
+    this.#arrived.add(child);
+    this.check();
   }
 
-  look(): void {
-    if (this.alive().every((child) => this.#done.has(child))) this.#resolve();
+  check(): void {
+    if (this.alive().every((child) => this.#arrived.has(child))) this.#resolve();
   }
 }
 
 /** Four processes that share a cache. */
 export class RefreshFleet {
   #children: readonly ChildProcess[] = [];
-  readonly #hearers = new Map<string, (child: ChildProcess, said: Said) => void>();
+  readonly #listeners = new Map<string, (child: ChildProcess, message: ChildMessage) => void>();
 
   private constructor(private readonly urls: readonly [locks: string, cache: string]) {}
 
   static async start(locks: string, cache: string): Promise<RefreshFleet> {
     const fleet = new RefreshFleet([locks, cache]);
-    await fleet.#fill();
+    await fleet.#startMissingProcesses();
     return fleet;
   }
 
-  /** Has all callers ask at once. Settles when they have their answers, and a load has come to its end. */
-  async ask(key: string, { callers, loadsUntil, kills = false }: AskOptions): Promise<Asked> {
-    const result: Asked = { loads: 0, values: new Set(), errors: [] };
+  /**
+   * Makes all callers request the key concurrently. Resolves when all their calls have resolved and a load has
+   * finished.
+   */
+  async request(
+    key: string,
+    { callers, loadsUntil, killsFirstLoader = false }: RequestOptions,
+  ): Promise<RequestResult> {
+    const result: RequestResult = { loads: 0, values: new Set(), errors: [] };
     const alive = (): readonly ChildProcess[] => this.#children;
-    const everybody = { asked: new Everybody(alive), answered: new Everybody(alive) };
-    // After an error, a process may wait for the load instead of returning the old value. The load must then end without its answer.
-    let disturb: () => void = () => undefined;
-    const disturbed = new Promise<void>((resolve) => (disturb = resolve));
+    const barriers = { requested: new Barrier(alive), resolved: new Barrier(alive) };
+    // After an error, a process may wait for the load instead of returning the old value. The load must then finish
+    // without waiting for that process.
+    let signalError: () => void = () => undefined;
+    const errorReported = new Promise<void>((resolve) => (signalError = resolve));
     const loaded = new Promise<void>((resolve) => {
-      this.#hearers.set(key, (child, { what, values = [], why = '' }) => {
+      this.#listeners.set(key, (child, { type, values = [], cause = '' }) => {
         for (const value of values) result.values.add(value);
-        if (what === 'error') {
-          result.errors.push(why);
-          disturb();
+        if (type === 'error') {
+          result.errors.push(cause);
+          signalError();
           return;
         }
-        if (what !== 'loads') {
-          everybody[what].has(child);
+        if (type !== 'loading') {
+          barriers[type].arrive(child);
           return;
         }
         const value = `load ${++result.loads}`;
-        const end = async (): Promise<void> => {
-          await Promise.race([everybody[loadsUntil].all, disturbed]);
-          if (kills && value === 'load 1') {
+        const finishLoad = async (): Promise<void> => {
+          await Promise.race([barriers[loadsUntil].opened, errorReported]);
+          if (killsFirstLoader && value === 'load 1') {
             await this.#kill(child);
-            everybody.answered.look();
+            barriers.resolved.check();
           } else {
             child.send({ command: 'loaded', key, value });
             resolve();
           }
         };
-        void end();
+        void finishLoad();
       });
     });
-    const options = { fresh: '5m', stale: '1h', lease: kills ? '3s' : '10s' };
-    for (const child of this.#children) child.send({ command: 'ask', key, callers, options });
-    await Promise.all([loaded, everybody.answered.all]);
-    await this.#fill();
+    const options = { fresh: '5m', stale: '1h', lease: killsFirstLoader ? '3s' : '10s' };
+    for (const child of this.#children) child.send({ command: 'request', key, callers, options });
+    await Promise.all([loaded, barriers.resolved.opened]);
+    await this.#startMissingProcesses();
     return result;
   }
 
-  /** Ends all in order: what still goes on in the background comes to its end. */
+  /** Shuts all processes down gracefully, which lets their background loads finish. */
   async close(): Promise<void> {
-    const ends = this.#children.map(async (child) => {
-      const gone = once(child, 'exit');
+    const exits = this.#children.map(async (child) => {
+      const exited = once(child, 'exit');
       child.send({ command: 'close' });
-      await gone;
+      await exited;
     });
-    await Promise.all(ends);
+    await Promise.all(exits);
     this.#children = [];
   }
 
-  /** For a test that has failed. */
+  /** Cleans up after a failed test. */
   kill(): void {
     for (const child of this.#children) child.kill('SIGKILL');
   }
 
-  async #fill(): Promise<void> {
+  async #startMissingProcesses(): Promise<void> {
     const missing = PROCESSES - this.#children.length;
     const added = Array.from({ length: missing }, () => fork(CHILD, this.urls, { execArgv: ['--no-warnings'] }));
     this.#children = [...this.#children, ...added];
     await Promise.all(added.map((child) => once(child, 'message')));
-    for (const child of added) child.on('message', (said: Said) => this.#hearers.get(said.key)?.(child, said));
+    for (const child of added)
+      child.on('message', (message: ChildMessage) => this.#listeners.get(message.key)?.(child, message));
   }
 
   async #kill(child: ChildProcess): Promise<void> {
-    const gone = once(child, 'exit');
+    const exited = once(child, 'exit');
     child.kill('SIGKILL');
-    await gone;
-    this.#children = this.#children.filter((one) => one !== child);
+    await exited;
+    this.#children = this.#children.filter((other) => other !== child);
   }
 }

@@ -4,29 +4,31 @@ import { type RedisServer, startRedis } from '../support/servers/redis-server.js
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 import { boundOfRounds, rounds, some } from '../support/rounds.js';
 import { LEASING_STORES, type LeasingStore } from '../support/stages/contended.store.js';
-import { type Asked, RefreshFleet } from './refresh.fleet.js';
+import { type RequestResult, RefreshFleet } from './refresh.fleet.js';
 
-/** In each of four processes. */
+/** The number of callers in each of the four processes. */
 const CALLERS = 2_500;
 const HOUR = 60 * 60 * 1000;
-/** A shorter delay can neither end the shortest lease (3 s) nor exceed the timeout of the backend or the cache (2 s). */
+/**
+ * A shorter delay can neither end the shortest lease (3 s) nor exceed the timeout of the backend or the cache (2 s).
+ */
 const FATAL_DELAY_MS = 1_500;
 
-describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb'] as const))('one load for all, locks in %s', (name) => {
-  let store: LeasingStore;
+describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb'] as const))('cache stampede protection on %s', (name) => {
+  let backend: LeasingStore;
   let cache: RedisServer;
   let fleet: RefreshFleet;
 
   beforeAll(async () => {
-    [store, cache] = await Promise.all([LEASING_STORES[name](), startRedis()]);
+    [backend, cache] = await Promise.all([LEASING_STORES[name](), startRedis()]);
   }, 120_000);
   afterEach(() => {
     fleet.kill();
   });
-  afterAll(() => Promise.all([store.stop(), cache.stop()]));
+  afterAll(() => Promise.all([backend.stop(), cache.stop()]));
 
-  /** Puts a value there that is no longer fresh. */
-  const expired = (key: string): Promise<unknown> =>
+  /** Writes a stale value to the cache. */
+  const writeStaleValue = (key: string): Promise<unknown> =>
     cache.administer(async (redis) => {
       await redis.set(key, '"old"');
       await redis.set(`${key}#date`, JSON.stringify(serializeMetadata({ at: Date.now() - HOUR / 2 })));
@@ -36,15 +38,15 @@ describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb'] as const))('one lo
   function expectEach(
     count: number,
     expected: { readonly loads: number; readonly value: string },
-    ask: (key: string) => Promise<Asked>,
+    request: (key: string) => Promise<RequestResult>,
   ): Promise<void> {
     return retryOnStall(async (resetStall) => {
-      fleet = await RefreshFleet.start(store.url, cache.adminUrl);
-      const results: Asked[] = [];
+      fleet = await RefreshFleet.start(backend.url, cache.adminUrl);
+      const results: RequestResult[] = [];
       const reportedErrors = (): string[] => results.flatMap(({ errors }) => errors);
       while (results.length < count && reportedErrors().length === 0) {
         await resetStall();
-        results.push(await ask(randomUUID()));
+        results.push(await request(randomUUID()));
       }
       // A duplicate load may start late, and closing waits for it.
       await fleet.close();
@@ -60,38 +62,38 @@ describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb'] as const))('one lo
 
   const expiries = rounds('expiries');
   it(
-    `${expiries} values expire: 10,000 callers in 4 processes get the old one, and one process loads`,
+    `serves a stale value to 10,000 callers in 4 processes while one process reloads it (${expiries} values)`,
     async () => {
       await expectEach(expiries, { loads: 1, value: 'old' }, async (key) => {
-        await expired(key);
-        return await fleet.ask(key, { callers: CALLERS, loadsUntil: 'answered' });
+        await writeStaleValue(key);
+        return await fleet.request(key, { callers: CALLERS, loadsUntil: 'resolved' });
       });
     },
     boundOfRounds(120_000),
   );
 
   it(
-    `${expiries} values are gone: one process loads, and 10,000 callers in 4 processes get what it has loaded`,
+    `loads a missing value once for 10,000 callers in 4 processes (${expiries} values)`,
     async () => {
       await expectEach(expiries, { loads: 1, value: 'load 1' }, (key) =>
-        fleet.ask(key, { callers: CALLERS, loadsUntil: 'asked' }),
+        fleet.request(key, { callers: CALLERS, loadsUntil: 'requested' }),
       );
     },
     boundOfRounds(120_000),
   );
 
-  const kills = rounds('killedLoaders');
+  const killCount = rounds('killedLoaders');
   it.each(
     some([
-      ['gone', 'load 2'],
+      ['missing', 'load 2'],
       ['stale', 'old'],
     ] as const),
   )(
-    `${kills} values are %s, and kill -9 ends the process that loads: one other loads`,
+    `loads a %s value in exactly one other process after kill -9 of the loader (${killCount} values)`,
     async (kind, value) => {
-      await expectEach(kills, { loads: 2, value }, async (key) => {
-        if (kind === 'stale') await expired(key);
-        return await fleet.ask(key, { callers: CALLERS, loadsUntil: 'asked', kills: true });
+      await expectEach(killCount, { loads: 2, value }, async (key) => {
+        if (kind === 'stale') await writeStaleValue(key);
+        return await fleet.request(key, { callers: CALLERS, loadsUntil: 'requested', killsFirstLoader: true });
       });
     },
     boundOfRounds(120_000),

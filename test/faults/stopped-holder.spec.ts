@@ -5,23 +5,23 @@ import { CONTENDED_STORES, type ContendedStore } from '../support/stages/contend
 const ROUNDS = rounds('stoppedHolders');
 const LEASE_MS = 150;
 
-/** A process that was stopped beyond its lease must not believe for one line that it still holds it. */
+/** A process that was stopped for longer than its lease must not pass a single check of that lease afterwards. */
 describe.each(['sqlite', 'redis', 'postgres', 'mariadb', 'zookeeper'] as const)(
-  'F02: %s: SIGSTOP of the holder beyond its lease',
+  'F02: %s: SIGSTOP of the holder for longer than its lease',
   (name) => {
-    let store: ContendedStore;
+    let backend: ContendedStore;
 
     beforeAll(async () => {
-      store = await CONTENDED_STORES[name]();
+      backend = await CONTENDED_STORES[name]();
     }, 120_000);
 
-    afterAll(() => store.stop());
+    afterAll(() => backend.stop());
 
     it(
-      `hears it from assertHeld() at the first line after SIGCONT, ${String(ROUNDS)} times`,
+      `fails the first assertHeld() after SIGCONT (${String(ROUNDS)} rounds)`,
       async () => {
         const contenders = await Promise.all(
-          [store.url, store.patientUrl ?? store.url].map((url) => Contender.start(url)),
+          [backend.url, backend.patientUrl ?? backend.url].map((url) => Contender.start(url)),
         );
         const [holder, next] = contenders as [Contender, Contender];
         try {
@@ -35,7 +35,7 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb', 'zookeeper'] as const)(
             const watched = await holder.watched();
 
             expect(watched.code).toBe('LOCK_LOST');
-            // Nothing that ran after SIGCONT was told "held", so the two leases were never valid at once.
+            // No check succeeded after SIGCONT, so the two leases were never valid at the same time.
             expect(BigInt(watched.lastHeld)).toBeLessThan(continuedAt);
             expect(BigInt(watched.lastHeld)).toBeLessThan(BigInt(granted.at));
             expect(BigInt(granted.token)).toBeGreaterThan(BigInt(held.token));

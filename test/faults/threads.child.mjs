@@ -1,4 +1,4 @@
-// A thread, or a process, that takes turns at a key, and tells in whose name it asked. Started by threads.spec.ts.
+// Worker thread or child process of threads.spec.ts. It locks one key repeatedly, and reports its owner IDs and tokens.
 import { parentPort, workerData } from 'node:worker_threads';
 import { Locker } from 'nestjs-locked/core';
 import { openStore } from '../support/processes/open-store.mjs';
@@ -8,7 +8,7 @@ const { url } = workerData ?? { url: process.argv[2] };
 const backend = await openStore(url);
 const owners = new Set();
 const tokens = [];
-const listening = {
+const recordingBackend = {
   name: backend.name,
   waits: backend.waits,
   maxTurns: backend.maxTurns,
@@ -21,9 +21,9 @@ const listening = {
   ping: () => backend.ping(),
   close: () => backend.close(),
 };
-const locks = new Locker(listening, { handOver: false, wait: '20s' });
+const locks = new Locker(recordingBackend, { handOver: false, wait: '20s' });
 for (let turn = 0; turn < TURNS; turn++) await locks.using('key', ({ token }) => tokens.push(token.toString()));
 await locks.close();
-const told = { owners: [...owners], tokens };
-if (parentPort) parentPort.postMessage(told);
-else process.send(told);
+const report = { owners: [...owners], tokens };
+if (parentPort) parentPort.postMessage(report);
+else process.send(report);

@@ -8,26 +8,26 @@ import { SQLITE_ENGINES } from '../support/clients/sqlite-engines.js';
 const CHILD = join(process.cwd(), 'test/faults/threads.child.mjs');
 const TURNS = 20;
 
-interface Told {
+interface Report {
   readonly owners: readonly string[];
   readonly tokens: readonly string[];
 }
 
-/** What shares a process id, or was forked from one process, is still somebody else. */
+/** Threads with the same process ID, and processes with the same parent, must still be distinct lock owners. */
 describe.each(SQLITE_ENGINES)('F12: threads and forks of one process, sqlite on %s', (engine) => {
-  it('ask in names of their own, each time another, and take turns', async () => {
+  it('use a unique owner ID and get a unique token for each acquisition', async () => {
     const file = await LockFile.make({ engine });
     const threads = [1, 2].map(() => new Worker(CHILD, { workerData: { url: file.url } }));
     const forks = [1, 2].map(() => fork(CHILD, [file.url], { execArgv: [] }));
-    const ended = [...threads, ...forks].map((one) => once(one, 'exit'));
-    const told = (await Promise.all([...threads, ...forks].map((one) => once(one, 'message')))) as [Told][];
-    await Promise.all(ended);
+    const exits = [...threads, ...forks].map((child) => once(child, 'exit'));
+    const reports = (await Promise.all([...threads, ...forks].map((child) => once(child, 'message')))) as [Report][];
+    await Promise.all(exits);
     await file.remove();
 
-    const owners = told.flatMap(([one]) => one.owners);
+    const owners = reports.flatMap(([report]) => report.owners);
     expect(owners).toHaveLength(4 * TURNS);
     expect(new Set(owners).size).toBe(owners.length);
-    const tokens = told.flatMap(([one]) => one.tokens);
+    const tokens = reports.flatMap(([report]) => report.tokens);
     expect(new Set(tokens).size).toBe(4 * TURNS);
   }, 60_000);
 });

@@ -13,67 +13,79 @@ const CALL_TIMEOUT_MS = 2_000;
 
 /** The backend-specific functions and expectations of this spec. */
 interface TestBackend {
-  readonly stage: RedisStage | SqlStage | ZookeeperStage;
+  readonly fixture: RedisStage | SqlStage | ZookeeperStage;
   /** Resolves when the backend has recorded a waiter for the key. */
   untilAwaited(key: string): Promise<void>;
   /**
    * The expected error of a call that gets no reply. The outcome is not always `unknown`: a call that found no free
    * connection was certainly not applied.
    */
-  readonly unanswered: object;
+  readonly noReplyError: object;
   /** The expected outcome of a release that gets no reply, by which time the lease is lost. */
-  readonly unreturned: object;
+  readonly releaseOutcome: object;
   /** Counts the holds and queue entries that remain in the backend. */
   residue(): Promise<number>;
 }
 
 const BACKENDS = {
   async redis(): Promise<TestBackend> {
-    const stage = await RedisStage.start();
-    const residue = async () => (await stage.leftovers()).length;
-    const unanswered = { code: 'LOCK_BACKEND', outcome: 'unknown' };
-    return { stage, untilAwaited: (key) => stage.untilQueued(key, 1), unanswered, unreturned: unanswered, residue };
+    const fixture = await RedisStage.start();
+    const residue = async () => (await fixture.leftovers()).length;
+    const noReplyError = { code: 'LOCK_BACKEND', outcome: 'unknown' };
+    return {
+      fixture,
+      untilAwaited: (key) => fixture.untilQueued(key, 1),
+      noReplyError,
+      releaseOutcome: noReplyError,
+      residue,
+    };
   },
   postgres: () => startSqlBackend('postgres'),
   mariadb: () => startSqlBackend('mariadb'),
   async zookeeper(): Promise<TestBackend> {
     // The client relies on a session for two thirds of its timeout.
-    const stage = await ZookeeperStage.start((LEASE_MS * 3) / 2);
+    const fixture = await ZookeeperStage.start((LEASE_MS * 3) / 2);
     return {
-      stage,
-      untilAwaited: (key) => stage.untilQueued(key, 2),
-      unanswered: { code: 'LOCK_BACKEND' },
+      fixture,
+      untilAwaited: (key) => fixture.untilQueued(key, 2),
+      noReplyError: { code: 'LOCK_BACKEND' },
       // The lock ends with the session.
-      unreturned: { released: false },
-      residue: async () => (await stage.lockNodes()).length,
+      releaseOutcome: { released: false },
+      residue: async () => (await fixture.lockNodes()).length,
     };
   },
 };
 
 async function startSqlBackend(engine: Engine): Promise<TestBackend> {
-  const stage = await SqlStage.start(engine);
+  const fixture = await SqlStage.start(engine);
   // A request that timed out may still be applied when the network recovers. Its hold then expires with the lease.
-  const residue = () => stage.count(`expires_at > ${String(Date.now())}`);
-  const unanswered = { code: 'LOCK_BACKEND' };
-  return { stage, untilAwaited: (key) => stage.untilAwaited(key), unanswered, unreturned: unanswered, residue };
+  const residue = () => fixture.count(`expires_at > ${String(Date.now())}`);
+  const noReplyError = { code: 'LOCK_BACKEND' };
+  return {
+    fixture,
+    untilAwaited: (key) => fixture.untilAwaited(key),
+    noReplyError,
+    releaseOutcome: noReplyError,
+    residue,
+  };
 }
 
 /** F21, F42: the network delivers nothing, but no connection is closed. */
 describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: unresponsive backend', (name) => {
   let backend: TestBackend;
-  let stage: TestBackend['fixture'];
+  let fixture: TestBackend['fixture'];
 
   beforeAll(async () => {
     backend = await BACKENDS[name]();
-    stage = backend.stage;
+    fixture = backend.fixture;
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
   /** Returns the duration of `work`, and its result or error. */
-  async function timed(work: () => Promise<unknown>): Promise<{ tookMs: number; outcome: unknown }> {
+  async function timed(work: () => Promise<unknown>): Promise<{ elapsedMs: number; outcome: unknown }> {
     const startedAt = performance.now();
     const outcome = await work().catch((error: unknown) => error);
-    return { tookMs: performance.now() - startedAt, outcome };
+    return { elapsedMs: performance.now() - startedAt, outcome };
   }
 
   const DIRECTIONS = ['both', 'toServer', 'toClient'] as const;
@@ -86,12 +98,12 @@ describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: unres
   });
 
   async function testBlockedTraffic(direction: (typeof DIRECTIONS)[number]): Promise<void> {
-    const proxy = await stage.proxy();
-    const locker = await connected(stage.locker(proxy.url));
+    const proxy = await fixture.proxy();
+    const locker = await connected(fixture.locker(proxy.url));
     const toKey = (name: string) => `${name}-${direction}`;
     const options = { lease: LEASE_MS, wait: 1_000 };
     // Connect the second locker first. On a busy machine, connecting could delay the renewals of the short leases.
-    const other = await (await connected(stage.locker())).acquire(toKey('taken'), { ...options, lease: 10_000 });
+    const other = await (await connected(fixture.locker())).acquire(toKey('taken'), { ...options, lease: 10_000 });
     const [held, toRelease] = await Promise.all([
       locker.acquire(toKey('held'), options),
       locker.acquire(toKey('given'), options),
@@ -111,15 +123,15 @@ describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: unres
     const [loss, tried, waited, queued, released] = result;
     const slackMs = 50 + 5 * delayMs;
     expect(loss.outcome).toMatchObject({ code: 'LOCK_LOST', reason: 'expired' });
-    expect(loss.tookMs).toBeLessThan(LEASE_MS + delayMs);
-    for (const { outcome, tookMs } of [tried, waited]) {
-      expect(outcome).toMatchObject(backend.unanswered);
-      expect(tookMs).toBeLessThan(CALL_TIMEOUT_MS + slackMs);
+    expect(loss.elapsedMs).toBeLessThan(LEASE_MS + delayMs);
+    for (const { outcome, elapsedMs } of [tried, waited]) {
+      expect(outcome).toMatchObject(backend.noReplyError);
+      expect(elapsedMs).toBeLessThan(CALL_TIMEOUT_MS + slackMs);
     }
     expect(queued.outcome).toMatchObject({ code: expect.stringMatching(/LOCK_(TIMEOUT|BACKEND)/) });
-    expect(queued.tookMs).toBeLessThan(CALL_TIMEOUT_MS + options.wait + slackMs);
-    expect(released.outcome).toMatchObject(backend.unreturned);
-    expect(released.tookMs).toBeLessThan(CALL_TIMEOUT_MS + slackMs);
+    expect(queued.elapsedMs).toBeLessThan(CALL_TIMEOUT_MS + options.wait + slackMs);
+    expect(released.outcome).toMatchObject(backend.releaseOutcome);
+    expect(released.elapsedMs).toBeLessThan(CALL_TIMEOUT_MS + slackMs);
 
     await proxy.heal();
     const reacquired = await locker.acquire(toKey('held'), { lease: LEASE_MS, wait: 10_000 });

@@ -1,52 +1,53 @@
 import { randomUUID } from 'node:crypto';
-import { setImmediate as turn, setTimeout as pause } from 'node:timers/promises';
+import { setImmediate, setTimeout as pause } from 'node:timers/promises';
 import type { Locker } from '../../lib/core/index.js';
 import { RedisStage } from '../support/stages/redis.stage.js';
 
-/** Until then the server keeps its answer to itself: the process stands still before it comes. */
-const ANSWER_AFTER_MS = 100;
+/** How long the server delays its reply, so that the process is blocked before the reply arrives. */
+const REPLY_DELAY_MS = 100;
 
-/** A process that stood still has not listened: what the store answered meanwhile is read before anybody calls it silent. */
-describe('a process that stood still while the store answered', () => {
-  let stage: RedisStage;
+/** After a pause, a process must read the replies that arrived during the pause before it reports a backend timeout. */
+describe('a process that was blocked while the backend replied', () => {
+  let fixture: RedisStage;
   let locker: Locker;
   let key: string;
 
   beforeAll(async () => {
-    stage = await RedisStage.start();
+    fixture = await RedisStage.start();
   });
   beforeEach(async () => {
     key = randomUUID();
-    locker = stage.locker();
+    locker = fixture.locker();
     await locker.using(key, () => Promise.resolve());
   });
   afterEach(() => locker.close());
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  const standStill = async (ms: number): Promise<void> => {
-    await pause(ANSWER_AFTER_MS / 4);
-    // After what has been read, and before timers: where it hurts.
-    await turn();
+  const blockEventLoop = async (ms: number): Promise<void> => {
+    await pause(REPLY_DELAY_MS / 4);
+    // Block after the I/O phase and before the timers phase. This is the worst case: timeouts fire before the reply is
+    // read.
+    await setImmediate();
     for (const end = performance.now() + ms; performance.now() < end;);
   };
 
-  test('R14: whose wait is over meanwhile: it has what it was granted', async () => {
-    await stage.admin.call('CLIENT', 'PAUSE', String(ANSWER_AFTER_MS), 'ALL');
-    const asked = locker.acquire(key, { wait: 2 * ANSWER_AFTER_MS, lease: 60_000 });
-    await standStill(15 * ANSWER_AFTER_MS);
-    const lease = await asked;
+  test('R14: receives its grant although the wait timeout passed during the pause', async () => {
+    await fixture.admin.call('CLIENT', 'PAUSE', String(REPLY_DELAY_MS), 'ALL');
+    const acquiring = locker.acquire(key, { wait: 2 * REPLY_DELAY_MS, lease: 60_000 });
+    await blockEventLoop(15 * REPLY_DELAY_MS);
+    const lease = await acquiring;
     lease.assertHeld();
     expect(await lease.release()).toEqual({ released: true });
   });
 
-  test('R14: whose wait is over meanwhile, and the key is taken: it is told that, not that the store is silent', async () => {
-    const held = await stage.locker().acquire(key, { lease: 60_000 });
-    await stage.admin.call('CLIENT', 'PAUSE', String(ANSWER_AFTER_MS), 'ALL');
-    const asked = locker.acquire(key, { wait: 2 * ANSWER_AFTER_MS });
+  test('R14: reports a wait timeout for a busy key, not an unresponsive backend', async () => {
+    const held = await fixture.locker().acquire(key, { lease: 60_000 });
+    await fixture.admin.call('CLIENT', 'PAUSE', String(REPLY_DELAY_MS), 'ALL');
+    const acquiring = locker.acquire(key, { wait: 2 * REPLY_DELAY_MS });
     // oxlint-disable-next-line jest/valid-expect -- awaited below
-    const refused = expect(asked).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
-    await standStill(15 * ANSWER_AFTER_MS);
-    await refused;
+    const timedOut = expect(acquiring).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
+    await blockEventLoop(15 * REPLY_DELAY_MS);
+    await timedOut;
     expect(await held.release()).toEqual({ released: true });
   });
 });

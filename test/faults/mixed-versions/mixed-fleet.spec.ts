@@ -27,7 +27,7 @@ const DIRECTIONS: readonly (readonly [Version, Version])[] = [
 
 /** A tick in the past, which is due by any clock. */
 const FIRST_TICK = Date.UTC(2020, 0, 1);
-const iso = (ms: number): string => new Date(ms).toISOString();
+const toIsoString = (ms: number): string => new Date(ms).toISOString();
 
 let released: Project;
 
@@ -50,14 +50,14 @@ function expectSafeAndFair({ sections, counter, starved }: Contention): void {
 
 describe.each(STORE_NAMES)('a mixed fleet with release 3d77914 on %s', (backend) => {
   const hasQueue = backend !== 'sqlite';
-  let store: OwnStore;
+  let fixture: OwnStore;
   let fleet: Record<Version, readonly [Worker, Worker]>;
   let workers: Worker[] = [];
 
   beforeAll(async () => {
-    store = await STORES[backend]();
+    fixture = await STORES[backend]();
     // ZooKeeper's equivalent of the default lease is the default session.
-    const url = store.url.replace(/\?session=\w+$/, '');
+    const url = fixture.url.replace(/\?session=\w+$/, '');
     const startPair = (version: Version, folder: string): [Worker, Worker] => [
       new Worker(`${version}-1`, join(folder, WORKER_SCRIPT), url),
       new Worker(`${version}-2`, join(folder, WORKER_SCRIPT), url),
@@ -76,17 +76,17 @@ describe.each(STORE_NAMES)('a mixed fleet with release 3d77914 on %s', (backend)
   }, 120_000);
   afterAll(async () => {
     await stopAll(workers);
-    await store.stop();
+    await fixture.stop();
   });
 
   describe('exclusive locks with the default lease', () => {
     it(
-      'lose no update, have growing tokens, and give every process turns',
+      'lose no update, have increasing tokens, and give every process turns',
       async () => {
         let longestQueue = 0;
         const result = await contend(workers, 'counter', [WRITER, WRITER], async () => {
           // Fails on ZooKeeper while the key has no node.
-          longestQueue = Math.max(longestQueue, await store.queueLength('counter').catch(() => 0));
+          longestQueue = Math.max(longestQueue, await fixture.queueLength('counter').catch(() => 0));
         });
         expectSafeAndFair(result);
         expect({ usedQueue: longestQueue > 0 }).toEqual({ usedQueue: hasQueue });
@@ -108,7 +108,7 @@ describe.each(STORE_NAMES)('a mixed fleet with release 3d77914 on %s', (backend)
             // If the test fails before it awaits this grant, the rejection must not affect other tests.
             grant.catch(() => undefined);
             grants.set(waiter, grant);
-            await askUntil(`${waiter.name} is queued`, async () => (await store.queueLength(key)) === grants.size);
+            await askUntil(`${waiter.name} is queued`, async () => (await fixture.queueLength(key)) === grants.size);
           }
 
           for (const expected of waiters) {
@@ -117,7 +117,7 @@ describe.each(STORE_NAMES)('a mixed fleet with release 3d77914 on %s', (backend)
             grants.delete(next);
             expect(next.name).toBe(expected.name);
             expect(nextToken).toBeGreaterThan(token);
-            expect(await store.queueLength(key)).toBe(grants.size);
+            expect(await fixture.queueLength(key)).toBe(grants.size);
             [holder, token] = [next, nextToken];
           }
           expect(await holder.call('release', key)).toBe(true);
@@ -211,7 +211,7 @@ describe.each(STORE_NAMES)('a mixed fleet with release 3d77914 on %s', (backend)
       const key = `job-${first}`;
       const [runner, observer] = [fleet[first][0], fleet[second][0]];
       const nextTick = FIRST_TICK + TICK_MS;
-      const isRunning = async () => (await observer.call('jobStatus', key)).running?.tick === iso(FIRST_TICK);
+      const isRunning = async () => (await observer.call('jobStatus', key)).running?.tick === toIsoString(FIRST_TICK);
       const [ticks] = await Promise.all([
         runner.call('runTick', key, FIRST_TICK, { pause: true }),
         askUntil(`${observer.name} sees the running tick`, isRunning).then(() => runner.call('resumeTick')),
@@ -220,9 +220,9 @@ describe.each(STORE_NAMES)('a mixed fleet with release 3d77914 on %s', (backend)
 
       const { lastRun, running, nextDue } = await observer.call('jobStatus', key);
       expect({ lastRun, running, nextDue }).toEqual({
-        lastRun: { ...(await runner.call('jobStatus', key)).lastRun, tick: iso(FIRST_TICK), outcome: 'done' },
+        lastRun: { ...(await runner.call('jobStatus', key)).lastRun, tick: toIsoString(FIRST_TICK), outcome: 'done' },
         running: undefined,
-        nextDue: iso(nextTick),
+        nextDue: toIsoString(nextTick),
       });
       expect(await observer.call('runTick', key, FIRST_TICK, {})).toEqual([]);
       expect(await observer.call('runTick', key, nextTick, {})).toEqual([nextTick]);

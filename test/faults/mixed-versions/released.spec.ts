@@ -18,18 +18,22 @@ describe('a mixed fleet with release ad8d57a', () => {
     await present.remove();
   });
 
-  // The other half is in shared.spec.ts.
+  // In the quick run, shared.spec.ts covers the other half of the backends.
   it.each(everySecond(0, STORE_NAMES).filter(worksInFirstRelease))(
-    'two of its processes share keys with two present ones: no update is lost, tokens grow, all get their turns: %s',
+    '%s: two old and two present processes lose no update, get increasing tokens, and all get turns',
     async (name) => {
       await released.copy('test/support');
-      const store = await STORES[name]();
+      const backend = await STORES[name]();
       try {
-        const old = join(released.folder, COUNTER);
-        const shares = await countTogether(store.url, [old, COUNTER, old, COUNTER], rounds('countingSeconds'));
+        const oldCounter = join(released.folder, COUNTER);
+        const shares = await countTogether(
+          backend.url,
+          [oldCounter, COUNTER, oldCounter, COUNTER],
+          rounds('countingSeconds'),
+        );
         expectTurnsForAll(shares);
       } finally {
-        await store.stop();
+        await backend.stop();
       }
     },
     120_000,

@@ -21,19 +21,19 @@ describe('a mixed fleet with release ad8d57a, which has no shared locks', () => 
     await present.remove();
   });
 
-  // The other half is in released.spec.ts.
+  // In the quick run, released.spec.ts covers the other half of the backends.
   it.each(everySecond(1, STORE_NAMES).filter(worksInFirstRelease))(
-    'two of its processes write beside two present ones that read, too: no update is lost, nobody reads meanwhile: %s',
+    '%s: two old writers and two present reader-writers lose no update, and no read overlaps a write',
     async (name) => {
-      const store = await STORES[name]();
+      const backend = await STORES[name]();
       try {
-        const old = join(released.folder, COUNTER);
-        // Who reads, too, takes three locks for each count: that makes fewer counts, and no fewer turns.
-        const writers = [old, READER, old, READER];
-        const { turns } = await countAndRead(store.url, writers, [], rounds('countingSeconds'), 1);
+        const oldCounter = join(released.folder, COUNTER);
+        // A process that also reads takes three locks per increment. It increments less often, but gets as many turns.
+        const writers = [oldCounter, READER, oldCounter, READER];
+        const { turns } = await countAndRead(backend.url, writers, [], rounds('countingSeconds'), 1);
         expectTurnsForAll(turns);
       } finally {
-        await store.stop();
+        await backend.stop();
       }
     },
     120_000,

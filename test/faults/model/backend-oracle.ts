@@ -2,9 +2,9 @@ import { isBusy } from '../../../lib/core/contract/backend.js';
 import type { Clock } from '../../../lib/core/util/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
 import type { Call } from '../../unit/core/support/faulty-store.js';
-import type { Witness } from './network.js';
-import type { Verdicts } from './verdicts.js';
-import { Worlds } from './worlds.js';
+import type { CallObserver } from './network.js';
+import type { RunReport } from './run-report.js';
+import { PossibleStates } from './possible-states.js';
 
 interface TokenBlock {
   readonly owner: string;
@@ -17,8 +17,8 @@ interface TokenBlock {
  * Observes the calls of all processes. Checks that each reply of the backend is possible, and that no process renews a
  * hold that has ended.
  */
-export class StoreWatch implements Witness {
-  readonly #worlds = new Map<string, Worlds>();
+export class BackendOracle implements CallObserver {
+  readonly #statesByKey = new Map<string, PossibleStates>();
   readonly #blocks = new Map<string, TokenBlock>();
   /** Owners whose hold was released or lost. */
   readonly #endedOwners = new Set<string>();
@@ -33,39 +33,39 @@ export class StoreWatch implements Witness {
 
   constructor(
     private readonly clock: Clock,
-    private readonly verdicts: Verdicts,
+    private readonly report: RunReport,
   ) {}
 
-  worldsOf(key: string): Worlds {
-    let worlds = this.#worlds.get(key);
-    if (!worlds) this.#worlds.set(key, (worlds = new Worlds()));
-    return worlds;
+  getStates(key: string): PossibleStates {
+    let states = this.#statesByKey.get(key);
+    if (!states) this.#statesByKey.set(key, (states = new PossibleStates()));
+    return states;
   }
 
-  sent({ operation, owner = '' }: Call): void {
+  onSent({ operation, owner = '' }: Call): void {
     if (operation === 'renew' && this.#endedOwners.has(owner))
-      this.verdicts.break('R02: a hold was renewed after its release or loss');
+      this.report.addViolation('R02: a hold was renewed after its release or loss');
     if (operation === 'release') this.#endedOwners.add(owner);
   }
 
-  arrives(call: Call): void {
+  onApplied(call: Call): void {
     this.#recordArrival(call);
-    this.worldsOf(call.key).arrives(call, this.clock.mono());
+    this.getStates(call.key).onApplied(call, this.clock.mono());
   }
 
-  mayArrive(call: Call): void {
+  onUnknownOutcome(call: Call): void {
     this.#recordArrival(call);
-    this.worldsOf(call.key).mayArrive(call, this.clock.mono());
+    this.getStates(call.key).onUnknownOutcome(call, this.clock.mono());
   }
 
-  answered(call: Call, answer: unknown): void {
+  onReply(call: Call, reply: unknown): void {
     const { operation, key, owner = '' } = call;
     this.#strayOwners.delete(owner);
-    if (!this.worldsOf(key).answered(call, answer)) {
-      this.verdicts.break(`${key}: no possible state explains the reply ${formatReply(answer)} to ${operation}`);
+    if (!this.getStates(key).onReply(call, reply)) {
+      this.report.addViolation(`${key}: no possible state explains the reply ${formatReply(reply)} to ${operation}`);
     }
-    if (operation === 'acquire' && !isBusy(answer as object))
-      this.#checkGrant(owner, (answer as { first: bigint }).first);
+    if (operation === 'acquire' && !isBusy(reply as object))
+      this.#checkGrant(owner, (reply as { first: bigint }).first);
   }
 
   /** Records that the holder was notified that its hold is lost. */
@@ -74,16 +74,16 @@ export class StoreWatch implements Witness {
   }
 
   /** Records that the key was deleted. Every owner that has requested the key so far may have lost it. */
-  deleted(key: string): void {
-    this.worldsOf(key).deleted(this.clock.mono());
-    for (const owner of this.ownersOf(key)) this.#evictedOwners.add(owner);
+  onDeleted(key: string): void {
+    this.getStates(key).onDeleted(this.clock.mono());
+    for (const owner of this.getOwners(key)) this.#evictedOwners.add(owner);
   }
 
-  ownersOf(key: string): string[] {
+  getOwners(key: string): string[] {
     return [...this.#blocks.values()].filter((block) => block.key === key).map(({ owner }) => owner);
   }
 
-  isRobbed(owner: string): boolean {
+  isEvicted(owner: string): boolean {
     return this.#evictedOwners.has(owner);
   }
 
@@ -102,11 +102,11 @@ export class StoreWatch implements Witness {
     const block = this.#blocks.get(owner);
     if (!block) throw new Error('The backend granted a lock that was never requested.');
     if (block.first !== undefined && block.first !== first)
-      this.verdicts.break('F23: a retried request received different tokens');
+      this.report.addViolation('F23: a retried request received different tokens');
     block.first = first;
   }
 }
 
-function formatReply(answer: unknown): string {
-  return typeof answer === 'object' && answer !== null ? (isBusy(answer) ? 'busy' : 'granted') : String(answer);
+function formatReply(reply: unknown): string {
+  return typeof reply === 'object' && reply !== null ? (isBusy(reply) ? 'busy' : 'granted') : String(reply);
 }

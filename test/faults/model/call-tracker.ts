@@ -1,22 +1,22 @@
 import type { Clock } from '../../../lib/core/util/clock.js';
 import { isLockError, OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
-import type { Wish } from './commands.js';
-import type { Actor } from './play.js';
-import { LONGEST_HOP_MS } from './network.js';
-import type { Verdicts } from './verdicts.js';
+import type { CallOptions } from './commands.js';
+import type { ModelClient } from './model-runner.js';
+import { MAX_LATENCY_MS } from './network.js';
+import type { RunReport } from './run-report.js';
 
 /** How long after the wait timeout the core still accepts the reply to an attempt that is in flight. */
 const GRACE_MS = 50;
 
 /** One call to `acquire()`, `tryAcquire()` or `using()`, until it gets a lease or fails. */
-export interface Call<M extends Actor = Actor> {
-  readonly member: M;
+export interface Call<Client extends ModelClient = ModelClient> {
+  readonly client: Client;
   readonly key: string;
-  readonly wish: Wish;
-  readonly since: number;
-  readonly leaving: AbortController;
+  readonly options: CallOptions;
+  readonly startedAt: number;
+  readonly abortController: AbortController;
   /** Whether a holder or another waiter in the same process was ahead of this call. */
-  readonly isBehind: boolean;
+  readonly isQueuedLocally: boolean;
   /**
    * The longest lease of this call and of the calls ahead of it in the local queue. The queue may have requested that
    * lease.
@@ -26,92 +26,107 @@ export interface Call<M extends Actor = Actor> {
 
 /** Reports whether a key may have been held. */
 export interface Occupancy {
-  worldsOf(key: string): { mayBeTakenSince(then: number): boolean };
+  getStates(key: string): { mayBeTakenSince(since: number): boolean };
 }
 
 /** Tracks the pending calls, and checks that each outcome has a valid cause. */
-export class Calls<M extends Actor> {
-  readonly #pending = new Set<Call<M>>();
+export class CallTracker<Client extends ModelClient> {
+  readonly #pending = new Set<Call<Client>>();
 
   constructor(
-    private readonly world: Clock,
-    private readonly watch: Occupancy,
-    private readonly verdicts: Verdicts,
+    private readonly globalClock: Clock,
+    private readonly oracle: Occupancy,
+    private readonly report: RunReport,
   ) {}
 
   /** The pending calls of live processes. */
-  get pending(): Call<M>[] {
-    return [...this.#pending].filter(({ member }) => !member.isDead);
+  get pending(): Call<Client>[] {
+    return [...this.#pending].filter(({ client }) => !client.isDead);
   }
 
-  begin(member: M, key: string, wish: Wish, isHeld: boolean): Call<M> {
-    const leaving = new AbortController();
-    const queue = this.pending.filter((other) => other.member === member && other.key === key);
-    const isBehind = isHeld || queue.length > 0;
-    const longestLease = Math.max(wish.lease, ...queue.map((other) => other.longestLease));
-    const call: Call<M> = { member, key, wish, since: this.world.mono(), leaving, isBehind, longestLease };
+  begin(client: Client, key: string, options: CallOptions, isHeld: boolean): Call<Client> {
+    const abortController = new AbortController();
+    const queue = this.pending.filter((other) => other.client === client && other.key === key);
+    const isQueuedLocally = isHeld || queue.length > 0;
+    const longestLease = Math.max(options.lease, ...queue.map((other) => other.longestLease));
+    const call: Call<Client> = {
+      client,
+      key,
+      options,
+      startedAt: this.globalClock.mono(),
+      abortController,
+      isQueuedLocally,
+      longestLease,
+    };
     this.#pending.add(call);
     return call;
   }
 
   /** Records that the call got a lease. The lease checker takes over from here. */
-  served(call: Call<M>): void {
+  onGranted(call: Call<Client>): void {
     this.#pending.delete(call);
-    this.verdicts.count('granted');
-    if (call.leaving.signal.aborted) this.verdicts.break('R26: a call was granted a lease after it was aborted');
+    this.report.count('granted');
+    if (call.abortController.signal.aborted)
+      this.report.addViolation('R26: a call was granted a lease after it was aborted');
   }
 
-  refused(call: Call<M>, error: unknown): void {
+  onFailed(call: Call<Client>, error: unknown): void {
     this.#pending.delete(call);
     if (!isLockError(error)) {
-      this.verdicts.break(`A call failed with an unexpected error: ${String(error)}`);
+      this.report.addViolation(`A call failed with an unexpected error: ${String(error)}`);
       return;
     }
-    this.verdicts.count(error.code);
+    this.report.count(error.code);
     if (!this.#isErrorJustified(call, error.code))
-      this.verdicts.break(`${call.key}: a call failed with ${error.code} without a cause`);
+      this.report.addViolation(`${call.key}: a call failed with ${error.code} without a cause`);
   }
 
   /** Records that `tryAcquire()` returned `undefined`. */
-  busy(call: Call<M>): void {
+  onBusy(call: Call<Client>): void {
     this.#pending.delete(call);
-    this.verdicts.count('busy');
-    if (!this.#isErrorJustified(call, 'LOCK_BUSY')) this.verdicts.break(`${call.key}: a free key was reported as busy`);
+    this.report.count('busy');
+    if (!this.#isErrorJustified(call, 'LOCK_BUSY'))
+      this.report.addViolation(`${call.key}: a free key was reported as busy`);
   }
 
   /** Checks that no caller in a healthy process keeps waiting for a free key. */
-  check(holds: (member: M, key: string) => boolean): void {
+  check(holds: (client: Client, key: string) => boolean): void {
     for (const call of this.pending) {
-      const { member, key, since, longestLease } = call;
+      const { client, key, startedAt, longestLease } = call;
       // A waiter that misses the wake-up notification polls at the renewal interval of the first call in its local
       // queue.
       const maxDelayMs = OPERATION_TIMEOUT_MS + longestLease;
-      const now = this.world.mono();
-      if (now - since < maxDelayMs || member.isTroubledWithin(maxDelayMs) || !member.isRunning) continue;
-      const mayBeTaken = this.watch.worldsOf(key).mayBeTakenSince(now - maxDelayMs) || holds(member, key);
-      if (!mayBeTaken) this.verdicts.break(`${key}: a caller is still waiting for a free key`);
+      const now = this.globalClock.mono();
+      if (now - startedAt < maxDelayMs || client.hadFaultWithin(maxDelayMs) || !client.isRunning) continue;
+      const mayBeTaken = this.oracle.getStates(key).mayBeTakenSince(now - maxDelayMs) || holds(client, key);
+      if (!mayBeTaken) this.report.addViolation(`${key}: a caller is still waiting for a free key`);
     }
   }
 
-  #isErrorJustified({ member, key, wish, since, leaving, isBehind }: Call<M>, code: string): boolean {
-    const now = this.world.mono();
+  #isErrorJustified(
+    { client, key, options, startedAt, abortController, isQueuedLocally }: Call<Client>,
+    code: string,
+  ): boolean {
+    const now = this.globalClock.mono();
     // A fault from before the call can still delay the local queue.
-    const hadFault = member.isTroubledWithin(now - since + 2 * OPERATION_TIMEOUT_MS);
-    const mayBeTaken = this.watch.worldsOf(key).mayBeTakenSince(since);
+    const hadFault = client.hadFaultWithin(now - startedAt + 2 * OPERATION_TIMEOUT_MS);
+    const mayBeTaken = this.oracle.getStates(key).mayBeTakenSince(startedAt);
     switch (code) {
       case 'LOCK_BUSY':
-        return mayBeTaken || isBehind;
+        return mayBeTaken || isQueuedLocally;
       case 'LOCK_TIMEOUT': {
-        const waitedMs = now - since;
-        if (waitedMs < wish.wait) return false;
-        return hadFault || ((mayBeTaken || isBehind) && waitedMs <= wish.wait + GRACE_MS + 2 * LONGEST_HOP_MS);
+        const waitedMs = now - startedAt;
+        if (waitedMs < options.wait) return false;
+        return (
+          hadFault || ((mayBeTaken || isQueuedLocally) && waitedMs <= options.wait + GRACE_MS + 2 * MAX_LATENCY_MS)
+        );
       }
       case 'LOCK_BACKEND':
         return hadFault;
       case 'LOCK_ABORTED':
-        return leaving.signal.aborted;
+        return abortController.signal.aborted;
       case 'LOCK_SHUTDOWN':
-        return member.isClosing;
+        return client.isClosing;
       default:
         return false;
     }

@@ -1,89 +1,99 @@
 import type { Clock } from '../../../lib/core/util/clock.js';
 import { isLockError, type Lease, LockLostError, type LostReason } from '../../../lib/core/index.js';
 import type { Grant } from '../../unit/core/support/faulty-store.js';
-import type { Wish } from './commands.js';
-import type { Member } from './member.js';
-import { LONGEST_HOP_MS } from './network.js';
-import type { StoreWatch } from './store-watch.js';
-import type { Verdicts } from './verdicts.js';
+import type { CallOptions } from './commands.js';
+import type { MemoryClient } from './memory-client.js';
+import { MAX_LATENCY_MS } from './network.js';
+import type { BackendOracle } from './backend-oracle.js';
+import type { RunReport } from './run-report.js';
 
-export interface Claim {
-  readonly member: Member;
+export interface MemoryTrackedLease {
+  readonly client: MemoryClient;
   readonly lease: Lease;
-  readonly wish: Wish;
+  readonly options: CallOptions;
   readonly grant: Grant;
-  readonly from: number;
-  lost: LostReason | undefined;
+  readonly grantedAt: number;
+  lossReason: LostReason | undefined;
 }
 
 /**
  * Tracks the leases that callers have received, and checks mutual exclusion, token order and the reporting of losses.
  */
-export class Claims {
-  readonly #all: Claim[] = [];
+export class LeaseChecker {
+  readonly #all: MemoryTrackedLease[] = [];
   /** The highest token of each key. */
   readonly #tokens = new Map<string, bigint>();
 
   constructor(
-    private readonly world: Clock,
-    private readonly watch: StoreWatch,
-    private readonly verdicts: Verdicts,
+    private readonly globalClock: Clock,
+    private readonly oracle: BackendOracle,
+    private readonly report: RunReport,
   ) {}
 
-  get live(): Claim[] {
+  get live(): MemoryTrackedLease[] {
     return this.#all.filter(
-      ({ lease, member }) => !member.isDead && (lease.state === 'held' || lease.state === 'suspect'),
+      ({ lease, client }) => !client.isDead && (lease.state === 'held' || lease.state === 'suspect'),
     );
   }
 
-  granted(member: Member, lease: Lease, wish: Wish): Claim {
+  onGranted(client: MemoryClient, lease: Lease, options: CallOptions): MemoryTrackedLease {
     const { storeKey: key, token } = lease;
-    const grant = member.store.grantOf(key, token);
+    const grant = client.backend.grantOf(key, token);
     if (!grant) throw new Error('The lease has a token that the backend did not grant.');
-    const claim: Claim = { member, lease, wish, grant, from: this.world.mono(), lost: undefined };
-    if (!this.#isExempt(claim)) this.#checkGrant(claim);
-    this.#all.push(claim);
-    lease.signal.addEventListener('abort', () => this.#onLost(claim, lease.signal.reason));
-    return claim;
+    const tracked: MemoryTrackedLease = {
+      client,
+      lease,
+      options,
+      grant,
+      grantedAt: this.globalClock.mono(),
+      lossReason: undefined,
+    };
+    if (!this.#isExempt(tracked)) this.#checkGrant(tracked);
+    this.#all.push(tracked);
+    lease.signal.addEventListener('abort', () => this.#onLost(tracked, lease.signal.reason));
+    return tracked;
   }
 
-  #checkGrant(claim: Claim): void {
-    const { member, lease, wish, grant } = claim;
+  #checkGrant(tracked: MemoryTrackedLease): void {
+    const { client, lease, options, grant } = tracked;
     const { storeKey: key, token } = lease;
     const isHandedOver = token > grant.first;
-    if (isHandedOver && !this.#passesAssertHeld(claim))
-      this.verdicts.break(`${key}: a local handover passed on an invalid lease`);
-    if (grant.deadline - member.clock.mono() < wish.lease / 2)
-      this.verdicts.break(`R06: ${key}: a lease was granted with less than half of its time left`);
+    if (isHandedOver && !this.#passesAssertHeld(tracked))
+      this.report.addViolation(`${key}: a local handover produced a lease that fails assertHeld()`);
+    if (grant.deadline - client.clock.mono() < options.lease / 2)
+      this.report.addViolation(`R06: ${key}: a lease was granted with less than half of its time left`);
     for (const other of this.live) {
       if (other.lease.storeKey === key && !this.#isExempt(other) && this.#appearsValid(other)) {
-        this.verdicts.break(`${key}: a lease was granted while token ${String(other.lease.token)} was still valid`);
+        this.report.addViolation(
+          `${key}: a lease was granted while token ${String(other.lease.token)} was still valid`,
+        );
       }
     }
-    if (token <= (this.#tokens.get(key) ?? 0n)) this.verdicts.break(`${key}: token ${String(token)} did not increase`);
+    if (token <= (this.#tokens.get(key) ?? 0n))
+      this.report.addViolation(`${key}: token ${String(token)} did not increase`);
     this.#tokens.set(key, token);
   }
 
   /** Checks the invariants that must hold at all times, including between events. */
   check(): void {
-    const now = this.world.mono();
-    for (const claim of this.live) {
-      const { member, lease, grant } = claim;
+    const now = this.globalClock.mono();
+    for (const tracked of this.live) {
+      const { client, lease, grant } = tracked;
       const { storeKey: key } = lease;
-      if (lease.remainingMs > 0 && member.clock.mono() + lease.remainingMs > grant.deadline) {
-        this.verdicts.break(`R17: ${key}: remainingMs exceeds the deadline that the backend returned`);
+      if (lease.remainingMs > 0 && client.clock.mono() + lease.remainingMs > grant.deadline) {
+        this.report.addViolation(`R17: ${key}: remainingMs exceeds the deadline that the backend returned`);
       }
-      if (member.isRunning && member.clock.mono() >= grant.deadline)
-        this.verdicts.break(`${key}: the holder was not notified that its lease expired`);
-      if (this.#isExempt(claim) || this.watch.worldsOf(key).mayBelongTo(grant.owner, now)) continue;
-      if (this.#appearsValid(claim))
-        this.verdicts.break(`${key}: a lease is still valid after it ended in the backend`);
+      if (client.isRunning && client.clock.mono() >= grant.deadline)
+        this.report.addViolation(`${key}: the holder was not notified that its lease expired`);
+      if (this.#isExempt(tracked) || this.oracle.getStates(key).mayBelongTo(grant.owner, now)) continue;
+      if (this.#appearsValid(tracked))
+        this.report.addViolation(`${key}: a lease is still valid after it ended in the backend`);
     }
   }
 
   /** Checks a process that has just resumed. Its leases must report the correct state before any of its timers fire. */
-  resumed(member: Member): void {
-    for (const claim of this.live) if (claim.member === member) this.#passesAssertHeld(claim);
+  onResumed(client: MemoryClient): void {
+    for (const tracked of this.live) if (tracked.client === client) this.#passesAssertHeld(tracked);
     this.check();
   }
 
@@ -91,54 +101,54 @@ export class Claims {
    * A lease is exempt while its machine is suspended and runs no code, or if its key was deleted, which the holder
    * cannot know.
    */
-  #isExempt({ member, grant }: Claim): boolean {
-    return (!member.isRunning && member.clock.mono() < this.world.mono()) || this.watch.isRobbed(grant.owner);
+  #isExempt({ client, grant }: MemoryTrackedLease): boolean {
+    return (!client.isRunning && client.clock.mono() < this.globalClock.mono()) || this.oracle.isEvicted(grant.owner);
   }
 
-  #appearsValid(claim: Claim): boolean {
-    return claim.lease.remainingMs > 0 && this.#passesAssertHeld(claim);
+  #appearsValid(tracked: MemoryTrackedLease): boolean {
+    return tracked.lease.remainingMs > 0 && this.#passesAssertHeld(tracked);
   }
 
-  #passesAssertHeld({ lease, member, grant }: Claim): boolean {
+  #passesAssertHeld({ lease, client, grant }: MemoryTrackedLease): boolean {
     try {
       lease.assertHeld();
     } catch (error) {
       if (!isLockError(error)) throw error;
       return false;
     }
-    if (member.clock.mono() >= grant.deadline)
-      this.verdicts.break(`${lease.storeKey}: assertHeld() passed after the deadline`);
+    if (client.clock.mono() >= grant.deadline)
+      this.report.addViolation(`${lease.storeKey}: assertHeld() passed after the deadline`);
     return true;
   }
 
-  #onLost(claim: Claim, error: unknown): void {
-    const { member, lease, grant } = claim;
+  #onLost(tracked: MemoryTrackedLease, error: unknown): void {
+    const { client, lease, grant } = tracked;
     if (!(error instanceof LockLostError)) {
-      this.verdicts.break(`The signal of a lease was aborted with an unexpected reason: ${String(error)}`);
+      this.report.addViolation(`The signal of a lease was aborted with an unexpected reason: ${String(error)}`);
       return;
     }
-    claim.lost = error.reason;
-    this.verdicts.count(`lost: ${error.reason}`);
-    if (error.reason === 'taken' || error.reason === 'expired') this.watch.onLost(grant.owner);
-    if (!this.#isLossJustified(claim, error.reason))
-      this.verdicts.break(`${lease.storeKey}: a lease was lost (${error.reason}) without a cause`);
-    const isLate = member.clock.mono() >= grant.deadline && member.resumedAt !== this.world.mono();
+    tracked.lossReason = error.reason;
+    this.report.count(`lost: ${error.reason}`);
+    if (error.reason === 'taken' || error.reason === 'expired') this.oracle.onLost(grant.owner);
+    if (!this.#isLossJustified(tracked, error.reason))
+      this.report.addViolation(`${lease.storeKey}: a lease was lost (${error.reason}) without a cause`);
+    const isLate = client.clock.mono() >= grant.deadline && client.resumedAt !== this.globalClock.mono();
     if (error.reason === 'expired' && isLate)
-      this.verdicts.break(`${lease.storeKey}: the holder was notified only after the deadline`);
+      this.report.addViolation(`${lease.storeKey}: the holder was notified only after the deadline`);
   }
 
-  #isLossJustified({ member, wish, from, grant }: Claim, reason: LostReason): boolean {
+  #isLossJustified({ client, options, grantedAt, grant }: MemoryTrackedLease, reason: LostReason): boolean {
     switch (reason) {
       // The window covers a renewal, its timeout and the longest retry delay. Without a fault in it, a renewal
       // succeeds.
       case 'expired':
-        return member.isTroubledWithin(0.45 * wish.lease + 4 * LONGEST_HOP_MS);
+        return client.hadFaultWithin(0.45 * options.lease + 4 * MAX_LATENCY_MS);
       case 'taken':
-        return this.watch.isRobbed(grant.owner) || member.isTroubledWithin(wish.lease);
+        return this.oracle.isEvicted(grant.owner) || client.hadFaultWithin(options.lease);
       case 'maxHold':
-        return wish.maxHold !== undefined && this.world.mono() - from >= 0;
+        return options.maxHold !== undefined && this.globalClock.mono() - grantedAt >= 0;
       case 'shutdown':
-        return member.isClosing;
+        return client.isClosing;
       default:
         return false;
     }

@@ -4,24 +4,28 @@ import type { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { FaultyStore, type Operation } from '../../unit/core/support/faulty-store.js';
 import { QueueingStore } from '../../unit/core/support/queueing-store.js';
 import type { CommandOf } from './commands.js';
-import { Network, type Witness } from './network.js';
-import type { Actor } from './play.js';
+import { Network, type CallObserver } from './network.js';
+import type { ModelClient } from './model-runner.js';
 import { ProcessClock } from './process-clock.js';
 
 const OPERATIONS: readonly Operation[] = ['acquire', 'renew', 'release', 'abandon', 'freed', 'ping'];
 
 /** Creates one process's wrapper around the shared backend. */
-export type StoreKind = (clock: ProcessClock, real: LockBackend, storeClock: FakeClock) => FaultyStore;
+export type BackendWrapperFactory = (
+  clock: ProcessClock,
+  sharedBackend: LockBackend,
+  backendClock: FakeClock,
+) => FaultyStore;
 
-export const POLLED: StoreKind = (...args) => new FaultyStore(...args);
+export const POLLED: BackendWrapperFactory = (...args) => new FaultyStore(...args);
 /** Waiters queue in the backend instead of polling. */
-export const QUEUED: StoreKind = (...args) => new QueueingStore(...args);
+export const QUEUED: BackendWrapperFactory = (...args) => new QueueingStore(...args);
 
 /** A simulated process with its own clock, network and `Locker`. All clients share one memory backend. */
-export class Member implements Actor {
+export class MemoryClient implements ModelClient {
   readonly clock: ProcessClock;
   readonly network: Network;
-  readonly store: FaultyStore;
+  readonly backend: FaultyStore;
   readonly locker: Locker;
   isClosing = false;
   #hasClockJumped = false;
@@ -29,18 +33,18 @@ export class Member implements Actor {
   resumedAt = -Infinity;
 
   constructor(
-    private readonly world: FakeClock,
-    real: LockBackend,
-    kind: StoreKind,
-    hopMs: () => number,
-    witness: Witness,
-    private readonly onResumed: (member: Member) => void,
+    private readonly globalClock: FakeClock,
+    sharedBackend: LockBackend,
+    createWrapper: BackendWrapperFactory,
+    latencyMs: () => number,
+    observer: CallObserver,
+    private readonly onResumed: (client: MemoryClient) => void,
   ) {
-    this.clock = new ProcessClock(world);
-    this.store = kind(this.clock, real, world);
-    this.network = new Network(world, this.clock, hopMs, witness, this.store.waits);
-    for (const operation of OPERATIONS) this.store.always[operation] = this.network.carry;
-    this.locker = new Locker(this.store, { clock: this.clock });
+    this.clock = new ProcessClock(globalClock);
+    this.backend = createWrapper(this.clock, sharedBackend, globalClock);
+    this.network = new Network(globalClock, this.clock, latencyMs, observer, this.backend.waits);
+    for (const operation of OPERATIONS) this.backend.always[operation] = this.network.transport;
+    this.locker = new Locker(this.backend, { clock: this.clock });
   }
 
   get isRunning(): boolean {
@@ -51,8 +55,8 @@ export class Member implements Actor {
     return this.clock.isDead;
   }
 
-  isTroubledWithin(ms: number): boolean {
-    return this.network.troubledAt >= this.world.mono() - ms;
+  hadFaultWithin(ms: number): boolean {
+    return this.network.lastFaultAt >= this.globalClock.mono() - ms;
   }
 
   stop(how: 'stopped' | 'suspended', ms: number): void {
@@ -60,15 +64,15 @@ export class Member implements Actor {
     // faults.
     if (how === 'suspended' && this.#hasClockJumped) return;
     this.clock.stop(how);
-    this.network.trouble(ms);
-    this.world.setTimer(() => this.resume(), ms);
+    this.network.recordFault(ms);
+    this.globalClock.setTimer(() => this.resume(), ms);
   }
 
   resume(): void {
     if (this.isRunning || this.isDead) return;
-    this.network.trouble();
-    this.resumedAt = this.world.mono();
-    this.clock.go();
+    this.network.recordFault();
+    this.resumedAt = this.globalClock.mono();
+    this.clock.resume();
     this.onResumed(this);
   }
 
@@ -76,8 +80,8 @@ export class Member implements Actor {
     this.network.cut(ms, repliesOnly);
   }
 
-  plan(command: CommandOf<'fault'>): void {
-    this.network.plan(command);
+  scheduleFault(command: CommandOf<'fault'>): void {
+    this.network.scheduleFault(command);
   }
 
   jump(ms: number): void {
@@ -86,7 +90,7 @@ export class Member implements Actor {
   }
 
   crash(): void {
-    if (this.store instanceof QueueingStore) this.store.isGone = true;
+    if (this.backend instanceof QueueingStore) this.backend.isGone = true;
     this.clock.kill();
   }
 }

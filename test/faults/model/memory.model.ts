@@ -3,131 +3,134 @@ import { Locker, OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { seeded } from '../../support/random.js';
-import { Calls } from './calls.js';
-import { type Claim, Claims } from './claims.js';
-import type { Command, Scales } from './commands.js';
-import { Member, POLLED, type StoreKind } from './member.js';
-import { LONGEST_HOP_MS } from './network.js';
-import { Play } from './play.js';
-import { StoreWatch } from './store-watch.js';
-import { Verdicts } from './verdicts.js';
+import { CallTracker } from './call-tracker.js';
+import { type MemoryTrackedLease, LeaseChecker } from './lease-checker.js';
+import type { Command, ModelParameters } from './commands.js';
+import { MemoryClient, POLLED, type BackendWrapperFactory } from './memory-client.js';
+import { MAX_LATENCY_MS } from './network.js';
+import { ModelRunner } from './model-runner.js';
+import { BackendOracle } from './backend-oracle.js';
+import { RunReport } from './run-report.js';
 
-export const SCALES: Scales = {
+export const MEMORY_PARAMETERS: ModelParameters = {
   processes: 3,
   keys: ['a', 'b'],
   leases: [150, 400, 1_000, 20_000],
   waits: [0, 5, 300, 6_000],
-  longMs: 2_500,
-  harm: 1,
+  maxDurationMs: 2_500,
+  faultWeight: 1,
 };
 
-/** Longer than any pause before a store that failed is asked again, shorter than the longest lease. */
+/** Longer than any retry delay after a backend failure, and shorter than the longest lease. */
 const QUIET_MS = 9_000;
 const STEP_MS = 500;
-const MOST_STEPS = 60;
+const MAX_STEPS = 60;
 
-/** A store that also tells how much it keeps. */
-export type SizedStore = LockBackend & { readonly size: number };
-export type MakeStore = (clock: FakeClock) => SizedStore;
+/** A backend that reports its number of entries. */
+export type SizedBackend = LockBackend & { readonly size: number };
+export type BackendFactory = (clock: FakeClock) => SizedBackend;
 
-/** Several processes on one store in memory, under one clock that goes only when told. */
-export class MemoryModel extends Play<Member, Claim> {
+/** Runs commands against several simulated processes that share a memory backend, under a fake clock. */
+export class MemoryModel extends ModelRunner<MemoryClient, MemoryTrackedLease> {
   readonly clock = new FakeClock();
-  readonly verdicts = new Verdicts(this.clock);
-  readonly watch = new StoreWatch(this.clock, this.verdicts);
-  protected readonly claims = new Claims(this.clock, this.watch, this.verdicts);
-  protected readonly calls = new Calls<Member>(this.clock, this.watch, this.verdicts);
-  readonly #real: SizedStore;
-  readonly #hopMs: () => number;
+  readonly report = new RunReport(this.clock);
+  readonly oracle = new BackendOracle(this.clock, this.report);
+  protected readonly leaseChecker = new LeaseChecker(this.clock, this.oracle, this.report);
+  protected readonly calls = new CallTracker<MemoryClient>(this.clock, this.oracle, this.report);
+  readonly #backend: SizedBackend;
+  readonly #latencyMs: () => number;
 
   constructor(
-    order: number,
-    private readonly kind: StoreKind = POLLED,
-    make: MakeStore = (clock) => new MemoryBackend(clock),
+    seed: number,
+    private readonly createWrapper: BackendWrapperFactory = POLLED,
+    createBackend: BackendFactory = (clock) => new MemoryBackend(clock),
   ) {
     super();
-    this.#real = make(this.clock);
-    const random = seeded(order);
-    // 0: everything arrives in the order in which it was sent.
-    this.#hopMs = order === 0 ? () => 0 : () => random() ** 3 * LONGEST_HOP_MS;
-    for (let i = 0; i < SCALES.processes; i++) this.members.push(this.start());
+    this.#backend = createBackend(this.clock);
+    const random = seeded(seed);
+    // With seed 0 there are no delays, so messages arrive in the order in which they were sent.
+    this.#latencyMs = seed === 0 ? () => 0 : () => random() ** 3 * MAX_LATENCY_MS;
+    for (let i = 0; i < MEMORY_PARAMETERS.processes; i++) this.clients.push(this.start());
   }
 
   async run(commands: readonly Command[]): Promise<void> {
     for (const command of commands) {
-      await this.play(command);
+      await this.execute(command);
       await this.advance(0);
     }
     await this.#settle();
-    await this.#checkResidue();
+    await this.#checkForLeaks();
   }
 
-  protected start(): Member {
-    return new Member(this.clock, this.#real, this.kind, this.#hopMs, this.watch, (member) => {
-      this.claims.resumed(member);
+  protected start(): MemoryClient {
+    return new MemoryClient(this.clock, this.#backend, this.createWrapper, this.#latencyMs, this.oracle, (client) => {
+      this.leaseChecker.onResumed(client);
     });
   }
 
   protected async advance(ms: number): Promise<void> {
     await this.clock.advance(ms);
-    this.claims.check();
-    this.calls.check((member, key) => this.holds(member, key));
+    this.leaseChecker.check();
+    this.calls.check((client, key) => this.holds(client, key));
   }
 
-  /** The store's way to do so: its owner, whoever it is, gives it back. */
+  /** Deletes the key by abandoning it for every owner that has requested it. */
   protected async deleteKey(key: string): Promise<void> {
-    // First, and all at once: who waits may be granted the key as soon as it is free.
-    this.watch.deleted(key);
-    await Promise.all(this.watch.ownersOf(key).map((owner) => this.#real.abandon(key, owner)));
+    // Notify the oracle first and abandon concurrently, because a waiter can be granted the key as soon as it is free.
+    this.oracle.onDeleted(key);
+    await Promise.all(this.oracle.getOwners(key).map((owner) => this.#backend.abandon(key, owner)));
   }
 
-  protected mayLose({ grant, member, wish }: Claim): boolean {
-    return this.watch.isRobbed(grant.owner) || member.isTroubledWithin(wish.lease + OPERATION_TIMEOUT_MS);
+  protected mayBeLost({ grant, client, options }: MemoryTrackedLease): boolean {
+    return this.oracle.isEvicted(grant.owner) || client.hadFaultWithin(options.lease + OPERATION_TIMEOUT_MS);
   }
 
-  /** All is healed and given back: everything that was begun ends. */
+  /** Removes all faults and releases all leases. Every pending operation must then settle. */
   async #settle(): Promise<void> {
-    for (const member of this.living) {
-      member.resume();
-      member.network.heal();
+    for (const client of this.liveClients) {
+      client.resume();
+      client.network.heal();
     }
-    for (let step = 0; step < MOST_STEPS && this.unsettled + this.held.length > 0; step++) {
+    for (let step = 0; step < MAX_STEPS && this.unsettled + this.held.length > 0; step++) {
       this.releaseAll();
       await this.advance(STEP_MS);
     }
-    if (this.unsettled > 0) this.verdicts.break(`(d) ${this.unsettled} never end`);
+    if (this.unsettled > 0) this.report.addViolation(`${this.unsettled} operations never settled`);
   }
 
-  async #checkResidue(): Promise<void> {
+  async #checkForLeaks(): Promise<void> {
     await this.advance(QUIET_MS);
-    for (const member of this.living) this.#checkOrphans(member);
-    await this.advance(3 * Math.max(...SCALES.leases));
-    for (const { locker } of this.living) {
+    for (const client of this.liveClients) this.#checkOrphans(client);
+    await this.advance(3 * Math.max(...MEMORY_PARAMETERS.leases));
+    for (const { locker } of this.liveClients) {
       const { held, waiting } = locker.counts();
-      if (held + waiting > 0) this.verdicts.break(`(e) ${held} held, ${waiting} waiting`);
+      if (held + waiting > 0) this.report.addViolation(`A locker still has ${held} holders and ${waiting} waiters`);
     }
-    for (const key of SCALES.keys) await this.#takeAlone(key);
-    if (this.#real.size > 0) this.verdicts.break(`(e) ${this.#real.size} entries remain`);
-    for (const member of this.members) this.close(member);
+    for (const key of MEMORY_PARAMETERS.keys) await this.#checkKeyIsFree(key);
+    if (this.#backend.size > 0) this.report.addViolation(`${this.#backend.size} entries remain in the backend`);
+    for (const client of this.clients) this.close(client);
     await this.advance(2 * OPERATION_TIMEOUT_MS);
-    if (this.unsettled > 0) this.verdicts.break(`(d) ${this.unsettled} do not close`);
-    if (this.clock.pendingTimers > 0) this.verdicts.break(`(e) ${this.clock.pendingTimers} timers remain`);
+    if (this.unsettled > 0) this.report.addViolation(`${this.unsettled} lockers did not close`);
+    if (this.clock.pendingTimers > 0) this.report.addViolation(`${this.clock.pendingTimers} timers are still pending`);
   }
 
-  /** What nobody uses and nobody has lost sight of is given back long before its lease would end. */
-  #checkOrphans({ store, isClosing }: Member): void {
-    for (const key of SCALES.keys) {
-      const owner = this.watch.worldsOf(key).ownerFor(this.clock.mono());
-      if (owner === undefined || isClosing || this.watch.isStray(owner)) continue;
-      if (!store.calls.some((call) => call.owner === owner)) continue;
-      this.verdicts.break(`R07: ${key} is nobody's, and nobody gives it back`);
+  /**
+   * Checks that a process releases an unused hold long before it expires, unless the process cannot know about the
+   * hold.
+   */
+  #checkOrphans({ backend, isClosing }: MemoryClient): void {
+    for (const key of MEMORY_PARAMETERS.keys) {
+      const owner = this.oracle.getStates(key).getCertainOwner(this.clock.mono());
+      if (owner === undefined || isClosing || this.oracle.isStray(owner)) continue;
+      if (!backend.calls.some((call) => call.owner === owner)) continue;
+      this.report.addViolation(`R07: ${key}: an unused hold was not released`);
     }
   }
 
-  async #takeAlone(key: string): Promise<void> {
-    const locker = new Locker(this.#real, { clock: this.clock });
-    const taken = await locker.tryAcquire(key);
-    if (!taken) this.verdicts.break(`(e) ${key} is still taken`);
-    await taken?.release();
+  async #checkKeyIsFree(key: string): Promise<void> {
+    const locker = new Locker(this.#backend, { clock: this.clock });
+    const lease = await locker.tryAcquire(key);
+    if (!lease) this.report.addViolation(`${key}: the key is still held after the run`);
+    await lease?.release();
   }
 }

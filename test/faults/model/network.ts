@@ -1,51 +1,54 @@
 import type { Clock } from '../../../lib/core/util/clock.js';
 import { LockBackendError, OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
 import { type Call, type Fault, never, type Operation, pause } from '../../unit/core/support/faulty-store.js';
-import type { CommandOf, Fate } from './commands.js';
+import type { CommandOf, FaultEffect } from './commands.js';
 import type { ProcessClock } from './process-clock.js';
 
-/** Longest time that a message travels where nothing is wrong: far below what any bound of core allows for. */
-export const LONGEST_HOP_MS = 6;
+/** The longest one-way delay without a fault. It is far below every timeout of the core. */
+export const MAX_LATENCY_MS = 6;
 
-type Planned = Pick<CommandOf<'fault'>, 'fate' | 'ms'>;
+type PlannedFault = Pick<CommandOf<'fault'>, 'effect' | 'ms'>;
 
-/** What sees the calls of all processes at the store. */
-export interface Witness {
-  sent(call: Call): void;
-  /** It is applied now, and will be answered. */
-  arrives(call: Call): void;
-  /** Nobody will know whether it is applied. */
-  mayArrive(call: Call): void;
-  answered(call: Call, answer: unknown): void;
+/** Observes the backend calls of all processes. */
+export interface CallObserver {
+  onSent(call: Call): void;
+  /** The backend applies the call now. */
+  onApplied(call: Call): void;
+  /** The caller will not learn whether the backend applied the call. */
+  onUnknownOutcome(call: Call): void;
+  onReply(call: Call, reply: unknown): void;
 }
 
-/** One process's way to the store: messages take their time and overtake each other, and some are lost. */
+/** The simulated network between one process and the backend. It delays, reorders and drops messages. */
 export class Network {
-  /** When something was last wrong, by the world's clock. */
-  troubledAt = -Infinity;
-  readonly #planned: Partial<Record<Operation, Planned[]>> = {};
+  /** When the latest fault ended or will end, by the global clock. */
+  lastFaultAt = -Infinity;
+  readonly #planned: Partial<Record<Operation, PlannedFault[]>> = {};
   #cutUntil = -Infinity;
   #repliesCutUntil = -Infinity;
 
   constructor(
-    private readonly world: Clock,
+    private readonly globalClock: Clock,
     private readonly clock: ProcessClock,
-    private readonly hopMs: () => number,
-    private readonly witness: Witness,
-    /** Core waits for a store that queues as long as its callers do: such a store notices by itself that it was cut off. */
-    private readonly noticesLoss: boolean,
+    private readonly latencyMs: () => number,
+    private readonly observer: CallObserver,
+    /**
+     * Whether a lost acquire call fails instead of hanging. The core waits for a queueing backend as long as its
+     * callers do, so such a backend must detect a lost connection.
+     */
+    private readonly detectsConnectionLoss: boolean,
   ) {}
 
-  /** The next call of that operation gets that fate. */
-  plan({ of, fate, ms }: CommandOf<'fault'>): void {
-    (this.#planned[of] ??= []).push({ fate, ms });
+  /** Applies the fault to the next call of the operation. */
+  scheduleFault({ operation, effect, ms }: CommandOf<'fault'>): void {
+    (this.#planned[operation] ??= []).push({ effect, ms });
   }
 
   cut(ms: number, repliesOnly: boolean): void {
-    const until = this.world.mono() + ms;
+    const until = this.globalClock.mono() + ms;
     if (!repliesOnly) this.#cutUntil = Math.max(this.#cutUntil, until);
     this.#repliesCutUntil = Math.max(this.#repliesCutUntil, until);
-    this.trouble(ms);
+    this.recordFault(ms);
   }
 
   heal(): void {
@@ -53,73 +56,73 @@ export class Network {
     this.#cutUntil = this.#repliesCutUntil = -Infinity;
   }
 
-  /** Something is wrong now, and for so long. */
-  trouble(ms = 0): void {
-    this.troubledAt = Math.max(this.troubledAt, this.world.mono() + ms);
+  /** Records a fault that starts now and lasts for `ms`. */
+  recordFault(ms = 0): void {
+    this.lastFaultAt = Math.max(this.lastFaultAt, this.globalClock.mono() + ms);
   }
 
-  readonly carry: Fault = async (apply, _clock, call) => {
-    this.witness.sent(call);
+  readonly transport: Fault = async (apply, _clock, call) => {
+    this.observer.onSent(call);
     const planned = this.#planned[call.operation]?.shift();
-    if (planned) return await this.#fated(planned, apply, call);
-    await this.#hop(this.world);
-    return await this.#served(apply, call);
+    if (planned) return await this.#deliverWithFault(planned, apply, call);
+    await this.#delay(this.globalClock);
+    return await this.#deliver(apply, call);
   };
 
-  async #fated({ fate, ms }: Planned, apply: () => Promise<never>, call: Call): Promise<never> {
-    this.trouble(fate === 'answersLate' || fate === 'arrivesLate' ? ms + 2 * LONGEST_HOP_MS : 0);
-    await this.#hop(this.world);
-    switch (fate) {
-      case 'arrivesLate':
-        await pause(this.world, ms);
-        return await this.#served(apply, call);
-      case 'answersLate':
-        return await this.#served(apply, call, ms);
+  async #deliverWithFault({ effect, ms }: PlannedFault, apply: () => Promise<never>, call: Call): Promise<never> {
+    this.recordFault(effect === 'replyDelayed' || effect === 'requestDelayed' ? ms + 2 * MAX_LATENCY_MS : 0);
+    await this.#delay(this.globalClock);
+    switch (effect) {
+      case 'requestDelayed':
+        await pause(this.globalClock, ms);
+        return await this.#deliver(apply, call);
+      case 'replyDelayed':
+        return await this.#deliver(apply, call, ms);
       default:
-        return await this.#unknown(fate, apply, call);
+        return await this.#failWithUnknownOutcome(effect, apply, call);
     }
   }
 
-  async #served(apply: () => Promise<never>, call: Call, lateMs = 0): Promise<never> {
+  async #deliver(apply: () => Promise<never>, call: Call, replyDelayMs = 0): Promise<never> {
     if (this.#isPast(this.#cutUntil)) {
-      this.witness.arrives(call);
-      const answer = await apply();
-      if (lateMs > 0) await pause(this.clock, lateMs);
-      await this.#hop(this.clock);
+      this.observer.onApplied(call);
+      const reply = await apply();
+      if (replyDelayMs > 0) await pause(this.clock, replyDelayMs);
+      await this.#delay(this.clock);
       if (this.#isPast(this.#repliesCutUntil)) {
-        this.witness.answered(call, answer);
-        return answer;
+        this.observer.onReply(call, reply);
+        return reply;
       }
-    } else this.witness.mayArrive(call);
-    return await this.#lost(call);
+    } else this.observer.onUnknownOutcome(call);
+    return await this.#dropReply(call);
   }
 
-  async #unknown(fate: Fate, apply: () => Promise<never>, call: Call): Promise<never> {
-    this.witness.mayArrive(call);
-    if (fate === 'replyLost' || fate === 'failsApplied') await apply();
-    if (fate === 'replyLost' || fate === 'requestLost') return await this.#lost(call);
-    await this.#hop(this.clock);
-    if (fate === 'down') throw new Error('down');
-    throw cutOff();
+  async #failWithUnknownOutcome(effect: FaultEffect, apply: () => Promise<never>, call: Call): Promise<never> {
+    this.observer.onUnknownOutcome(call);
+    if (effect === 'replyLost' || effect === 'failsApplied') await apply();
+    if (effect === 'replyLost' || effect === 'requestLost') return await this.#dropReply(call);
+    await this.#delay(this.clock);
+    if (effect === 'down') throw new Error('down');
+    throw createConnectionError();
   }
 
-  async #lost({ operation }: Call): Promise<never> {
-    if (!this.noticesLoss || operation !== 'acquire') return await never();
+  async #dropReply({ operation }: Call): Promise<never> {
+    if (!this.detectsConnectionLoss || operation !== 'acquire') return await never();
     await pause(this.clock, OPERATION_TIMEOUT_MS);
-    this.trouble();
-    throw cutOff();
+    this.recordFault();
+    throw createConnectionError();
   }
 
   #isPast(until: number): boolean {
-    return this.world.mono() >= until;
+    return this.globalClock.mono() >= until;
   }
 
-  async #hop(clock: Clock): Promise<void> {
-    const ms = this.hopMs();
+  async #delay(clock: Clock): Promise<void> {
+    const ms = this.latencyMs();
     if (ms > 0 || !this.clock.isRunning) await pause(clock, ms);
   }
 }
 
-function cutOff(): LockBackendError {
+function createConnectionError(): LockBackendError {
   return new LockBackendError('cut', { outcome: 'unknown', transient: true });
 }

@@ -1,31 +1,34 @@
 import type { Clock, ClockTimer } from '../../../lib/core/util/clock.js';
 
 interface Timer {
-  /** By the process's own monotonic time. */
+  /** The due time, by the process's monotonic clock. */
   readonly at: number;
   readonly callback: () => void;
   armed: ClockTimer | undefined;
 }
 
-type Stop = 'stopped' | 'suspended';
+type StopKind = 'stopped' | 'suspended';
 
-/** Time as one of several processes has it: it can be stopped, suspended with its machine, killed, and told another date. */
+/**
+ * The clock of one simulated process. It can simulate a stopped process, a suspended machine, a crash and a wall clock
+ * jump.
+ */
 export class ProcessClock implements Clock {
   readonly #timers = new Set<Timer>();
-  /** What its monotonic time is behind the world's: the machine has slept so long. */
-  #behind = 0;
-  #wallAhead = 0;
-  #stop: { readonly how: Stop; readonly at: number } | undefined;
+  /** How far the monotonic time lags behind the global clock: the total time for which the machine was suspended. */
+  #lagMs = 0;
+  #wallOffsetMs = 0;
+  #stop: { readonly how: StopKind; readonly at: number } | undefined;
   #isDead = false;
 
-  constructor(private readonly world: Clock) {}
+  constructor(private readonly globalClock: Clock) {}
 
   mono(): number {
-    return (this.#stop?.how === 'suspended' ? this.#stop.at : this.world.mono()) - this.#behind;
+    return (this.#stop?.how === 'suspended' ? this.#stop.at : this.globalClock.mono()) - this.#lagMs;
   }
 
   wall(): number {
-    return this.world.wall() + this.#wallAhead;
+    return this.globalClock.wall() + this.#wallOffsetMs;
   }
 
   setTimer(callback: () => void, delayMs: number): ClockTimer {
@@ -48,17 +51,17 @@ export class ProcessClock implements Clock {
     return this.#isDead;
   }
 
-  /** Nothing of the process runs. Suspended with its machine, it does not even see monotonic time pass. */
-  stop(how: Stop): void {
+  /** Pauses all timers. While the machine is suspended, monotonic time does not advance either. */
+  stop(how: StopKind): void {
     if (!this.isRunning) return;
-    this.#stop = { how, at: this.world.mono() };
+    this.#stop = { how, at: this.globalClock.mono() };
     for (const { armed } of this.#timers) armed?.cancel();
   }
 
-  /** What came due meanwhile fires now, in its order. */
-  go(): void {
+  /** Restarts the timers. Those that became due during the stop fire now, in order. */
+  resume(): void {
     if (!this.#stop) return;
-    if (this.#stop.how === 'suspended') this.#behind += this.world.mono() - this.#stop.at;
+    if (this.#stop.how === 'suspended') this.#lagMs += this.globalClock.mono() - this.#stop.at;
     this.#stop = undefined;
     for (const timer of [...this.#timers].sort((a, b) => a.at - b.at)) this.#arm(timer);
   }
@@ -70,15 +73,15 @@ export class ProcessClock implements Clock {
   }
 
   jumpWall(ms: number): void {
-    this.#wallAhead += ms;
+    this.#wallOffsetMs += ms;
   }
 
   #arm(timer: Timer, delayMs = timer.at - this.mono()): void {
     const fire = (): void => {
-      // Rounded away between the two clocks.
+      // A rounding error between the two clocks can make the timer fire early.
       if (this.mono() < timer.at) this.#arm(timer, 0.001);
       else if (this.#timers.delete(timer)) timer.callback();
     };
-    timer.armed = this.world.setTimer(fire, delayMs);
+    timer.armed = this.globalClock.setTimer(fire, delayMs);
   }
 }

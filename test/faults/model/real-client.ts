@@ -4,14 +4,14 @@ import { Locker } from '../../../lib/core/index.js';
 import { latency } from '../../support/proxy/toxics.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import type { CommandOf } from './commands.js';
-import type { Actor } from './play.js';
+import type { ModelClient } from './model-runner.js';
 import { ProcessClock } from './process-clock.js';
 
 /** The latency in each direction during a delay fault. */
 const LATENCY_MS = 60;
 
 /** A simulated process with a clock that can be stopped, and its own connection to a real backend. */
-export class RealMember implements Actor {
+export class RealClient implements ModelClient {
   readonly clock = new ProcessClock(systemClock);
   readonly locker: Locker;
   isClosing = false;
@@ -35,7 +35,7 @@ export class RealMember implements Actor {
   }
 
   /** In real time, a stall of the machine can never be ruled out. */
-  isTroubledWithin(): boolean {
+  hadFaultWithin(): boolean {
     return true;
   }
 
@@ -47,16 +47,16 @@ export class RealMember implements Actor {
   }
 
   resume(): void {
-    if (!this.isDead) this.clock.go();
+    if (!this.isDead) this.clock.resume();
   }
 
   cut(ms: number, repliesOnly: boolean): void {
     this.#injectFault(ms, (proxy) => proxy.blackhole(repliesOnly ? 'toClient' : 'both'));
   }
 
-  plan({ fate, ms }: CommandOf<'fault'>): void {
+  scheduleFault({ effect, ms }: CommandOf<'fault'>): void {
     this.#injectFault(ms, (proxy) => {
-      switch (fate) {
+      switch (effect) {
         case 'replyLost':
         case 'failsApplied':
           void proxy.dropNextReply();

@@ -1,55 +1,58 @@
 import { isLockError, type Lease, LockLostError, type LostReason } from '../../../lib/core/index.js';
-import type { Wish } from './commands.js';
-import type { ClaimBook, Claimed } from './play.js';
-import type { RealMember } from './real-member.js';
-import type { Verdicts } from './verdicts.js';
+import type { CallOptions } from './commands.js';
+import type { LeaseTracker, TrackedLease } from './model-runner.js';
+import type { RealClient } from './real-client.js';
+import type { RunReport } from './run-report.js';
 
-export interface RealClaim extends Claimed<RealMember> {
-  lost: LostReason | undefined;
+export interface RealTrackedLease extends TrackedLease<RealClient> {
+  lossReason: LostReason | undefined;
 }
 
 /**
  * Tracks leases on a real backend, whose internal state is unknown. Checks mutual exclusion, token order and the
  * reasons for losses.
  */
-export class RealClaims implements ClaimBook<RealMember, RealClaim> {
-  readonly #all: RealClaim[] = [];
+export class RealLeaseChecker implements LeaseTracker<RealClient, RealTrackedLease> {
+  readonly #all: RealTrackedLease[] = [];
   readonly #tokens = new Map<string, bigint>();
 
-  constructor(private readonly verdicts: Verdicts) {}
+  constructor(private readonly report: RunReport) {}
 
-  get live(): RealClaim[] {
+  get live(): RealTrackedLease[] {
     return this.#all.filter(
-      ({ lease, member }) => !member.isDead && (lease.state === 'held' || lease.state === 'suspect'),
+      ({ lease, client }) => !client.isDead && (lease.state === 'held' || lease.state === 'suspect'),
     );
   }
 
-  granted(member: RealMember, lease: Lease, wish: Wish): RealClaim {
+  onGranted(client: RealClient, lease: Lease, options: CallOptions): RealTrackedLease {
     const { storeKey: key, token } = lease;
-    const claim: RealClaim = { member, lease, wish, lost: undefined };
+    const tracked: RealTrackedLease = { client, lease, options, lossReason: undefined };
     for (const other of this.live) {
       if (other.lease.storeKey === key && appearsValid(other.lease)) {
-        this.verdicts.break(`${key}: a lease was granted while token ${String(other.lease.token)} was still valid`);
+        this.report.addViolation(
+          `${key}: a lease was granted while token ${String(other.lease.token)} was still valid`,
+        );
       }
     }
-    if (token <= (this.#tokens.get(key) ?? 0n)) this.verdicts.break(`${key}: token ${String(token)} did not increase`);
+    if (token <= (this.#tokens.get(key) ?? 0n))
+      this.report.addViolation(`${key}: token ${String(token)} did not increase`);
     this.#tokens.set(key, token);
-    this.#all.push(claim);
-    lease.signal.addEventListener('abort', () => this.#onLost(claim, lease.signal.reason));
-    return claim;
+    this.#all.push(tracked);
+    lease.signal.addEventListener('abort', () => this.#onLost(tracked, lease.signal.reason));
+    return tracked;
   }
 
-  #onLost(claim: RealClaim, error: unknown): void {
+  #onLost(tracked: RealTrackedLease, error: unknown): void {
     if (!(error instanceof LockLostError)) {
-      this.verdicts.break(`The signal of a lease was aborted with an unexpected reason: ${String(error)}`);
+      this.report.addViolation(`The signal of a lease was aborted with an unexpected reason: ${String(error)}`);
       return;
     }
-    claim.lost = error.reason;
-    this.verdicts.count(`lost: ${error.reason}`);
-    const { member, wish } = claim;
-    const isJustified = { maxHold: wish.maxHold !== undefined, shutdown: member.isClosing, forced: false };
+    tracked.lossReason = error.reason;
+    this.report.count(`lost: ${error.reason}`);
+    const { client, options } = tracked;
+    const isJustified = { maxHold: options.maxHold !== undefined, shutdown: client.isClosing, forced: false };
     if (error.reason in isJustified && !isJustified[error.reason as keyof typeof isJustified]) {
-      this.verdicts.break(`${claim.lease.storeKey}: a lease was lost (${error.reason}) without a cause`);
+      this.report.addViolation(`${tracked.lease.storeKey}: a lease was lost (${error.reason}) without a cause`);
     }
   }
 }

@@ -5,11 +5,11 @@ import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
 import { LockFile } from '../../support/stages/sqlite.lock-file.js';
 import { RedisStage } from '../../support/stages/redis.stage.js';
 import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
-import type { RealStore } from './real.model.js';
+import type { RealBackend } from './real.model.js';
 
 const SESSION_MS = 1_000;
 
-async function startSqlBackend(engine: Engine): Promise<RealStore> {
+async function startSqlBackend(engine: Engine): Promise<RealBackend> {
   const fixture = await SqlStage.start(engine, { config: { max_connections: '300' } });
   return {
     url: fixture.server.url,
@@ -19,7 +19,7 @@ async function startSqlBackend(engine: Engine): Promise<RealStore> {
   };
 }
 
-export const REAL_STORES: Readonly<Record<string, () => Promise<RealStore>>> = {
+export const REAL_BACKENDS: Readonly<Record<string, () => Promise<RealBackend>>> = {
   redis: async () => {
     const fixture = await RedisStage.start();
     return {

@@ -3,84 +3,93 @@ import { systemClock } from '../../../lib/core/util/clock.js';
 import type { LockBackend } from '../../../lib/core/index.js';
 import { Locker } from '../../../lib/core/index.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { Calls } from './calls.js';
-import type { Command, Scales } from './commands.js';
-import { Play } from './play.js';
-import { type RealClaim, RealClaims } from './real-claims.js';
-import { RealMember } from './real-member.js';
-import { Verdicts } from './verdicts.js';
+import { CallTracker } from './call-tracker.js';
+import type { Command, ModelParameters } from './commands.js';
+import { ModelRunner } from './model-runner.js';
+import { type RealTrackedLease, RealLeaseChecker } from './real-lease-checker.js';
+import { RealClient } from './real-client.js';
+import { RunReport } from './run-report.js';
 
-export const REAL_SCALES: Scales = {
+export const REAL_PARAMETERS: ModelParameters = {
   processes: 2,
   keys: ['a'],
   leases: [300, 600],
   waits: [0, 50, 1_500, 1_500],
-  longMs: 1_200,
-  harm: 3,
-  // A driver has its own time, and does not sleep; what a store keeps is its own business.
-  without: ['sleep', 'deleteKey'],
+  maxDurationMs: 1_200,
+  faultWeight: 3,
+  // Drivers use the real clock, so a suspension cannot be simulated. Deleting a key would depend on each backend's
+  // storage format.
+  excluded: ['sleep', 'deleteKey'],
 };
 
 const STEP_MS = 100;
-/** So often it is looked whether all has ended: waits, time-outs and the ends of sessions together take no longer. */
-const MOST_STEPS = 200;
-/** As long as the dead may hold a key, and the queue before it. */
+/**
+ * How many steps the model waits for all operations to settle. It covers a wait, the timeouts and a session expiry
+ * together.
+ */
+const MAX_STEPS = 200;
+/** How long a crashed holder, and the queue entries of crashed waiters, can block a key. */
 const FREE_WITHIN_MS = 10_000;
 
-/** A store of a spec's own. */
-export interface RealStore {
-  /** None: a file, without a way to it that could be cut. */
+/** A real backend that the spec has started for its own use. */
+export interface RealBackend {
+  /** Undefined if the backend is a file, which has no connection to cut. */
   readonly url: string | undefined;
   open(url: string | undefined): LockBackend;
-  /** What is kept for keys that nobody holds. */
+  /** Counts the holds and queue entries that remain in the backend. */
   leftovers(): Promise<number>;
   stop(): Promise<void>;
 }
 
-/** Several processes on one real store, each behind a proxy; keys of its own, so that others can run beside it. */
-export class RealModel extends Play<RealMember, RealClaim> {
-  readonly verdicts = new Verdicts(systemClock);
-  protected readonly claims = new RealClaims(this.verdicts);
-  protected readonly calls = new Calls<RealMember>(
+/**
+ * Runs commands against several simulated processes that share a real backend, each through its own proxy. Each run
+ * prefixes its keys, so that runs can be concurrent.
+ */
+export class RealModel extends ModelRunner<RealClient, RealTrackedLease> {
+  readonly report = new RunReport(systemClock);
+  protected readonly leaseChecker = new RealLeaseChecker(this.report);
+  protected readonly calls = new CallTracker<RealClient>(
     systemClock,
-    { worldsOf: () => ({ mayBeTakenSince: () => true }) },
-    this.verdicts,
+    { getStates: () => ({ mayBeTakenSince: () => true }) },
+    this.report,
   );
 
   private constructor(
-    private readonly store: RealStore,
+    private readonly backend: RealBackend,
     private readonly name: string,
     private readonly proxies: (TcpProxy | undefined)[],
   ) {
     super();
-    for (let i = 0; i < REAL_SCALES.processes; i++) this.members.push(this.start());
+    for (let i = 0; i < REAL_PARAMETERS.processes; i++) this.clients.push(this.start());
   }
 
-  static async run(store: RealStore, name: string, commands: readonly Command[]): Promise<Verdicts> {
-    const successors = commands.filter(({ do: what }) => what === 'crash' || what === 'close').length;
+  static async run(backend: RealBackend, name: string, commands: readonly Command[]): Promise<RunReport> {
+    const replacements = commands.filter(
+      ({ do: commandName }) => commandName === 'crash' || commandName === 'close',
+    ).length;
     const proxies = await Promise.all(
-      Array.from({ length: REAL_SCALES.processes + successors }, async () =>
-        store.url ? await TcpProxy.start(store.url) : undefined,
+      Array.from({ length: REAL_PARAMETERS.processes + replacements }, async () =>
+        backend.url ? await TcpProxy.start(backend.url) : undefined,
       ),
     );
-    const model = new RealModel(store, name, proxies);
+    const model = new RealModel(backend, name, proxies);
     try {
       for (const command of commands) {
-        await model.play('key' in command ? model.#named(command) : command);
-        // Whoever has been granted its lease has it, before it is made to give up.
+        await model.execute('key' in command ? model.#withKeyPrefix(command) : command);
+        // Lets a caller receive a granted lease before the next command can abort the call.
         await setImmediate();
       }
       await model.#settle();
     } finally {
-      await Promise.all([...model.members, ...model.retired].map((member) => member.end()));
+      await Promise.all([...model.clients, ...model.retired].map((client) => client.end()));
       await Promise.all(model.proxies.map(async (spare) => spare?.close()));
     }
-    return model.verdicts;
+    return model.report;
   }
 
-  protected start(): RealMember {
+  protected start(): RealClient {
     const proxy = this.proxies.shift();
-    return new RealMember(this.store.open(proxy?.url), proxy);
+    return new RealClient(this.backend.open(proxy?.url), proxy);
   }
 
   protected advance(ms: number): Promise<void> {
@@ -91,37 +100,39 @@ export class RealModel extends Play<RealMember, RealClaim> {
     return Promise.resolve();
   }
 
-  protected mayLose(): boolean {
+  protected mayBeLost(): boolean {
     return true;
   }
 
-  #named<C extends Command & { readonly key: string }>(command: C): C {
+  #withKeyPrefix<C extends Command & { readonly key: string }>(command: C): C {
     return { ...command, key: `${this.name}-${command.key}` };
   }
 
   async #settle(): Promise<void> {
-    for (const member of this.living) {
-      await member.heal();
-      member.resume();
+    for (const client of this.liveClients) {
+      await client.heal();
+      client.resume();
     }
-    for (let step = 0; step < MOST_STEPS && this.unsettled + this.held.length > 0; step++) {
+    for (let step = 0; step < MAX_STEPS && this.unsettled + this.held.length > 0; step++) {
       this.releaseAll();
       await sleep(STEP_MS);
     }
-    if (this.unsettled > 0) this.verdicts.break(`(d) ${this.unsettled} never end`);
-    for (const { locker } of this.living) {
+    if (this.unsettled > 0) this.report.addViolation(`${this.unsettled} operations never settled`);
+    for (const { locker } of this.liveClients) {
       const { held, waiting } = locker.counts();
-      if (held + waiting > 0) this.verdicts.break(`(e) ${held} held, ${waiting} waiting`);
+      if (held + waiting > 0) this.report.addViolation(`A locker still has ${held} holders and ${waiting} waiters`);
     }
-    const visitor = new Locker(this.store.open(this.store.url));
-    for (const key of REAL_SCALES.keys) {
-      await visitor
+    const probe = new Locker(this.backend.open(this.backend.url));
+    for (const key of REAL_PARAMETERS.keys) {
+      await probe
         .using(`${this.name}-${key}`, { wait: FREE_WITHIN_MS }, () => undefined)
-        .catch((error: unknown) => this.verdicts.break(`(e) ${key}: ${String(error)}`));
+        .catch((error: unknown) =>
+          this.report.addViolation(`${key}: cannot be locked after the run: ${String(error)}`),
+        );
     }
-    for (const member of this.members) this.close(member);
-    await visitor.close();
-    for (let step = 0; step < MOST_STEPS && this.unsettled > 0; step++) await sleep(STEP_MS);
-    if (this.unsettled > 0) this.verdicts.break(`(d) ${this.unsettled} do not close`);
+    for (const client of this.clients) this.close(client);
+    await probe.close();
+    for (let step = 0; step < MAX_STEPS && this.unsettled > 0; step++) await sleep(STEP_MS);
+    if (this.unsettled > 0) this.report.addViolation(`${this.unsettled} lockers did not close`);
   }
 }

@@ -1,47 +1,48 @@
 import fc from 'fast-check';
 import { askUntil } from '../../support/timing/ask-until.js';
-import { commands } from './commands.js';
-import { RealModel, REAL_SCALES, type RealStore } from './real.model.js';
-import { REAL_STORES } from './real.stores.js';
-import { assertPassed, runsOf } from './replay.js';
+import { generateCommands } from './commands.js';
+import { RealModel, REAL_PARAMETERS, type RealBackend } from './real.model.js';
+import { REAL_BACKENDS } from './real.backends.js';
+import { assertPassed, getRunOptions } from './replay.js';
 import { rounds } from '../../support/rounds.js';
 
 const SPEC = 'test/faults/model/real.spec.ts';
 const LENGTH = { minLength: 5, maxLength: 15 };
-const USUAL_RUNS = rounds('realHistories');
-/** So many go on at once: nearly all they do is wait. */
-const LANES = 6;
+const DEFAULT_RUNS = rounds('realHistories');
+/** The number of concurrent runs. A run spends most of its time waiting. */
+const CONCURRENCY = 6;
 
-describe.each(Object.keys(REAL_STORES))('model: any commands to several processes on %s', (name) => {
-  let store: RealStore;
+describe.each(Object.keys(REAL_BACKENDS))('model: random commands for several processes on %s', (name) => {
+  let backend: RealBackend;
 
   beforeAll(async () => {
-    store = await REAL_STORES[name]!();
+    backend = await REAL_BACKENDS[name]!();
   }, 120_000);
-  afterAll(() => store.stop());
+  afterAll(() => backend.stop());
 
-  test(`${name}: exclusion, growing tokens, everything ends, and nothing remains`, async () => {
-    const seen = new Map<string, number>();
-    const { numRuns, seed, path } = runsOf(process.env, USUAL_RUNS);
-    const lanes = path === undefined ? LANES : 1;
-    let keys = 0;
-    // Without a way to the store there is nothing to cut.
-    const without = [...(REAL_SCALES.without ?? []), ...(store.url ? [] : (['fault', 'cut'] as const))];
-    const property = fc.asyncProperty(commands({ ...REAL_SCALES, without }, LENGTH), async (list) => {
-      const verdicts = await RealModel.run(store, `${seed}-${keys++}`, list);
-      for (const [what, times] of verdicts.counts) seen.set(what, (seen.get(what) ?? 0) + times);
-      verdicts.assertKept();
+  test(`${name}: keeps mutual exclusion, increases tokens, settles every call and leaks nothing`, async () => {
+    const outcomeCounts = new Map<string, number>();
+    const { numRuns, seed, path } = getRunOptions(process.env, DEFAULT_RUNS);
+    const concurrency = path === undefined ? CONCURRENCY : 1;
+    let runCount = 0;
+    // A file backend has no connection to inject network faults into.
+    const excluded = [...(REAL_PARAMETERS.excluded ?? []), ...(backend.url ? [] : (['fault', 'cut'] as const))];
+    const property = fc.asyncProperty(generateCommands({ ...REAL_PARAMETERS, excluded }, LENGTH), async (list) => {
+      const report = await RealModel.run(backend, `${seed}-${runCount++}`, list);
+      for (const [outcome, times] of report.counts)
+        outcomeCounts.set(outcome, (outcomeCounts.get(outcome) ?? 0) + times);
+      report.assertNoViolations();
     });
-    // In real time a run says little about a shorter one: what fails is told as it is.
+    // Runs in real time are not deterministic, so a failure is reported without shrinking.
     const options = {
-      numRuns: Math.ceil(numRuns / lanes),
+      numRuns: Math.ceil(numRuns / concurrency),
       endOnFailure: true,
       ...(path === undefined ? {} : { path }),
     };
-    const runs = Array.from({ length: lanes }, (_, lane) => fc.check(property, { ...options, seed: seed + lane }));
+    const runs = Array.from({ length: concurrency }, (_, i) => fc.check(property, { ...options, seed: seed + i }));
     for (const details of await Promise.all(runs)) assertPassed(SPEC, name, details);
-    // Runs in which nothing happened prove nothing.
-    expect(seen.get('granted')).toBeGreaterThan(numRuns / 2);
-    await askUntil('nothing remains', async () => (await store.leftovers()) === 0);
+    // Runs in which nothing happens would prove nothing.
+    expect(outcomeCounts.get('granted')).toBeGreaterThan(numRuns / 2);
+    await askUntil('the backend is clean', async () => (await backend.leftovers()) === 0);
   }, 900_000);
 });

@@ -1,9 +1,15 @@
 import type fc from 'fast-check';
 import { SEED } from '../../support/rounds.js';
 
-/** How many runs, and which: by the environment, so that one command repeats what failed. */
-export function runsOf(env: NodeJS.ProcessEnv, usual: number): { numRuns: number; seed: number; path?: string } {
-  const { MODEL_RUNS: runs = String(usual), MODEL_SEED: seed = String(SEED), MODEL_PATH: path } = env;
+/**
+ * Reads the number of runs, the seed and the replay path from the environment, so that one command can reproduce a
+ * failure.
+ */
+export function getRunOptions(
+  env: NodeJS.ProcessEnv,
+  defaultRuns: number,
+): { numRuns: number; seed: number; path?: string } {
+  const { MODEL_RUNS: runs = String(defaultRuns), MODEL_SEED: seed = String(SEED), MODEL_PATH: path } = env;
   return {
     numRuns: Number(runs),
     seed: Number(seed),
@@ -11,14 +17,14 @@ export function runsOf(env: NodeJS.ProcessEnv, usual: number): { numRuns: number
   };
 }
 
-/** Throws what failed, with the smallest commands that show it, and the one command that shows it again. */
+/** If the property failed, throws an error with the smallest counterexample and the command that reproduces it. */
 export function assertPassed<T>(spec: string, name: string, details: fc.RunDetails<T>): void {
   if (!details.failed) return;
   const { seed, counterexamplePath: path, numRuns, counterexample, errorInstance } = details;
   const replay = `MODEL_SEED=${seed} MODEL_PATH=${path ?? ''} npx jest ${spec} -t '${name}'`;
   const smallest = JSON.stringify(counterexample);
   const cause = errorInstance instanceof Error ? errorInstance.message : String(errorInstance);
-  throw new Error(`Failed after ${numRuns} runs: ${cause}\nAgain: ${replay}\nTo keep: ${smallest}`, {
+  throw new Error(`Failed after ${numRuns} runs: ${cause}\nReproduce with: ${replay}\nCounterexample: ${smallest}`, {
     cause: errorInstance,
   });
 }

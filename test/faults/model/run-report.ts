@@ -1,14 +1,14 @@
 import type { Clock } from '../../../lib/core/util/clock.js';
 
 /** The result of a run: the violated invariants, and how often each outcome occurred. */
-export class Verdicts {
-  readonly broken: string[] = [];
+export class RunReport {
+  readonly violations: string[] = [];
   readonly counts = new Map<string, number>();
 
   constructor(private readonly clock: Clock) {}
 
-  break(violation: string): void {
-    this.broken.push(`${violation}, at ${this.clock.mono().toFixed(1)} ms`);
+  addViolation(violation: string): void {
+    this.violations.push(`${violation}, at ${this.clock.mono().toFixed(1)} ms`);
   }
 
   count(outcome: string): void {
@@ -16,7 +16,7 @@ export class Verdicts {
   }
 
   /** Throws an error that lists the first ten distinct violations, if there are any. */
-  assertKept(): void {
-    if (this.broken.length > 0) throw new Error([...new Set(this.broken)].slice(0, 10).join('\n'));
+  assertNoViolations(): void {
+    if (this.violations.length > 0) throw new Error([...new Set(this.violations)].slice(0, 10).join('\n'));
   }
 }

@@ -3,18 +3,18 @@ import { MARKED_STORES } from '../../support/clients/marked-stores.js';
 import { boundOfRounds, everySecond, rounds } from '../../support/rounds.js';
 
 const CHILD = 'test/support/processes/marks-counter.child.mjs';
-/** They ask again and again, as Nest's module does: how fast that is says nothing of the locks. */
+/** No minimum grant rate. The processes poll, as `@nestjs/locks` does, so the rate does not measure the locks. */
 const ANY_RATE = 0;
 
-// What is asked of each store is in rules.spec.ts.
+// rules.spec.ts tests the contract on every backend.
 it.each(everySecond(1, MARKED_STORES))(
-  'several processes under the locks for @nestjs/locks lose no increment of a counter, on $name',
+  '$name: several processes that use the @nestjs/locks adapter lose no counter increment',
   async ({ start }) => {
-    const store = await start();
+    const backend = await start();
     try {
-      await countTogether(store.url, [CHILD, CHILD, CHILD, CHILD], rounds('countingAnyhowSeconds'), ANY_RATE);
+      await countTogether(backend.url, [CHILD, CHILD, CHILD, CHILD], rounds('countingAnyhowSeconds'), ANY_RATE);
     } finally {
-      await store.stop();
+      await backend.stop();
     }
   },
   boundOfRounds(120_000),

@@ -4,182 +4,184 @@ import { EDGE_CASE_KEYS } from '../../../lib/testing/conformance/edge-case-keys.
 import { MARKED_STORES, type MarkedStore } from '../../support/clients/marked-stores.js';
 
 const CALLERS = 32;
-/** Of leases that do not end while a test runs. */
-const LONG = 60_000;
-/** Of leases that a test sees the end of; its steps before that take less. */
-const SHORT = 1_000;
-/** A lease that has ended for its store, too, whatever it rounds. */
-const OVER = 50;
+/** A lease that does not expire during a test. */
+const LONG_MS = 60_000;
+/** A lease that a test lets expire. The test's earlier steps take less time than this. */
+const SHORT_MS = 1_000;
+/** Extra time after which a lease has also expired in the backend, however the backend rounds. */
+const EXPIRY_MARGIN_MS = 50;
 const BUSY = { acquired: false };
-const DAYS = 24 * 60 * 60 * 1000;
+const DAY_MS = 24 * 60 * 60 * 1000;
 
-describe.each(MARKED_STORES)('the rules of a store of @nestjs/locks, on $name', ({ start }) => {
-  let store: MarkedStore;
-  let one: MarkLocks;
-  let two: MarkLocks;
+describe.each(MARKED_STORES)('the @nestjs/locks contract on $name', ({ start }) => {
+  let backend: MarkedStore;
+  let first: MarkLocks;
+  let second: MarkLocks;
   let key: string;
-  let keys = 0;
+  let keyCount = 0;
 
   beforeAll(async () => {
-    store = await start();
-    [one, two] = [new MarkLocks(store.one, ''), new MarkLocks(store.two, '')];
+    backend = await start();
+    [first, second] = [new MarkLocks(backend.one, ''), new MarkLocks(backend.two, '')];
   }, 120_000);
-  afterAll(() => store.stop());
-  beforeEach(() => (key = `key ${String(keys++)}`));
+  afterAll(() => backend.stop());
+  beforeEach(() => (key = `key ${String(keyCount++)}`));
 
-  const tokenOf = async (locks: MarkLocks, owner: string, ttl = LONG): Promise<number> => {
-    const answer = await locks.acquire(key, owner, ttl);
-    if (!answer.acquired) throw new Error(`${owner} was refused`);
-    return answer.fencingToken;
+  const acquireToken = async (locks: MarkLocks, owner: string, ttl = LONG_MS): Promise<number> => {
+    const result = await locks.acquire(key, owner, ttl);
+    if (!result.acquired) throw new Error(`${owner} did not acquire the lock`);
+    return result.fencingToken;
   };
-  /** What all of them answer when they call at once, each second one from another process. */
-  const atOnce = <T>(call: (locks: MarkLocks, owner: string) => Promise<T>): Promise<T[]> =>
-    Promise.all(Array.from({ length: CALLERS }, (_, i) => call(i % 2 === 0 ? one : two, `owner ${String(i)}`)));
+  /** Makes `CALLERS` concurrent calls, alternating between the two clients, and returns their results. */
+  const callConcurrently = <T>(call: (locks: MarkLocks, owner: string) => Promise<T>): Promise<T[]> =>
+    Promise.all(Array.from({ length: CALLERS }, (_, i) => call(i % 2 === 0 ? first : second, `owner ${String(i)}`)));
 
   describe('acquire', () => {
-    it('gives a free key to one of many who ask at once', async () => {
-      const answers = await atOnce((locks, owner) => locks.acquire(key, owner, LONG));
-      expect(answers.filter(({ acquired }) => acquired)).toHaveLength(1);
+    it('grants a free key to exactly one of many concurrent callers', async () => {
+      const results = await callConcurrently((locks, owner) => locks.acquire(key, owner, LONG_MS));
+      expect(results.filter(({ acquired }) => acquired)).toHaveLength(1);
     });
 
-    it('gives it to one of many calls of the same owner', async () => {
-      const answers = await atOnce((locks) => locks.acquire(key, 'a', LONG));
-      expect(answers.filter(({ acquired }) => acquired)).toHaveLength(1);
+    it('grants a free key to exactly one of many concurrent calls by the same owner', async () => {
+      const results = await callConcurrently((locks) => locks.acquire(key, 'a', LONG_MS));
+      expect(results.filter(({ acquired }) => acquired)).toHaveLength(1);
     });
 
-    it('refuses everybody while the key is held, the holder too', async () => {
-      await tokenOf(one, 'a');
-      expect([await one.acquire(key, 'a', LONG), await two.acquire(key, 'b', LONG)]).toEqual([BUSY, BUSY]);
+    it('reports a held key as busy, even to its holder', async () => {
+      await acquireToken(first, 'a');
+      expect([await first.acquire(key, 'a', LONG_MS), await second.acquire(key, 'b', LONG_MS)]).toEqual([BUSY, BUSY]);
     });
 
-    it('gives a key that was released', async () => {
-      await tokenOf(one, 'a');
-      expect(await one.release(key, 'a')).toBe(true);
-      await tokenOf(two, 'b');
+    it('grants a released key', async () => {
+      await acquireToken(first, 'a');
+      expect(await first.release(key, 'a')).toBe(true);
+      await acquireToken(second, 'b');
     });
 
-    it('gives a key whose lease has ended, to one of many who ask at once', async () => {
-      await tokenOf(one, 'a', 1);
-      await sleep(OVER);
-      const answers = await atOnce((locks, owner) => locks.acquire(key, owner, LONG));
-      expect(answers.filter(({ acquired }) => acquired)).toHaveLength(1);
+    it('grants an expired key to exactly one of many concurrent callers', async () => {
+      await acquireToken(first, 'a', 1);
+      await sleep(EXPIRY_MARGIN_MS);
+      const results = await callConcurrently((locks, owner) => locks.acquire(key, owner, LONG_MS));
+      expect(results.filter(({ acquired }) => acquired)).toHaveLength(1);
     });
 
-    it('beside a release never fails, and the next call gets the key where none of them did', async () => {
+    it('never fails during a concurrent release, and grants the key to the next call if no caller won it', async () => {
       for (let round = 0; round < 10; round++) {
-        await tokenOf(one, 'holder');
-        const release = one.release(key, 'holder');
-        const answers = await atOnce((locks, owner) => locks.acquire(key, owner, LONG));
+        await acquireToken(first, 'holder');
+        const release = first.release(key, 'holder');
+        const results = await callConcurrently((locks, owner) => locks.acquire(key, owner, LONG_MS));
         expect(await release).toBe(true);
-        const winners = answers.flatMap(({ acquired }, i) => (acquired ? `owner ${String(i)}` : []));
+        const winners = results.flatMap(({ acquired }, i) => (acquired ? `owner ${String(i)}` : []));
         expect(winners.length).toBeLessThanOrEqual(1);
         const [winner = 'next'] = winners;
-        if (winner === 'next') await tokenOf(two, winner);
-        expect(await two.release(key, winner)).toBe(true);
+        if (winner === 'next') await acquireToken(second, winner);
+        expect(await second.release(key, winner)).toBe(true);
       }
     });
   });
 
-  it('tokens are safe integers that grow over releases and ends of leases', async () => {
+  it('issues safe integer tokens that increase across releases and expiries', async () => {
     const tokens = [0];
     for (let round = 0; round < 10; round++) {
-      const locks = round % 2 === 0 ? one : two;
-      tokens.push(await tokenOf(locks, 'a'));
+      const locks = round % 2 === 0 ? first : second;
+      tokens.push(await acquireToken(locks, 'a'));
       await locks.release(key, 'a');
-      tokens.push(await tokenOf(locks, 'b', 1));
-      await sleep(OVER);
+      tokens.push(await acquireToken(locks, 'b', 1));
+      await sleep(EXPIRY_MARGIN_MS);
     }
     expect(tokens.filter((token) => !Number.isSafeInteger(token))).toEqual([]);
     expect(tokens).toEqual([...new Set(tokens)].toSorted((a, b) => a - b));
   });
 
   describe('renew', () => {
-    it('makes the lease longer, from any process', async () => {
-      await tokenOf(one, 'a', SHORT);
-      expect(await two.renew(key, 'a', LONG)).toBe(true);
-      await sleep(SHORT + OVER);
-      expect(await one.acquire(key, 'b', LONG)).toEqual(BUSY);
+    it('extends the lease from any process', async () => {
+      await acquireToken(first, 'a', SHORT_MS);
+      expect(await second.renew(key, 'a', LONG_MS)).toBe(true);
+      await sleep(SHORT_MS + EXPIRY_MARGIN_MS);
+      expect(await first.acquire(key, 'b', LONG_MS)).toEqual(BUSY);
     });
 
-    it('answers true to all who renew at once', async () => {
-      await tokenOf(one, 'a');
-      expect(await atOnce((locks) => locks.renew(key, 'a', LONG))).toEqual(Array(CALLERS).fill(true));
+    it('returns true for all concurrent renewals', async () => {
+      await acquireToken(first, 'a');
+      expect(await callConcurrently((locks) => locks.renew(key, 'a', LONG_MS))).toEqual(Array(CALLERS).fill(true));
     });
 
-    it('does nothing for others', async () => {
-      expect(await one.renew(key, 'a', LONG)).toBe(false);
-      await tokenOf(one, 'a', SHORT);
-      expect(await two.renew(key, 'b', LONG)).toBe(false);
-      await sleep(SHORT + OVER);
-      await tokenOf(two, 'b');
+    it('has no effect for an owner that does not hold the key', async () => {
+      expect(await first.renew(key, 'a', LONG_MS)).toBe(false);
+      await acquireToken(first, 'a', SHORT_MS);
+      expect(await second.renew(key, 'b', LONG_MS)).toBe(false);
+      await sleep(SHORT_MS + EXPIRY_MARGIN_MS);
+      await acquireToken(second, 'b');
     });
 
-    it('does not bring back a lease that has ended, or was given back', async () => {
-      await tokenOf(one, 'a', 1);
-      await sleep(OVER);
-      expect(await one.renew(key, 'a', LONG)).toBe(false);
-      await tokenOf(one, 'b');
-      await one.release(key, 'b');
-      expect(await one.renew(key, 'b', LONG)).toBe(false);
-      await tokenOf(two, 'c');
+    it('does not revive an expired or released lease', async () => {
+      await acquireToken(first, 'a', 1);
+      await sleep(EXPIRY_MARGIN_MS);
+      expect(await first.renew(key, 'a', LONG_MS)).toBe(false);
+      await acquireToken(first, 'b');
+      await first.release(key, 'b');
+      expect(await first.renew(key, 'b', LONG_MS)).toBe(false);
+      await acquireToken(second, 'c');
     });
   });
 
   describe('release', () => {
-    it('works once, from any process', async () => {
-      await tokenOf(one, 'a');
-      expect([await two.release(key, 'a'), await two.release(key, 'a')]).toEqual([true, false]);
+    it('succeeds only once, from any process', async () => {
+      await acquireToken(first, 'a');
+      expect([await second.release(key, 'a'), await second.release(key, 'a')]).toEqual([true, false]);
     });
 
-    it('works for one of many who release at once', async () => {
-      await tokenOf(one, 'a');
-      expect((await atOnce((locks) => locks.release(key, 'a'))).filter(Boolean)).toHaveLength(1);
+    it('succeeds for exactly one of many concurrent calls', async () => {
+      await acquireToken(first, 'a');
+      expect((await callConcurrently((locks) => locks.release(key, 'a'))).filter(Boolean)).toHaveLength(1);
     });
 
-    it('does nothing for others', async () => {
-      expect(await one.release(key, 'a')).toBe(false);
-      await tokenOf(one, 'a');
-      expect(await two.release(key, 'b')).toBe(false);
-      expect(await two.acquire(key, 'b', LONG)).toEqual(BUSY);
+    it('has no effect for an owner that does not hold the key', async () => {
+      expect(await first.release(key, 'a')).toBe(false);
+      await acquireToken(first, 'a');
+      expect(await second.release(key, 'b')).toBe(false);
+      expect(await second.acquire(key, 'b', LONG_MS)).toEqual(BUSY);
     });
 
-    it('answers false when the lease has ended', async () => {
-      await tokenOf(one, 'a', 1);
-      await sleep(OVER);
-      expect(await one.release(key, 'a')).toBe(false);
+    it('returns false after the lease has expired', async () => {
+      await acquireToken(first, 'a', 1);
+      await sleep(EXPIRY_MARGIN_MS);
+      expect(await first.release(key, 'a')).toBe(false);
     });
   });
 
-  it('a lease lasts as long as was asked for, of a part of a second and of weeks', async () => {
-    await tokenOf(one, 'a', SHORT + SHORT / 2);
-    await sleep(SHORT);
-    expect(await one.acquire(key, 'b', LONG)).toEqual(BUSY);
-    await sleep(SHORT / 2 + OVER);
-    await tokenOf(one, 'b', 30 * DAYS);
-    expect(await one.renew(key, 'b', 60 * DAYS)).toBe(true);
-    await sleep(OVER);
-    expect(await two.acquire(key, 'a', LONG)).toEqual(BUSY);
+  it('keeps a lease for the requested time, from fractional seconds to weeks', async () => {
+    await acquireToken(first, 'a', SHORT_MS + SHORT_MS / 2);
+    await sleep(SHORT_MS);
+    expect(await first.acquire(key, 'b', LONG_MS)).toEqual(BUSY);
+    await sleep(SHORT_MS / 2 + EXPIRY_MARGIN_MS);
+    await acquireToken(first, 'b', 30 * DAY_MS);
+    expect(await first.renew(key, 'b', 60 * DAY_MS)).toBe(true);
+    await sleep(EXPIRY_MARGIN_MS);
+    expect(await second.acquire(key, 'a', LONG_MS)).toEqual(BUSY);
   });
 
-  it('keeps all keys apart', async () => {
+  it('distinguishes unusual and similar keys', async () => {
     const base = 'é'.repeat(499);
-    const odd = [
+    const unusualKeys = [
       ...['', '\0', '\n', 'a\0', 'a\n', 'a\r\n', 'a\t', 'a\u007f', 'a\u0085', '\ud800', '\udfff', '\ufffd'],
       ...['é', 'e\u0301', 'a', 'a ', ' a', `${base}a`, `${base}b`, base, '\u{1f4a9}'.repeat(250)],
     ];
-    const all = [...new Set([...EDGE_CASE_KEYS, ...odd])];
-    const tokens = await Promise.all(all.map((each, i) => one.acquire(each, `owner ${String(i)}`, LONG)));
-    expect(all.filter((_, i) => !tokens[i]?.acquired)).toEqual([]);
-    const released = await Promise.all(all.map((each, i) => two.release(each, `owner ${String(i)}`)));
-    expect(all.filter((_, i) => !released[i])).toEqual([]);
+    const keys = [...new Set([...EDGE_CASE_KEYS, ...unusualKeys])];
+    const tokens = await Promise.all(
+      keys.map((candidate, i) => first.acquire(candidate, `owner ${String(i)}`, LONG_MS)),
+    );
+    expect(keys.filter((_, i) => !tokens[i]?.acquired)).toEqual([]);
+    const released = await Promise.all(keys.map((candidate, i) => second.release(candidate, `owner ${String(i)}`)));
+    expect(keys.filter((_, i) => !released[i])).toEqual([]);
   });
 
-  it('keeps owners apart, of any length and letters', async () => {
+  it('distinguishes owners of any length and with any characters', async () => {
     const owners = ['a', 'a ', 'A', 'a\n', '', 'é', 'e\u0301', 'x'.repeat(5_000), `${'x'.repeat(5_000)}y`];
     for (const owner of owners) {
-      await tokenOf(one, owner);
-      for (const other of owners) if (other !== owner) expect(await two.release(key, other)).toBe(false);
-      expect(await two.release(key, owner)).toBe(true);
+      await acquireToken(first, owner);
+      for (const other of owners) if (other !== owner) expect(await second.release(key, other)).toBe(false);
+      expect(await second.release(key, owner)).toBe(true);
     }
   });
 });

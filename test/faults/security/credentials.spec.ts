@@ -1,4 +1,4 @@
-// Loaded beforehand: Jest fails where several imports at once have a module in common.
+// Preloaded because Jest fails when concurrent dynamic imports share a module.
 import '../../../lib/backends/sql/mysql/index.js';
 import '../../../lib/backends/sql/postgres/index.js';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
@@ -16,59 +16,60 @@ import { startGuardedZookeeper } from '../../integration/security/guarded.zookee
 
 const recorder = new LogRecorder();
 const events: unknown[] = [];
-const deaf: (() => void)[] = [];
+const unsubscribers: (() => void)[] = [];
 
 beforeAll(() => {
-  for (const channel of Object.values(lockChannels)) deaf.push(hear<unknown>(channel, (event) => events.push(event)));
+  for (const channel of Object.values(lockChannels))
+    unsubscribers.push(hear<unknown>(channel, (event) => events.push(event)));
 });
 
 afterAll(() => {
-  for (const stop of deaf) stop();
+  for (const unsubscribe of unsubscribers) unsubscribe();
 });
 
 async function tryAll(urls: readonly string[]): Promise<Tried[]> {
   return await Promise.all(urls.map(async (url) => ({ name: url, seen: await attempt(url, recorder) })));
 }
 
-function errorsOf(tried: readonly Tried[]): unknown[] {
-  return tried.flatMap(({ seen }) => Object.values(seen)).filter((value) => value instanceof Error);
+function collectErrors(attempts: readonly Tried[]): unknown[] {
+  return attempts.flatMap(({ seen }) => Object.values(seen)).filter((value) => value instanceof Error);
 }
 
-describe('a credential in the URL of a store never shows', () => {
-  it(`in ${MALFORMED.length} URLs that are refused when they are read`, async () => {
-    const tried = await tryAll(MALFORMED);
-    expect(tried.filter(({ seen }) => !isLockError(seen['backend'])).map(({ name }) => name)).toEqual([]);
-    expect(leaksOf(tried)).toEqual([]);
+describe('credentials in a backend URL are never exposed', () => {
+  it(`for ${MALFORMED.length} malformed URLs`, async () => {
+    const attempts = await tryAll(MALFORMED);
+    expect(attempts.filter(({ seen }) => !isLockError(seen['backend'])).map(({ name }) => name)).toEqual([]);
+    expect(leaksOf(attempts)).toEqual([]);
   });
 
-  it(`in ${WELL_FORMED.length} URLs of stores where nobody listens`, async () => {
+  it(`for ${WELL_FORMED.length} URLs of closed ports`, async () => {
     const [redis = 0, postgres = 0, mariadb = 0, zookeeper = 0] = await freePorts(4);
-    await expectRefusals({ redis, postgres, mariadb, zookeeper });
+    await expectFailuresWithoutLeaks({ redis, postgres, mariadb, zookeeper });
   });
 
-  it(`in ${WELL_FORMED.length} URLs of stores that refuse the credentials`, async () => {
+  it(`for ${WELL_FORMED.length} URLs of servers that reject the credentials`, async () => {
     const servers = await startTogether<{ readonly port: number; stop(): Promise<void> }>([
       ...[startRedis(), startPostgres(), startMariadb(), startGuardedZookeeper()],
     ]);
     try {
       const [redis = 0, postgres = 0, mariadb = 0, zookeeper = 0] = servers.map(({ port }) => port);
-      await expectRefusals({ redis, postgres, mariadb, zookeeper });
+      await expectFailuresWithoutLeaks({ redis, postgres, mariadb, zookeeper });
     } finally {
       await stopAll(servers);
     }
   }, 120_000);
 
-  it('in what was logged and in the events of all these attempts', () => {
+  it('in the logs and events of all these attempts', () => {
     expect(recorder.written.length).toBeGreaterThan(WELL_FORMED.length);
     expect(events.length).toBeGreaterThan(WELL_FORMED.length);
-    expect([...recorder.told, ...recorder.written, ...events].flatMap((one) => spills(one))).toEqual([]);
+    expect([...recorder.told, ...recorder.written, ...events].flatMap((entry) => spills(entry))).toEqual([]);
   });
 });
 
-async function expectRefusals(ports: Ports): Promise<void> {
-  const tried = await tryAll(WELL_FORMED.map((shape) => shape(ports)));
-  // Each was tried in earnest: by hand and by an application.
-  expect(tried.filter(({ seen }) => !isLockError(seen['ping']) || !isLockError(seen['acquire']))).toEqual([]);
-  expect(errorsOf(tried).length).toBeGreaterThan(5 * tried.length);
-  expect(leaksOf(tried)).toEqual([]);
+async function expectFailuresWithoutLeaks(ports: Ports): Promise<void> {
+  const attempts = await tryAll(WELL_FORMED.map((shape) => shape(ports)));
+  // Verify that every URL was really used, both by a `Locker` and by a Nest application.
+  expect(attempts.filter(({ seen }) => !isLockError(seen['ping']) || !isLockError(seen['acquire']))).toEqual([]);
+  expect(collectErrors(attempts).length).toBeGreaterThan(5 * attempts.length);
+  expect(leaksOf(attempts)).toEqual([]);
 }

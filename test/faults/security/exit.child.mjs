@@ -1,5 +1,6 @@
-// A Nest application of the built package that has used locks, and closes: node exit.child.mjs <url>
-// Says how long after that its process has ended by itself, and how late its timers were.
+// Child process of exit.spec.ts: a Nest application that uses locks from the built package and then closes. It prints
+// how long the process took to exit without being killed, and the longest event loop delay.
+// Usage: node exit.child.mjs <backend URL>
 import 'reflect-metadata';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { Module } from '@nestjs/common';
@@ -16,16 +17,18 @@ await app.listen(0, '127.0.0.1');
 const locks = app.get(LockService);
 await Promise.all([1, 2, 3].map(() => locks.using('order', { handOver: false }, () => undefined)));
 const held = await locks.acquire('held');
-const refused = locks.acquire('held').catch(({ code }) => code);
-const lost = new Promise((resolve) => held.signal.addEventListener('abort', () => resolve(held.signal.reason.reason)));
+const waiterCode = locks.acquire('held').catch(({ code }) => code);
+const lossReason = new Promise((resolve) =>
+  held.signal.addEventListener('abort', () => resolve(held.signal.reason.reason)),
+);
 
 const delay = monitorEventLoopDelay({ resolution: 1 });
 delay.enable();
 const closingAt = performance.now();
 await app.close();
 const closedAt = performance.now();
-const heard = { refused: await refused, lost: await lost };
+const outcomes = { waiterCode: await waiterCode, lossReason: await lossReason };
 process.once('exit', () => {
   const [closeMs, exitMs] = [closedAt - closingAt, performance.now() - closedAt];
-  console.log(JSON.stringify({ ...heard, closeMs, exitMs, delayMs: delay.max / 1e6 }));
+  console.log(JSON.stringify({ ...outcomes, closeMs, exitMs, delayMs: delay.max / 1e6 }));
 });

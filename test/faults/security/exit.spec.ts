@@ -3,43 +3,44 @@ import { runNode } from '../../support/processes/run-node.js';
 import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
 
 interface Report {
-  readonly refused: string;
-  readonly lost: string;
-  /** From the call of `app.close()` to its end, and from there to that of the process. */
+  readonly waiterCode: string;
+  readonly lossReason: string;
+  /** The duration of `app.close()`. */
   readonly closeMs: number;
+  /** The time from the end of `app.close()` to the exit of the process. */
   readonly exitMs: number;
-  /** The largest delay of the process's timers meanwhile. */
+  /** The longest event loop delay during both periods. */
   readonly delayMs: number;
 }
 
-const WITHIN_MS = 1_000;
+const MAX_EXIT_MS = 1_000;
 
 async function closeAppOn(url: string): Promise<Report> {
   const { code, output } = await runNode(['test/faults/security/exit.child.mjs', url]);
-  if (code !== 0) throw new Error(`The process ended with ${code}. It said:\n${output}`);
+  if (code !== 0) throw new Error(`The child process exited with code ${code}. Output:\n${output}`);
   return JSON.parse(output.trim().split('\n').at(-1) ?? '') as Report;
 }
 
-function expectEnd({ refused, lost, exitMs, delayMs }: Report): void {
-  expect([refused, lost]).toEqual(['LOCK_SHUTDOWN', 'shutdown']);
-  expect(exitMs).toBeLessThan(WITHIN_MS + delayMs);
+function expectCleanExit({ waiterCode, lossReason, exitMs, delayMs }: Report): void {
+  expect([waiterCode, lossReason]).toEqual(['LOCK_SHUTDOWN', 'shutdown']);
+  expect(exitMs).toBeLessThan(MAX_EXIT_MS + delayMs);
 }
 
-describe('R28: a process whose application was closed, with a holder and a waiter in it, ends by itself within a second', () => {
-  it('with locks in memory', async () => expectEnd(await closeAppOn('memory:?singleProcess=true')));
+describe('R28: the process exits within a second of closing an application with a holder and a waiter', () => {
+  it('on the memory backend', async () => expectCleanExit(await closeAppOn('memory:?singleProcess=true')));
 
   it.each(STORE_NAMES)(
-    'with locks in %s, and leaves nothing behind',
+    'on %s, leaving no connections or locks',
     async (name) => {
-      const store = await STORES[name]();
+      const backend = await STORES[name]();
       try {
-        expectEnd(await closeAppOn(store.url));
+        expectCleanExit(await closeAppOn(backend.url));
         await askUntil(
-          'all is closed and given back',
-          async () => (await store.connections()) + (await store.residue()) === 0,
+          'all connections are closed and all locks are released',
+          async () => (await backend.connections()) + (await backend.residue()) === 0,
         );
       } finally {
-        await store.stop();
+        await backend.stop();
       }
     },
     120_000,

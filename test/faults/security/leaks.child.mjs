@@ -1,77 +1,83 @@
-// Takes, waits for, gives up and loses locks of one store, over and over, and says what that has left behind in this
-// process. Of the built package, with --expose-gc: node --expose-gc leaks.child.mjs <url> <cycles> <bytes per cycle>
+// Child process of leaks.spec.ts. It uses the built package to acquire, wait for, abort and lose locks in a loop, and
+// prints what remains in memory.
+// Usage: node --expose-gc leaks.child.mjs <backend URL> <cycles> <maximum bytes per cycle>
 import { getEventListeners } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
 import { loadBackend } from '../../../dist/lib/backends/backend.loader.js';
 
-const [url, cycles, mostBytesPerCycle] = process.argv.slice(2);
+const [url, cycles, maxBytesPerCycle] = process.argv.slice(2);
 const WINDOWS = 10;
-const AT_ONCE = 40;
-/** Pools grow on their own time, and so does what is compiled: that comes to an end, and a leak does not. */
+const CONCURRENCY = 40;
+/**
+ * The measurement is repeated because pools and compiled code also grow. Their growth stops eventually, but a leak
+ * continues.
+ */
 const ATTEMPTS = 8;
 
 const backend = await loadBackend(url);
-// In another process there would be another store in memory.
-const others = url.startsWith('memory:') ? backend : await loadBackend(url);
-// In development a locker keeps the order of locks in mind, up to a bound that a spec of its own checks.
-const [locks, elsewhere] = [backend, others].map((store) => new Locker(store, { checkOrder: false }));
-/** One that outlives every wait, as that of a shutdown does. */
-const lasting = new AbortController().signal;
-const options = { wait: '1m', signal: lasting };
-const refused = { LOCK_ABORTED: 0, LOCK_TIMEOUT: 0, LOCK_LOST: 0, LOCK_BUSY: 0 };
-const count = (error) => {
-  if (!(error.code in refused)) throw error;
-  refused[error.code]++;
+// A second memory backend would have separate locks, so both lockers share one instance.
+const otherBackend = url.startsWith('memory:') ? backend : await loadBackend(url);
+// In development, a locker records the lock order. That record has a size limit, which another spec tests.
+const [locks, otherLocks] = [backend, otherBackend].map((instance) => new Locker(instance, { checkOrder: false }));
+/** A signal that outlives every wait, like a shutdown signal. */
+const longLivedSignal = new AbortController().signal;
+const options = { wait: '1m', signal: longLivedSignal };
+const errorCounts = { LOCK_ABORTED: 0, LOCK_TIMEOUT: 0, LOCK_LOST: 0, LOCK_BUSY: 0 };
+const countError = (error) => {
+  if (!(error.code in errorCounts)) throw error;
+  errorCounts[error.code]++;
 };
 
-const KINDS = [
+const SCENARIOS = [
   async (key) => locks.using(key, options, () => undefined),
-  // Two of one line.
+  // Two callers in the same local queue.
   async (key) => Promise.all([1, 2].map(() => locks.using(key, options, () => setImmediate()))),
-  // Who stops waiting.
+  // A waiter that aborts.
   async (key) => {
-    const impatient = new AbortController();
+    const controller = new AbortController();
     await locks.using(key, options, async () => {
-      const waits = locks.acquire(key + ' again', options).then((lease) => lease.release());
-      const gone = elsewhere.using(key, { wait: '1m', signal: impatient.signal }, () => undefined).catch(count);
+      const secondKey = locks.acquire(key + ' again', options).then((lease) => lease.release());
+      const aborted = otherLocks
+        .using(key, { wait: '1m', signal: controller.signal }, () => undefined)
+        .catch(countError);
       await setImmediate();
-      impatient.abort();
-      await Promise.all([waits, gone]);
+      controller.abort();
+      await Promise.all([secondKey, aborted]);
     });
   },
-  // Whose lease is lost.
+  // A holder that loses its lease.
   async (key) => {
     const work = (lease) => new Promise((resolve) => lease.signal.addEventListener('abort', resolve));
-    await locks.using(key, { ...options, maxHold: 1 }, work).catch(count);
+    await locks.using(key, { ...options, maxHold: 1 }, work).catch(countError);
   },
-  // Who tries once, and who waits in vain.
+  // A caller that finds the key busy, and a waiter that times out.
   async (key) => {
     const lease = await locks.acquire(key, options);
-    await elsewhere.acquire(key, { wait: 0 }).catch(count);
-    await locks.acquire(key, { wait: 1, signal: lasting }).catch(count);
+    await otherLocks.acquire(key, { wait: 0 }).catch(countError);
+    await locks.acquire(key, { wait: 1, signal: longLivedSignal }).catch(countError);
     await lease.release();
   },
 ];
-/** Two processes hand a key to each other: stores that are polled take their time. */
+/** A handoff between two lockers, as between processes. It runs rarely because it is slow on backends that poll. */
 const acrossProcesses = async (key) =>
-  Promise.all([locks, elsewhere].map((one) => one.using(key, options, () => undefined)));
+  Promise.all([locks, otherLocks].map((locker) => locker.using(key, options, () => undefined)));
 
 let next = 0;
-async function cycle(many) {
-  const until = next + many;
+async function runCycles(count) {
+  const until = next + count;
   const worker = async (name) => {
     for (let i = next++; i < until; i = next++) {
-      const kind = i % 100 === 0 ? acrossProcesses : KINDS[i % KINDS.length];
-      await kind(`key ${name} ${i % 7}`);
+      const scenario = i % 100 === 0 ? acrossProcesses : SCENARIOS[i % SCENARIOS.length];
+      await scenario(`key ${name} ${i % 7}`);
     }
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, (_, name) => worker(name)));
+  await Promise.all(Array.from({ length: CONCURRENCY }, (_, name) => worker(name)));
   next = until;
 }
 
 async function heapUsed() {
-  // What settled promises still hold on to goes with the end of the turn.
+  // Objects that settled promises still reference can only be collected in a later iteration of the event loop.
   for (let i = 0; i < 3; i++) {
     await setImmediate();
     globalThis.gc();
@@ -79,41 +85,43 @@ async function heapUsed() {
   return process.memoryUsage().heapUsed;
 }
 
-// Nobody waits for a lease to be lost: no timer of the library's keeps the process for that.
+// The library's timers do not keep the process alive while it only waits for a lease to be lost, so this timer does.
 const work = setInterval(() => undefined, 60_000);
 const window = Math.ceil(cycles / WINDOWS);
-// What is compiled, and what pools grow to, is no leak.
-await cycle(2 * window);
-const listenersBefore = listeners();
+// Warm up, so that compiled code and growing pools do not count as a leak.
+await runCycles(2 * window);
+const listenersBefore = countProcessListeners();
 let bytesPerCycle = Infinity;
 let attempts = 0;
-for (; attempts < ATTEMPTS && bytesPerCycle >= mostBytesPerCycle; attempts++) {
+for (; attempts < ATTEMPTS && bytesPerCycle >= maxBytesPerCycle; attempts++) {
   const heap = [await heapUsed()];
   for (let i = 0; i < WINDOWS; i++) {
-    await cycle(window);
+    await runCycles(window);
     heap.push(await heapUsed());
   }
-  bytesPerCycle = slope(heap) / window;
+  bytesPerCycle = medianSlope(heap) / window;
 }
 const report = {
   cycles: attempts * WINDOWS * window,
   bytesPerCycle,
-  refused,
-  counts: [locks.counts(), elsewhere.counts()],
-  onLasting: getEventListeners(lasting, 'abort').length,
-  onProcess: listeners() - listenersBefore,
-  inMemory: backend.size ?? 0,
+  errorCounts,
+  counts: [locks.counts(), otherLocks.counts()],
+  signalListeners: getEventListeners(longLivedSignal, 'abort').length,
+  processListeners: countProcessListeners() - listenersBefore,
+  memoryEntries: backend.size ?? 0,
 };
-await Promise.all([locks.close(), elsewhere.close()]);
+await Promise.all([locks.close(), otherLocks.close()]);
 clearInterval(work);
 console.log(JSON.stringify(report));
 
-function listeners() {
+function countProcessListeners() {
   return process.eventNames().reduce((sum, name) => sum + process.listenerCount(name), 0);
 }
 
-/** The median of the slopes of all pairs (Theil and Sen): one window with another's garbage in it does not count. */
-function slope(values) {
+/**
+ * The Theil-Sen estimator: the median slope of all pairs. A single window with unrelated garbage does not affect it.
+ */
+function medianSlope(values) {
   const slopes = values.flatMap((to, j) => values.slice(0, j).map((from, i) => (to - from) / (j - i)));
   return slopes.sort((a, b) => a - b)[Math.floor(slopes.length / 2)];
 }

@@ -3,66 +3,76 @@ import { askUntil } from '../../support/timing/ask-until.js';
 import { type OwnStore, STORE_NAMES, STORES } from '../../integration/security/stores.js';
 import { rounds } from '../../support/rounds.js';
 
-/** `LOCKED_LEAK_CYCLES=100000 npx jest test/integration/security/leaks` for a long look. */
+/** For a longer run: `LOCKED_LEAK_CYCLES=100000 npx jest test/faults/security/leaks`. */
 const CYCLES = Number(process.env['LOCKED_LEAK_CYCLES'] ?? rounds('leakCycles'));
 /** 1 MB in 100,000 cycles. */
-const MOST_BYTES_PER_CYCLE = 1024 ** 2 / 100_000;
-/** A machine that is busy with others, and a store that is polled. */
+const MAX_BYTES_PER_CYCLE = 1024 ** 2 / 100_000;
+/** The time budget per cycle. It allows for a busy machine and a backend that polls. */
 const MS_PER_CYCLE = 20;
-/** Of the child. */
+/** Must match `ATTEMPTS` in leaks.child.mjs. */
 const ATTEMPTS = 8;
 
-/** Compiled code lies on the heap too, and comes and goes as V8 likes: here it is interpreted, and kept. */
-const STEADY_HEAP = ['--expose-gc', '--no-opt', '--no-sparkplug', '--no-flush-bytecode'];
+/**
+ * V8 allocates and frees compiled code on the heap unpredictably. With these flags it only interprets, and keeps the
+ * bytecode.
+ */
+const STEADY_HEAP_FLAGS = ['--expose-gc', '--no-opt', '--no-sparkplug', '--no-flush-bytecode'];
 
 interface Report {
   readonly cycles: number;
   readonly bytesPerCycle: number;
-  /** How often a wait was given up, ran out, was refused, and a lease was lost. */
-  readonly refused: Readonly<Record<string, number>>;
+  /** The number of aborts, timeouts, busy keys and lost leases, by error code. */
+  readonly errorCounts: Readonly<Record<string, number>>;
   readonly counts: readonly { readonly held: number; readonly waiting: number }[];
-  /** Listeners on a signal that outlives all, and on the process. */
-  readonly onLasting: number;
-  readonly onProcess: number;
-  readonly inMemory: number;
+  /** The number of listeners left on a long-lived abort signal. */
+  readonly signalListeners: number;
+  /** The number of listeners added to `process`. */
+  readonly processListeners: number;
+  /** The number of entries left in the memory backend. */
+  readonly memoryEntries: number;
 }
 
-async function cyclesOn(url: string): Promise<Report> {
-  const bounds = [String(CYCLES), String(MOST_BYTES_PER_CYCLE)];
-  const { code, output } = await runNode([...STEADY_HEAP, 'test/faults/security/leaks.child.mjs', url, ...bounds]);
-  if (code !== 0) throw new Error(`The process ended with ${code}. It said:\n${output}`);
+async function runCycles(url: string): Promise<Report> {
+  const limits = [String(CYCLES), String(MAX_BYTES_PER_CYCLE)];
+  const { code, output } = await runNode([
+    ...STEADY_HEAP_FLAGS,
+    'test/faults/security/leaks.child.mjs',
+    url,
+    ...limits,
+  ]);
+  if (code !== 0) throw new Error(`The child process exited with code ${code}. Output:\n${output}`);
   return JSON.parse(output.trim().split('\n').at(-1) ?? '') as Report;
 }
 
-function expectNothingLeft(report: Report): void {
-  const nobody = { held: 0, waiting: 0 };
-  expect(report).toMatchObject({ counts: [nobody, nobody], onLasting: 0, onProcess: 0, inMemory: 0 });
-  // All of it has happened, not only what goes well.
-  for (const times of Object.values(report.refused)) expect(times).toBeGreaterThan(report.cycles / 10);
-  expect(report.bytesPerCycle).toBeLessThan(MOST_BYTES_PER_CYCLE);
+function expectNoLeaks(report: Report): void {
+  const idle = { held: 0, waiting: 0 };
+  expect(report).toMatchObject({ counts: [idle, idle], signalListeners: 0, processListeners: 0, memoryEntries: 0 });
+  // Verify that the run covered every error path, not only successful calls.
+  for (const times of Object.values(report.errorCounts)) expect(times).toBeGreaterThan(report.cycles / 10);
+  expect(report.bytesPerCycle).toBeLessThan(MAX_BYTES_PER_CYCLE);
 }
 
-describe(`F61, R15, R16: ${CYCLES} cycles of taking, waiting, giving up and losing leave nothing behind`, () => {
-  const bound = 60_000 + CYCLES * MS_PER_CYCLE * ATTEMPTS;
+describe(`F61, R15, R16: ${CYCLES} cycles of acquiring, waiting, aborting and losing locks leak nothing`, () => {
+  const timeoutMs = 60_000 + CYCLES * MS_PER_CYCLE * ATTEMPTS;
 
-  it('in memory', async () => expectNothingLeft(await cyclesOn('memory:?singleProcess=true')), bound);
+  it('on the memory backend', async () => expectNoLeaks(await runCycles('memory:?singleProcess=true')), timeoutMs);
 
   describe.each(STORE_NAMES)('on %s', (name) => {
-    let store: OwnStore;
+    let backend: OwnStore;
     beforeAll(async () => {
-      store = await STORES[name]();
+      backend = await STORES[name]();
     }, 120_000);
-    afterAll(() => store.stop());
+    afterAll(() => backend.stop());
 
     it(
-      'neither in the process nor in the store',
+      'in the process or in the backend',
       async () => {
-        const report = await cyclesOn(store.url);
-        expectNothingLeft(report);
-        await askUntil('every connection is closed', async () => (await store.connections()) === 0);
-        await askUntil('nothing of the locks is left', async () => (await store.residue()) === 0);
+        const report = await runCycles(backend.url);
+        expectNoLeaks(report);
+        await askUntil('every connection is closed', async () => (await backend.connections()) === 0);
+        await askUntil('the backend is clean', async () => (await backend.residue()) === 0);
       },
-      bound,
+      timeoutMs,
     );
   });
 });

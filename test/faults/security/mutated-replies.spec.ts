@@ -7,67 +7,70 @@ import { seeded } from '../../support/random.js';
 import { askUntil } from '../../support/timing/ask-until.js';
 import { type OwnStore, STORES } from '../../integration/security/stores.js';
 
-/** For each store, of every kind; `LOCKED_FLIPS=5000` for a long look. */
-const FLIPS = Number(process.env['LOCKED_FLIPS'] ?? rounds('spoiltAnswers'));
-const VICTIMS = 12;
+/** The number of corrupted replies per backend, of all kinds together. For a longer run, set `LOCKED_FLIPS=5000`. */
+const ATTEMPTS = Number(process.env['LOCKED_FLIPS'] ?? rounds('spoiltAnswers'));
+const CLIENTS = 12;
 const SEED = 7;
-/** So short that what a lost answer leaves at the store is soon over. */
+/** Short, so that a hold whose reply was lost expires soon. */
 const LEASE = { lease: 1_000 } as const;
-/** Of one attempt: core's bound on a call, and a few of them. */
+/** The time budget per attempt: a few operation timeouts. */
 const ATTEMPT_MS = 8_000;
 
-type Flip = (chunk: Buffer) => Buffer;
+type Corruption = (chunk: Buffer) => Buffer;
 
-/** What a network without a checksum of its own, a bad proxy, or somebody in between does to an answer. */
-function flips(random: () => number): Flip[] {
-  const at = (chunk: Buffer): number => Math.floor(random() * chunk.length);
+/** The ways in which a network without checksums, a faulty proxy or an attacker can corrupt a reply. */
+function createCorruptions(random: () => number): Corruption[] {
+  const randomIndex = (chunk: Buffer): number => Math.floor(random() * chunk.length);
   return [
     (chunk) => {
-      const flipped = Buffer.from(chunk);
-      const place = at(chunk);
-      flipped[place] = (flipped[place] ?? 0) ^ (1 << Math.floor(random() * 8));
-      return flipped;
+      const copy = Buffer.from(chunk);
+      const index = randomIndex(chunk);
+      copy[index] = (copy[index] ?? 0) ^ (1 << Math.floor(random() * 8));
+      return copy;
     },
-    (chunk) => chunk.subarray(0, at(chunk)),
+    (chunk) => chunk.subarray(0, randomIndex(chunk)),
     (chunk) => Buffer.concat([chunk, chunk]),
-    (chunk) => Buffer.from(chunk).fill(Math.floor(random() * 256), at(chunk)),
+    (chunk) => Buffer.from(chunk).fill(Math.floor(random() * 256), randomIndex(chunk)),
     (chunk) => Buffer.from(chunk.map((byte) => (byte === 0x30 ? 0x31 : byte))),
   ];
 }
 
-/** A client behind a proxy that spoils the answer to one request at a time. */
-class Victim {
-  #next: Flip | undefined;
-  spoilt = 0;
+/** A client behind a proxy that corrupts one reply per attempt. */
+class CorruptedClient {
+  #nextCorruption: Corruption | undefined;
+  corrupted = 0;
 
   private constructor(
     private readonly proxy: TcpProxy,
     readonly locks: Locker,
   ) {
     proxy.filter((direction, chunk) => {
-      if (direction !== 'toClient' || !this.#next) return chunk;
-      const spoilt = this.#next(chunk);
-      this.#next = undefined;
-      this.spoilt++;
-      return spoilt.length > 0 ? spoilt : undefined;
+      if (direction !== 'toClient' || !this.#nextCorruption) return chunk;
+      const corrupted = this.#nextCorruption(chunk);
+      this.#nextCorruption = undefined;
+      this.corrupted++;
+      return corrupted.length > 0 ? corrupted : undefined;
     });
   }
 
-  static async behind(store: OwnStore): Promise<Victim> {
-    const proxy = await TcpProxy.start(store.url);
-    const victim = new Victim(proxy, new Locker(await loadBackend(proxy.url)));
-    await connected(victim.locks);
-    return victim;
+  static async connect(backend: OwnStore): Promise<CorruptedClient> {
+    const proxy = await TcpProxy.start(backend.url);
+    const client = new CorruptedClient(proxy, new Locker(await loadBackend(proxy.url)));
+    await connected(client.locks);
+    return client;
   }
 
-  /** What it comes to: a lease, nothing, or an error of ours. */
-  async attempt(key: string, flip: Flip): Promise<Lease | undefined> {
-    this.#next = flip;
+  /**
+   * Tries the lock once. Returns `undefined` if the key is busy or the call fails with a lock error. Other errors
+   * propagate.
+   */
+  async attempt(key: string, corrupt: Corruption): Promise<Lease | undefined> {
+    this.#nextCorruption = corrupt;
     const result = await this.locks.tryAcquire(key, LEASE).catch((error: unknown) => error);
-    this.#next = undefined;
+    this.#nextCorruption = undefined;
     if (!(result instanceof Error)) return result as Lease | undefined;
     if (!isLockError(result)) throw result;
-    // Whatever the stream has come to: the next one begins with a new connection.
+    // The stream may be out of sync, so the next attempt starts with a new connection.
     this.proxy.cut();
     return undefined;
   }
@@ -79,47 +82,48 @@ class Victim {
 }
 
 /**
- * Not PostgreSQL, whose driver throws at what it cannot read where nobody can catch it, and not ZooKeeper, where a spoilt
- * list of nodes is a list. Only Redis says in a grant whom it is for: elsewhere nothing but TLS tells the two apart.
+ * PostgreSQL is excluded because its driver throws an uncatchable error on a reply that it cannot parse. ZooKeeper is
+ * excluded because a corrupted list of znodes is still a valid list. Only a Redis grant names its owner. On the other
+ * backends, only TLS can distinguish a corrupted reply from a real grant.
  */
-const SPOILT = ['redis', 'mariadb'] as const;
+const BACKEND_NAMES = ['redis', 'mariadb'] as const;
 
-describe.each(SPOILT)('answers of %s that were spoilt on their way', (name) => {
-  let store: OwnStore;
-  let victims: Victim[];
+describe.each(BACKEND_NAMES)('%s: corrupted replies', (name) => {
+  let backend: OwnStore;
+  let clients: CorruptedClient[];
   let holder: Locker;
 
   beforeAll(async () => {
-    store = await STORES[name]();
-    holder = new Locker(await loadBackend(store.url));
-    victims = await Promise.all(Array.from({ length: VICTIMS }, () => Victim.behind(store)));
+    backend = await STORES[name]();
+    holder = new Locker(await loadBackend(backend.url));
+    clients = await Promise.all(Array.from({ length: CLIENTS }, () => CorruptedClient.connect(backend)));
   }, boundOfRounds(120_000));
 
   afterAll(async () => {
-    await Promise.all([...victims.map((victim) => victim.end()), holder.close({ drain: 0 })]);
-    await store.stop();
+    await Promise.all([...clients.map((client) => client.end()), holder.close({ drain: 0 })]);
+    await backend.stop();
   }, boundOfRounds(60_000));
 
   it(
-    `end in an error of ours or in an answer, ${FLIPS} times, and Redis grants nobody what somebody holds`,
+    `yield a result or a lock error in ${ATTEMPTS} attempts, and never grant a held key on Redis`,
     async () => {
       const held = await holder.acquire('held', { lease: '5m' });
       let granted = 0;
       await Promise.all(
-        victims.map(async (victim, i) => {
-          const kinds = flips(seeded(SEED + i));
-          for (let run = 0; run < FLIPS / VICTIMS; run++) {
-            const flip = kinds[run % kinds.length];
-            if (flip && (await victim.attempt('held', flip))) granted++;
+        clients.map(async (client, i) => {
+          const corruptions = createCorruptions(seeded(SEED + i));
+          for (let run = 0; run < ATTEMPTS / CLIENTS; run++) {
+            const corrupt = corruptions[run % corruptions.length];
+            if (corrupt && (await client.attempt('held', corrupt))) granted++;
           }
         }),
       );
       expect(name === 'redis' ? granted : 0).toBe(0);
-      expect(victims.reduce((sum, { spoilt }) => sum + spoilt, 0)).toBeGreaterThan(FLIPS / 2);
+      expect(clients.reduce((sum, { corrupted }) => sum + corrupted, 0)).toBeGreaterThan(ATTEMPTS / 2);
       held.assertHeld();
       expect(await held.release()).toEqual({ released: true });
-      await askUntil('nothing of the locks is left', async () => (await store.residue()) === 0);
+      await askUntil('the backend is clean', async () => (await backend.residue()) === 0);
     },
-    (FLIPS / VICTIMS) * ATTEMPT_MS,
+    (ATTEMPTS / CLIENTS) * ATTEMPT_MS,
   );
 });

@@ -7,11 +7,11 @@ import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { spills } from '../../integration/security/canary.js';
 import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
 
-/** Short, and still held on a machine that stands still for a moment. */
+/** Short, but long enough to survive a brief stall of the machine. */
 const LEASE = { lease: 3_000 } as const;
 
-/** Overhears the owners that a Locker makes up. */
-function overheard(backend: LockBackend, owners: Set<string>): LockBackend {
+/** Wraps a backend to record the owner IDs that a `Locker` generates. */
+function recordOwners(backend: LockBackend, owners: Set<string>): LockBackend {
   const acquire = (request: AcquireRequest): ReturnType<LockBackend['acquire']> => {
     owners.add(request.owner);
     return backend.acquire(request);
@@ -25,62 +25,70 @@ function overheard(backend: LockBackend, owners: Set<string>): LockBackend {
   }) as LockBackend;
 }
 
-/** Everything that is seen of locks which are held, refused, waited for in vain, in doubt and lost. */
-async function seenOn(url: string, owners: Set<string>, cut: () => unknown): Promise<unknown[]> {
-  const seen: unknown[] = [];
-  const deaf = Object.values(lockChannels).map((channel) => hear<unknown>(channel, (event) => seen.push(event)));
-  const [one, two] = await Promise.all([1, 2].map(async () => new Locker(overheard(await loadBackend(url), owners))));
-  if (!one || !two) throw new Error('none');
-  const note = (one: unknown): number => seen.push(one);
-  const outcome = (call: Promise<unknown>): Promise<unknown> => call.then(note, note);
-  const lease = await one.acquire('order', LEASE);
-  const suspect = new Promise<void>((resolve) => deaf.push(hear(lockChannels.suspect, () => resolve())));
+/**
+ * Collects every value, error and event that an application can see while locks are held, busy, timed out, suspect and
+ * lost.
+ */
+async function collectVisibleValues(url: string, owners: Set<string>, injectFault: () => unknown): Promise<unknown[]> {
+  const visible: unknown[] = [];
+  const unsubscribers = Object.values(lockChannels).map((channel) =>
+    hear<unknown>(channel, (event) => visible.push(event)),
+  );
+  const [first, second] = await Promise.all(
+    [1, 2].map(async () => new Locker(recordOwners(await loadBackend(url), owners))),
+  );
+  if (!first || !second) throw new Error('Expected two lockers.');
+  const record = (value: unknown): number => visible.push(value);
+  const recordOutcome = (call: Promise<unknown>): Promise<unknown> => call.then(record, record);
+  const lease = await first.acquire('order', LEASE);
+  const suspect = new Promise<void>((resolve) => unsubscribers.push(hear(lockChannels.suspect, () => resolve())));
   const lost = new Promise<unknown>((resolve) => lease.signal.addEventListener('abort', resolve, { once: true }));
-  seen.push(lease, one, two, await one.using('set', (inner) => [inner, { ...inner }]));
-  await outcome(two.acquire('order', { wait: 0 }));
-  await outcome(two.acquire('order', { wait: 200 }));
-  seen.push(JSON.stringify(lease), inspect(lease, { depth: Infinity, showHidden: true }));
-  await cut();
+  visible.push(lease, first, second, await first.using('set', (inner) => [inner, { ...inner }]));
+  await recordOutcome(second.acquire('order', { wait: 0 }));
+  await recordOutcome(second.acquire('order', { wait: 200 }));
+  visible.push(JSON.stringify(lease), inspect(lease, { depth: Infinity, showHidden: true }));
+  await injectFault();
   await Promise.all([suspect, lost]);
-  seen.push(lease, lease.signal.reason);
-  await outcome(two.tryAcquire('other'));
-  await outcome(lease.release());
-  await outcome(one.close({ drain: 0 }));
-  await outcome(two.close({ drain: 0 }));
-  for (const stop of deaf) stop();
-  return seen;
+  visible.push(lease, lease.signal.reason);
+  await recordOutcome(second.tryAcquire('other'));
+  await recordOutcome(lease.release());
+  await recordOutcome(first.close({ drain: 0 }));
+  await recordOutcome(second.close({ drain: 0 }));
+  for (const unsubscribe of unsubscribers) unsubscribe();
+  return visible;
 }
 
+// An owner ID must stay secret because it is enough to renew or release a lock.
 it.each(STORE_NAMES.filter((name) => name !== 'sqlite'))(
-  'an owner, the right to renew and to release, shows nowhere: %s, cut off while it is relied on',
+  'never exposes an owner ID, even when the connection to %s fails while a lock is held',
   async (name) => {
-    const store = await STORES[name]();
-    const proxy = await TcpProxy.start(store.url);
+    const backend = await STORES[name]();
+    const proxy = await TcpProxy.start(backend.url);
     const owners = new Set<string>();
     try {
-      const seen = await seenOn(proxy.url, owners, () => {
+      const visible = await collectVisibleValues(proxy.url, owners, () => {
         proxy.refuse();
         proxy.cut();
       });
       expect(owners.size).toBeGreaterThan(3);
-      expect(seen.length).toBeGreaterThan(10);
-      expect(seen.flatMap((one) => spills(one, [...owners]))).toEqual([]);
+      expect(visible.length).toBeGreaterThan(10);
+      expect(visible.flatMap((value) => spills(value, [...owners]))).toEqual([]);
     } finally {
       await proxy.close();
-      await store.stop();
+      await backend.stop();
     }
   },
   120_000,
 );
 
-it('nor where Redis refuses what it has granted before, and its driver hangs the command on the error', async () => {
+it('never exposes an owner ID when Redis revokes a privilege and the driver attaches the command to its error', async () => {
   const server = await startRedis();
   const owners = new Set<string>();
   try {
-    const seen = await seenOn(server.url, owners, () =>
+    const visible = await collectVisibleValues(server.url, owners, () =>
       server.administer((admin) => admin.call('ACL', 'SETUSER', 'locker', '-evalsha', '-eval')),
     );
-    expect(seen.flatMap((one) => spills(one, [...owners]))).toEqual([]);
+    expect(visible.flatMap((value) => spills(value, [...owners]))).toEqual([]);
   } finally {
     await server.stop();
   }
