@@ -78,7 +78,8 @@ export const LOSSY_BACKENDS = {
 } satisfies Record<string, () => Promise<LossyBackend>>;
 
 /**
- * @param wordAt The position of the statement that writes the wait marker, among a waiter's statements for a held key.
+ * @param waitMarkerPosition The position of the statement that writes the wait marker, among the statements that a
+ * waiter sends for a held key.
  */
 async function startSqlBackend(engine: Engine, waitMarkerPosition: number): Promise<LossyBackend> {
   const fixture = await SqlStage.start(engine, { config: { max_connections: '300' } });

@@ -1,4 +1,5 @@
-// One process of a mixed fleet, controlled over IPC by worker.ts. It uses the version of the package that its location resolves.
+// One process of a mixed fleet, controlled over IPC by worker.ts. It uses the version of the package that its
+// location resolves.
 import { appendFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -34,7 +34,9 @@ interface Commands {
   stopContending(): undefined;
   /** Returns whether this worker ran the task. */
   once(key: string, options: { fail?: boolean }): boolean;
-  /** Fires the job's timer, and returns the ticks that this worker ran. With `pause`, the run lasts until `resumeTick`. */
+  /**
+   * Fires the job's timer, and returns the ticks that this worker ran. With `pause`, the run lasts until `resumeTick`.
+   */
   runTick(key: string, tick: number, options: { pause?: boolean }): number[];
   resumeTick(): undefined;
   jobStatus(key: string): SerializedJobStatus;
