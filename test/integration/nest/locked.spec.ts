@@ -165,7 +165,7 @@ describe('@Locked', () => {
     expect(['above', 'below'].map((key) => Reflect.getMetadata(key, method) as unknown)).toEqual([1, 2]);
   });
 
-  it('never runs unlocked: in an instance created with `new`, without `this`, or with a mocked LockService', async () => {
+  it('never runs unlocked: after a manual `new`, without `this`, or with a mocked LockService', async () => {
     await expect(new Orders().pay('7')).rejects.toThrow(LockNotBoundError);
     const { pay } = new Orders();
     await expect(pay('7')).rejects.toThrow(

@@ -168,7 +168,7 @@ describe('a @Locked method that returns an Observable', () => {
     await waitUntilFree();
   });
 
-  it('keeps the lock until the subscriber unsubscribes, and aborts the wait of a waiter that unsubscribes', async () => {
+  it('releases the lock, or stops waiting for it, when the subscriber unsubscribes', async () => {
     const { seen: received, subscription } = await subscribe();
     const waiting = feeds.watch('1').subscribe();
     expect(await isFree()).toBe(false);
@@ -233,7 +233,7 @@ describe('a @Locked method that returns an Observable', () => {
     await expect(lastValueFrom(feeds.loses())).rejects.toMatchObject({ code: 'LOCK_LOST', reason: 'maxHold' });
   });
 
-  it('keeps the lock for a stream that is returned in a Promise, and destroys the stream when the lease is lost', async () => {
+  it('keeps the lock for a stream in a Promise, and destroys the stream when the lease is lost', async () => {
     const stream = await feeds.stream();
     expect(await isFree()).toBe(false);
     expect(await stream.toArray()).toEqual(['a', 'b']);

@@ -141,7 +141,7 @@ describe('@Locked on providers', () => {
     await expect(boot({ providers: [{ provide: Orders, useValue }] })).rejects.toThrow(/Orders.pay .* is frozen/);
   });
 
-  it('throws instead of running unlocked in an instance from a request-scoped factory, which it cannot bind', async () => {
+  it('throws instead of running unlocked in an instance from a request-scoped factory', async () => {
     const provider = { provide: 'orders', scope: Scope.REQUEST, useFactory: () => new Orders() };
     const app = await boot({ providers: [provider] });
     await expect((await app.resolve<Orders>('orders')).pay('7')).rejects.toThrow(LockNotBoundError);

@@ -141,7 +141,7 @@ describe('@Locked with transaction', () => {
     expect(shop.events).toEqual(Array.from({ length: 20 }, () => ['in', 'out']).flat());
   });
 
-  it('commits each tick of a job once, even if the process dies between COMMIT and updating the job record', async () => {
+  it('commits a tick once, even if the process dies between COMMIT and the update of the job record', async () => {
     const shop = app.get(Shop);
     await shop.restock();
     const { text } = await backend.marks!.read('restock');

@@ -10,7 +10,7 @@ import { SECRETS, spills } from './canary.js';
 import { LogRecorder } from './log.recorder.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 
-const [username, password] = ['somebody', SECRETS.special];
+const [username, password] = ['alice', SECRETS.special];
 const host = '127.0.0.1';
 /** A malformed private key that contains the secret. */
 const key = `-----BEGIN PRIVATE KEY-----\n${SECRETS.plain}\n-----END PRIVATE KEY-----\n`;

@@ -18,14 +18,14 @@ const unencoded = SECRETS.unencoded;
 /** Valid URLs, which lead to a connection attempt. */
 export const WELL_FORMED: readonly UrlBuilder[] = [
   ...(['redis', 'rediss', 'redis+cluster', 'rediss+cluster'] as const).flatMap((scheme): UrlBuilder[] => [
-    ({ redis }) => `${scheme}://somebody:${plain}@127.0.0.1:${redis}`,
+    ({ redis }) => `${scheme}://alice:${plain}@127.0.0.1:${redis}`,
     ({ redis }) => `${scheme}://:${encoded}@localhost:${redis}`,
   ]),
-  ({ redis }) => `redis://somebody:${plain}@127.0.0.1:${redis}/3`,
-  ({ redis }) => `redis://somebody:${plain}@[::1]:${redis}`,
+  ({ redis }) => `redis://alice:${plain}@127.0.0.1:${redis}/3`,
+  ({ redis }) => `redis://alice:${plain}@[::1]:${redis}`,
   ({ redis }) => `REDIS://${plain}:${plain}@127.0.0.1:${redis}`,
-  ({ redis }) => `redis+sentinel://somebody:${plain}@127.0.0.1:${redis},localhost:${redis}/shop`,
-  ({ redis }) => `rediss+sentinel://somebody:${encoded}@127.0.0.1:${redis}/shop/2`,
+  ({ redis }) => `redis+sentinel://alice:${plain}@127.0.0.1:${redis},localhost:${redis}/shop`,
+  ({ redis }) => `rediss+sentinel://alice:${encoded}@127.0.0.1:${redis}/shop/2`,
   ...(['postgres', 'postgresql'] as const).flatMap((scheme): UrlBuilder[] => [
     ({ postgres }) => `${scheme}://locker:${plain}@127.0.0.1:${postgres}/locked`,
     ({ postgres }) => `${scheme}://locker:${encoded}@localhost:${postgres}/locked?poolSize=2`,
@@ -43,8 +43,8 @@ export const WELL_FORMED: readonly UrlBuilder[] = [
     ({ mariadb }) => `${scheme}://locker:${encoded}@localhost:${mariadb}/locked`,
     ({ mariadb }) => `${scheme}://locker:${plain}@127.0.0.1:${mariadb}/locked?sslmode=require`,
   ]),
-  ({ zookeeper }) => `zookeeper://somebody:${plain}@127.0.0.1:${zookeeper}`,
-  ({ zookeeper }) => `zookeeper://somebody:${encoded}@127.0.0.1:${zookeeper},localhost:${zookeeper}?session=4s`,
+  ({ zookeeper }) => `zookeeper://alice:${plain}@127.0.0.1:${zookeeper}`,
+  ({ zookeeper }) => `zookeeper://alice:${encoded}@127.0.0.1:${zookeeper},localhost:${zookeeper}?session=4s`,
 ];
 
 /**
@@ -53,13 +53,13 @@ export const WELL_FORMED: readonly UrlBuilder[] = [
  */
 export const MALFORMED: readonly string[] = [
   ...['redis', 'rediss', 'redis+sentinel', 'redis+cluster'].flatMap((scheme) => [
-    `${scheme}://somebody:${raw}@127.0.0.1:6379/shop`,
-    `${scheme}://somebody:${unencoded}@127.0.0.1:6379`,
-    `${scheme}://somebody:${plain}@127.0.0.1:99999/shop`,
+    `${scheme}://alice:${raw}@127.0.0.1:6379/shop`,
+    `${scheme}://alice:${unencoded}@127.0.0.1:6379`,
+    `${scheme}://alice:${plain}@127.0.0.1:99999/shop`,
     `${scheme}://127.0.0.1:6379/0?password=${plain}`,
-    `${scheme}://somebody:%ZZ${plain}@127.0.0.1/1`,
+    `${scheme}://alice:%ZZ${plain}@127.0.0.1/1`,
   ]),
-  ...[`redis://somebody:${plain}@one,two`, `redis://somebody:${plain}@h/x`, `redis+sentinel://u:${plain}@h`],
+  ...[`redis://alice:${plain}@one,two`, `redis://alice:${plain}@h/x`, `redis+sentinel://u:${plain}@h`],
   ...['postgres', 'postgresql', 'mysql', 'mariadb'].flatMap((scheme) => [
     `${scheme}://locker:${raw}@127.0.0.1/locked`,
     `${scheme}://locker:1/${unencoded}@127.0.0.1/locked`,
@@ -76,24 +76,24 @@ export const MALFORMED: readonly string[] = [
     `${scheme}://127.0.0.1/locked?sslmode=${plain}`,
     `${scheme}://127.0.0.1/locked?sslcert=${plain}`,
     `${scheme}://127.0.0.1/locked?sslaccept=${plain}`,
-    `${scheme}://somebody:${plain}@/locked`,
+    `${scheme}://alice:${plain}@/locked`,
     `${scheme}://127.0.0.1/locked?poolSize=${plain}`,
     `${scheme}://127.0.0.1/locked?listen=${plain}`,
     `${scheme}://127.0.0.1/locked?table=${encoded}`,
   ]),
   ...[
-    `zookeeper://somebody:${raw}@127.0.0.1`,
-    `zookeeper://somebody:${unencoded}@127.0.0.1`,
-    `zookeeper://somebody:1/x?${plain}@127.0.0.1`,
-    `zookeeper://somebody:1/x?${plain}%40127.0.0.1`,
-    `zookeeper://somebody:1/x?session=${plain}@127.0.0.1`,
+    `zookeeper://alice:${raw}@127.0.0.1`,
+    `zookeeper://alice:${unencoded}@127.0.0.1`,
+    `zookeeper://alice:1/x?${plain}@127.0.0.1`,
+    `zookeeper://alice:1/x?${plain}%40127.0.0.1`,
+    `zookeeper://alice:1/x?session=${plain}@127.0.0.1`,
     `zookeeper://${plain}@127.0.0.1`,
-    `zookeeper://somebody:${plain}@127.0.0.1:99999`,
-    `zookeeper://somebody:${plain}@127.0.0.1/a//b`,
+    `zookeeper://alice:${plain}@127.0.0.1:99999`,
+    `zookeeper://alice:${plain}@127.0.0.1/a//b`,
     `zookeeper://127.0.0.1?password=${plain}`,
-    `zookeeper://somebody:%ZZ${plain}@127.0.0.1`,
+    `zookeeper://alice:%ZZ${plain}@127.0.0.1`,
   ],
-  ...[`sqlite:./locks.db?key=${plain}`, `sqlite://somebody:${plain}@host/locks.db`, `sqlite:%ZZ${plain}`],
-  ...[`memory:?password=${plain}`, `mongodb://somebody:${plain}@127.0.0.1/locked`, `somebody:${plain}@127.0.0.1`],
-  ...[`://somebody:${plain}@127.0.0.1`, ` redis://:${plain}@127.0.0.1`, plain],
+  ...[`sqlite:./locks.db?key=${plain}`, `sqlite://alice:${plain}@host/locks.db`, `sqlite:%ZZ${plain}`],
+  ...[`memory:?password=${plain}`, `mongodb://alice:${plain}@127.0.0.1/locked`, `alice:${plain}@127.0.0.1`],
+  ...[`://alice:${plain}@127.0.0.1`, ` redis://:${plain}@127.0.0.1`, plain],
 ];

@@ -62,7 +62,7 @@ describe.each(['memory' as const, ...STORE_NAMES])('F63: hostile keys on %s', (n
     boundOfRounds(120_000),
   );
 
-  it(`rejects ${INVALID_KEYS.length} invalid keys before they reach the backend, and keeps its connections`, async () => {
+  it(`rejects ${INVALID_KEYS.length} invalid keys before they reach the backend, and stays connected`, async () => {
     await using held = await locks.acquire('held', LEASE);
     const connections = await server?.connections();
     const requestedKeys: string[] = [];

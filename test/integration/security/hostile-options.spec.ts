@@ -108,7 +108,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly [names: readonly string[], 
   };
 const TARGET = { url: 'redis://127.0.0.1' };
 
-describe('F64: arbitrary options are accepted or rejected with LockOptionsError, and never hang or pollute a prototype', () => {
+describe('F64: arbitrary options never hang, pollute a prototype, or throw anything but LockOptionsError', () => {
   it.each(Object.entries(ENTRY_POINTS))('validates the options of %s', async (_, [names, call]) => {
     let rejections = 0;
     await fc.assert(

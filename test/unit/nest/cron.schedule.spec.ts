@@ -97,12 +97,12 @@ describe('createCronSchedule', () => {
       const processes = [0, 1.75, 2.25, 2.75, 3.5].map((hours) => {
         const fireTimes = cronFireTimes(expression, 'Europe/Berlin', from + hours * HOUR);
         const job = fixture.other().job('settle', schedule);
-        return { startsAt: from + hours * HOUR, job, rings: fireTimes, next: fireTimes.next().value as number };
+        return { startsAt: from + hours * HOUR, job, fireTimes, next: fireTimes.next().value as number };
       });
       for (let at = from; at < from + 5 * HOUR; at += 5 * 60_000) {
         const due = processes.filter((instance) => instance.next <= at);
         const pending = due.map((instance) => {
-          instance.next = instance.rings.next().value as number;
+          instance.next = instance.fireTimes.next().value as number;
           return instance.job.ring(work);
         });
         for (const { startsAt, job } of processes) if (startsAt === at) pending.push(job.catchUp(0, work));

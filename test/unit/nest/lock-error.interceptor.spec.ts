@@ -45,7 +45,7 @@ describe('LockErrorInterceptor', () => {
   });
 });
 
-it('every LockError is an HttpException, but has no `response` property, which would make Apollo replace its code', () => {
+it('a LockError is an HttpException without `response`, so that Apollo does not replace its code', () => {
   const busy = new LockBusyError({ key: 'order:7' });
   const error: unknown = busy;
   if (!(error instanceof HttpException)) throw new Error('Expected an HttpException.');

@@ -38,7 +38,7 @@ describe('MarkLocks', () => {
     return result.acquired ? result.fencingToken : 0;
   };
 
-  it("derives tokens from the backend's clock in µs, and increases them within one ms or after a clock rollback", async () => {
+  it("uses the backend's time in µs for tokens, which grow even within one ms or after a clock rollback", async () => {
     const first = await acquireToken();
     expect(first).toBe(clock.wall() * 1000);
     await locks.release('key', 'a');
@@ -60,13 +60,13 @@ describe('MarkLocks', () => {
     ['held', HOUR + 24 * HOUR, async () => undefined],
     ['released', 24 * HOUR, () => locks.release('key', 'a')],
     ['renewed', 2 * HOUR + 24 * HOUR, () => locks.renew('key', 'a', 2 * HOUR)],
-  ])('removes the mark of a %s lock 24 hours after the lock ends', async (_, keptMs, action) => {
+  ])('removes the mark of a %s lock 24 hours after the lock ends', async (_, retentionMs, action) => {
     const { names, recorder } = recordWrites(marks);
     locks = new MarkLocks(recorder, '');
     await acquireToken(HOUR);
     await action();
     const [name = ''] = names;
-    clock.block(keptMs - 1);
+    clock.block(retentionMs - 1);
     expect((await marks.read(name)).text).toBeDefined();
     clock.block(1);
     expect((await marks.read(name)).text).toBeUndefined();
