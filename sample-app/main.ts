@@ -5,30 +5,30 @@ import { join } from 'node:path';
 import { isLockError } from 'nestjs-locked/core';
 import { readShow } from './demos/shows.js';
 
-const show = readShow(process.argv);
+const demo = readShow(process.argv);
 
-const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-show-'));
+const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-demo-'));
 process.once('exit', () => {
   rmSync(folder, { recursive: true, force: true });
 });
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
 
-process.env['LOCK_URL'] = show.lock === undefined ? `sqlite:${join(folder, 'locks.db')}` : withTable(show.lock);
-process.env['DATABASE_URL'] = show.database ?? `sqlite:${join(folder, 'shop.db')}`;
+process.env['LOCK_URL'] = demo.lock === undefined ? `sqlite:${join(folder, 'locks.db')}` : withCreateTable(demo.lock);
+process.env['DATABASE_URL'] = demo.database ?? `sqlite:${join(folder, 'shop.db')}`;
 
 try {
-  const { text, isKept } = await show.run();
+  const { text, passed } = await demo.run();
   console.log(text);
-  process.exitCode = isKept ? 0 : 1;
+  process.exitCode = passed ? 0 : 1;
 } catch (error) {
   const message = error instanceof Error ? error.message : String(error);
-  const what = isLockError(error) ? `The lock store (--lock) cannot be used. ${message}` : message;
-  // An application that could not start may have left its connections open.
-  process.stderr.write(`error: ${what}\n`, () => process.exit(2));
+  const description = isLockError(error) ? `Cannot use the lock backend (--lock). ${message}` : message;
+  // Exit explicitly, because an application that failed to start may have left connections open.
+  process.stderr.write(`error: ${description}\n`, () => process.exit(2));
 }
 
-/** A show brings its own table: in earnest a migration makes it. */
-function withTable(lock: string): string {
+/** Makes a SQL backend create its lock table. In production, use a migration instead. */
+function withCreateTable(lock: string): string {
   if (!/^(postgres|postgresql|mysql|mariadb):/.test(lock)) return lock;
   return `${lock}${lock.includes('?') ? '&' : '?'}createTable=true`;
 }

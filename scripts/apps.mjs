@@ -1,11 +1,11 @@
-// `npm run apps`: installs this package into applications as people have them, and sees that they build, run and are tested.
-// `-- nest-11 esbuild`: only these. It needs npm's registry.
+// `npm run apps`: installs this package into typical NestJS applications, and checks that they build, run and pass
+// their tests. `npm run apps -- nest-11 esbuild` checks only those. Needs access to the npm registry.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import pMap from 'p-map';
-import { Application, commitTo } from './apps/application.mjs';
+import { Application, createRepository } from './apps/application.mjs';
 import { APPLICATIONS } from './apps/applications.mjs';
 import { buildForTests } from './support/build.mjs';
 import { npm } from './support/run.mjs';
@@ -13,61 +13,62 @@ import { main, ROOT, ScriptError } from './support/script.mjs';
 import { stage } from './support/stage.mjs';
 import { copyWorkingTree } from './support/working-tree.mjs';
 
-/** So many at a time: they wait for the registry, and for the disk. */
-const WIDTH = 2;
+/** The number of applications to check concurrently. Most of their time goes to the registry and the disk. */
+const CONCURRENCY = 2;
 
-function chosen(names) {
+function selectApplications(names) {
   const unknown = names.filter((name) => !Object.hasOwn(APPLICATIONS, name));
   const known = Object.keys(APPLICATIONS);
-  if (unknown.length > 0) throw new ScriptError(`Unknown: ${unknown.join(', ')}. There are: ${known.join(', ')}`, 2);
+  if (unknown.length > 0)
+    throw new ScriptError(`Unknown applications: ${unknown.join(', ')}. Choose from: ${known.join(', ')}`, 2);
   return names.length > 0 ? names : known;
 }
 
-/** What an application may install: the tarball that would be published, or a repository. */
-async function sourcesIn(folder) {
+/** Creates the two sources to install this package from: the tarball that would be published, and a git repository. */
+async function createSources(folder) {
   const pack = ['pack', '--json', '--ignore-scripts', `--pack-destination=${folder}`];
   const output = await npm(pack);
   const repository = join(folder, 'nestjs-locked');
   mkdirSync(repository);
   await copyWorkingTree(repository);
-  await commitTo(repository);
+  await createRepository(repository);
   return { tarball: join(folder, JSON.parse(output)[0].filename), git: `git+${pathToFileURL(repository)}` };
 }
 
-function stepOf(name, folder, sources, redis) {
+function createCheck(name, folder, sources, redis) {
   const recipe = APPLICATIONS[name];
   const application = new Application(join(folder, name, 'app'), recipe);
-  const parts = {
-    made: () => application.make(),
-    pasted: () => application.paste(redis),
+  const steps = {
+    created: () => application.create(),
+    'example added': () => application.addExample(redis),
     installed: () => application.install(recipe.fromGit ? sources.git : sources.tarball),
     built: () => application.build(),
-    answered: () => application.call(),
+    responded: () => application.checkResponses(),
     tested: () => application.test(),
   };
   return async () => {
-    for (const [part, work] of Object.entries(parts)) {
+    for (const [step, work] of Object.entries(steps)) {
       await work();
-      console.log(`  ${name}: ${part}`);
+      console.log(`  ${name}: ${step}`);
     }
-    return Object.keys(parts).join(', ');
+    return Object.keys(steps).join(', ');
   };
 }
 
 await main(async () => {
-  const names = chosen(process.argv.slice(2));
+  const names = selectApplications(process.argv.slice(2));
   await buildForTests();
   const { startRedis } = await import(pathToFileURL(join(ROOT, 'dist/test/support/servers/redis-server.js')));
   const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-apps-'));
   const redis = await startRedis();
   const failures = [];
   try {
-    const sources = await sourcesIn(folder);
+    const sources = await createSources(folder);
     const check = (name) =>
-      stage(name, stepOf(name, folder, sources, redis.url)).catch((error) =>
+      stage(name, createCheck(name, folder, sources, redis.url)).catch((error) =>
         failures.push(`${name}: ${error instanceof ScriptError ? error.message : error.stack}`),
       );
-    await pMap(names, check, { concurrency: WIDTH });
+    await pMap(names, check, { concurrency: CONCURRENCY });
   } finally {
     await redis.stop();
     rmSync(folder, { recursive: true, force: true });

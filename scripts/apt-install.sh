@@ -1,10 +1,10 @@
 #!/bin/sh
 # Installs Debian packages that tests need, without starting their services on default ports.
-# Exit 3: not here (not root, no apt-get, or forbidden by LOCKED_NO_APT=1).
+# Exits with 3 if it cannot install: not root, no apt-get or flock, or disabled by LOCKED_NO_APT=1.
 set -eu
 [ "${LOCKED_NO_APT:-}" != 1 ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null && command -v flock >/dev/null || exit 3
 
-# Specs run side by side, apt-get does not.
+# Specs run in parallel, but only one apt-get can run at a time.
 exec 9>/var/lock/nestjs-locked-apt
 flock 9
 
@@ -15,7 +15,7 @@ if [ ! -e "$policy" ]; then
   chmod 755 "$policy"
 fi
 
-echo "Installing $* with apt-get; services are not started; LOCKED_NO_APT=1 forbids this." >&2
+echo "Installing $* with apt-get, without starting services. Set LOCKED_NO_APT=1 to disable this." >&2
 export DEBIAN_FRONTEND=noninteractive
 quiet() { apt-get -qq -o Dpkg::Use-Pty=0 "$@" >/dev/null; }
 quiet install -y --no-install-recommends "$@" 2>/dev/null || { quiet update && quiet install -y --no-install-recommends "$@"; }

@@ -9,17 +9,20 @@ const FLAGS = [
   ...['lock', 'database', 'json'],
 ];
 
-/** `npm start --json` gives `--json` to npm, which keeps it and tells us only through the environment. */
-function refuseSwallowedFlags() {
+/** In `npm start --json`, npm consumes `--json` itself, and only exposes it as an environment variable. */
+function rejectSwallowedFlags() {
   const swallowed = FLAGS.filter((flag) => process.env[`npm_config_${flag}`] !== undefined).map((flag) => `--${flag}`);
   if (swallowed.length === 0) return;
-  const show = process.argv.slice(2, 3).filter((word) => /^[a-z]+$/.test(word));
-  const example = ['npm start --', ...show, ...swallowed].join(' ');
-  throw new ScriptError(`npm kept ${swallowed.join(' ')} for itself. Put -- before these options: ${example}`, 2);
+  const demo = process.argv.slice(2, 3).filter((arg) => /^[a-z]+$/.test(arg));
+  const example = ['npm start --', ...demo, ...swallowed].join(' ');
+  throw new ScriptError(
+    `npm did not pass ${swallowed.join(' ')} to the demo. Put -- before the options: ${example}`,
+    2,
+  );
 }
 
 await main(async () => {
-  refuseSwallowedFlags();
+  rejectSwallowedFlags();
   install();
   // These modules import packages that may only just have been installed.
   const { build } = await import('./support/build.mjs');

@@ -1,5 +1,5 @@
-// `npm run stryker`: changes lib/core and lib/keys in thousands of small ways and asks the specs which they notice.
-// `npm run stryker -- --mutate lib/core/queue/key-queue.ts` asks about one file. coverage/stryker/report.html shows the others.
+// `npm run stryker`: runs mutation testing on lib/core and lib/keys. coverage/stryker/report.html shows the surviving
+// mutants. `npm run stryker -- --mutate lib/core/queue/key-queue.ts` mutates only one file.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { join } from 'node:path';
@@ -9,12 +9,12 @@ import { build } from './support/build.mjs';
 import { install } from './support/install.mjs';
 import { run } from './support/run.mjs';
 import { main, ROOT } from './support/script.mjs';
-import { scores } from './support/stryker.mjs';
+import { computeScores } from './support/stryker.mjs';
 
 const REPORT = join(ROOT, config.jsonReporter.fileName);
 
 await main(async () => {
-  // It takes all there is, for long: whatever else runs here goes first.
+  // Stryker uses every core for a long time, so give other processes priority.
   setPriority(10);
   rmSync(REPORT, { force: true });
   install('tools/stryker');
@@ -23,10 +23,10 @@ await main(async () => {
   const stryker = ['tools/stryker/node_modules/@stryker-mutator/core/bin/stryker.js', 'run', ...process.argv.slice(2)];
   const code = await run(process.execPath, stryker);
   if (!existsSync(REPORT)) return code || 1;
-  const folders = scores(JSON.parse(readFileSync(REPORT, 'utf8')));
-  const table = new Table({ head: ['folder', 'changes', 'noticed', 'score'], style: { head: [], border: [] } });
-  for (const { folder, all, noticed, score } of folders) table.push([folder, all, noticed, `${score.toFixed(1)} %`]);
+  const folders = computeScores(JSON.parse(readFileSync(REPORT, 'utf8')));
+  const table = new Table({ head: ['folder', 'mutants', 'detected', 'score'], style: { head: [], border: [] } });
+  for (const { folder, all, detected, score } of folders) table.push([folder, all, detected, `${score.toFixed(1)} %`]);
   console.log(`${table}`);
-  // No folder makes up for another.
+  // Each folder must reach the threshold on its own.
   return folders.every(({ score }) => score >= config.thresholds.break) ? code : 1;
 });

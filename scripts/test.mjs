@@ -10,7 +10,7 @@ import { capture, run } from './support/run.mjs';
 import { main, ROOT, ScriptError } from './support/script.mjs';
 import { seconds, stage, stageDurations } from './support/stage.mjs';
 import { readTestOptions } from './support/test-options.mjs';
-import { failure, outcomeOf, verdict } from './support/verdict.mjs';
+import { failure, evaluateRun, verdict } from './support/verdict.mjs';
 
 const CHECKS = {
   'lint and types': ['oxlint'],
@@ -97,7 +97,7 @@ async function runStages({ suite, jestArgs, filtersByName }) {
     await stage(name, async () => {
       jest = await runJest(args, env);
       if (jest.results) printSlowest(jest.results);
-      outcomes.push(outcomeOf(jest, { filtersByName }));
+      outcomes.push(evaluateRun(jest, { filtersByName }));
       if (outcomes.at(-1).problems.length > 0) throw new ScriptError('Specs failed.');
     }).catch((error) => {
       if (!jest) throw error;

@@ -1,36 +1,38 @@
-import { cacheShow } from './cache/cache.show.js';
-import { jobsShow } from './jobs/jobs.show.js';
-import { limitShow } from './limit/limit.show.js';
-import { saleShow } from './flash-sale/sale.show.js';
-import type { Show } from './harness/show.js';
-import { syncShow } from './sync/sync.show.js';
-import { transferShow } from './transfer/transfer.show.js';
+import { createCacheDemo } from './cache/cache.demo.js';
+import { createJobsDemo } from './jobs/jobs.demo.js';
+import { createLimitDemo } from './limit/limit.demo.js';
+import { createSaleDemo } from './flash-sale/sale.demo.js';
+import type { Demo } from './harness/demo.js';
+import { createSyncDemo } from './sync/sync.demo.js';
+import { createTransferDemo } from './transfer/transfer.demo.js';
 
-interface Entry {
-  /** For `npm start -- --help`. */
-  readonly about: string;
-  /** Reads the command line without the name of the show. */
-  readonly read: (argv: readonly string[]) => Show;
+interface DemoEntry {
+  /** The summary in `npm start -- --help`. */
+  readonly summary: string;
+  /** Parses the command line, from which the demo's name has been removed. */
+  readonly create: (argv: readonly string[]) => Demo;
 }
 
-/** What `npm start -- <name>` shows. The options of all of them are in `scripts/start.mjs`, too. */
-const SHOWS: ReadonlyMap<string, Entry> = new Map([
-  ['cache', { about: 'a cached value that expires while many ask for it', read: cacheShow }],
-  ['jobs', { about: 'a scheduled job on four instances', read: jobsShow }],
-  ['transfer', { about: 'money between accounts, by two instances', read: transferShow }],
-  ['sync', { about: 'a catalog that is read while it is rebuilt', read: syncShow }],
-  ['limit', { about: 'a partner who answers five requests at once', read: limitShow }],
+/** The demos of `npm start -- <name>`. When you add an option to a demo, add it to `scripts/start.mjs` too. */
+const DEMOS: ReadonlyMap<string, DemoEntry> = new Map([
+  ['cache', { summary: 'cache stampede protection', create: createCacheDemo }],
+  ['jobs', { summary: 'a cron job that runs once per tick on four instances', create: createJobsDemo }],
+  ['transfer', { summary: 'money transfers with two keys and a transaction', create: createTransferDemo }],
+  ['sync', { summary: 'a read-write lock on a catalog', create: createSyncDemo }],
+  ['limit', { summary: 'a semaphore for an API with a concurrency limit', create: createLimitDemo }],
 ]);
 
-/** The show that is named first; without a name it is the flash sale. */
-export function readShow(argv: readonly string[]): Show {
-  const named = SHOWS.get(argv[2] ?? '');
-  return named ? named.read(argv.toSpliced(2, 1)) : saleShow(argv, usage());
+/** Parses the command line and returns the demo that the first argument names. The default is the flash sale. */
+export function readShow(argv: readonly string[]): Demo {
+  const entry = DEMOS.get(argv[2] ?? '');
+  return entry ? entry.create(argv.toSpliced(2, 1)) : createSaleDemo(argv, formatUsage());
 }
 
-function usage(): string {
-  const width = Math.max(...[...SHOWS.keys()].map((name) => name.length)) + ' [options]'.length;
-  const lines = [...SHOWS].map(([name, { about }]) => `npm start -- ${`${name} [options]`.padEnd(width)}   ${about}`);
-  const first = `${'[options]'.padEnd(width)}   a flash sale, see below`;
-  return [first, ...lines, 'npm start -- <name> --help says more'].join('\n       ');
+function formatUsage(): string {
+  const width = Math.max(...[...DEMOS.keys()].map((name) => name.length)) + ' [options]'.length;
+  const lines = [...DEMOS].map(
+    ([name, { summary }]) => `npm start -- ${`${name} [options]`.padEnd(width)}   ${summary}`,
+  );
+  const first = `${'[options]'.padEnd(width)}   the flash sale, described below`;
+  return [first, ...lines, `npm start -- ${'<name> --help'.padEnd(width)}   the options of a demo`].join('\n       ');
 }

@@ -2,13 +2,13 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { capture, npm } from '../support/run.mjs';
 import { ROOT, ScriptError } from '../support/script.mjs';
-import { answersOf } from './answers.mjs';
+import { fetchResponses } from './requests.mjs';
 
 const QUIET = ['--no-audit', '--no-fund', '--loglevel=error'];
-/** NestJS asks for them only where an application uses them. */
-const NOT_BUNDLED = ['@nestjs/microservices', '@nestjs/websockets', 'class-validator', 'class-transformer'];
+/** Optional packages that NestJS only loads if the application uses them. */
+const EXTERNAL_PACKAGES = ['@nestjs/microservices', '@nestjs/websockets', 'class-validator', 'class-transformer'];
 
-/** One application of a user: what the starter of NestJS makes, with the example of README.md pasted in. */
+/** A user's application: a project created by `nest new`, plus the example from README.md. */
 export class Application {
   #folder;
   #recipe;
@@ -19,7 +19,7 @@ export class Application {
     this.#recipe = recipe;
   }
 
-  async make() {
+  async create() {
     const { cli, versions = {} } = this.#recipe;
     mkdirSync(this.#folder, { recursive: true });
     const starter = ['new', 'app', '--directory=.', '--skip-git', '--skip-install', '--package-manager=npm'];
@@ -32,80 +32,82 @@ export class Application {
       }
       return JSON.stringify(manifest, null, 2);
     });
-    // Older starters do not, and a connection to Redis keeps Jest from ending.
+    // The e2e test of older starters does not close the application, and an open Redis connection keeps Jest running.
     this.#edit('test/app.e2e-spec.ts', (text) =>
       text.includes('app.close()') ? text : text.replace(/\n {2}it\(/, '\n  afterEach(() => app.close());\n$&'),
     );
-    // It would want an account.
+    // Remove the starter's ObserveModule, which needs an account.
     this.#edit('src/app.module.ts', (text) => text.replace(/(\s*\/\/.*)*\s*ObserveModule\.forRoot\(\{[^}]*\}\),/, ''));
   }
 
   /**
-   * The modules are imported by that of the starter, whose own tests want it as it is.
+   * Adds the example as separate modules, because the starter's own tests depend on its controller and service.
    *
-   * @param redis URL of a server
+   * @param redis the URL of a Redis server
    */
-  paste(redis) {
-    const store = this.#recipe.redis ? redis : 'sqlite:./locks.db';
-    const change = (text) => text.replace('sqlite:./locks.db', store);
-    this.#pasteFrom('example', 'seats', change);
+  addExample(redis) {
+    const backend = this.#recipe.redis ? redis : 'sqlite:./locks.db';
+    const change = (text) => text.replace('sqlite:./locks.db', backend);
+    this.#copyModule('example', 'seats', change);
     this.#importModule("{ SeatsModule } from './seats/seats.module.js'", 'SeatsModule');
     if (!this.#recipe.typeorm) return;
-    this.#pasteFrom('with-typeorm', 'stock');
+    this.#copyModule('with-typeorm', 'stock');
     this.#importModule("{ StockModule } from './stock/stock.module.js'", 'StockModule');
   }
 
-  /** @param source of this package: a tarball, or the URL of a repository */
+  /** @param source where to install this package from: a tarball, or the URL of a git repository */
   async install(source) {
     const { manager = 'npm', packages = [], redis } = this.#recipe;
     const drivers = redis ? ['ioredis'] : ['libsql'];
-    const named = packages.map((one) => one.replace(/(?<=.)@.*/, ''));
-    const wanted = [source, ...drivers.filter((name) => !named.includes(name)), ...packages];
-    if (manager === 'pnpm') await this.#npm('exec', '--yes', '--package=pnpm@10', '--', 'pnpm', 'add', ...wanted);
-    else await this.#npm('install', ...wanted, ...QUIET);
+    const names = packages.map((specifier) => specifier.replace(/(?<=.)@.*/, ''));
+    const specifiers = [source, ...drivers.filter((name) => !names.includes(name)), ...packages];
+    if (manager === 'pnpm') await this.#npm('exec', '--yes', '--package=pnpm@10', '--', 'pnpm', 'add', ...specifiers);
+    else await this.#npm('install', ...specifiers, ...QUIET);
   }
 
   async build() {
     await this.#npm('run', 'build');
     if (!this.#recipe.bundled) return;
-    const external = NOT_BUNDLED.map((name) => `--external:${name}`);
+    const external = EXTERNAL_PACKAGES.map((name) => `--external:${name}`);
     const esbuild = ['dist/main.js', '--bundle', '--platform=node', '--outfile=../bundle/main.js', ...external];
     await this.#npm('exec', '--', 'esbuild', ...esbuild);
   }
 
-  /** Starts it, and calls what is locked over HTTP. */
-  async call() {
+  /** Starts the application, and calls its locked methods over HTTP. */
+  async checkResponses() {
     const main = this.#recipe.bundled ? '../bundle/main.js' : 'dist/main.js';
     const paths = ['/seats/12A', '/seats/12A'];
     const expected = ['Seat 12A is taken', 'Seat 12A is yours'];
     if (this.#recipe.typeorm) {
       paths.push('/stock/count');
-      expected.push('guarded by 1');
+      expected.push('fences: 1');
     }
-    const answers = await answersOf(join(this.#folder, main), paths, this.#folder);
-    if (String(answers.sort()) !== String(expected)) throw new ScriptError(`It answered: ${answers.join(', ')}`);
+    const responses = await fetchResponses(join(this.#folder, main), paths, this.#folder);
+    if (String(responses.sort()) !== String(expected))
+      throw new ScriptError(`Unexpected responses: ${responses.join(', ')}`);
   }
 
-  /** Runs its own tests, those that the starter has made among them. */
+  /** Runs the application's tests, including those of the starter. */
   async test() {
     await this.#npm('test');
     await this.#npm('run', 'test:e2e');
   }
 
-  #pasteFrom(source, folder, change = (text) => text) {
+  #copyModule(source, folder, change = (text) => text) {
     const [from, to] = [join(ROOT, 'scripts/apps', source), join(this.#folder, 'src', folder)];
     cpSync(from, to, { recursive: true });
-    for (const file of readdirSync(from)) this.#edit(join('src', folder, file), (text) => this.#fitting(change(text)));
+    for (const file of readdirSync(from))
+      this.#edit(join('src', folder, file), (text) => this.#adaptImports(change(text)));
   }
 
   #importModule(line, name) {
     this.#edit('src/app.module.ts', (text) =>
-      this.#fitting(`import ${line};\n${text.replace('imports: [', `imports: [${name}, `)}`),
+      this.#adaptImports(`import ${line};\n${text.replace('imports: [', `imports: [${name}, `)}`),
     );
   }
 
-  /** ES modules are imported with their extension; the Jest of the older starters does not find files by it. */
-  #fitting(text) {
+  /** Removes `.js` from relative imports in CommonJS projects, where the Jest of older starters cannot resolve it. */
+  #adaptImports(text) {
     const { type } = JSON.parse(readFileSync(join(this.#folder, 'package.json'), 'utf8'));
     return type === 'module' ? text : text.replace(/from '(\.[^']*)\.js'/g, "from '$1'");
   }
@@ -120,8 +122,8 @@ export class Application {
   }
 }
 
-/** Makes a repository of the working tree, for those who install this package from one. */
-export async function commitTo(folder) {
+/** Turns a folder into a git repository with one commit, so that npm can install it from a git URL. */
+export async function createRepository(folder) {
   const identity = ['-c', 'user.name=apps', '-c', 'user.email=apps@localhost'];
   const git = (...args) => capture('git', [...identity, ...args], { cwd: folder });
   await git('init', '--quiet');

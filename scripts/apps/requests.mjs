@@ -4,14 +4,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
 import { ScriptError } from '../support/script.mjs';
 
-const PATIENCE_MS = 60_000;
+const STARTUP_TIMEOUT_MS = 60_000;
 
-/** Starts the application `main`, sends it POST requests to all paths at once as soon as it listens, and stops it. */
-export async function answersOf(main, paths, cwd) {
-  const port = await freePort();
+/**
+ * Starts the application at `main`, sends concurrent POST requests to all paths, stops it, and returns the response
+ * bodies.
+ */
+export async function fetchResponses(main, paths, cwd) {
+  const port = await findFreePort();
   const child = execa(process.execPath, [main], { cwd, env: { PORT: String(port) }, all: true, reject: false });
   try {
-    await untilListening(port, child).catch(async (error) => {
+    await waitUntilListening(port, child).catch(async (error) => {
       child.kill();
       throw new ScriptError(`${error.message}\n${(await child).all}`);
     });
@@ -26,18 +29,22 @@ export async function answersOf(main, paths, cwd) {
   }
 }
 
-async function untilListening(port, child) {
-  for (const end = Date.now() + PATIENCE_MS; child.exitCode === null && Date.now() < end; await sleep(100)) {
-    if (await fetch(`http://127.0.0.1:${port}`).catch(whileStarting)) return;
+async function waitUntilListening(port, child) {
+  for (
+    const deadline = Date.now() + STARTUP_TIMEOUT_MS;
+    child.exitCode === null && Date.now() < deadline;
+    await sleep(100)
+  ) {
+    if (await fetch(`http://127.0.0.1:${port}`).catch(ignoreConnectionRefused)) return;
   }
-  throw new Error('The application does not listen.');
+  throw new Error(`The application exited, or did not listen on port ${port} within ${STARTUP_TIMEOUT_MS / 1000} s.`);
 }
 
-function whileStarting(error) {
+function ignoreConnectionRefused(error) {
   if (error.cause?.code !== 'ECONNREFUSED') throw error;
 }
 
-async function freePort() {
+async function findFreePort() {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address();

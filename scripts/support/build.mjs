@@ -11,33 +11,37 @@ const CONFIGURATION = ['tsconfig.json', 'nest-cli.json', 'package.json', 'packag
 
 /** Builds the library and the sample application. Returns whether anything had to be compiled. */
 export function build() {
-  return ifChanged('package', ['lib', 'sample-app', 'scripts/support/commonjs.mjs', ...CONFIGURATION], async () => {
-    console.error('Building lib and sample-app …');
-    rmSync(DIST, { recursive: true, force: true });
-    await capture('nest', ['build', 'lib']);
-    // Both read dist/lib: the sample imports the package by its name.
-    await Promise.all([
-      capture('nest', ['build', 'sample-app']),
-      writeCommonJs(join(DIST, 'lib'), join(DIST, 'commonjs')),
-    ]);
-  });
+  return buildIfChanged(
+    'package',
+    ['lib', 'sample-app', 'scripts/support/commonjs.mjs', ...CONFIGURATION],
+    async () => {
+      console.error('Building lib and sample-app …');
+      rmSync(DIST, { recursive: true, force: true });
+      await capture('nest', ['build', 'lib']);
+      // Both read dist/lib: the sample imports the package by its name.
+      await Promise.all([
+        capture('nest', ['build', 'sample-app']),
+        writeCommonJs(join(DIST, 'lib'), join(DIST, 'commonjs')),
+      ]);
+    },
+  );
 }
 
 /** Also builds the fault harness, whose processes run outside Jest. The linter checks its types. */
 export async function buildForTests() {
   await build();
-  return await ifChanged('harness', ['test/faults/harness', 'test/support'], async () => {
+  return await buildIfChanged('harness', ['test/faults/harness', 'test/support'], async () => {
     rmSync(join(DIST, 'test'), { recursive: true, force: true });
     await capture('tsc', ['-p', 'test/faults/harness', '--noCheck']);
   });
 }
 
 /** Calls `compile` if the sources have changed since its last success. Only one process builds at a time. */
-async function ifChanged(name, sources, compile) {
+async function buildIfChanged(name, sources, compile) {
   const retries = { retries: 1200, factor: 1, minTimeout: 250 };
   const release = await lockfile.lock(DIST, { realpath: false, stale: 60_000, retries });
   try {
-    const [stamp, hash] = [join(DIST, `.${name}-sources`), hashOf(sources)];
+    const [stamp, hash] = [join(DIST, `.${name}-sources`), hashFiles(sources)];
     if (existsSync(stamp) && readFileSync(stamp, 'utf8') === hash) return false;
     rmSync(stamp, { force: true });
     await compile();
@@ -48,7 +52,7 @@ async function ifChanged(name, sources, compile) {
   }
 }
 
-function hashOf(paths) {
+function hashFiles(paths) {
   const hash = createHash('sha256');
   const add = (path) => {
     const absolute = join(ROOT, path);

@@ -2,14 +2,14 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'nod
 import { dirname, join } from 'node:path';
 
 /**
- * How TypeScript writes `import()` for CommonJS. Bundlers accept a missing package only where its `require` stands in the `try`
- * block itself, and not in a function within.
+ * Matches TypeScript's CommonJS output for `import()`. It has to be rewritten, because bundlers only tolerate a missing
+ * package if its `require` is directly inside the `try` block, not in a nested function.
  */
-const LATER = /Promise\.resolve\(\)\.then\(\(\) => (__importStar\(require\([^()]+\)\))\)/g;
+const DEFERRED_REQUIRE = /Promise\.resolve\(\)\.then\(\(\) => (__importStar\(require\([^()]+\)\))\)/g;
 
 /**
- * Writes a folder of ES modules once more as CommonJS, with the same types: for Jest, and for whatever else cannot `require()`
- * ES modules.
+ * Converts a folder of ES modules to CommonJS, and copies their type declarations. Jest and other tools that cannot
+ * `require()` ES modules use this copy.
  */
 export async function writeCommonJs(from, to) {
   // Imported on demand: loading TypeScript takes longer than finding that the build is up to date.
@@ -21,7 +21,10 @@ export async function writeCommonJs(from, to) {
     if (file.endsWith('.d.ts')) cpSync(source, target);
     if (!file.endsWith('.js')) continue;
     const { outputText } = ts.transpileModule(readFileSync(source, 'utf8'), { fileName: source, compilerOptions });
-    writeFileSync(target, outputText.replace(LATER, 'Promise.resolve($1)').replaceAll('import.meta.url', '__filename'));
+    writeFileSync(
+      target,
+      outputText.replace(DEFERRED_REQUIRE, 'Promise.resolve($1)').replaceAll('import.meta.url', '__filename'),
+    );
   }
   writeFileSync(join(to, 'package.json'), '{ "type": "commonjs" }\n');
 }

@@ -2,10 +2,10 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from './script.mjs';
 
-/** Where the wrong versions of this package are: a patch each, below the words that say what is wrong. */
+/** The folder of the mutants. Each is a patch that introduces a bug, preceded by a description of that bug. */
 const FOLDER = 'test/mutation/patches';
 
-const KILLER = /^Killed by: (\S+) -t (.+)$/m;
+const KILLED_BY = /^Killed by: (\S+) -t (.+)$/m;
 
 /** @returns {{ id: string, name: string, patch: string, words: string, spec?: string, pattern?: string }[]} */
 export function readMutants() {
@@ -15,28 +15,28 @@ export function readMutants() {
     .map((file) => {
       const name = file.slice(0, -'.patch'.length);
       const [head = ''] = readFileSync(join(ROOT, FOLDER, file), 'utf8').split(/^diff --git /m);
-      const [, spec, pattern] = KILLER.exec(head) ?? [];
-      const words = head.replace(KILLER, '').trim();
+      const [, spec, pattern] = KILLED_BY.exec(head) ?? [];
+      const words = head.replace(KILLED_BY, '').trim();
       return { id: name.slice(0, name.indexOf('-')), name, patch: `${FOLDER}/${file}`, words, spec, pattern };
     });
 }
 
 /**
- * Pieces of a name, in their order: one that is put together when it is run stands in no source as a whole.
+ * Splits a test name pattern at " … ". A name that is built at run time appears in the source only in pieces.
  *
  * @param {string} pattern
  */
 export const piecesOf = (pattern) => pattern.split(' … ');
 
-/** As Jest takes it for `-t`: pieces are text, with whatever signs they have. */
-export const asRegExp = (pattern) =>
+/** Converts a pattern to a regular expression for Jest's `-t`. The pieces match literally, in order. */
+export const toRegExpSource = (pattern) =>
   piecesOf(pattern)
     .map((piece) => piece.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'))
     .join('.*');
 
-/** Those tests of Jest's JSON result that ran under the name. */
-export function testsOf({ testResults }, { spec, pattern }) {
-  const name = new RegExp(asRegExp(pattern));
+/** Returns the tests in Jest's JSON results that ran and match the mutant's spec and pattern. */
+export function findMatchingTests({ testResults }, { spec, pattern }) {
+  const name = new RegExp(toRegExpSource(pattern));
   return testResults
     .filter((file) => file.name.endsWith(`/${spec}`))
     .flatMap(({ assertionResults }) => assertionResults)
@@ -46,19 +46,21 @@ export function testsOf({ testResults }, { spec, pattern }) {
 const TIMED_OUT = /^thrown: "Exceeded timeout/;
 
 /**
- * Whether a mutant is killed by what Jest says of its killer: a test has to fail by what it asserts. A spec that cannot be
- * loaded, a name that no test has and a test that only ran out of time kill nothing.
+ * Decides from Jest's results whether a mutant was killed. A matching test must fail an assertion. A spec that does not
+ * load, a pattern without a match and a timeout do not count.
  */
-export function judge(results, mutant) {
-  const broken = results.testResults.find(({ assertionResults }) => assertionResults.length === 0);
-  if (broken) return { isKilled: false, why: `the spec did not run: ${firstLine(broken.message)}` };
-  const tests = testsOf(results, mutant);
-  if (tests.length === 0) return { isKilled: false, why: 'no test has that name' };
-  const red = tests.filter(({ status }) => status === 'failed');
-  if (red.length === 0) return { isKilled: false, why: 'survived' };
-  const seen = red.filter(({ failureMessages }) => !failureMessages.every((message) => TIMED_OUT.test(message)));
-  if (seen.length === 0) return { isKilled: false, why: 'its test only ran out of time' };
-  return { isKilled: true, why: `${seen.length} of ${tests.length} red` };
+export function evaluateMutant(results, mutant) {
+  const unloadedSpec = results.testResults.find(({ assertionResults }) => assertionResults.length === 0);
+  if (unloadedSpec) return { isKilled: false, reason: `the spec did not run: ${firstLine(unloadedSpec.message)}` };
+  const tests = findMatchingTests(results, mutant);
+  if (tests.length === 0) return { isKilled: false, reason: 'no test matches the pattern' };
+  const failed = tests.filter(({ status }) => status === 'failed');
+  if (failed.length === 0) return { isKilled: false, reason: 'survived' };
+  const failedAssertions = failed.filter(
+    ({ failureMessages }) => !failureMessages.every((message) => TIMED_OUT.test(message)),
+  );
+  if (failedAssertions.length === 0) return { isKilled: false, reason: 'the test only timed out' };
+  return { isKilled: true, reason: `${failedAssertions.length} of ${tests.length} failed` };
 }
 
 const firstLine = (message) => message.trim().split('\n', 1)[0];

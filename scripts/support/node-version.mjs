@@ -1,15 +1,17 @@
-// Imported first by every script: what follows may then use all that this version of Node has.
-const OLDEST = [20, 19];
+// Import this module first, so that an unsupported Node version gets a clear message before other code runs.
+const MIN_VERSION = [20, 19];
 
-/** One line for whoever runs too old a Node, or undefined. */
-export function complaintAbout(version) {
+/** Returns an error message if the Node version is too old, or `undefined`. */
+export function checkNodeVersion(version) {
   const [major, minor] = version.split('.').map(Number);
-  const oldEnough = major > OLDEST[0] || (major === OLDEST[0] && minor >= OLDEST[1]);
-  return oldEnough ? undefined : `nestjs-locked needs Node ${OLDEST.join('.')} or newer; this is Node ${version}.`;
+  const isSupported = major > MIN_VERSION[0] || (major === MIN_VERSION[0] && minor >= MIN_VERSION[1]);
+  return isSupported
+    ? undefined
+    : `nestjs-locked needs Node ${MIN_VERSION.join('.')} or newer; this is Node ${version}.`;
 }
 
-const complaint = complaintAbout(process.versions.node);
-if (complaint !== undefined) {
-  console.error(complaint);
+const message = checkNodeVersion(process.versions.node);
+if (message !== undefined) {
+  console.error(message);
   process.exit(2);
 }

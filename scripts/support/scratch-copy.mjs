@@ -8,20 +8,20 @@ import { copyWorkingTree } from './working-tree.mjs';
 /** A mutant may cause an endless synchronous loop, which Jest's own timeout cannot interrupt. */
 const TIMEOUT_MS = 120_000;
 
-/** A copy of the working tree, ignored files left out, in which code may be broken. */
+/** A temporary copy of the working tree, without ignored files, to which mutants are applied. */
 export class ScratchCopy {
   #folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-mutants-'));
   #root = join(this.#folder, 'nestjs-locked');
 
-  static async make() {
+  static async create() {
     const copy = new ScratchCopy();
     await copyWorkingTree(copy.#root);
     symlinkSync(join(ROOT, 'node_modules'), join(copy.#root, 'node_modules'));
     return copy;
   }
 
-  /** Does something with the patch applied, and takes it back. */
-  async patched(patch, work) {
+  /** Applies the patch, runs `work`, and reverts the patch. */
+  async withPatch(patch, work) {
     await this.#apply(patch);
     try {
       return await work();
@@ -53,12 +53,12 @@ export class ScratchCopy {
   }
 
   /** Runs Jest and returns its JSON results. */
-  async specs(args) {
+  async runJest(args) {
     const results = join(this.#folder, 'results.json');
     rmSync(results, { force: true });
-    const own = ['--ci', '--json', `--outputFile=${results}`, `--cacheDirectory=${join(this.#folder, 'cache')}`];
+    const outputArgs = ['--ci', '--json', `--outputFile=${results}`, `--cacheDirectory=${join(this.#folder, 'cache')}`];
     // With the flag, an in-band run needs no second process, which the timeout would not kill.
-    const jest = ['--experimental-vm-modules', 'node_modules/jest/bin/jest.js', ...own, ...args];
+    const jest = ['--experimental-vm-modules', 'node_modules/jest/bin/jest.js', ...outputArgs, ...args];
     const options = { cwd: this.#root, env: { LOCKED_SKIP_BUILD: '1' }, stdio: 'ignore', timeout: TIMEOUT_MS };
     await run(process.execPath, jest, options);
     if (!existsSync(results))

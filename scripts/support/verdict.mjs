@@ -18,7 +18,7 @@ export const failure = (problem) => ({ passed: 0, failed: 1, problems: [problem]
  * @param {{ code: number, results?: any, retries?: string[] }} run `results` is Jest's JSON output
  * @returns {Outcome}
  */
-export function outcomeOf({ code, results, retries = [] }, { filtersByName = false } = {}) {
+export function evaluateRun({ code, results, retries = [] }, { filtersByName = false } = {}) {
   if (!results) return { ...failure('The specs were interrupted.'), retries };
   const passed = results.numPassedTests;
   const failed = results.numFailedTests + results.numRuntimeErrorTestSuites;

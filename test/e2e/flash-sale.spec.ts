@@ -10,14 +10,14 @@ describe('flash sale', () => {
     'oversells without the lock, and sells exactly the stock with it: locks and orders in %s',
     async (engine) => {
       const server = engine === 'sqlite' ? undefined : await startSqlServer(engine);
-      const stores = (url = server?.adminUrl) => (url ? ['--lock', url, '--database', url] : []);
+      const backendArgs = (url = server?.adminUrl) => (url ? ['--lock', url, '--database', url] : []);
       try {
-        const { code, stdout, runs } = await saleInTime(...SMALL, ...stores());
+        const { code, stdout, runs } = await saleInTime(...SMALL, ...backendArgs());
 
         expect(Object.keys(JSON.parse(stdout) as object)).toEqual(['buyers', 'stock', 'workers', 'runs']);
-        const [without, locked] = runs();
-        expect(without?.mode).toBe('unlocked');
-        expect(without?.oversold).toBeGreaterThan(0);
+        const [unlocked, locked] = runs();
+        expect(unlocked?.mode).toBe('unlocked');
+        expect(unlocked?.oversold).toBeGreaterThan(0);
         expect(locked).toMatchObject({ mode: 'locked', sold: 30, oversold: 0, duplicates: 0, refused: 570, errors: 0 });
         expect(Object.keys(locked ?? {})).toEqual(
           'mode sold left oversold duplicates refused errors elapsedMs p50Ms p99Ms rps'.split(' '),
@@ -32,20 +32,20 @@ describe('flash sale', () => {
   );
 
   it(
-    'refuses wrong credentials without showing them',
+    'reports wrong credentials without printing them',
     async () => {
       const [redis, postgres] = await Promise.all([startRedis(), startSqlServer('postgres')]);
       try {
-        for (const [option, url, said] of [
+        for (const [option, url, expectedText] of [
           ['--lock', redis.url, 'credentials'],
           ['--lock', postgres.adminUrl, 'credentials'],
-          ['--database', postgres.adminUrl, 'cannot be opened'],
+          ['--database', postgres.adminUrl, 'Cannot open the database'],
         ] as const) {
-          const wrong = new URL(url);
-          wrong.password = 'canary-secret';
-          const refused = await sale(...SMALL, option, wrong.href);
-          expect(refused).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining(said) });
-          expect(refused.stderr).not.toContain('canary');
+          const wrongUrl = new URL(url);
+          wrongUrl.password = 'canary-secret';
+          const result = await sale(...SMALL, option, wrongUrl.href);
+          expect(result).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining(expectedText) });
+          expect(result.stderr).not.toContain('canary');
         }
       } finally {
         await Promise.all([redis.stop(), postgres.stop()]);
@@ -55,7 +55,7 @@ describe('flash sale', () => {
   );
 
   it(
-    'does not call a sale without the lock a success',
+    'exits with code 1 if the only run oversells without the lock',
     async () => {
       const { code, stdout } = await sale('--buyers', '100', '--stock', '10', '--workers', '1', '--once', 'unlocked');
 

@@ -12,8 +12,8 @@ import { Order } from '../../sample-app/app/orders/order.entity.js';
 import { OrdersService } from '../../sample-app/app/orders/orders.service.js';
 import { StockService } from '../../sample-app/app/orders/stock.service.js';
 
-/** The order worker of the sample, without its transport. */
-describe('orders of the sample', () => {
+/** Tests the sample's order worker without its TCP transport. */
+describe("the sample's OrdersService", () => {
   let folder: string;
   let app: INestApplicationContext;
 
@@ -21,7 +21,7 @@ describe('orders of the sample', () => {
     folder = await mkdtemp(join(tmpdir(), 'orders-spec-'));
     process.env['DATABASE_URL'] = `sqlite:${join(folder, 'shop.db')}`;
     process.env['LOCK_URL'] = 'memory:';
-    // ConfigModule reads the environment while the module is being loaded.
+    // Imported late, because ConfigModule reads the environment at import time.
     const { WorkerModule } = await import('../../sample-app/app/worker/worker.module.js');
     app = await Test.createTestingModule({ imports: [WorkerModule] }).compile();
     await app.get(DataSource).synchronize();
@@ -37,7 +37,7 @@ describe('orders of the sample', () => {
   const insert = (requestId: string) =>
     transact((manager) => manager.insert(Order, { requestId, sku: 'gate', buyer: requestId }));
 
-  it('sells once to a request that comes twice, and once to a buyer', async () => {
+  it("sells one item for a retried request, and rejects the buyer's second order", async () => {
     await app.get(StockService).restock('hat', 2);
     const order = { requestId: 'r1', buyer: 'ada', sku: 'hat' };
 
@@ -48,10 +48,10 @@ describe('orders of the sample', () => {
     ];
 
     expect(outcomes).toEqual(['sold', 'sold', 'one per buyer']);
-    expect(await app.get(StockService).books('hat')).toEqual({ sold: 1, duplicates: 0, left: 1 });
+    expect(await app.get(StockService).getTotals('hat')).toEqual({ sold: 1, duplicates: 0, left: 1 });
   });
 
-  it('answers a request that bought the last item as before when it comes again', async () => {
+  it('still returns "sold" for a retry of the request that bought the last item', async () => {
     await app.get(StockService).restock('coat', 1);
     const order = { requestId: 'r3', buyer: 'ada', sku: 'coat' };
     await app.get(OrdersService).place(order);
@@ -60,11 +60,11 @@ describe('orders of the sample', () => {
     expect(await app.get(OrdersService).place(order)).toBe('sold');
   });
 
-  it('rolls a transaction back without those that were asked for at the same time', async () => {
+  it('rolls back a failed transaction without affecting concurrent ones', async () => {
     const failing = transact(async (manager) => {
       await manager.insert(Order, { requestId: 'b', sku: 'gate', buyer: 'b' });
       await setImmediate();
-      throw new Error('changed my mind');
+      throw new Error('simulated failure');
     });
     const results = await Promise.allSettled([insert('a'), failing, insert('c')]);
 
@@ -73,13 +73,13 @@ describe('orders of the sample', () => {
     expect(written.map(({ requestId }) => requestId).sort()).toEqual(['a', 'c']);
   });
 
-  it('waits for the transaction of another process', async () => {
+  it('waits while another connection holds the SQLite write lock', async () => {
     const other = new Database(join(folder, 'shop.db'));
     other.exec('BEGIN IMMEDIATE');
     let written = false;
     const writing = insert('d').then(() => (written = true));
     // Long enough for a first attempt, which finds the database busy.
-    for (let turns = 0; turns < 50; turns++) await setImmediate();
+    for (let i = 0; i < 50; i++) await setImmediate();
     expect(written).toBe(false);
 
     other.exec('COMMIT');

@@ -5,7 +5,7 @@ export class Account {
   @PrimaryColumn('varchar', { length: 64 })
   id!: string;
 
-  /** What is in it. */
+  /** The balance, in cents. */
   @Column('integer')
   cents!: number;
 }

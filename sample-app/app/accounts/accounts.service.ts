@@ -11,7 +11,7 @@ export class AccountsService {
     await this.accounts.insert(ids.map((id) => ({ id, cents })));
   }
 
-  /** What is in all of these accounts together. */
+  /** Returns the combined balance of the accounts, in cents. */
   async total(ids: readonly string[]): Promise<number> {
     return (await this.accounts.sum('cents', { id: In([...ids]) })) ?? 0;
   }

@@ -6,11 +6,14 @@ import { Account } from './account.entity.js';
 @Injectable()
 export class TransfersService {
   /**
-   * Locks both accounts in one call. So a transfer from A to B and one from B to A never wait for each other for ever. If this process
-   * is stopped until its locks have ended, the database refuses what it writes. What it has committed counts, also if the locks end just
-   * then.
+   * Moves money between two accounts.
    *
-   * @returns `false` if there is not enough money
+   * Both keys are locked in one call, so a transfer from A to B cannot deadlock with one from B to A.
+   * `transaction: true` runs the method in a fenced transaction: if this process pauses and a newer holder uses one of
+   * the accounts, the database rejects the stale write. `onLost: 'return'` reports a committed transfer as a success,
+   * even if the locks were lost at the last moment.
+   *
+   * @returns `false` if the payer's balance is too low, or if both accounts are the same
    */
   @Locked(['account:<from>', 'account:<to>'], { transaction: true, onLost: 'return' })
   async transfer(from: string, to: string, cents: number): Promise<boolean> {
@@ -18,8 +21,9 @@ export class TransfersService {
     const accounts = currentTransaction().getRepository(Account);
     const payer = await accounts.findOneByOrFail({ id: from });
     const payee = await accounts.findOneByOrFail({ id: to });
-    // MySQL finds `alice` under `ALICE`, too. That is another key, so somebody else may have the lock of this row.
-    if (payer.id !== from || payee.id !== to) throw new NotFoundException('There is no such account.');
+    // MySQL ignores case, so `ALICE` finds the row of `alice`. Lock keys are case-sensitive, so that row would not be
+    // locked.
+    if (payer.id !== from || payee.id !== to) throw new NotFoundException('Account not found.');
     if (from === to || payer.cents < cents) return false;
     await accounts.update({ id: from }, { cents: payer.cents - cents });
     await accounts.update({ id: to }, { cents: payee.cents + cents });

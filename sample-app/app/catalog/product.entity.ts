@@ -5,7 +5,7 @@ export class Product {
   @PrimaryColumn('integer')
   id!: number;
 
-  /** Which rebuild it comes from. All products of a catalog come from the same one. */
+  /** The rebuild that wrote this row. In a consistent catalog, all products have the same revision. */
   @Column('integer')
   revision!: number;
 }

@@ -5,16 +5,19 @@ import { type ClientProxy, ClientProxyFactory, Transport } from '@nestjs/microse
 import { firstValueFrom, timeout } from 'rxjs';
 import type { Environment } from '../shop/environment.js';
 
-/** Longer than a worker waits for a lock (15 s), so that its own answer comes first. */
-const ANSWER_MS = 20_000;
-/** How long a request looks for a worker that lives. */
-const PATIENCE_MS = 20_000;
+/** Longer than a worker's wait for a lock (15 s), so that the worker's own timeout error arrives first. */
+const REPLY_TIMEOUT_MS = 20_000;
+/** The maximum time for which a request is retried on other workers. */
+const RETRY_TIMEOUT_MS = 20_000;
 
-/** The order workers, taken in turn. A request whose worker dies goes to the next: orders are idempotent. */
+/**
+ * Sends requests to the order workers, round-robin. If a worker dies, the request is retried on the next one. This is
+ * safe because orders are idempotent.
+ */
 @Injectable()
 export class WorkerPool implements OnApplicationShutdown {
   private readonly workers: readonly ClientProxy[];
-  private turn = 0;
+  private nextIndex = 0;
 
   constructor(config: ConfigService<Environment, true>) {
     const ports: readonly number[] = config.get('WORKER_PORTS');
@@ -24,16 +27,17 @@ export class WorkerPool implements OnApplicationShutdown {
   }
 
   async send<T>(pattern: string, message: unknown): Promise<T> {
-    const deadline = performance.now() + PATIENCE_MS;
+    const deadline = performance.now() + RETRY_TIMEOUT_MS;
     for (;;) {
-      const worker = this.workers[this.turn++ % this.workers.length];
+      const worker = this.workers[this.nextIndex++ % this.workers.length];
       if (!worker) throw new ServiceUnavailableException('No worker is configured.');
       try {
-        return await firstValueFrom(worker.send<T>(pattern, message).pipe(timeout(ANSWER_MS)));
+        return await firstValueFrom(worker.send<T>(pattern, message).pipe(timeout(REPLY_TIMEOUT_MS)));
       } catch (error) {
-        // An Error comes from the connection; what a worker threw arrives as a plain object and is final.
+        // Connection errors and timeouts are Error instances. An error thrown by a worker arrives as a plain object,
+        // and is not retried.
         if (!(error instanceof Error)) throw new ServiceUnavailableException(error);
-        if (performance.now() > deadline) throw new ServiceUnavailableException('No worker answers.');
+        if (performance.now() > deadline) throw new ServiceUnavailableException('No worker is responding.');
         await setTimeout(10);
       }
     }

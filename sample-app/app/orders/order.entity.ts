@@ -1,6 +1,6 @@
 import { Column, Entity, Index, PrimaryColumn } from 'typeorm';
 
-/** One item sold. The request id is the primary key: a request that is sent twice cannot buy twice. */
+/** The sale of one item. The request ID is the primary key, so a retried request cannot create a second order. */
 @Entity('flash_sale_orders')
 @Index(['sku', 'buyer'])
 export class Order {

@@ -15,34 +15,37 @@ export class OrdersService {
   ) {}
 
   /**
-   * Read, decide, pay, write. Between the read and the write other processes run, so this is right only under a lock
-   * that is taken before the read and kept until after the commit: lock outside, transaction inside.
+   * Checks the stock, charges the buyer and saves the order.
    *
-   * @param guardedBy the lease whose token both transactions check first: should this process be stopped for so long that
-   *   another has begun to sell, nothing is written. The read raises the fence, so that it cannot be overtaken from behind
+   * Other processes can run between the read and the write. The caller must therefore acquire the lock before the read
+   * and hold it until after the commit: the lock goes outside, and the transactions go inside.
+   *
+   * @param lease the lease whose fencing token both transactions check. If this process pauses and a newer holder
+   * starts selling, the write is rejected. The read is fenced too: it records the token, so that an older holder cannot
+   * change the stock after the read.
    */
-  async place(order: PlaceOrder, guardedBy?: Lease): Promise<Outcome> {
-    const { earlier, remaining } = guardedBy
-      ? await fencedTransaction(this.dataSource, guardedBy, (manager) => this.read(manager, order))
+  async place(order: PlaceOrder, lease?: Lease): Promise<Outcome> {
+    const { existing, remaining } = lease
+      ? await fencedTransaction(this.dataSource, lease, (manager) => this.read(manager, order))
       : await this.read(this.dataSource.manager, order);
-    // The gateway repeats a request whose answer was lost: what was sold then stays sold.
-    if (earlier) return isSame(earlier, order) ? 'sold' : 'one per buyer';
+    // The gateway retries a request if the reply was lost. A retry of a successful order must succeed again.
+    if (existing) return isRetry(existing, order) ? 'sold' : 'one per buyer';
     if (remaining < 1) return 'sold out';
 
-    // This process can die before it has written the order. So a charge without an order has to be given back later.
+    // If this process dies before it saves the order, the charge has no order. A real shop must refund such charges.
     await this.payments.charge(order.requestId);
 
-    // Paying took its time: is the lock still ours? Throws before anything is written if it is not.
+    // The lock may have been lost during the payment. If so, this throws before anything is written.
     findCurrentLease()?.assertHeld();
     const write = (manager: EntityManager): Promise<void> => this.write(manager, order, remaining - 1);
-    await (guardedBy ? fencedTransaction(this.dataSource, guardedBy, write) : plainTransaction(this.dataSource, write));
+    await (lease ? fencedTransaction(this.dataSource, lease, write) : plainTransaction(this.dataSource, write));
     return 'sold';
   }
 
   private async read(manager: EntityManager, { requestId, buyer, sku }: PlaceOrder) {
-    const earlier = await manager.findOneBy(Order, [{ requestId }, { sku, buyer }]);
+    const existing = await manager.findOneBy(Order, [{ requestId }, { sku, buyer }]);
     const { remaining } = await manager.findOneByOrFail(Stock, { sku });
-    return { earlier, remaining };
+    return { existing, remaining };
   }
 
   private async write(manager: EntityManager, order: PlaceOrder, remaining: number): Promise<void> {
@@ -51,7 +54,7 @@ export class OrdersService {
   }
 }
 
-/** Not only the id, which the client chooses: it may have used it before. */
-function isSame(earlier: Order, { requestId, buyer, sku }: PlaceOrder): boolean {
-  return earlier.requestId === requestId && earlier.buyer === buyer && earlier.sku === sku;
+/** Compares all fields, because the client chooses the request ID and may reuse it for a different order. */
+function isRetry(existing: Order, { requestId, buyer, sku }: PlaceOrder): boolean {
+  return existing.requestId === requestId && existing.buyer === buyer && existing.sku === sku;
 }

@@ -1,12 +1,12 @@
-/** What a buyer sends, and what the gateway passes on to a worker. */
+/** The order that a buyer sends to the gateway, and that the gateway forwards to a worker. */
 export interface PlaceOrder {
-  /** Chosen by the buyer; the same for every repetition of one request. */
+  /** The idempotency key. The buyer chooses it, and uses the same value for every retry of a request. */
   readonly requestId: string;
   readonly buyer: string;
   readonly sku: string;
 }
 
-/** What came of it. A refusal is an answer, not an error. */
+/** The result of an order. A rejected order is a normal result, not an error. */
 export type Outcome = 'sold' | 'sold out' | 'one per buyer';
 
 /** The message pattern that the workers handle. */

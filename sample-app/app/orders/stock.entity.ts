@@ -1,6 +1,6 @@
 import { Column, Entity, PrimaryColumn } from 'typeorm';
 
-/** How many items of one SKU are left. */
+/** The remaining stock of one SKU. */
 @Entity('flash_sale_stock')
 export class Stock {
   @PrimaryColumn('varchar', { length: 64 })

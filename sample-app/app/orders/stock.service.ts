@@ -6,13 +6,13 @@ import { Repository } from 'typeorm';
 import { Order } from './order.entity.js';
 import { Stock } from './stock.entity.js';
 
-/** What the database says about the sale of one SKU. */
-export interface Books {
-  /** Orders written. */
+/** The sales figures of one SKU, read from the database. */
+export interface SaleTotals {
+  /** The number of orders. */
   readonly sold: number;
-  /** Orders beyond the first of a buyer. */
+  /** The number of orders that exceed the limit of one per buyer. */
   readonly duplicates: number;
-  /** Items left. */
+  /** The remaining stock. */
   readonly left: number;
 }
 
@@ -23,7 +23,10 @@ export class StockService {
     @InjectRepository(Stock) private readonly stock: Repository<Stock>,
   ) {}
 
-  /** The key under which orders are placed, so nobody sells this item meanwhile; and a transaction with its guard. */
+  /**
+   * Adds stock in a fenced transaction. Uses the same key as `OrdersController.place`, so no order for this SKU runs at
+   * the same time.
+   */
   @Locked('sku:<sku>', { wait: '5s', transaction: true })
   async restock(sku: string, items: number): Promise<void> {
     const manager = currentTransaction();
@@ -31,7 +34,7 @@ export class StockService {
     await manager.upsert(Stock, { sku, remaining: remaining + items }, ['sku']);
   }
 
-  async books(sku: string): Promise<Books> {
+  async getTotals(sku: string): Promise<SaleTotals> {
     const { remaining } = await this.stock.findOneByOrFail({ sku });
     const counts = await this.orders
       .createQueryBuilder()

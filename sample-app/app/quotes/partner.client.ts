@@ -7,10 +7,10 @@ export interface Quote {
   readonly price: number;
 }
 
-/** One that does not answer would keep a permit from all others. */
+/** Without a timeout, a request that hangs would hold its permit indefinitely. */
 const TIMEOUT_MS = 10_000;
 
-/** The API of the partner, as it is: it refuses what goes beyond its limit. */
+/** Calls the partner's API without locking. The partner responds with 429 to requests above its concurrency limit. */
 @Injectable()
 export class PartnerClient {
   constructor(private readonly config: ConfigService<Environment, true>) {}
@@ -18,9 +18,9 @@ export class PartnerClient {
   async quote(account: string, parcel: string): Promise<Quote> {
     const query = new URLSearchParams({ account, parcel }).toString();
     const signal = AbortSignal.timeout(TIMEOUT_MS);
-    const answer = await fetch(`${this.config.get<string>('PARTNER_URL')}/?${query}`, { signal });
-    if (answer.status === 429) throw new HttpException('The partner is busy.', HttpStatus.TOO_MANY_REQUESTS);
-    if (!answer.ok) throw new HttpException('The partner gives no quote.', HttpStatus.BAD_GATEWAY);
-    return (await answer.json()) as Quote;
+    const response = await fetch(`${this.config.get<string>('PARTNER_URL')}/?${query}`, { signal });
+    if (response.status === 429) throw new HttpException('The partner is busy.', HttpStatus.TOO_MANY_REQUESTS);
+    if (!response.ok) throw new HttpException('The partner returned an error.', HttpStatus.BAD_GATEWAY);
+    return (await response.json()) as Quote;
   }
 }

@@ -6,7 +6,7 @@ import { PartnerClient, type Quote } from './partner.client.js';
 export class QuotesService {
   constructor(private readonly partner: PartnerClient) {}
 
-  /** The partner answers five requests at once for each account, and does not ask which process they come from. */
+  /** The partner allows five concurrent requests per account. A semaphore enforces that limit across all processes. */
   @Locked('partner:<account>', { permits: 5 })
   async quote(account: string, parcel: string): Promise<Quote> {
     return await this.partner.quote(account, parcel);

@@ -5,11 +5,11 @@ export class CachedValue {
   @PrimaryColumn('varchar', { length: 255 })
   name!: string;
 
-  /** JSON. */
+  /** The value, serialised as JSON. */
   @Column('text')
   value!: string;
 
-  /** In ms since 1970. */
+  /** The expiry time, in ms since the Unix epoch. */
   @Column('bigint')
   expires!: number;
 }

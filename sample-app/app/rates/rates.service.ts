@@ -12,8 +12,8 @@ export class RatesService {
   ) {}
 
   /**
-   * When the rates are 5 s old, one instance asks the bank for new ones. Until they are there, callers get the old ones, which are never
-   * older than 35 s.
+   * Returns cached rates, with protection against a cache stampede. When the rates are 5 s old, only one instance
+   * reloads them. During the reload, callers get the stale rates, which are at most 35 s old.
    */
   async rates(currency: string): Promise<Rates> {
     return await this.locks.refresh(this.cache, `rates:${currency}`, { fresh: '5s', stale: '30s' }, () =>

@@ -3,7 +3,7 @@ import { plainTransaction } from 'nestjs-locked/typeorm';
 import { DataSource, MoreThan } from 'typeorm';
 import { CachedValue } from './cached-value.entity.js';
 
-/** A cache that all instances share, in the database that they have already. It has the methods of NestJS's `Cache`. */
+/** A cache in the application's database, shared by all instances. `get()` and `set()` match NestJS's `Cache`. */
 @Injectable()
 export class SharedCache {
   constructor(private readonly dataSource: DataSource) {}

@@ -1,18 +1,19 @@
 import { Column, Entity, PrimaryGeneratedColumn } from 'typeorm';
 
-/** How a job sees to it that it runs once for each tick. */
-export type Way = 'unlocked' | 'lockRunDelete' | 'once';
+/** The three implementations of the job that the demo compares. Only `once` runs exactly once per tick. */
+export type Variant = 'unlocked' | 'lockRunDelete' | 'once';
 
-/** One run of a job. Nothing is unique here: a tick that is done twice is to be seen. */
+/** One run of a job. `tick` has no unique constraint, so that the demo can count duplicate runs. */
 @Entity('scheduled_reports')
 export class Report {
   @PrimaryGeneratedColumn()
   id!: number;
 
+  /** The job variant that wrote this report. */
   @Column('varchar', { length: 16 })
-  way!: Way;
+  way!: Variant;
 
-  /** When it was due, in ms since 1970. */
+  /** The scheduled time of the run, in ms since the Unix epoch. */
   @Column('bigint')
   tick!: number;
 }

@@ -7,6 +7,7 @@ import { ReportsService } from './reports.service.js';
 export class ReportJob {
   constructor(private readonly reports: ReportsService) {}
 
+  /** Runs once per tick across all instances. If an instance dies during a run, another one takes over the tick. */
   @Cron('*/4 * * * * *')
   @Locked('report', { once: 'tick', catchUp: '6h' })
   async write(): Promise<void> {

@@ -3,9 +3,9 @@ import { Injectable } from '@nestjs/common';
 import type { Lease } from 'nestjs-locked';
 import { fencedTransaction, plainTransaction } from 'nestjs-locked/typeorm';
 import { DataSource, type EntityManager } from 'typeorm';
-import { Report, type Way } from './report.entity.js';
+import { Report, type Variant } from './report.entity.js';
 
-/** How long it takes to make a report. */
+/** The simulated time to generate a report. */
 const WORK_MS = 500;
 
 @Injectable()
@@ -13,27 +13,26 @@ export class ReportsService {
   constructor(private readonly dataSource: DataSource) {}
 
   /**
-   * The slow work first, then a short transaction.
+   * Generates a report and saves it. The slow work comes first, so that the transaction stays short.
    *
-   * @param guardedBy the lease of a job with `once: 'tick'`: only its present holder can write, and only once for each tick
+   * @param lease the lease of a job with `once: 'tick'`. The fencing check then rejects a write from a stale
+   * holder, and a second write for the same tick.
    */
-  async write(way: Way, tick: Date, guardedBy?: Lease): Promise<void> {
+  async write(variant: Variant, tick: Date, lease?: Lease): Promise<void> {
     await setTimeout(WORK_MS);
     const save = async (manager: EntityManager): Promise<void> => {
-      await manager.insert(Report, { way, tick: tick.getTime() });
+      await manager.insert(Report, { way: variant, tick: tick.getTime() });
     };
-    await (guardedBy
-      ? fencedTransaction(this.dataSource, guardedBy, { tick }, save)
-      : plainTransaction(this.dataSource, save));
+    await (lease ? fencedTransaction(this.dataSource, lease, { tick }, save) : plainTransaction(this.dataSource, save));
   }
 
-  /** How often each tick was done, by the time when it was due. */
-  async runs(way: Way): Promise<Map<number, number>> {
+  /** Returns the number of runs for each tick, keyed by the tick's scheduled time. */
+  async countRuns(variant: Variant): Promise<Map<number, number>> {
     const rows = await this.dataSource
       .createQueryBuilder(Report, 'report')
       .select('tick')
       .addSelect('count(*)', 'runs')
-      .where({ way })
+      .where({ way: variant })
       .groupBy('tick')
       .getRawMany<{ tick: string; runs: string }>();
     return new Map(rows.map(({ tick, runs }) => [Number(tick), Number(runs)]));

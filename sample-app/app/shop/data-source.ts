@@ -2,32 +2,34 @@ import type { TypeOrmModuleOptions } from '@nestjs/typeorm';
 import libsql, { type Database } from 'libsql';
 import { CreateFences1767225600001 } from 'nestjs-locked/typeorm';
 
-/** What all engines share. The fence table comes by its migration, which the back office runs. */
-const COMMON = {
+/** Options for all databases. The migration creates the fence table; the demo runner runs it before a demo starts. */
+const COMMON_OPTIONS = {
   autoLoadEntities: true,
   retryAttempts: 0,
   migrations: [CreateFences1767225600001],
   migrationsTableName: 'flash_sale_migrations',
 };
 
-/** The shop's database: a file that several processes share, or a server. */
-export function dataSourceOf(url: string): TypeOrmModuleOptions {
+/** Returns the TypeORM options for a database server, or for a SQLite file that several processes share. */
+export function createDataSourceOptions(url: string): TypeOrmModuleOptions {
   const [scheme = ''] = url.split(':');
   if (scheme === 'sqlite') {
     return {
-      ...COMMON,
+      ...COMMON_OPTIONS,
       type: 'better-sqlite3',
-      // Has the interface of better-sqlite3, and need not be compiled.
+      // libsql has the same API as better-sqlite3, and needs no compiler to install.
       driver: libsql,
       database: url.replace(/^sqlite:(\/\/)?/, ''),
       enableWAL: true,
       prepareDatabase: (connection: Database) => {
-        // No flush to the disk at each COMMIT, as better-sqlite3 has it of itself: a power cut may cost the last orders.
+        // Do not flush to disk on every COMMIT, like better-sqlite3's default. A power failure may lose the latest
+        // orders.
         connection.exec('PRAGMA synchronous = NORMAL');
       },
-      // In ms. SQLite waits for a busy file by stopping the event loop: hardly at all here, transactions wait elsewhere.
+      // The busy timeout, in ms. It is short because SQLite blocks the event loop while it waits. The transaction
+      // helpers of nestjs-locked retry asynchronously instead.
       timeout: 5,
     };
   }
-  return { ...COMMON, type: scheme.startsWith('postgres') ? 'postgres' : 'mysql', url };
+  return { ...COMMON_OPTIONS, type: scheme.startsWith('postgres') ? 'postgres' : 'mysql', url };
 }

@@ -2,13 +2,13 @@ import { Module } from '@nestjs/common';
 import { ConfigModule, ConfigService } from '@nestjs/config';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { LockModule } from 'nestjs-locked';
-import { dataSourceOf } from './data-source.js';
+import { createDataSourceOptions } from './data-source.js';
 import { type Environment, readEnvironment } from './environment.js';
 
-/** A worker that dies holding a lock keeps its buyers waiting for so long, and no longer. */
+/** The default lease. If a worker dies while it holds a lock, other buyers wait at most this long. */
 export const LEASE_MS = 2_000;
 
-/** What every process shares: configuration and locks. */
+/** Sets up the configuration and the locks. */
 @Module({
   imports: [
     ConfigModule.forRoot({
@@ -28,13 +28,13 @@ export const LEASE_MS = 2_000;
 })
 export class LocksModule {}
 
-/** With the database. */
+/** Adds the database to `LocksModule`. */
 @Module({
   imports: [
     LocksModule,
     TypeOrmModule.forRootAsync({
       inject: [ConfigService],
-      useFactory: (config: ConfigService<Environment, true>) => dataSourceOf(config.get('DATABASE_URL')),
+      useFactory: (config: ConfigService<Environment, true>) => createDataSourceOptions(config.get('DATABASE_URL')),
     }),
   ],
 })

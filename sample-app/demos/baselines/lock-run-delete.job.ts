@@ -2,11 +2,11 @@ import { Injectable } from '@nestjs/common';
 import { Cron } from '@nestjs/schedule';
 import { Locked } from 'nestjs-locked';
 import { ReportsService } from '../../app/reports/reports.service.js';
-import { tickByClock } from './tick-by-clock.js';
+import { getNearestTick } from './nearest-tick.js';
 
 /**
- * What is often copied: whoever gets the lock does the job, the others skip it. The lock is gone after the run. Who comes a little
- * later does the job again; and if its holder has died, nobody does it.
+ * A common but unsafe pattern: the instance that gets the lock runs the job, and the others skip it. The lock is
+ * released after the run, so an instance whose timer fires late repeats the job. If the holder dies, the tick is lost.
  */
 @Injectable()
 export class LockRunDeleteJob {
@@ -15,6 +15,6 @@ export class LockRunDeleteJob {
   @Cron('*/4 * * * * *')
   @Locked('lock-run-delete', { wait: 0, onBusy: 'skip' })
   async write(): Promise<void> {
-    await this.reports.write('lockRunDelete', tickByClock());
+    await this.reports.write('lockRunDelete', getNearestTick());
   }
 }

@@ -1,7 +1,10 @@
-/** How often the jobs run, as their `@Cron` says. It is longer than a lease and a run: a tick can be taken over before the next one. */
+/**
+ * The interval of the jobs' `@Cron` expression. It exceeds a lease plus a run, so a takeover can finish before the next
+ * tick.
+ */
 export const PERIOD_MS = 4_000;
 
-/** The tick that a timer has just rung for, by the clock of this machine. */
-export function tickByClock(): Date {
+/** Returns the tick that is closest to the local clock, which is the tick whose timer has just fired. */
+export function getNearestTick(): Date {
   return new Date(Math.round(Date.now() / PERIOD_MS) * PERIOD_MS);
 }

@@ -2,7 +2,7 @@ import { Injectable } from '@nestjs/common';
 import { BankClient, type Rates } from '../../app/rates/bank.client.js';
 import { SharedCache } from '../../app/rates/shared.cache.js';
 
-/** What is often written: whoever does not find the rates asks the bank. When they expire, all callers of that moment do. */
+/** Plain cache-aside: every cache miss calls the bank. When the rates expire, this causes a cache stampede. */
 @Injectable()
 export class UnlockedRatesService {
   constructor(

@@ -4,7 +4,7 @@ import { plainTransaction } from 'nestjs-locked/typeorm';
 import { DataSource, Repository } from 'typeorm';
 import { Account } from '../../app/accounts/account.entity.js';
 
-/** What is often written: read, reckon, save. Of two transfers at the same time, one overwrites what the other one has saved. */
+/** Read-modify-write without a lock: concurrent transfers overwrite each other's balances. */
 @Injectable()
 export class UnlockedTransfersService {
   constructor(

@@ -1,13 +1,13 @@
-import { requestsShow } from '../harness/requests.show.js';
+import { defineHttpDemo } from '../harness/http-demo.js';
 import { CACHE_REPORT } from './report.js';
 
-export const cacheShow = requestsShow({
+export const createCacheDemo = defineHttpDemo({
   name: 'cache',
   description:
-    'Four processes share a cache. Many requests come when a value has expired, first without and then with refresh().',
-  promise: 'with refresh() one process loaded the value each time it had expired',
+    'Sends many requests for an expired value to four processes that share a cache, first without and then with refresh().',
+  successCondition: 'refresh() loaded the value only once per expiry',
   requests: [2_000, 500],
   database: 'the cache',
   report: CACHE_REPORT,
-  run: async (requests) => await (await import('./expired-value.js')).expiredValue(requests),
+  run: async (requests) => await (await import('./stampede.js')).runStampede(requests),
 });

@@ -1,44 +1,48 @@
-import type { Report, Way } from '../harness/report.js';
+import type { Report, Variant } from '../harness/report.js';
 import type { Timing } from '../harness/requests.js';
-import { count } from '../harness/table.js';
+import { formatCount } from '../harness/table.js';
 
-/** How long the rates are fresh, as both services say. */
+/** How long the rates stay fresh. Must match `RatesService` and `UnlockedRatesService`. */
 export const FRESH_MS = 5_000;
 
-export const TITLES: Readonly<Record<Way, string>> = { unlocked: 'without refresh()', locked: 'with refresh()' };
+export const TITLES: Readonly<Record<Variant, string>> = { unlocked: 'without refresh()', locked: 'with refresh()' };
 
-/** What came of one run. */
+/** The result of one run, as printed by `--json`. */
 export interface CacheRun extends Timing {
-  readonly way: Way;
+  readonly way: Variant;
   readonly requests: number;
-  /** How often the value was loaded. */
+  /** The number of requests that reached the bank. */
   readonly loads: number;
   /** Requests that failed. */
   readonly errors: number;
 }
 
-/** How often the value can have expired: on a slow machine it does so again before the last request is answered. */
-function expiriesIn({ elapsedMs }: CacheRun): number {
+/**
+ * Returns the maximum number of expiries during a run. On a slow machine, the value expires again before the run ends.
+ */
+function countExpiries({ elapsedMs }: CacheRun): number {
   return 1 + Math.floor(elapsedMs / FRESH_MS);
 }
 
-const times = (value: number): string => (value === 1 ? 'once' : `${count(value)} times`);
+const formatTimes = (value: number): string => (value === 1 ? 'once' : `${formatCount(value)} times`);
 
 export const CACHE_REPORT: Report<CacheRun> = {
-  titleOf: ({ way }) => TITLES[way],
+  getTitle: ({ way }) => TITLES[way],
   figures: [
-    ['requests', ({ requests }) => count(requests)],
-    ['loads', ({ loads }) => count(loads)],
-    ['errors', ({ errors }) => count(errors)],
-    ['p50 / p99', ({ p50Ms, p99Ms }) => `${count(p50Ms)} / ${count(p99Ms)} ms`],
+    ['requests', ({ requests }) => formatCount(requests)],
+    ['loads', ({ loads }) => formatCount(loads)],
+    ['errors', ({ errors }) => formatCount(errors)],
+    ['p50 / p99', ({ p50Ms, p99Ms }) => `${formatCount(p50Ms)} / ${formatCount(p99Ms)} ms`],
   ],
-  broken: (run) => {
-    const broken: string[] = [];
-    const expiries = expiriesIn(run);
-    if (run.loads > expiries) broken.push(`the value expired ${times(expiries)}, and was loaded ${times(run.loads)}`);
-    if (run.loads === 0) broken.push('the value was not loaded');
-    if (run.errors > 0) broken.push(`${count(run.errors)} requests failed`);
-    return broken;
+  findViolations: (run) => {
+    const violations: string[] = [];
+    const expiries = countExpiries(run);
+    if (run.loads > expiries)
+      violations.push(`the value expired ${formatTimes(expiries)} but was loaded ${formatTimes(run.loads)}`);
+    if (run.loads === 0) violations.push('the value was not loaded');
+    if (run.errors > 0) violations.push(`${formatCount(run.errors)} requests failed`);
+    return violations;
   },
-  kept: ({ requests, loads }) => `the value was loaded ${times(loads)} for ${count(requests)} requests`,
+  describeSuccess: ({ requests, loads }) =>
+    `the value was loaded ${formatTimes(loads)} for ${formatCount(requests)} requests`,
 };

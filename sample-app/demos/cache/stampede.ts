@@ -1,25 +1,25 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { RatesModule } from '../../app/rates/rates.module.js';
-import { openOffice } from '../harness/office.js';
-import type { Way } from '../harness/report.js';
-import { showRequests, warmUp } from '../harness/requests.js';
-import { say } from '../harness/say.js';
-import { pathOf, withWebPrograms } from '../harness/web-program.js';
+import { openAdminApp } from '../harness/admin-app.js';
+import type { Variant } from '../harness/report.js';
+import { sendRequestsWithProgress, warmUp } from '../harness/requests.js';
+import { log } from '../harness/log.js';
+import { getVariantPath, withHttpProcesses } from '../harness/http-process.js';
 import { Bank } from './bank.js';
 import { type CacheRun, FRESH_MS, TITLES } from './report.js';
 
-/** If no load has come after this time, the report says so. */
-const LOAD_WAIT_MS = 30_000;
+/** The time to wait for the background load. After that, the report says that the value was not loaded. */
+const LOAD_TIMEOUT_MS = 30_000;
 
 /** Sends many requests for a cached value that has just expired. */
-export async function expiredValue(requests: number): Promise<CacheRun[]> {
-  const office = await openOffice(RatesModule);
-  await office.close();
+export async function runStampede(requests: number): Promise<CacheRun[]> {
+  const admin = await openAdminApp(RatesModule);
+  await admin.close();
   const bank = new Bank();
   await bank.open();
   try {
-    return await withWebPrograms('rates', { LOCK_LEASE: '10s', PARTNER_URL: bank.url }, async (urls) => [
+    return await withHttpProcesses('rates', { LOCK_LEASE: '10s', PARTNER_URL: bank.url }, async (urls) => [
       await run(urls, bank, requests, 'unlocked'),
       await run(urls, bank, requests, 'locked'),
     ]);
@@ -28,44 +28,45 @@ export async function expiredValue(requests: number): Promise<CacheRun[]> {
   }
 }
 
-async function run(urls: readonly string[], bank: Bank, requests: number, way: Way): Promise<CacheRun> {
-  await warmUp(urls, pathOf(way, `/rates/${randomUUID()}`), 1_000);
-  // A currency of its own for each run: nothing in the database has to be cleared away.
-  const path = pathOf(way, `/rates/${randomUUID()}`);
-  await expire(`${urls[0] ?? ''}${path}`);
-  return await askForRates(urls, path, bank, requests, way);
+async function run(urls: readonly string[], bank: Bank, requests: number, variant: Variant): Promise<CacheRun> {
+  await warmUp(urls, getVariantPath(variant, `/rates/${randomUUID()}`), 1_000);
+  // Each run uses a new currency, so the database needs no cleanup.
+  const path = getVariantPath(variant, `/rates/${randomUUID()}`);
+  await loadAndExpire(`${urls[0] ?? ''}${path}`);
+  return await requestRates(urls, path, bank, requests, variant);
 }
 
-/** Has the value loaded, and waits until it is no longer fresh. */
-async function expire(url: string): Promise<void> {
+/** Loads the value into the cache, and waits until it is no longer fresh. */
+async function loadAndExpire(url: string): Promise<void> {
   const { ok, status } = await fetch(url);
-  if (!ok) throw new Error(`The service answers ${status}; see above what it said.`);
-  say(`Four processes share a cached value. It expires in ${FRESH_MS / 1000} s.`);
+  if (!ok) throw new Error(`The rates service responded with status ${status}. See its output above.`);
+  log(`Four processes share a cached value. It expires in ${FRESH_MS / 1000} s.`);
   await setTimeout(FRESH_MS);
 }
 
-async function askForRates(
+async function requestRates(
   urls: readonly string[],
   path: string,
   bank: Bank,
   requests: number,
-  way: Way,
+  variant: Variant,
 ): Promise<CacheRun> {
-  const before = bank.asked;
+  const before = bank.requestCount;
   let served = 0;
-  const timing = await showRequests(
-    `${TITLES[way].padEnd(17)} {bar} answered {value} · loads {loads}`,
+  const timing = await sendRequestsWithProgress(
+    `${TITLES[variant].padEnd(17)} {bar} responses {value} · loads {loads}`,
     {
       urls,
       amount: requests,
       request: { method: 'GET', path },
-      onAnswer: (status) => {
+      onResponse: (status) => {
         if (status === 200) served++;
       },
     },
-    () => ({ loads: bank.asked - before }),
+    () => ({ loads: bank.requestCount - before }),
   );
-  // refresh() returns the old value at once, and loads in the background. So the load can begin after the last answer.
-  await bank.untilAnsweredMoreThan(before, LOAD_WAIT_MS);
-  return { way, requests, loads: bank.asked - before, errors: requests - served, ...timing };
+  // refresh() returns the stale value immediately and loads in the background, so the load can start after the last
+  // response.
+  await bank.waitForMoreResponses(before, LOAD_TIMEOUT_MS);
+  return { way: variant, requests, loads: bank.requestCount - before, errors: requests - served, ...timing };
 }

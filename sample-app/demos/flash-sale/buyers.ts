@@ -1,22 +1,22 @@
 import type { Mode } from '../baselines/sale-mode.js';
 import { sendRequests, type Timing } from '../harness/requests.js';
 
-/** Every buyer sends its order twice, as people do who see no answer at once: the second must be refused. */
+/** Every buyer orders twice, like a user who double-clicks. The shop must reject one of the two orders. */
 export const ORDERS_PER_BUYER = 2;
 
 export interface BuyersReport extends Timing {
   readonly refused: number;
-  /** Everything that was neither sold nor refused, also what got no answer at all. */
+  /** Orders that were neither sold nor refused, including those without a response. */
   readonly errors: number;
 }
 
-/** Sends all buyers to the shop over HTTP; `onAnswer` hears the status of each answer. */
+/** Sends the orders of all buyers to the shop over HTTP, and calls `onResponse` with each response status. */
 export async function sendBuyers(
   url: string,
   mode: Mode,
   sku: string,
   buyers: number,
-  onAnswer: (status: number) => void,
+  onResponse: (status: number) => void,
 ): Promise<BuyersReport> {
   const amount = buyers * ORDERS_PER_BUYER;
   let sent = 0;
@@ -25,16 +25,16 @@ export async function sendBuyers(
   const timing = await sendRequests({
     urls: [url],
     amount,
-    onAnswer: (status) => {
+    onResponse: (status) => {
       if (status === 201) sold++;
       if (status === 409) refused++;
-      onAnswer(status);
+      onResponse(status);
     },
     request: {
       method: 'POST',
       path: mode === 'locked' ? '/orders' : `/orders/${mode}`,
       headers: { 'content-type': 'application/json' },
-      // Neighbouring orders come over different connections, so a buyer's two orders race each other.
+      // Consecutive orders use different connections, so a buyer's two orders race each other.
       setupRequest: (request) => {
         const n = sent++;
         const buyer = `buyer-${Math.floor(n / ORDERS_PER_BUYER)}`;

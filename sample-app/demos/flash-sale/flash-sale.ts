@@ -4,39 +4,39 @@ import { OrdersModule } from '../../app/orders/orders.module.js';
 import type { Mode } from '../baselines/sale-mode.js';
 import { StockService } from '../../app/orders/stock.service.js';
 import { ShopModule } from '../../app/shop/shop.module.js';
-import { openOffice } from '../harness/office.js';
-import { type Accidents, beginAccidents } from './accidents.js';
+import { openAdminApp } from '../harness/admin-app.js';
+import { type InjectedFaults, injectFaults } from './faults.js';
 import { type BuyersReport, ORDERS_PER_BUYER, sendBuyers } from './buyers.js';
-import { Course } from './course.js';
-import { modesOf, type SaleOptions } from './options.js';
-import { showSale } from './progress.js';
-import { titleOf } from './report.js';
+import { SaleProgress } from './sale-progress.js';
+import { getModes, type SaleOptions } from './options.js';
+import { startSaleProgressBar } from './progress-bar.js';
+import { getTitle } from './report.js';
 import type { Run } from './run.js';
 import { Shop } from './shop.js';
 
-/** The shop's back office: restocks before a run and counts after it. Not part of what is measured. */
+/** Used by the demo runner to restock before a run and to read the totals. It handles no orders. */
 @Module({ imports: [ShopModule, OrdersModule] })
-class BackOfficeModule {}
+class AdminModule {}
 
-export async function flashSale(options: SaleOptions): Promise<Run[]> {
-  const office = await openOffice(BackOfficeModule);
+export async function runFlashSale(options: SaleOptions): Promise<Run[]> {
+  const admin = await openAdminApp(AdminModule);
   try {
     const shop = await Shop.open(options.workers);
     try {
       const runs: Run[] = [];
-      // A process that has just started is slow: that is not to be measured.
-      for (const mode of modesOf(options)) await warmUp(office.get(StockService), shop.url, options, mode);
-      for (const mode of modesOf(options)) runs.push(await sell(office.get(StockService), shop, options, mode));
+      // New processes are slow, so warm them up before measuring.
+      for (const mode of getModes(options)) await warmUp(admin.get(StockService), shop.url, options, mode);
+      for (const mode of getModes(options)) runs.push(await sell(admin.get(StockService), shop, options, mode));
       return runs;
     } finally {
       await shop.close();
     }
   } finally {
-    await office.close();
+    await admin.close();
   }
 }
 
-/** With a tenth of the buyers. */
+/** Runs a small sale with a tenth of the buyers. */
 async function warmUp(stock: StockService, url: string, options: SaleOptions, mode: Mode): Promise<void> {
   const sku = `warm-up-${randomUUID().slice(0, 8)}`;
   const buyers = Math.ceil(options.buyers / 10);
@@ -45,24 +45,24 @@ async function warmUp(stock: StockService, url: string, options: SaleOptions, mo
 }
 
 async function sell(stock: StockService, shop: Shop, options: SaleOptions, mode: Mode): Promise<Run> {
-  // An item of its own for each run: nothing in the database has to be cleared away.
+  // Each run uses a new SKU, so the database needs no cleanup.
   const sku = `sneaker-${randomUUID().slice(0, 8)}`;
   await stock.restock(sku, options.stock);
   const total = options.buyers * ORDERS_PER_BUYER;
-  const progress = showSale(titleOf(mode, options), total, () => stock.books(sku));
-  const course = new Course(options.stock, total);
+  const bar = startSaleProgressBar(getTitle(mode, options), total, () => stock.getTotals(sku));
+  const progress = new SaleProgress(options.stock, total);
   let report: BuyersReport;
-  let happened: Accidents;
+  let faults: InjectedFaults;
   try {
-    const accidents = beginAccidents(options, shop, course);
+    const injection = injectFaults(options, shop, progress);
     report = await sendBuyers(shop.url, mode, sku, options.buyers, (status) => {
-      progress.answered(course.answered(status));
+      bar.setCompleted(progress.recordResponse(status));
     });
-    happened = await accidents.end();
+    faults = await injection.end();
   } finally {
-    await progress.stop();
+    await bar.stop();
   }
-  const books = await stock.books(sku);
-  const oversold = Math.max(0, books.sold - options.stock);
-  return { mode, ...books, oversold, ...report, ...happened };
+  const totals = await stock.getTotals(sku);
+  const oversold = Math.max(0, totals.sold - options.stock);
+  return { mode, ...totals, oversold, ...report, ...faults };
 }

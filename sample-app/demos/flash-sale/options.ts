@@ -1,11 +1,12 @@
 import type { Mode } from '../baselines/sale-mode.js';
 import { InvalidArgumentError, Option } from 'commander';
 import {
-  between,
+  integerBetween,
   checkFiles,
   checkLock,
-  commandLine,
+  createCommand,
   databaseOption,
+  describeExitCodes,
   jsonOption,
   lockOption,
 } from '../harness/command-line.js';
@@ -16,65 +17,74 @@ export interface SaleOptions {
   readonly workers: number;
   readonly lock?: string;
   readonly database?: string;
-  /** At which percentages of the sale a worker is killed, in ascending order. */
+  /** The percentages of the sale at which a worker is killed, in ascending order. */
   readonly kill?: readonly number[];
-  /** At which a worker is stopped beyond its lease. */
+  /** The percentages at which a worker is paused for longer than its lease, in ascending order. */
   readonly pause?: readonly number[];
   readonly once?: Mode;
   readonly json?: true;
 }
 
 const DESCRIPTION =
-  'Sells a few items to many buyers in several NestJS processes, first without and then with @Locked.';
+  'Sells limited stock to many buyers through several NestJS processes, first without and then with @Locked.';
 
 const EPILOGUE = `
-Exit code: 0 every promise of the sale held, 1 one was broken, 2 it could not run (a bad argument, an unreachable store).
+${describeExitCodes('the last run sold the right number of items, at most one per buyer')}
 
 Examples: npm start -- --buyers 5000 --stock 50 --kill
           npm start -- --kill 20,50,80 --pause 10,40,70
           npm start -- --pause --lock redis://localhost --database postgres://user:password@localhost/shop`;
 
-/** @param usage what else there is to see */
-export function readOptions(argv: readonly string[], usage: string): SaleOptions {
-  const program = commandLine('npm start --', DESCRIPTION)
+/** @param usage the usage text, which also lists the other demos */
+export function parseOptions(argv: readonly string[], usage: string): SaleOptions {
+  const program = createCommand('npm start --', DESCRIPTION)
     .usage(usage)
-    .option('--buyers <number>', 'how many buyers; each sends its order twice', between(1, 100_000), 2000)
-    .option('--stock <number>', 'how many items there are to sell', between(1, 1_000_000), 100)
-    .option('--workers <number>', 'how many order workers (processes)', between(1, 64), 4)
+    .option('--buyers <number>', 'number of buyers; each orders twice', integerBetween(1, 100_000), 2000)
+    .option('--stock <number>', 'number of items for sale', integerBetween(1, 1_000_000), 100)
+    .option('--workers <number>', 'number of worker processes', integerBetween(1, 64), 4)
     .addOption(lockOption())
     .addOption(databaseOption('stock and orders'))
     .addOption(
-      new Option('--kill [percents]', 'kill -9 a worker in mid-sale and start another; 20,50,80: three times, then')
+      new Option(
+        '--kill [percents]',
+        'kill (SIGKILL) and restart a worker at these percentages of the sale, such as 20,50,80',
+      )
         .preset('50')
-        .argParser(percents),
+        .argParser(parsePercents),
     )
     .addOption(
       new Option(
         '--pause [percents]',
-        'stop a worker between the grant of its lock and BEGIN, beyond its lease, and wake it when others have sold on: ' +
-          'under the lock alone, and with its guard in the transaction',
+        'at these percentages, pause a worker that holds the lock until its lease has expired; ' +
+          'compares @Locked without and with fencing',
       )
         .preset('0')
-        .argParser(percents),
+        .argParser(parsePercents),
     )
-    .addOption(new Option('--once <how>', 'one run instead of two').choices(['locked', 'unguarded', 'unlocked']))
+    .addOption(
+      new Option('--once <mode>', 'run only this mode; "unguarded" is @Locked without fencing').choices([
+        'locked',
+        'unguarded',
+        'unlocked',
+      ]),
+    )
     .addOption(jsonOption())
     .addHelpText('after', EPILOGUE)
     .parse(argv);
   const options = program.opts<SaleOptions>();
-  if (options.workers > 1) checkLock(program, options.lock, 'Give --workers 1, or another --lock.');
+  if (options.workers > 1) checkLock(program, options.lock, 'Use --workers 1 or a different --lock.');
   checkFiles(program, options);
   return options;
 }
 
-/** How the runs of one show differ; the last one is what is promised. */
-export function modesOf({ once, pause }: SaleOptions): readonly Mode[] {
+/** Returns the mode of each run. The last run determines the exit code. */
+export function getModes({ once, pause }: SaleOptions): readonly Mode[] {
   if (once) return [once];
   return pause ? ['unguarded', 'locked'] : ['unlocked', 'locked'];
 }
 
-function percents(value: string): number[] {
+function parsePercents(value: string): number[] {
   const list = value.split(',').map(Number);
   if (/^\d+(,\d+)*$/.test(value) && list.every((percent) => percent < 100)) return list.sort((a, b) => a - b);
-  throw new InvalidArgumentError('Give whole numbers from 0 to 99, separated by commas.');
+  throw new InvalidArgumentError('Expected integers from 0 to 99, separated by commas.');
 }

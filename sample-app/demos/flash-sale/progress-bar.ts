@@ -1,18 +1,22 @@
-import type { Books } from '../../app/orders/stock.service.js';
-import { type Figures, type Progress, showProgress } from '../harness/progress.js';
+import type { SaleTotals } from '../../app/orders/stock.service.js';
+import { type Figures, type ProgressBar, startProgressBar } from '../harness/progress-bar.js';
 
-export interface SaleProgress extends Progress {
-  answered(orders: number): void;
+export interface SaleProgressBar extends ProgressBar {
+  setCompleted(orders: number): void;
 }
 
-/** How many orders are answered, and what the books say. */
-export function showSale(title: string, total: number, read: () => Promise<Books>): SaleProgress {
-  const format = `${title.padEnd(17)} {bar} sold {sold} · left {left} · waiting {waiting}`;
+/** Shows the number of completed orders, and the current totals from the database. */
+export function startSaleProgressBar(
+  title: string,
+  total: number,
+  readTotals: () => Promise<SaleTotals>,
+): SaleProgressBar {
+  const format = `${title.padEnd(19)} {bar} sold {sold} · left {left} · waiting {waiting}`;
   let done = 0;
-  const look = async (): Promise<Figures> => {
-    const { sold, left } = await read();
+  const readFigures = async (): Promise<Figures> => {
+    const { sold, left } = await readTotals();
     return { done, sold, left, waiting: total - done };
   };
-  const bar = showProgress(format, total, { done, sold: 0, left: '-', waiting: total }, look);
-  return { answered: (orders) => (done = orders), stop: () => bar.stop() };
+  const bar = startProgressBar(format, total, { done, sold: 0, left: '-', waiting: total }, readFigures);
+  return { setCompleted: (orders) => (done = orders), stop: () => bar.stop() };
 }

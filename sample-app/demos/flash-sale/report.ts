@@ -1,93 +1,98 @@
 import type { Mode } from '../baselines/sale-mode.js';
-import { type Report, tableOfRuns, TITLES, verdictOn } from '../harness/report.js';
-import { count } from '../harness/table.js';
+import { type Report, formatRunTable, TITLES, formatSummary } from '../harness/report.js';
+import { formatCount } from '../harness/table.js';
 import type { SaleOptions } from './options.js';
 import type { Run } from './run.js';
 
-/** How a run is called; beside one without the guard, what makes the difference is named. */
-export function titleOf(mode: Mode, { pause }: Pick<SaleOptions, 'pause'>): string {
+/** Returns the title of a run. With `--pause`, both runs use the lock, so the titles mention fencing. */
+export function getTitle(mode: Mode, { pause }: Pick<SaleOptions, 'pause'>): string {
   if (mode === 'unlocked') return TITLES.unlocked;
-  if (mode === 'unguarded') return '@Locked, no guard';
-  return pause ? '@Locked and guard' : TITLES.locked;
+  if (mode === 'unguarded') return '@Locked, no fencing';
+  return pause ? '@Locked and fencing' : TITLES.locked;
 }
 
 /**
- * What the sale promises and `run` did not keep, in words; empty when all is well. A killed worker may cost buyers their
- * answers, and a stale write that is refused costs one buyer its order; the books balance all the same.
+ * Describes each guarantee of the sale that the run violated. Some failed orders are expected: a killed worker may fail
+ * several, and each rejected stale write fails one. The stock must still add up.
  */
-export function brokenPromises(run: Run, { stock, buyers, kill }: SaleOptions): string[] {
-  const broken: string[] = [];
+export function findViolations(run: Run, { stock, buyers, kill }: SaleOptions): string[] {
+  const violations: string[] = [];
   if (run.oversold > 0) {
-    broken.push(`${count(run.oversold)} items oversold`);
+    violations.push(`${formatCount(run.oversold)} items oversold`);
   } else if (run.sold + run.left !== stock) {
-    broken.push(`${count(run.sold)} sold and ${count(run.left)} left of ${count(stock)}`);
+    violations.push(
+      `${formatCount(run.sold)} sold and ${formatCount(run.left)} left do not add up to ${formatCount(stock)}`,
+    );
   }
-  if (run.duplicates > 0) broken.push(`${count(run.duplicates)} orders beyond one per buyer`);
+  if (run.duplicates > 0) violations.push(pluralise(run.duplicates, 'duplicate order'));
   if (!kill) {
-    const failed = run.errors - refusals(run);
-    if (failed > 0) broken.push(`${count(failed)} orders failed`);
+    const failed = run.errors - countRefusedWrites(run);
+    if (failed > 0) violations.push(pluralise(failed, 'failed order'));
   }
-  // A worker that was killed costs some buyers their answers, and the others buy.
-  if (run.sold < Math.min(stock, kill ? buyers - run.errors : buyers)) broken.push(`only ${count(run.sold)} sold`);
-  if (run.mode === 'locked' && run.staleWrites.includes('written')) broken.push('a stale write was written');
-  return broken;
+  // When workers are killed, only the buyers whose orders did not fail are expected to buy.
+  if (run.sold < Math.min(stock, kill ? buyers - run.errors : buyers))
+    violations.push(`only ${formatCount(run.sold)} sold`);
+  if (run.mode === 'locked' && run.staleWrites.includes('written')) violations.push('a stale write was committed');
+  return violations;
 }
 
-/** How many stale writes the guard has kept away. */
-function refusals({ staleWrites }: Run): number {
+function pluralise(count: number, noun: string): string {
+  return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** Counts the stale writes that were rejected. */
+function countRefusedWrites({ staleWrites }: Run): number {
   return staleWrites.filter((outcome) => outcome === 'refused').length;
 }
 
-function reportOf(options: SaleOptions): Report<Run> {
+function createReport(options: SaleOptions): Report<Run> {
   const { buyers, stock, kill, pause } = options;
   return {
-    titleOf: ({ mode }) => titleOf(mode, options),
+    getTitle: ({ mode }) => getTitle(mode, options),
     figures: [
-      ['buyers', () => count(buyers)],
-      ['stock', () => count(stock)],
-      ['sold', ({ sold }) => count(sold)],
-      ['oversold', ({ oversold }) => count(oversold)],
-      ['duplicate orders', ({ duplicates }) => count(duplicates)],
-      ...(kill ? [['workers killed', ({ killed }: Run) => count(killed)] as const] : []),
+      ['buyers', () => formatCount(buyers)],
+      ['stock', () => formatCount(stock)],
+      ['sold', ({ sold }) => formatCount(sold)],
+      ['oversold', ({ oversold }) => formatCount(oversold)],
+      ['duplicate orders', ({ duplicates }) => formatCount(duplicates)],
+      ...(kill ? [['workers killed', ({ killed }: Run) => formatCount(killed)] as const] : []),
       ...(pause ? [['stale write', ({ staleWrites }: Run) => staleWrites.join(', ')] as const] : []),
-      ['refused', ({ refused }) => count(refused)],
-      ['errors', ({ errors }) => count(errors)],
-      ['requests/s', ({ rps }) => count(rps)],
-      ['p50 / p99', ({ p50Ms, p99Ms }) => `${count(p50Ms)} / ${count(p99Ms)} ms`],
-      ['elapsed', ({ elapsedMs }) => `${count(elapsedMs)} ms`],
+      ['refused', ({ refused }) => formatCount(refused)],
+      ['errors', ({ errors }) => formatCount(errors)],
+      ['requests/s', ({ rps }) => formatCount(rps)],
+      ['p50 / p99', ({ p50Ms, p99Ms }) => `${formatCount(p50Ms)} / ${formatCount(p99Ms)} ms`],
+      ['elapsed', ({ elapsedMs }) => `${formatCount(elapsedMs)} ms`],
     ],
-    broken: (run) => brokenPromises(run, options),
-    kept: (run) => {
-      const refused = refusals(run);
-      const stale =
-        refused > 1 ? `, ${count(refused)} stale writes refused` : refused ? ', the stale write refused' : '';
-      return `${count(run.sold)} of ${count(stock)} sold, none oversold, none twice${stale}`;
+    findViolations: (run) => findViolations(run, options),
+    describeSuccess: (run) => {
+      const refused = countRefusedWrites(run);
+      const stale = refused > 0 ? `, ${pluralise(refused, 'stale write')} refused` : '';
+      return `${formatCount(run.sold)} of ${formatCount(stock)} sold, none oversold, no duplicate orders${stale}`;
     },
   };
 }
 
-export function verdict(runs: readonly Run[], options: SaleOptions): string {
-  const sentences = verdictOn(runs, reportOf(options));
-  const [without, locked] = runs;
-  // With a pause in both of them time says nothing.
-  if (options.pause || !without || !locked) return sentences;
-  return `${sentences} ${(locked.elapsedMs / without.elapsedMs).toFixed(2)} × the time.`;
+export function formatSaleSummary(runs: readonly Run[], options: SaleOptions): string {
+  const sentences = formatSummary(runs, createReport(options));
+  const [unlocked, locked] = runs;
+  // With --pause, the pauses dominate both durations, so a comparison would be meaningless.
+  if (options.pause || !unlocked || !locked) return sentences;
+  return `${sentences}\nThe run with the lock took ${(locked.elapsedMs / unlocked.elapsedMs).toFixed(2)} times as long.`;
 }
 
-export function table(runs: readonly Run[], options: SaleOptions): string {
-  return tableOfRuns(runs, reportOf(options));
+export function formatSaleTable(runs: readonly Run[], options: SaleOptions): string {
+  return formatRunTable(runs, createReport(options));
 }
 
-/** The same for programs. */
-export function json(runs: readonly Run[], { buyers, stock, workers, kill, pause }: SaleOptions): string {
+export function formatSaleJson(runs: readonly Run[], { buyers, stock, workers, kill, pause }: SaleOptions): string {
   return JSON.stringify({
     buyers,
     stock,
     workers,
     runs: runs.map((run) => {
       const { mode, sold, left, oversold, duplicates, refused, errors, elapsedMs, p50Ms, p99Ms, rps } = run;
-      const accidents = { ...(kill && { killed: run.killed }), ...(pause && { staleWrites: run.staleWrites }) };
-      return { mode, sold, left, oversold, duplicates, ...accidents, refused, errors, elapsedMs, p50Ms, p99Ms, rps };
+      const faults = { ...(kill && { killed: run.killed }), ...(pause && { staleWrites: run.staleWrites }) };
+      return { mode, sold, left, oversold, duplicates, ...faults, refused, errors, elapsedMs, p50Ms, p99Ms, rps };
     }),
   });
 }

@@ -1,9 +1,9 @@
 import type { Mode } from '../baselines/sale-mode.js';
-import type { Accidents } from './accidents.js';
+import type { InjectedFaults } from './faults.js';
 import type { BuyersReport } from './buyers.js';
 
-/** One run of the sale: what the buyers saw, and what the database says afterwards. */
-export interface Run extends BuyersReport, Accidents {
+/** The result of one run: the responses that the buyers received, and the final totals in the database. */
+export interface Run extends BuyersReport, InjectedFaults {
   readonly mode: Mode;
   readonly sold: number;
   readonly oversold: number;

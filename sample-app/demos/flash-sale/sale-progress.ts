@@ -1,11 +1,11 @@
-/** Settles a wait: whether the percentage was reached, or the sale ended before. */
+/** Resolves a wait: `true` if the percentage was reached, `false` if the sale ended first. */
 type Settle = (reached: boolean) => void;
 
-/** How far a sale has come, in percent of its stock sold or of its orders answered, whichever is further. */
-export class Course {
-  private readonly waiting = new Map<Settle, number>();
-  private gone = 0;
-  private answers = 0;
+/** Tracks the progress of a sale: the percentage of stock sold or of orders completed, whichever is higher. */
+export class SaleProgress {
+  private readonly waiters = new Map<Settle, number>();
+  private possiblySold = 0;
+  private responses = 0;
   private ended = false;
 
   constructor(
@@ -13,38 +13,38 @@ export class Course {
     private readonly orders: number,
   ) {}
 
-  /** @returns how many orders have been answered */
-  answered(status: number): number {
-    this.answers++;
-    // An order that failed may have been sold all the same.
-    if (status === 201 || status >= 500) this.gone++;
-    for (const [settle, percent] of this.waiting) if (this.percent >= percent) this.settle(settle, true);
-    return this.answers;
+  /** Records a response, and returns the number of responses so far. */
+  recordResponse(status: number): number {
+    this.responses++;
+    // An order that failed with a server error may still have been saved.
+    if (status === 201 || status >= 500) this.possiblySold++;
+    for (const [settle, percent] of this.waiters) if (this.percent >= percent) this.settle(settle, true);
+    return this.responses;
   }
 
   get isOver(): boolean {
     return this.ended;
   }
 
-  /** Resolves when the sale has come so far; with `false` where it ends before. */
-  reaches(percent: number): Promise<boolean> {
+  /** Resolves to `true` when the sale waitForPercent the percentage, or to `false` if the sale ends first. */
+  waitForPercent(percent: number): Promise<boolean> {
     if (this.ended) return Promise.resolve(false);
     if (this.percent >= percent) return Promise.resolve(true);
-    return new Promise((resolve) => this.waiting.set(resolve, percent));
+    return new Promise((resolve) => this.waiters.set(resolve, percent));
   }
 
-  /** The buyers are through. */
+  /** Marks the sale as finished, and resolves the remaining waits. */
   end(): void {
     this.ended = true;
-    for (const settle of this.waiting.keys()) this.settle(settle, false);
+    for (const settle of this.waiters.keys()) this.settle(settle, false);
   }
 
   private get percent(): number {
-    return 100 * Math.max(this.gone / this.stock, this.answers / this.orders);
+    return 100 * Math.max(this.possiblySold / this.stock, this.responses / this.orders);
   }
 
   private settle(settle: Settle, reached: boolean): void {
-    this.waiting.delete(settle);
+    this.waiters.delete(settle);
     settle(reached);
   }
 }

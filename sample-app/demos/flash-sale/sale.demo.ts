@@ -1,22 +1,24 @@
-import type { Show } from '../harness/show.js';
-import { readOptions } from './options.js';
-import { brokenPromises, json, table, verdict } from './report.js';
+import type { Demo } from '../harness/demo.js';
+import { parseOptions } from './options.js';
+import { findViolations, formatSaleJson, formatSaleSummary, formatSaleTable } from './report.js';
 
-export function saleShow(argv: readonly string[], usage: string): Show {
-  const options = readOptions(argv, usage);
+export function createSaleDemo(argv: readonly string[], usage: string): Demo {
+  const options = parseOptions(argv, usage);
   const { lock, database } = options;
   return {
     lock,
     database,
     async run() {
-      // Only now: ConfigModule reads the environment while its module is being loaded.
-      const { flashSale } = await import('./flash-sale.js');
-      const runs = await flashSale(options);
-      // Of two runs the first shows what happens without the lock; the last one is judged.
-      const judged = runs.at(-1);
+      // Imported late, because ConfigModule reads the environment at import time.
+      const { runFlashSale } = await import('./flash-sale.js');
+      const runs = await runFlashSale(options);
+      // Only the last run determines the exit code. An earlier run is the unsafe baseline.
+      const lastRun = runs.at(-1);
       return {
-        text: options.json ? json(runs, options) : `${table(runs, options)}\n\n${verdict(runs, options)}`,
-        isKept: judged !== undefined && brokenPromises(judged, options).length === 0,
+        text: options.json
+          ? formatSaleJson(runs, options)
+          : `${formatSaleTable(runs, options)}\n\n${formatSaleSummary(runs, options)}`,
+        passed: lastRun !== undefined && findViolations(lastRun, options).length === 0,
       };
     },
   };

@@ -1,9 +1,9 @@
-import { StoppableProgram } from '../harness/stoppable-program.js';
+import { PausableProcess } from '../harness/pausable-process.js';
 
 type Role = 'gateway' | 'worker';
 
 /** One process of the shop: the gateway or an order worker, listening on `port`. */
-export class ShopProcess extends StoppableProgram<Role> {
+export class ShopProcess extends PausableProcess<Role> {
   private constructor(
     role: Role,
     readonly port: number,
@@ -16,9 +16,9 @@ export class ShopProcess extends StoppableProgram<Role> {
     return new ShopProcess(role, port, env);
   }
 
-  /** Kills it, and the next one takes its place. */
+  /** Kills this process, and starts a replacement on the same port. */
   async replace(): Promise<ShopProcess> {
-    await this.end();
+    await this.killAndWait();
     return ShopProcess.start(this.role, this.port);
   }
 }

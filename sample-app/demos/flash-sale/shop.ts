@@ -2,40 +2,40 @@ import type { StaleWrite } from '../processes/parent.js';
 import { freePorts } from './free-ports.js';
 import { ShopProcess } from './shop-process.js';
 
-/** How often a worker is started in place of one that was killed. */
-const MOST_STARTS = 5;
+/** The maximum number of attempts to restart a killed worker. */
+const MAX_START_ATTEMPTS = 5;
 
-/** The address of a worker, at which another may follow it. */
-interface Place {
+/** Holds the current worker on one port. A restart replaces the worker and keeps the slot. */
+interface WorkerSlot {
   worker: ShopProcess;
 }
 
-/** A gateway and its order workers, each a process. */
+/** Runs the gateway and its order workers as child processes. */
 export class Shop {
-  /** The first has the next accident. */
-  private readonly places: Place[];
-  /** Where the worker is starting or stopped, until it is back. */
-  private readonly away = new Map<Place, Promise<unknown>>();
+  /** Ordered for round-robin fault injection: the first available slot gets the next fault. */
+  private readonly slots: WorkerSlot[];
+  /** The slots whose worker is restarting or paused, each with a promise that resolves when the fault is over. */
+  private readonly unavailable = new Map<WorkerSlot, Promise<unknown>>();
   private isClosing = false;
 
   private constructor(
     private readonly gateway: ShopProcess,
     workers: readonly ShopProcess[],
   ) {
-    this.places = workers.map((worker) => ({ worker }));
+    this.slots = workers.map((worker) => ({ worker }));
   }
 
-  /** Resolves when all of them serve. */
+  /** Starts all processes, and resolves when they are ready. */
   static async open(workers: number): Promise<Shop> {
     const [gatewayPort = 0, ...workerPorts] = await freePorts(workers + 1);
     const shop = new Shop(
       ShopProcess.start('gateway', gatewayPort, { WORKER_PORTS: workerPorts.join(',') }),
       workerPorts.map((port) => ShopProcess.start('worker', port)),
     );
-    // Before the runner's own clean-up, so that nobody writes into the folder it removes.
+    // Kill the processes before the runner's own exit handler removes the temporary folder that they write to.
     process.prependOnceListener('exit', shop.kill);
     try {
-      await Promise.all([shop.gateway, ...shop.workers].map((member) => member.ready()));
+      await Promise.all([shop.gateway, ...shop.workers].map((child) => child.ready()));
       return shop;
     } catch (error) {
       await shop.close();
@@ -44,7 +44,7 @@ export class Shop {
   }
 
   private get workers(): ShopProcess[] {
-    return this.places.map(({ worker }) => worker);
+    return this.slots.map(({ worker }) => worker);
   }
 
   get url(): string {
@@ -52,64 +52,66 @@ export class Shop {
   }
 
   /**
-   * Kills a worker as a crash or the kernel would, and starts another at its address.
+   * Kills a worker to simulate a crash, and starts a replacement on the same port.
    *
-   * @returns `false` where no worker was at work until the sale was over
+   * @returns `false` if the sale ended before a worker was available to kill
    */
   killWorker(sale: { readonly isOver: boolean }): Promise<boolean> {
-    return this.withVictim(async (place) => {
+    return this.injectFault(async (slot) => {
       if (sale.isOver) return false;
-      await this.replace(place);
+      await this.replace(slot);
       return true;
     });
   }
 
-  /** Stops a worker that has just been granted its lock, and wakes it when the others are through. */
-  pauseWorker(othersThrough: () => Promise<unknown>): Promise<StaleWrite> {
-    return this.withVictim(async (place) => {
-      await place.worker.pause();
-      await othersThrough();
-      return await place.worker.wake();
+  /** Pauses a worker that has just acquired its lock, and resumes it when `waitForOthers` resolves. */
+  pauseWorker(waitForOthers: () => Promise<unknown>): Promise<StaleWrite> {
+    return this.injectFault(async (slot) => {
+      await slot.worker.pause();
+      await waitForOthers();
+      return await slot.worker.resume();
     });
   }
 
-  private async replace(place: Place): Promise<void> {
-    for (let starts = 1; ; starts++) {
-      place.worker = await place.worker.replace();
-      // Whoever closed it meanwhile did not see this one.
+  private async replace(slot: WorkerSlot): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      slot.worker = await slot.worker.replace();
+      // If close() ran in the meantime, it missed the new worker.
       if (this.isClosing) {
-        await place.worker.stop();
+        await slot.worker.stop();
         return;
       }
       try {
-        await place.worker.ready();
+        await slot.worker.ready();
         return;
       } catch (error) {
-        // A store may be away just now: as a supervisor would.
-        if (starts === MOST_STARTS) throw error;
+        // The lock backend or the database may be temporarily unavailable. Retry, as a process supervisor would.
+        if (attempt === MAX_START_ATTEMPTS) throw error;
       }
     }
   }
 
-  /** An accident of one that is at work, each in its turn; it is away until `accident` is over. */
-  private async withVictim<T>(accident: (place: Place) => Promise<T>): Promise<T> {
-    const atWork = (): Place | undefined => this.places.find((place) => !this.away.has(place));
-    let next = atWork();
-    for (; !next; next = atWork()) await Promise.race(this.away.values());
-    const place = next;
-    this.places.push(...this.places.splice(this.places.indexOf(place), 1));
-    const over = accident(place).finally(() => this.away.delete(place));
-    const back = over.catch(() => undefined);
-    this.away.set(place, back);
-    return await over;
+  /**
+   * Injects a fault into the next available worker. That worker is unavailable for other faults until `inject` settles.
+   */
+  private async injectFault<T>(inject: (slot: WorkerSlot) => Promise<T>): Promise<T> {
+    const findAvailable = (): WorkerSlot | undefined => this.slots.find((slot) => !this.unavailable.has(slot));
+    let next = findAvailable();
+    for (; !next; next = findAvailable()) await Promise.race(this.unavailable.values());
+    const slot = next;
+    this.slots.push(...this.slots.splice(this.slots.indexOf(slot), 1));
+    const result = inject(slot).finally(() => this.unavailable.delete(slot));
+    const recovered = result.catch(() => undefined);
+    this.unavailable.set(slot, recovered);
+    return await result;
   }
 
-  /** For a runner that ends early. */
+  /** Kills all processes if the runner exits early. */
   private readonly kill = (): void => {
-    for (const member of [this.gateway, ...this.workers]) member.kill();
+    for (const child of [this.gateway, ...this.workers]) child.kill();
   };
 
-  /** The gateway first, so that no worker is missed. */
+  /** Stops the gateway first, so that it sends no requests to workers that have stopped. */
   async close(): Promise<void> {
     this.isClosing = true;
     await this.gateway.stop();

@@ -3,8 +3,11 @@ import { NestFactory } from '@nestjs/core';
 import { isLockError, LockService } from 'nestjs-locked';
 import { DataSource } from 'typeorm';
 
-/** An application of the runner itself. It asks the lock store before any other process is started: what is wrong shows here. */
-export async function openLocks(module: Type): Promise<INestApplicationContext> {
+/**
+ * Starts an application in the runner process and pings the lock backend, so that a bad `--lock` fails before any child
+ * process starts.
+ */
+export async function openApp(module: Type): Promise<INestApplicationContext> {
   const app = await NestFactory.createApplicationContext(module, { logger: false, abortOnError: false });
   try {
     await app.get(LockService).ping();
@@ -15,15 +18,18 @@ export async function openLocks(module: Type): Promise<INestApplicationContext> 
   }
 }
 
-/** The back office of a show makes the tables before it, and counts after it. So it finds out about the database, too. */
-export async function openOffice(module: Type): Promise<INestApplicationContext> {
+/**
+ * Like `openApp()`, but also creates the tables, which checks `--database`. A demo uses the application to set up
+ * data and to read its results.
+ */
+export async function openAdminApp(module: Type): Promise<INestApplicationContext> {
   try {
-    const office = await openLocks(module);
-    await office.get(DataSource).synchronize();
-    await office.get(DataSource).runMigrations();
-    return office;
+    const app = await openApp(module);
+    await app.get(DataSource).synchronize();
+    await app.get(DataSource).runMigrations();
+    return app;
   } catch (error) {
     if (isLockError(error) || !(error instanceof Error)) throw error;
-    throw new Error(`The database (--database) cannot be opened: ${error.message}`, { cause: error });
+    throw new Error(`Cannot open the database (--database): ${error.message}`, { cause: error });
   }
 }

@@ -1,55 +1,69 @@
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 
-/** The command line of a show: ends the process with 2 where it is wrong, with 0 after `--help`. */
-export function commandLine(name: string, description: string): Command {
+/** Creates a demo's argument parser. It exits with code 2 on an invalid argument, and with 0 after `--help`. */
+export function createCommand(name: string, description: string): Command {
   return new Command(name)
     .description(description)
     .allowExcessArguments(false)
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
 }
 
+/** Returns the help text about exit codes. */
+export function describeExitCodes(successCondition: string): string {
+  return [
+    'Exit codes:',
+    `  0  ${successCondition}`,
+    '  1  the demo ran, but its checks failed',
+    '  2  the demo could not run (an invalid argument, or an unreachable backend or database)',
+  ].join('\n');
+}
+
 export const lockOption = (): Option =>
   new Option(
     '--lock <url>',
-    'the lock store: sqlite:<file>, redis://…, zookeeper://…, postgres://…, mysql://… (default: a throw-away file)',
+    'the lock backend: sqlite:<file>, redis://…, zookeeper://…, postgres://…, mysql://… (default: a temporary file)',
   ).env('LOCK_URL');
 
-/** @param what the show keeps there */
-export const databaseOption = (what: string): Option =>
-  new Option('--database <url>', `${what}: sqlite:<file>, postgres://…, mysql://… (default: a throw-away file)`).env(
-    'DATABASE_URL',
-  );
+/** @param contents the data that the demo keeps in the database */
+export const databaseOption = (contents: string): Option =>
+  new Option(
+    '--database <url>',
+    `the database for ${contents}: sqlite:<file>, postgres://…, mysql://… (default: a temporary file)`,
+  ).env('DATABASE_URL');
 
-export const requestsOption = (preset: number, least: number): Option =>
-  new Option('--requests <number>', 'how many requests four processes get')
-    .argParser(between(least, 100_000))
-    .default(preset);
+export const requestsOption = (defaultValue: number, min: number): Option =>
+  new Option('--requests <number>', 'number of requests per run')
+    .argParser(integerBetween(min, 100_000))
+    .default(defaultValue);
 
 export const jsonOption = (): Option => new Option('--json', 'print the result as one JSON object instead of a table');
 
-/** Reads a whole number. */
-export function between(least: number, most: number): (value: string) => number {
+/** Returns a parser for an integer from `min` to `max`. */
+export function integerBetween(min: number, max: number): (value: string) => number {
   return (value) => {
     const count = Number(value);
-    if (/^\d+$/.test(value) && count >= least && count <= most) return count;
-    throw new InvalidArgumentError(`Give a whole number from ${least} to ${most}.`);
+    if (/^\d+$/.test(value) && count >= min && count <= max) return count;
+    throw new InvalidArgumentError(`Expected an integer from ${min} to ${max}.`);
   };
 }
 
-/** For a show with several processes. Ends this one with 2 where they could not share the locks. */
-export function checkLock(program: Command, lock: string | undefined, cure = 'Give another --lock.'): void {
-  if (lock?.startsWith('memory:')) program.error(`error: memory: locks within one process only. ${cure}`);
+/** Exits with code 2 for the memory backend, which a demo with several processes cannot use. */
+export function checkLock(program: Command, lock: string | undefined, fix = 'Use a different --lock.'): void {
+  if (lock?.startsWith('memory:')) program.error(`error: The memory backend does not lock across processes. ${fix}`);
 }
 
-/** Ends the process with 2 where both stores are one file: different drivers do not see each other's locks within one process. */
+/**
+ * Exits with code 2 if the lock backend and the database use the same SQLite file. Within one process, different SQLite
+ * drivers do not see each other's file locks.
+ */
 export function checkFiles(program: Command, options: { readonly lock?: string; readonly database?: string }): void {
-  const lockFile = fileOf(options.lock);
-  if (lockFile === undefined || lockFile !== fileOf(options.database)) return;
-  program.error('error: --lock and --database need a SQLite file each.');
+  const lockFile = getSqlitePath(options.lock);
+  if (lockFile === undefined || lockFile !== getSqlitePath(options.database)) return;
+  program.error('error: --lock and --database must use different SQLite files.');
 }
 
-function fileOf(url: string | undefined): string | undefined {
+function getSqlitePath(url: string | undefined): string | undefined {
   const [, path] = /^sqlite:(?:\/\/)?([^?]+)/.exec(url ?? '') ?? [];
   return path && resolve(path);
 }

@@ -1,15 +1,15 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import type { Told } from '../processes/parent.js';
+import type { ProcessStatus } from '../processes/parent.js';
 
-/** How long a process may take to end by itself. */
-const GOODBYE_MS = 10_000;
+/** The time allowed for a graceful shutdown, after which the process is killed. */
+const SHUTDOWN_TIMEOUT_MS = 10_000;
 
 /** A child process that runs `processes/<role>.main.ts`. */
-export class Program<Role extends string> {
+export class DemoProcess<Role extends string> {
   protected readonly child: ChildProcess;
 
-  /** Forks; what it prints goes to stderr, because stdout belongs to the result. */
+  /** Starts the process. Its output goes to stderr, because stdout is reserved for the demo's result. */
   constructor(
     protected readonly role: Role,
     env: Record<string, string>,
@@ -20,57 +20,62 @@ export class Program<Role extends string> {
     });
   }
 
-  /** Resolves when it serves. */
+  /** Resolves when the process is ready for requests. */
   async ready(): Promise<void> {
-    await this.told('ready');
+    await this.waitForStatus('ready');
   }
 
-  protected get hasEnded(): boolean {
+  protected get hasExited(): boolean {
     return this.child.exitCode !== null || this.child.signalCode !== null;
   }
 
-  protected told<T extends Told>(...awaited: readonly T[]): Promise<T> {
+  /** Resolves with the next of the expected messages. Rejects if the process exits first, or has already exited. */
+  protected waitForStatus<T extends ProcessStatus>(...expected: readonly T[]): Promise<T> {
     return new Promise((resolve, reject) => {
-      const hear = (told: unknown): void => {
-        if (!awaited.includes(told as T)) return;
-        end();
-        resolve(told as T);
+      const onMessage = (message: unknown): void => {
+        if (!expected.includes(message as T)) return;
+        removeListeners();
+        resolve(message as T);
       };
-      const die = (): void => {
-        end();
+      const onExit = (): void => {
+        removeListeners();
+        const { exitCode, signalCode } = this.child;
+        const cause = signalCode === null ? `code ${String(exitCode)}` : `signal ${signalCode}`;
+        const statuses = expected.map((status) => `"${status}"`).join(' or ');
         reject(
-          new Error(`The ${this.role} process ended before it was ${awaited.join(' or ')}; see above what it said.`),
+          new Error(
+            `The ${this.role} process exited with ${cause} before it reported ${statuses}. See its output above.`,
+          ),
         );
       };
-      const end = (): void => {
-        this.child.off('message', hear).off('exit', die);
+      const removeListeners = (): void => {
+        this.child.off('message', onMessage).off('exit', onExit);
       };
-      this.child.on('message', hear).on('exit', die);
+      if (this.hasExited) onExit();
+      else this.child.on('message', onMessage).on('exit', onExit);
     });
   }
 
-  /** kill -9. */
   kill(): void {
     this.child.kill('SIGKILL');
   }
 
-  /** Kills it, and waits until it has ended. */
-  protected async end(): Promise<void> {
-    if (this.hasEnded) return;
-    const gone = once(this.child, 'exit');
+  protected async killAndWait(): Promise<void> {
+    if (this.hasExited) return;
+    const exited = once(this.child, 'exit');
     this.kill();
-    await gone;
+    await exited;
   }
 
-  /** Asks it to shut down in order, and waits until it has ended. */
+  /** Shuts the process down gracefully, and waits until it has exited. */
   async stop(): Promise<void> {
-    if (this.hasEnded) return;
-    const gone = once(this.child, 'exit');
+    if (this.hasExited) return;
+    const exited = once(this.child, 'exit');
     this.child.kill('SIGTERM');
-    const impatience = setTimeout(() => {
+    const killTimer = setTimeout(() => {
       this.kill();
-    }, GOODBYE_MS);
-    await gone;
-    clearTimeout(impatience);
+    }, SHUTDOWN_TIMEOUT_MS);
+    await exited;
+    clearTimeout(killTimer);
   }
 }

@@ -1,14 +1,14 @@
-/** One of the demonstrations of `npm start`, with its command line read. */
-export interface Show {
-  /** URLs of the stores; a throw-away file where there is none. */
+/** A demo of `npm start` whose command line has been parsed. */
+export interface Demo {
+  /** The URLs of the lock backend and the database. Each defaults to a temporary SQLite file. */
   readonly lock?: string | undefined;
   readonly database?: string | undefined;
-  run(): Promise<Outcome>;
+  run(): Promise<DemoResult>;
 }
 
-export interface Outcome {
-  /** For stdout. */
+export interface DemoResult {
+  /** The text to print to stdout. */
   readonly text: string;
-  /** Whether what is promised was kept. */
-  readonly isKept: boolean;
+  /** Whether the demo's checks passed, which determines the exit code. */
+  readonly passed: boolean;
 }

@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-/** Stands for somebody else's service, on a port that is free. */
-export abstract class StandIn {
-  // It closes no idle connection: the next request may be on its way.
+/** Simulates a third-party HTTP API on a free local port. */
+export abstract class FakeServer {
+  // Keep idle connections open. Closing one could race with the client's next request.
   private readonly server: Server = createServer({ keepAliveTimeout: 0 }, ({ url = '' }, response) => {
-    void this.answer(url, response);
+    void this.handle(url, response);
   });
 
-  protected abstract answer(path: string, response: ServerResponse): Promise<void>;
+  protected abstract handle(path: string, response: ServerResponse): Promise<void>;
 
   async open(): Promise<void> {
     await once(this.server.listen(0, '127.0.0.1'), 'listening');

@@ -1,30 +1,31 @@
 import {
   checkFiles,
   checkLock,
-  commandLine,
+  createCommand,
   databaseOption,
+  describeExitCodes,
   jsonOption,
   lockOption,
   requestsOption,
 } from './command-line.js';
-import { outcomeOf, type Report } from './report.js';
-import type { Show } from './show.js';
+import { toDemoResult, type Report } from './report.js';
+import type { Demo } from './demo.js';
 
-/** A show in which four processes get requests, without the lock first, and then with it. */
-interface RequestsShow<Run> {
-  /** As in `npm start -- <name>`. */
+/** A demo that sends HTTP requests to four processes, first without the lock and then with it. */
+interface HttpDemoDefinition<Run> {
+  /** The name in `npm start -- <name>`. */
   readonly name: string;
   readonly description: string;
-  /** What the exit code 0 means. */
-  readonly promise: string;
-  /** More to read behind the options. */
-  readonly remark?: string;
-  /** How many requests come, unless told, and how few it takes. */
-  readonly requests: readonly [preset: number, least: number];
-  /** What is in the database; a show without one takes no URL of it. */
+  /** The meaning of exit code 0, for the help text. */
+  readonly successCondition: string;
+  /** An extra paragraph at the end of the help text. */
+  readonly helpNote?: string;
+  /** The default and the minimum of `--requests`. */
+  readonly requests: readonly [defaultValue: number, min: number];
+  /** Describes the data in the database, for the help text. If omitted, the demo has no `--database` option. */
   readonly database?: string;
   readonly report: Report<Run>;
-  /** It imports its modules only now: ConfigModule reads the environment while they are being loaded. */
+  /** Must import the application's modules dynamically, because ConfigModule reads the environment at import time. */
   readonly run: (requests: number) => Promise<readonly Run[]>;
 }
 
@@ -35,21 +36,21 @@ interface Options {
   readonly json?: true;
 }
 
-export function requestsShow<Run>(show: RequestsShow<Run>): (argv: readonly string[]) => Show {
+export function defineHttpDemo<Run>(demo: HttpDemoDefinition<Run>): (argv: readonly string[]) => Demo {
   return (argv) => {
-    const program = commandLine(`npm start -- ${show.name}`, show.description)
-      .addOption(requestsOption(...show.requests))
+    const program = createCommand(`npm start -- ${demo.name}`, demo.description)
+      .addOption(requestsOption(...demo.requests))
       .addOption(lockOption());
-    if (show.database !== undefined) program.addOption(databaseOption(show.database));
-    const exits = `Exit code: 0 ${show.promise}, 1 this was not so, 2 it could not run (a bad argument, an unreachable store).`;
+    if (demo.database !== undefined) program.addOption(databaseOption(demo.database));
+    const exitCodes = describeExitCodes(demo.successCondition);
     program
       .addOption(jsonOption())
-      .addHelpText('after', `\n${[exits, show.remark ?? ''].join('\n\n').trimEnd()}`)
+      .addHelpText('after', `\n${[exitCodes, demo.helpNote ?? ''].join('\n\n').trimEnd()}`)
       .parse(argv);
     const options = program.opts<Options>();
     checkLock(program, options.lock);
     checkFiles(program, options);
     const { requests, lock, database, json } = options;
-    return { lock, database, run: async () => outcomeOf(await show.run(requests), show.report, json) };
+    return { lock, database, run: async () => toDemoResult(await demo.run(requests), demo.report, json) };
   };
 }

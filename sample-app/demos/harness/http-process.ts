@@ -1,33 +1,33 @@
-import { Program } from './program.js';
-import type { Way } from './report.js';
-import { withPrograms } from './with-programs.js';
+import { DemoProcess } from './demo-process.js';
+import type { Variant } from './report.js';
+import { withProcesses } from './with-processes.js';
 
-const PROCESSES = 4;
+const PROCESS_COUNT = 4;
 
-/** A process of a show that answers HTTP requests, on a port that is free. */
-class WebProgram extends Program<string> {
-  /** Where it answers; known when it is `ready`. */
+/** A child process that serves HTTP on a free port. */
+class HttpProcess extends DemoProcess<string> {
+  /** The base URL, available once `ready()` has resolved. */
   url = '';
 
   constructor(role: string, env: Record<string, string>) {
     super(role, { ...env, PORT: '0' });
-    this.child.on('message', (told: { readonly url?: string } | string) => {
-      if (typeof told === 'object' && told.url !== undefined) this.url = told.url;
+    this.child.on('message', (message: { readonly url?: string } | string) => {
+      if (typeof message === 'object' && message.url !== undefined) this.url = message.url;
     });
   }
 }
 
-/** Where a controller answers with the lock, and where without it. */
-export function pathOf(way: Way, path: string): string {
-  return way === 'locked' ? path : `/unlocked${path}`;
+/** Returns the route of a variant. The unsafe controllers are mounted under `/unlocked`. */
+export function getVariantPath(variant: Variant, path: string): string {
+  return variant === 'locked' ? path : `/unlocked${path}`;
 }
 
-/** Does `work` while four processes of this role answer at `urls`, and ends them after it. */
-export async function withWebPrograms<T>(
+/** Starts four processes of the role, calls `work` with their URLs, and then stops them. */
+export async function withHttpProcesses<T>(
   role: string,
   env: Record<string, string>,
   work: (urls: readonly string[]) => Promise<T>,
 ): Promise<T> {
-  const programs = Array.from({ length: PROCESSES }, () => new WebProgram(role, env));
-  return await withPrograms(programs, () => work(programs.map(({ url }) => url)));
+  const children = Array.from({ length: PROCESS_COUNT }, () => new HttpProcess(role, env));
+  return await withProcesses(children, () => work(children.map(({ url }) => url)));
 }

@@ -1,9 +1,9 @@
-/** On stderr, because stdout belongs to the result. */
-export function say(line: string): void {
+/** Prints a line to stderr, because stdout is reserved for the demo's result. */
+export function log(line: string): void {
   console.error(line);
 }
 
-/** As clocks on the wall show it: 14:03:07. */
-export function timeOf(tick: number): string {
+/** Formats a tick as local time, such as 14:03:07. */
+export function formatTime(tick: number): string {
   return new Date(tick).toTimeString().slice(0, 8);
 }

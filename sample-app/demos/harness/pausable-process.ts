@@ -1,25 +1,34 @@
 import type { StaleWrite } from '../processes/parent.js';
-import { Program } from './program.js';
+import { DemoProcess } from './demo-process.js';
 
-/** It says that it stops just before it does: a first call may come too early to wake it. */
-const WAKE_AGAIN_MS = 50;
+/** A process reports "paused" just before it stops itself, so the first SIGCONT may arrive too early. */
+const RESUME_RETRY_MS = 50;
 
-/** A process with a `PauseSubscriber`. */
-export class StoppableProgram<Role extends string> extends Program<Role> {
-  /** Has it stop itself soon, between the grant of a lock and the BEGIN of its transaction; resolves when it has. */
+/** A child process that has a `PauseSubscriber`. */
+export class PausableProcess<Role extends string> extends DemoProcess<Role> {
+  private staleWrite: Promise<StaleWrite> | undefined;
+
+  /** Makes the process pause just before its next transaction begins, and resolves when it has paused. */
   async pause(): Promise<void> {
-    const paused = this.told('paused');
-    this.child.send('pause');
+    const paused = this.waitForStatus('paused');
+    // Listen from now on, because the outcome can arrive before resume() is called. resume() reports a rejection.
+    this.staleWrite = this.waitForStatus('written', 'refused');
+    this.staleWrite.catch(() => undefined);
+    // The callback suppresses the 'error' event if the process has exited. In that case, `paused` rejects.
+    this.child.send('pause', () => undefined);
     await paused;
   }
 
-  /** Wakes it; resolves with what came of the transaction that it goes on with. */
-  async wake(): Promise<StaleWrite> {
-    const wake = setInterval(() => this.child.kill('SIGCONT'), WAKE_AGAIN_MS);
+  /** Resumes the process, and resolves with the outcome of the transaction that the pause delayed. */
+  async resume(): Promise<StaleWrite> {
+    if (!this.staleWrite) throw new Error('resume() was called before pause().');
+    // The process needs the signal even if it has already reported the outcome.
+    this.child.kill('SIGCONT');
+    const retryTimer = setInterval(() => this.child.kill('SIGCONT'), RESUME_RETRY_MS);
     try {
-      return await this.told('written', 'refused');
+      return await this.staleWrite;
     } finally {
-      clearInterval(wake);
+      clearInterval(retryTimer);
     }
   }
 }

@@ -1,31 +1,32 @@
 import { SingleBar } from 'cli-progress';
 
-/** How often the bar looks at the figures. */
-const PERIOD_MS = 100;
+/** The interval at which the bar reads its figures. */
+const UPDATE_INTERVAL_MS = 100;
 
-/** What the bar shows: how much is done, and the figures that its format names. */
+/** The amount of completed work, and a value for each placeholder in the bar's format. */
 export interface Figures {
   readonly done: number;
   readonly [name: string]: string | number;
 }
 
-export interface Progress {
-  /** Looks once more, and leaves the bar as it is then. */
+export interface ProgressBar {
+  /** Updates the bar one last time, and leaves it on the screen. */
   stop(): Promise<void>;
 }
 
 /**
- * A bar on a terminal, a line per second elsewhere; always on stderr, because stdout belongs to the result.
+ * Shows a progress bar, or prints one line per second if there is no terminal. Writes to stderr, because stdout is
+ * reserved for the demo's result.
  *
- * @param format `{bar}`, and the names of the figures: `with the lock {bar} sold {sold}`
- * @param first what is known before the first look
+ * @param format a template with `{bar}` and the names of the figures, such as `with the lock {bar} sold {sold}`
+ * @param initial the figures to show until the first update
  */
-export function showProgress(
+export function startProgressBar(
   format: string,
   total: number,
-  first: Figures,
-  look: () => Figures | Promise<Figures>,
-): Progress {
+  initial: Figures,
+  readFigures: () => Figures | Promise<Figures>,
+): ProgressBar {
   const bar = new SingleBar({
     format,
     stream: process.stderr,
@@ -34,19 +35,19 @@ export function showProgress(
     notTTYSchedule: 1000,
   });
   const update = async (): Promise<void> => {
-    const { done, ...figures } = await look();
+    const { done, ...figures } = await readFigures();
     bar.update(done, figures);
   };
-  bar.start(total, first.done, first);
-  let looking = Promise.resolve();
-  // A look that fails is a frame that is missing, nothing more: the figures are read again at the end.
+  bar.start(total, initial.done, initial);
+  let updating = Promise.resolve();
+  // A failed update only skips a frame. stop() reads the figures again.
   const timer = setInterval(() => {
-    looking = looking.then(update).catch(() => undefined);
-  }, PERIOD_MS);
+    updating = updating.then(update).catch(() => undefined);
+  }, UPDATE_INTERVAL_MS);
   return {
     stop: async () => {
       clearInterval(timer);
-      await looking.then(update).finally(() => {
+      await updating.then(update).finally(() => {
         bar.stop();
       });
     },

@@ -1,40 +1,43 @@
-import type { Outcome } from './show.js';
-import { type Row, tableOf } from './table.js';
+import type { DemoResult } from './demo.js';
+import { type Row, formatTable } from './table.js';
 
-/** How a run is called. */
+/** The title of each variant in the output. */
 export const TITLES = { unlocked: 'without the lock', locked: 'with @Locked' } as const;
 
-export type Way = keyof typeof TITLES;
+export type Variant = keyof typeof TITLES;
 
-/** How the runs of a show are told and judged. */
+/** Defines how a demo prints and checks its runs. */
 export interface Report<Run> {
-  readonly titleOf: (run: Run) => string;
-  /** Rows of the table. */
-  readonly figures: readonly (readonly [name: string, of: (run: Run) => string])[];
-  /** What is promised and the run did not keep, in words; empty when all is well. */
-  readonly broken: (run: Run) => readonly string[];
-  /** What is said of a run that has kept all. */
-  readonly kept: (run: Run) => string;
+  readonly getTitle: (run: Run) => string;
+  /** The rows of the result table. */
+  readonly figures: readonly (readonly [name: string, format: (run: Run) => string])[];
+  /** Describes each guarantee that the run violated. An empty result means that the run passed. */
+  readonly findViolations: (run: Run) => readonly string[];
+  /** Summarises a run that passed. */
+  readonly describeSuccess: (run: Run) => string;
 }
 
-/** The last run is judged. Those before it show what happens otherwise. */
-export function outcomeOf<Run>(runs: readonly Run[], report: Report<Run>, asJson = false): Outcome {
-  const text = asJson ? JSON.stringify({ runs }) : `${tableOfRuns(runs, report)}\n\n${verdictOn(runs, report)}`;
-  return { text, isKept: runs.slice(-1).every((run) => report.broken(run).length === 0) };
+/** Formats the runs. Only the last run determines whether the demo passed; earlier runs are unsafe baselines. */
+export function toDemoResult<Run>(runs: readonly Run[], report: Report<Run>, asJson = false): DemoResult {
+  const text = asJson ? JSON.stringify({ runs }) : `${formatRunTable(runs, report)}\n\n${formatSummary(runs, report)}`;
+  return { text, passed: runs.slice(-1).every((run) => report.findViolations(run).length === 0) };
 }
 
-/** A column for each run. */
-export function tableOfRuns<Run>(runs: readonly Run[], { titleOf, figures }: Report<Run>): string {
-  const rows = figures.map(([name, of]): Row => [name, ...runs.map(of)]);
-  return tableOf(['', ...runs.map(titleOf)], rows);
+/** Formats a table with one column per run. */
+export function formatRunTable<Run>(runs: readonly Run[], { getTitle, figures }: Report<Run>): string {
+  const rows = figures.map(([name, format]): Row => [name, ...runs.map(format)]);
+  return formatTable(['', ...runs.map(getTitle)], rows);
 }
 
-/** A sentence for each run. */
-export function verdictOn<Run>(runs: readonly Run[], { titleOf, broken, kept }: Report<Run>): string {
+/** Summarises each run in one line. */
+export function formatSummary<Run>(
+  runs: readonly Run[],
+  { getTitle, findViolations, describeSuccess }: Report<Run>,
+): string {
   const sentences = runs.map((run) => {
-    const title = titleOf(run);
-    const how = title.charAt(0).toUpperCase() + title.slice(1);
-    return `${how}: ${broken(run).join(', ') || kept(run)}.`;
+    const title = getTitle(run);
+    const label = title.charAt(0).toUpperCase() + title.slice(1);
+    return `${label}: ${findViolations(run).join(', ') || describeSuccess(run)}.`;
   });
-  return sentences.join(' ');
+  return sentences.join('\n');
 }

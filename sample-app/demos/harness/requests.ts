@@ -1,14 +1,14 @@
 import autocannon from 'autocannon';
-import { type Figures, showProgress } from './progress.js';
+import { type Figures, startProgressBar } from './progress-bar.js';
 
 export interface Requests {
-  /** Addresses of the processes that answer. Connections go to them in turns. */
+  /** The base URLs of the processes. Connections are distributed among them round-robin. */
   readonly urls: readonly string[];
   readonly amount: number;
-  /** Browsers that are connected at the same time. */
+  /** The number of concurrent connections. */
   readonly connections?: number;
   readonly request: autocannon.Request;
-  readonly onAnswer: (status: number, body: string) => void;
+  readonly onResponse: (status: number, body: string) => void;
 }
 
 export interface Timing {
@@ -18,12 +18,18 @@ export interface Timing {
   readonly rps: number;
 }
 
-/** Sends HTTP requests as browsers do: each connection sends the next one when it has its answer. */
-export async function sendRequests({ urls, amount, connections = 250, request, onAnswer }: Requests): Promise<Timing> {
-  let lastAnswer = 0;
-  const started = performance.now();
+/** Sends HTTP requests. Each connection sends its next request when it has received a response. */
+export async function sendRequests({
+  urls,
+  amount,
+  connections = 250,
+  request,
+  onResponse,
+}: Requests): Promise<Timing> {
+  let lastResponseAt = 0;
+  const startedAt = performance.now();
   const { latency } = await autocannon({
-    // It takes a list, too, which its types do not know.
+    // autocannon accepts an array of URLs, although its types do not.
     url: urls as unknown as string,
     amount,
     connections: Math.min(connections, amount),
@@ -34,41 +40,41 @@ export async function sendRequests({ urls, amount, connections = 250, request, o
       {
         ...request,
         onResponse: (status, body) => {
-          lastAnswer = performance.now();
-          onAnswer(status, body);
+          lastResponseAt = performance.now();
+          onResponse(status, body);
         },
       },
     ],
   });
-  const elapsedMs = Math.max(1, Math.round(lastAnswer - started));
+  const elapsedMs = Math.max(1, Math.round(lastResponseAt - startedAt));
   return { elapsedMs, p50Ms: latency.p50, p99Ms: latency.p99, rps: Math.round((amount * 1000) / elapsedMs) };
 }
 
-/** A process that has just started is slow: that is not to be measured. */
+/** Sends unmeasured requests, because a process that has just started is slow. */
 export async function warmUp(urls: readonly string[], path: string, amount: number): Promise<void> {
-  await sendRequests({ urls, amount, connections: 20, request: { method: 'GET', path }, onAnswer: () => undefined });
+  await sendRequests({ urls, amount, connections: 20, request: { method: 'GET', path }, onResponse: () => undefined });
 }
 
 /**
- * The same under a bar that shows how many are answered.
+ * Like `sendRequests()`, with a progress bar for the responses.
  *
- * @param format `{bar}`, and the names of the figures
+ * @param format a template with `{bar}` and the names of the figures
  */
-export async function showRequests(
+export async function sendRequestsWithProgress(
   format: string,
   requests: Requests,
   figures: () => Omit<Figures, 'done'>,
 ): Promise<Timing> {
   let done = 0;
-  const look = (): Figures => ({ ...figures(), done });
-  const progress = showProgress(format, requests.amount, look(), look);
-  const onAnswer = (status: number, body: string): void => {
+  const readFigures = (): Figures => ({ ...figures(), done });
+  const bar = startProgressBar(format, requests.amount, readFigures(), readFigures);
+  const onResponse = (status: number, body: string): void => {
     done++;
-    requests.onAnswer(status, body);
+    requests.onResponse(status, body);
   };
   try {
-    return await sendRequests({ ...requests, onAnswer });
+    return await sendRequests({ ...requests, onResponse });
   } finally {
-    await progress.stop();
+    await bar.stop();
   }
 }

@@ -2,7 +2,7 @@ import Table from 'cli-table3';
 
 export type Row = readonly [name: string, ...figures: (string | number)[]];
 
-export function tableOf(head: Row, rows: readonly Row[]): string {
+export function formatTable(head: Row, rows: readonly Row[]): string {
   const table = new Table({
     head: head.map(String),
     colAligns: head.map((_, i) => (i === 0 ? 'left' : 'right')),
@@ -12,5 +12,5 @@ export function tableOf(head: Row, rows: readonly Row[]): string {
   return table.toString();
 }
 
-/** As people write it: 2,000. */
-export const count = (value: number): string => value.toLocaleString('en-US');
+/** Formats a number with thousands separators, such as 2,000. */
+export const formatCount = (value: number): string => value.toLocaleString('en-US');

@@ -1,17 +1,17 @@
-import type { Program } from './program.js';
+import type { DemoProcess } from './demo-process.js';
 
-/** Does `work` when all of these processes serve, and ends them after it, however it ended. */
-export async function withPrograms<T>(programs: readonly Program<string>[], work: () => Promise<T>): Promise<T> {
+/** Calls `work` when all processes are ready. Stops them afterwards, even if `work` fails. */
+export async function withProcesses<T>(children: readonly DemoProcess<string>[], work: () => Promise<T>): Promise<T> {
   const kill = (): void => {
-    for (const program of programs) program.kill();
+    for (const child of children) child.kill();
   };
-  // For a runner that ends early: before its own clean-up, so that nobody writes into the folder it removes.
+  // If the runner exits early, kill the processes before its own exit handler removes the folder that they write to.
   process.prependOnceListener('exit', kill);
   try {
-    await Promise.all(programs.map((program) => program.ready()));
+    await Promise.all(children.map((child) => child.ready()));
     return await work();
   } finally {
-    await Promise.all(programs.map((program) => program.stop()));
+    await Promise.all(children.map((child) => child.stop()));
     process.off('exit', kill);
   }
 }

@@ -1,47 +1,50 @@
-import type { TickNews } from '../processes/tick.news.js';
+import type { TickMessage } from '../processes/tick.message.js';
 import { LEASE_MS } from '../../app/shop/shop.module.js';
 import type { Fleet } from './fleet.js';
 import type { Instance } from './instance.js';
-import { nameOf } from './report.js';
-import { say, timeOf } from '../harness/say.js';
+import { getVariantName } from './report.js';
+import { log, formatTime } from '../harness/log.js';
 
-/** Beyond the lease that it had, and over before the next tick. */
+/** Long enough for the lease to expire, and short enough to end before the next tick. */
 const PAUSE_MS = 1.5 * LEASE_MS;
 
-/** What happens at the tick of that number. Between two accidents there is a quiet one. */
-function accidentAt(number: number): 'killed' | 'stopped' | undefined {
-  if (number % 4 === 2) return 'killed';
-  return number % 4 === 0 ? 'stopped' : undefined;
+/** Returns the fault for a tick. Every second tick has a fault, alternating between a kill and a pause. */
+function getFault(tickNumber: number): 'killed' | 'paused' | undefined {
+  if (tickNumber % 4 === 2) return 'killed';
+  return tickNumber % 4 === 0 ? 'paused' : undefined;
 }
 
-/** They strike who is in the middle of a tick under a lock: the first one of each way. */
-export class Accidents {
-  private readonly struck = new Set<string>();
-  /** Killed, or standing still. */
-  private readonly away = new Set<Instance>();
-  private readonly underWay: Promise<void>[] = [];
+/**
+ * Kills or pauses instances during a run. For each variant that uses a lock, it targets the first instance to start the
+ * tick.
+ */
+export class FaultInjector {
+  private readonly targetedRuns = new Set<string>();
+  /** Instances that are restarting or paused. */
+  private readonly unavailable = new Set<Instance>();
+  private readonly pending: Promise<void>[] = [];
 
   constructor(private readonly fleet: Fleet) {}
 
-  /** An instance has begun with the tick of that number: if it is time for an accident, it has one. */
-  strike(instance: Instance, number: number, { way, tick }: TickNews): void {
-    const accident = accidentAt(number);
-    const run = `${way} ${number}`;
-    if (!accident || way === 'unlocked' || this.struck.has(run)) return;
-    this.struck.add(run);
-    say(`  instance ${instance.number} was ${accident} in the middle of tick ${timeOf(tick)} (${nameOf(way)})`);
-    // It may do the job in two ways at once: then one accident is enough for both.
-    if (this.away.has(instance)) return;
-    this.away.add(instance);
-    const accidentOver = accident === 'killed' ? this.fleet.restart(instance) : instance.pause(PAUSE_MS);
-    const back = accidentOver.finally(() => this.away.delete(instance));
-    // What goes wrong is told at the end.
-    back.catch(() => undefined);
-    this.underWay.push(back);
+  /** Called when an instance starts a run. Injects a fault if one is due at this tick. */
+  onRunStarted(instance: Instance, tickNumber: number, { variant, tick }: TickMessage): void {
+    const fault = getFault(tickNumber);
+    const run = `${variant} ${tickNumber}`;
+    if (!fault || variant === 'unlocked' || this.targetedRuns.has(run)) return;
+    this.targetedRuns.add(run);
+    log(`  instance ${instance.number} was ${fault} during tick ${formatTime(tick)} (${getVariantName(variant)})`);
+    // An instance can run two variants concurrently. One fault then interrupts both runs.
+    if (this.unavailable.has(instance)) return;
+    this.unavailable.add(instance);
+    const injection = fault === 'killed' ? this.fleet.restart(instance) : instance.pause(PAUSE_MS);
+    const recovered = injection.finally(() => this.unavailable.delete(instance));
+    // Avoid an unhandled rejection. end() reports the error.
+    recovered.catch(() => undefined);
+    this.pending.push(recovered);
   }
 
-  /** @throws Error when an instance could not be started anew */
+  /** Waits until all faults are over. Rejects if an instance could not be restarted. */
   async end(): Promise<void> {
-    await Promise.all(this.underWay);
+    await Promise.all(this.pending);
   }
 }

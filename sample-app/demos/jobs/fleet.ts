@@ -1,29 +1,29 @@
-import type { TickNews } from '../processes/tick.news.js';
+import type { TickMessage } from '../processes/tick.message.js';
 import { Instance } from './instance.js';
 
-/** How far the clock of each instance is ahead, in ms. */
-const CLOCKS = [0, 0, 0, 700];
+/** The clock offset of each instance, in ms. */
+const CLOCK_OFFSETS_MS = [0, 0, 0, 700];
 
 /** All instances of the service. */
 export class Fleet {
   private instances: Instance[];
   private isClosing = false;
 
-  /** Hears what the instances tell. */
-  onNews: (from: Instance, news: TickNews) => void = () => undefined;
+  /** Called for every tick message from an instance. */
+  onMessage: (from: Instance, message: TickMessage) => void = () => undefined;
 
   private constructor() {
-    this.instances = CLOCKS.map(
+    this.instances = CLOCK_OFFSETS_MS.map(
       (aheadMs, i) =>
-        new Instance(i + 1, aheadMs, (from, news) => {
-          this.onNews(from, news);
+        new Instance(i + 1, aheadMs, (from, message) => {
+          this.onMessage(from, message);
         }),
     );
-    // Before the runner's own clean-up, so that nobody writes into the folder it removes.
+    // Kill the instances before the runner's own exit handler removes the temporary folder that they write to.
     process.prependOnceListener('exit', this.kill);
   }
 
-  /** Resolves when all of them serve. */
+  /** Starts all instances, and resolves when they are ready. */
   static async start(): Promise<Fleet> {
     const fleet = new Fleet();
     try {
@@ -35,11 +35,11 @@ export class Fleet {
     }
   }
 
-  /** Kills an instance as a crash or the kernel would, and starts it anew. */
+  /** Kills an instance to simulate a crash, and starts a replacement. */
   async restart(victim: Instance): Promise<void> {
     const next = await victim.replace();
     this.instances = this.instances.map((instance) => (instance === victim ? next : instance));
-    // Whoever closed it meanwhile did not see this one.
+    // If close() ran in the meantime, it missed the new instance.
     await (this.isClosing ? next.stop() : next.ready());
   }
 
@@ -49,7 +49,7 @@ export class Fleet {
     process.off('exit', this.kill);
   }
 
-  /** For a runner that ends early. */
+  /** Kills all instances if the runner exits early. */
   private readonly kill = (): void => {
     for (const instance of this.instances) instance.kill();
   };

@@ -1,27 +1,27 @@
 import { setTimeout } from 'node:timers/promises';
-import type { TickNews } from '../processes/tick.news.js';
-import { Program } from '../harness/program.js';
+import type { TickMessage } from '../processes/tick.message.js';
+import { DemoProcess } from '../harness/demo-process.js';
 
-/** A process of the service that has the jobs. */
-export class Instance extends Program<'reports'> {
+/** A child process that runs the scheduled jobs. */
+export class Instance extends DemoProcess<'reports'> {
   constructor(
     readonly number: number,
     private readonly clockAheadMs: number,
-    private readonly onNews: (from: Instance, news: TickNews) => void,
+    private readonly onMessage: (from: Instance, message: TickMessage) => void,
   ) {
     super('reports', { CLOCK_AHEAD_MS: String(clockAheadMs) });
-    this.child.on('message', (told: TickNews | string) => {
-      if (typeof told === 'object') onNews(this, told);
+    this.child.on('message', (message: TickMessage | string) => {
+      if (typeof message === 'object') onMessage(this, message);
     });
   }
 
-  /** Kills it, and the next one takes its place. */
+  /** Kills this instance, and starts a replacement. */
   async replace(): Promise<Instance> {
-    await this.end();
-    return new Instance(this.number, this.clockAheadMs, this.onNews);
+    await this.killAndWait();
+    return new Instance(this.number, this.clockAheadMs, this.onMessage);
   }
 
-  /** It stands still for so long, and knows nothing of it. */
+  /** Suspends the process for the given time, without warning it. */
   async pause(ms: number): Promise<void> {
     this.child.kill('SIGSTOP');
     await setTimeout(ms);

@@ -1,19 +1,19 @@
-import type { Show } from '../harness/show.js';
-import { readOptions } from './options.js';
-import { json, table, verdict } from './report.js';
+import type { Demo } from '../harness/demo.js';
+import { parseOptions } from './options.js';
+import { formatJobsJson, formatJobsSummary, formatJobsTable } from './report.js';
 import { isDoneOnce } from './result.js';
 
-export function jobsShow(argv: readonly string[]): Show {
-  const options = readOptions(argv);
+export function createJobsDemo(argv: readonly string[]): Demo {
+  const options = parseOptions(argv);
   return {
     lock: options.lock,
     async run() {
-      // Only now: ConfigModule reads the environment while its module is being loaded.
-      const { scheduledJobs } = await import('./scheduled-jobs.js');
-      const results = await scheduledJobs(options);
+      // Imported late, because ConfigModule reads the environment at import time.
+      const { runScheduledJobs } = await import('./scheduled-jobs.js');
+      const results = await runScheduledJobs(options);
       return {
-        text: options.json ? json(results) : `${table(results)}\n\n${verdict(results)}`,
-        isKept: isDoneOnce(results.once),
+        text: options.json ? formatJobsJson(results) : `${formatJobsTable(results)}\n\n${formatJobsSummary(results)}`,
+        passed: isDoneOnce(results.once),
       };
     },
   };

@@ -1,4 +1,11 @@
-import { between, checkLock, commandLine, jsonOption, lockOption } from '../harness/command-line.js';
+import {
+  integerBetween,
+  checkLock,
+  createCommand,
+  describeExitCodes,
+  jsonOption,
+  lockOption,
+} from '../harness/command-line.js';
 
 export interface JobsOptions {
   readonly ticks: number;
@@ -7,17 +14,18 @@ export interface JobsOptions {
 }
 
 const EPILOGUE = `
-Exit code: 0 with \`once: 'tick'\` every tick was done once, 1 one was not, 2 it could not run (a bad argument, an unreachable store).
+${describeExitCodes("with once: 'tick', every tick ran exactly once")}
 
-A store must notice within 3 s that a process has died. For ZooKeeper that is its session: zookeeper://localhost?session=2s`;
+The backend must detect a dead process within 3 s. For ZooKeeper, set a short session:
+zookeeper://localhost?session=2s`;
 
-export function readOptions(argv: readonly string[]): JobsOptions {
-  const program = commandLine(
+export function parseOptions(argv: readonly string[]): JobsOptions {
+  const program = createCommand(
     'npm start -- jobs',
-    'Four instances of a service have the same scheduled job, in three ways at once. Some are killed or stopped while they run it.',
+    'Runs three variants of a cron job on four instances. Some instances are killed or paused during a run.',
   )
-    // The first four have one accident of each kind.
-    .option('--ticks <number>', 'how often the job is due, every 4 s', between(4, 1_000), 6)
+    // Four ticks are the minimum that includes one kill and one pause.
+    .option('--ticks <number>', 'number of ticks, 4 s apart', integerBetween(4, 1_000), 6)
     .addOption(lockOption())
     .addOption(jsonOption())
     .addHelpText('after', EPILOGUE)

@@ -1,38 +1,37 @@
-import type { Way } from '../../app/reports/report.entity.js';
-import { tableOf } from '../harness/table.js';
+import type { Variant } from '../../app/reports/report.entity.js';
+import { formatTable } from '../harness/table.js';
 import { isDoneOnce, type Results } from './result.js';
 
-const NAMES: Readonly<Record<Way, string>> = {
+const NAMES: Readonly<Record<Variant, string>> = {
   unlocked: '@Cron alone',
   lockRunDelete: 'lock, run, delete',
   once: "once: 'tick'",
 };
 
-export function nameOf(way: Way): string {
-  return NAMES[way];
+export function getVariantName(variant: Variant): string {
+  return NAMES[variant];
 }
 
-export function table(results: Results): string {
-  return tableOf(
+export function formatJobsTable(results: Results): string {
+  return formatTable(
     ['', 'ticks', 'done once', 'lost', 'more than once', 'taken over'],
-    (['unlocked', 'lockRunDelete', 'once'] as const).map((way) => {
-      const { ticks, doneOnce, lost, repeated, takenOver } = results[way];
-      return [nameOf(way), ticks, doneOnce, lost, repeated, takenOver];
+    (['unlocked', 'lockRunDelete', 'once'] as const).map((variant) => {
+      const { ticks, doneOnce, lost, repeated, takenOver } = results[variant];
+      return [getVariantName(variant), ticks, doneOnce, lost, repeated, takenOver];
     }),
   );
 }
 
-/** Of the way that is promised to do each tick once. */
-export function verdict({ once }: Results): string {
+/** Summarises the `once: 'tick'` variant, the only one that guarantees one run per tick. */
+export function formatJobsSummary({ once }: Results): string {
   const { ticks, lost, repeated, merged, takenOver } = once;
-  if (!isDoneOnce(once)) return `With ${NAMES.once}, ${lost} of ${ticks} ticks were lost, and ${repeated} done again.`;
-  const others = takenOver > 0 ? ` Another instance took over ${takenOver} of them.` : '';
-  const late =
-    merged > 0 ? ` This machine was slow: ${merged} more came so late that the next one took their place.` : '';
-  return `With ${NAMES.once}, each of the ${ticks - merged} ticks was done once.${others}${late}`;
+  if (!isDoneOnce(once))
+    return `With ${NAMES.once}, ${lost} of ${ticks} ticks were lost, and ${repeated} ran more than once.`;
+  const takeoverNote = takenOver > 0 ? ` Another instance took over ${takenOver} of them.` : '';
+  const mergeNote = merged > 0 ? ` Because the machine was slow, ${merged} more were merged into a later tick.` : '';
+  return `With ${NAMES.once}, each of the ${ticks - merged} ticks ran exactly once.${takeoverNote}${mergeNote}`;
 }
 
-/** For programs. */
-export function json(results: Results): string {
+export function formatJobsJson(results: Results): string {
   return JSON.stringify(results);
 }

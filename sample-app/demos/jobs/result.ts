@@ -1,41 +1,41 @@
-import type { Way } from '../../app/reports/report.entity.js';
+import type { Variant } from '../../app/reports/report.entity.js';
 
-/** What became of the ticks of one way. */
+/** The tick counts of one job variant, as printed by `--json`. */
 export interface Result {
   readonly ticks: number;
   readonly doneOnce: number;
   readonly lost: number;
   readonly repeated: number;
-  /** Due for so long that the next one was due, too, and was done in its place. */
+  /** Ticks that were still pending when the next tick became due, and were merged into it. */
   readonly merged: number;
-  /** Begun by an instance that was killed or stopped, and done by another one. */
+  /** Ticks that one instance started and another took over, after the first was killed or paused. */
   readonly takenOver: number;
 }
 
-/** What the instances told of the ticks. */
-interface Heard {
-  readonly takeOvers?: number;
+/** The tick events that the instances reported. */
+interface ReportedEvents {
+  readonly takeovers?: number;
   readonly merged?: ReadonlySet<number>;
 }
 
-export type Results = Readonly<Record<Way, Result>>;
+export type Results = Readonly<Record<Variant, Result>>;
 
-/** @param runs how often each tick was done */
-export function resultOf(
+/** @param runs the number of completed runs for each tick */
+export function summariseTicks(
   ticks: readonly number[],
   runs: ReadonlyMap<number, number>,
-  { takeOvers = 0, merged = new Set() }: Heard = {},
+  { takeovers = 0, merged = new Set() }: ReportedEvents = {},
 ): Result {
-  const left = ticks.filter((tick) => !runs.has(tick) && merged.has(tick)).length;
-  const times = ticks.map((tick) => runs.get(tick) ?? 0);
-  const count = (isMeant: (runs: number) => boolean): number => times.filter(isMeant).length;
+  const mergedCount = ticks.filter((tick) => !runs.has(tick) && merged.has(tick)).length;
+  const runCounts = ticks.map((tick) => runs.get(tick) ?? 0);
+  const count = (predicate: (runs: number) => boolean): number => runCounts.filter(predicate).length;
   return {
     ticks: ticks.length,
     doneOnce: count((n) => n === 1),
-    lost: count((n) => n === 0) - left,
+    lost: count((n) => n === 0) - mergedCount,
     repeated: count((n) => n > 1),
-    merged: left,
-    takenOver: takeOvers,
+    merged: mergedCount,
+    takenOver: takeovers,
   };
 }
 

@@ -1,65 +1,68 @@
 import { setTimeout } from 'node:timers/promises';
 import { ReportsModule } from '../../app/reports/reports.module.js';
 import { ReportsService } from '../../app/reports/reports.service.js';
-import { PERIOD_MS } from '../baselines/tick-by-clock.js';
-import { openOffice } from '../harness/office.js';
-import { Accidents } from './accidents.js';
-import { Course } from './course.js';
+import { PERIOD_MS } from '../baselines/nearest-tick.js';
+import { openAdminApp } from '../harness/admin-app.js';
+import { FaultInjector } from './fault-injector.js';
+import { TickTracker } from './tick-tracker.js';
 import { Fleet } from './fleet.js';
 import type { JobsOptions } from './options.js';
-import { type Results, resultOf } from './result.js';
-import { say } from '../harness/say.js';
+import { type Results, summariseTicks } from './result.js';
+import { log } from '../harness/log.js';
 
-/** The first tick that counts is at least so far away: the clock of one instance is ahead. */
-const HEADSTART_MS = 1_000;
-/** On a busy machine it takes longer than a period until the last tick has been taken over. */
-const PATIENCE_MS = 30_000;
-const LOOK_EVERY_MS = 100;
+/** The minimum delay before the first measured tick. It allows for the instance whose clock is ahead. */
+const FIRST_TICK_DELAY_MS = 1_000;
+/** How long to wait for the last takeover, which can take longer than one period on a busy machine. */
+const TAKEOVER_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 100;
 
-export async function scheduledJobs(options: JobsOptions): Promise<Results> {
-  const office = await openOffice(ReportsModule);
+export async function runScheduledJobs(options: JobsOptions): Promise<Results> {
+  const admin = await openAdminApp(ReportsModule);
   try {
-    const reports = office.get(ReportsService);
-    const course = await runInstances(options.ticks, reports);
-    const { ticks } = course;
+    const reports = admin.get(ReportsService);
+    const tracker = await runInstances(options.ticks, reports);
+    const { ticks } = tracker;
     return {
-      unlocked: resultOf(ticks, await reports.runs('unlocked')),
-      lockRunDelete: resultOf(ticks, await reports.runs('lockRunDelete')),
-      once: resultOf(ticks, await reports.runs('once'), course),
+      unlocked: summariseTicks(ticks, await reports.countRuns('unlocked')),
+      lockRunDelete: summariseTicks(ticks, await reports.countRuns('lockRunDelete')),
+      once: summariseTicks(ticks, await reports.countRuns('once'), tracker),
     };
   } finally {
-    await office.close();
+    await admin.close();
   }
 }
 
-/** Resolves after so many ticks. */
-async function runInstances(count: number, reports: ReportsService): Promise<Course> {
-  say('Four instances of a service are starting. The clock of instance 4 is 700 ms ahead.');
+/** Runs the instances for `count` ticks. */
+async function runInstances(count: number, reports: ReportsService): Promise<TickTracker> {
+  log('Starting four instances. The clock of instance 4 is 700 ms ahead.');
   const fleet = await Fleet.start();
   try {
-    const accidents = new Accidents(fleet);
-    const course = new Course(nextTicks(count), accidents);
-    fleet.onNews = (from, news) => {
-      course.hear(from, news);
+    const faults = new FaultInjector(fleet);
+    const tracker = new TickTracker(getNextTicks(count), faults);
+    fleet.onMessage = (from, message) => {
+      tracker.handleMessage(from, message);
     };
-    // As long as each tick has: until the next one is due.
-    await setTimeout((course.ticks.at(-1) ?? 0) + PERIOD_MS - Date.now());
-    await accidents.end();
-    await untilDone(course, reports);
-    return course;
+    // Give the last tick a full period, like the others.
+    await setTimeout((tracker.ticks.at(-1) ?? 0) + PERIOD_MS - Date.now());
+    await faults.end();
+    await waitForAllTicks(tracker, reports);
+    return tracker;
   } finally {
     await fleet.close();
   }
 }
 
-/** With `once: 'tick'` every tick is done in the end; one that is not done by then counts as lost. */
-async function untilDone(course: Course, reports: ReportsService): Promise<void> {
-  const until = Date.now() + PATIENCE_MS;
-  while (resultOf(course.ticks, await reports.runs('once'), course).lost > 0 && Date.now() < until)
-    await setTimeout(LOOK_EVERY_MS);
+/**
+ * Waits until the `once: 'tick'` variant has completed every tick. A tick that is still missing after the timeout
+ * counts as lost.
+ */
+async function waitForAllTicks(tracker: TickTracker, reports: ReportsService): Promise<void> {
+  const deadline = Date.now() + TAKEOVER_TIMEOUT_MS;
+  while (summariseTicks(tracker.ticks, await reports.countRuns('once'), tracker).lost > 0 && Date.now() < deadline)
+    await setTimeout(POLL_INTERVAL_MS);
 }
 
-function nextTicks(count: number): number[] {
-  const first = Math.ceil((Date.now() + HEADSTART_MS) / PERIOD_MS) * PERIOD_MS;
+function getNextTicks(count: number): number[] {
+  const first = Math.ceil((Date.now() + FIRST_TICK_DELAY_MS) / PERIOD_MS) * PERIOD_MS;
   return Array.from({ length: count }, (_, i) => first + i * PERIOD_MS);
 }

@@ -1,44 +1,44 @@
-import type { TickNews } from '../processes/tick.news.js';
-import { PERIOD_MS } from '../baselines/tick-by-clock.js';
-import type { Accidents } from './accidents.js';
+import type { TickMessage } from '../processes/tick.message.js';
+import { PERIOD_MS } from '../baselines/nearest-tick.js';
+import type { FaultInjector } from './fault-injector.js';
 import type { Instance } from './instance.js';
-import { say, timeOf } from '../harness/say.js';
+import { log, formatTime } from '../harness/log.js';
 
-/** The ticks that count: tells what happens at them, and has the accidents happen. */
-export class Course {
-  private readonly begun = new Set<number>();
+/** Tracks the measured ticks, logs their events, and notifies the fault injector when a run starts. */
+export class TickTracker {
+  private readonly started = new Set<number>();
   private readonly takenOver = new Set<number>();
-  /** In the place of each of these the next one was done: it was due before anybody had done this one. */
+  /** Ticks that were merged into a later tick, which became due before any instance had completed them. */
   readonly merged = new Set<number>();
 
   constructor(
-    /** When they are due, in ms since 1970. */
+    /** The scheduled times of the measured ticks, in ms since the Unix epoch. */
     readonly ticks: readonly number[],
-    private readonly accidents: Accidents,
+    private readonly faults: FaultInjector,
   ) {}
 
-  get takeOvers(): number {
+  get takeovers(): number {
     return this.takenOver.size;
   }
 
-  hear(from: Instance, news: TickNews): void {
-    const { what, tick, count = 1, reason } = news;
+  handleMessage(from: Instance, message: TickMessage): void {
+    const { what, tick, count = 1, reason } = message;
     if (what === 'merged') for (let i = 0; i < count; i++) this.merged.add(tick - i * PERIOD_MS);
-    const number = this.ticks.indexOf(tick) + 1;
-    if (number === 0) return;
-    if (what === 'begun') {
-      if (!this.begun.has(tick)) say(`tick ${timeOf(tick)}, ${number} of ${this.ticks.length}`);
-      this.begun.add(tick);
-      this.accidents.strike(from, number, news);
+    const tickNumber = this.ticks.indexOf(tick) + 1;
+    if (tickNumber === 0) return;
+    if (what === 'started') {
+      if (!this.started.has(tick)) log(`tick ${formatTime(tick)}, ${tickNumber} of ${this.ticks.length}`);
+      this.started.add(tick);
+      this.faults.onRunStarted(from, tickNumber, message);
     }
     if (what === 'takenOver') {
       this.takenOver.add(tick);
-      say(`  instance ${from.number} has taken over tick ${timeOf(tick)}`);
+      log(`  instance ${from.number} took over tick ${formatTime(tick)}`);
     }
     if (what === 'failed') {
-      // Its first words are enough here.
-      const [why] = reason?.split(/[:.] /) ?? [];
-      say(`  instance ${from.number} was kept from writing tick ${timeOf(tick)} (${why})`);
+      // Print only the first clause of the error message.
+      const [summary] = reason?.split(/[:.] /) ?? [];
+      log(`  instance ${from.number} could not write tick ${formatTime(tick)} (${summary})`);
     }
   }
 }

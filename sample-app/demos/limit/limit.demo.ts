@@ -1,12 +1,12 @@
-import { requestsShow } from '../harness/requests.show.js';
+import { defineHttpDemo } from '../harness/http-demo.js';
 import { LIMIT_REPORT } from './report.js';
 
-export const limitShow = requestsShow({
+export const createLimitDemo = defineHttpDemo({
   name: 'limit',
   description:
-    'Four processes use the API of a partner, who answers five requests at once for each account. First without and then with @Locked.',
-  promise: 'with @Locked the partner refused nothing and answered five requests at once',
+    'Four processes call a partner API that allows five concurrent requests per account, first without and then with @Locked.',
+  successCondition: 'with @Locked, the partner refused no request and all five permits were used',
   requests: [500, 100],
   report: LIMIT_REPORT,
-  run: async (requests) => await (await import('./limit.js')).limit(requests),
+  run: async (requests) => await (await import('./limit.js')).runLimitDemo(requests),
 });

@@ -1,26 +1,26 @@
 import { QuotesModule } from '../../app/quotes/quotes.module.js';
-import { openLocks } from '../harness/office.js';
-import { TITLES, type Way } from '../harness/report.js';
-import { showRequests, warmUp } from '../harness/requests.js';
-import { pathOf, withWebPrograms } from '../harness/web-program.js';
+import { openApp } from '../harness/admin-app.js';
+import { TITLES, type Variant } from '../harness/report.js';
+import { sendRequestsWithProgress, warmUp } from '../harness/requests.js';
+import { getVariantPath, withHttpProcesses } from '../harness/http-process.js';
 import { PartnerApi } from './partner.api.js';
 import type { LimitRun } from './report.js';
 
-/** At the partner. Each has a limit of its own. */
+/** The shop's accounts with the partner. Each has its own concurrency limit. */
 const ACCOUNTS = ['north', 'south'] as const;
 
-/** Sends so many requests to a partner who answers five at once for each account. */
-export async function limit(requests: number): Promise<LimitRun[]> {
-  const locks = await openLocks(QuotesModule);
-  await locks.close();
+/** Sends requests through four processes to a partner that allows five concurrent requests per account. */
+export async function runLimitDemo(requests: number): Promise<LimitRun[]> {
+  const app = await openApp(QuotesModule);
+  await app.close();
   const partner = new PartnerApi();
   await partner.open();
   try {
-    return await withWebPrograms('quotes', { LOCK_LEASE: '10s', PARTNER_URL: partner.url }, async (urls) => {
-      await warmUp(urls, pathOf('unlocked', '/quotes/warm-up/0'), 200);
+    return await withHttpProcesses('quotes', { LOCK_LEASE: '10s', PARTNER_URL: partner.url }, async (urls) => {
+      await warmUp(urls, getVariantPath('unlocked', '/quotes/warm-up/0'), 200);
       return [
-        await askForQuotes(urls, partner, requests, 'unlocked'),
-        await askForQuotes(urls, partner, requests, 'locked'),
+        await requestQuotes(urls, partner, requests, 'unlocked'),
+        await requestQuotes(urls, partner, requests, 'locked'),
       ];
     });
   } finally {
@@ -28,35 +28,45 @@ export async function limit(requests: number): Promise<LimitRun[]> {
   }
 }
 
-async function askForQuotes(
+async function requestQuotes(
   urls: readonly string[],
   partner: PartnerApi,
   requests: number,
-  way: Way,
+  variant: Variant,
 ): Promise<LimitRun> {
-  partner.countAnew();
+  partner.resetCounters();
   let sent = 0;
   let served = 0;
-  const timing = await showRequests(
-    `${TITLES[way].padEnd(16)} {bar} asked {value} · answered {answered} · refused {refused}`,
+  const timing = await sendRequestsWithProgress(
+    `${TITLES[variant].padEnd(16)} {bar} responses {value} · served {served} · refused {refused}`,
     {
       urls,
       amount: requests,
-      // Also on a slow machine none of them waits for so long that it is sent away.
+      // Few enough that no request times out while it waits for a permit, even on a slow machine.
       connections: 60,
-      onAnswer: (status) => {
+      onResponse: (status) => {
         if (status === 200) served++;
       },
       request: {
         method: 'GET',
         setupRequest: (request) => {
           const parcel = sent++;
-          return { ...request, path: pathOf(way, `/quotes/${ACCOUNTS[parcel % ACCOUNTS.length] ?? ''}/${parcel}`) };
+          return {
+            ...request,
+            path: getVariantPath(variant, `/quotes/${ACCOUNTS[parcel % ACCOUNTS.length] ?? ''}/${parcel}`),
+          };
         },
       },
     },
-    () => ({ answered: partner.answered, refused: partner.refused }),
+    () => ({ served: partner.served, refused: partner.refused }),
   );
-  const { refused, answeredAtOnce } = partner;
-  return { way, requests, refused, answeredAtOnce, errors: requests - served - refused, ...timing };
+  const { refused, peakConcurrency } = partner;
+  return {
+    way: variant,
+    requests,
+    refused,
+    answeredAtOnce: peakConcurrency,
+    errors: requests - served - refused,
+    ...timing,
+  };
 }

@@ -1,37 +1,38 @@
-import { type Report, TITLES, type Way } from '../harness/report.js';
+import { type Report, TITLES, type Variant } from '../harness/report.js';
 import type { Timing } from '../harness/requests.js';
-import { count } from '../harness/table.js';
+import { formatCount } from '../harness/table.js';
 import { LIMIT } from './partner.api.js';
 
-/** What came of one run. */
+/** The result of one run, as printed by `--json`. */
 export interface LimitRun extends Timing {
-  readonly way: Way;
+  readonly way: Variant;
   readonly requests: number;
-  /** Refused by the partner, with the status 429. */
+  /** Requests that the partner refused with status 429. */
   readonly refused: number;
-  /** How many requests of one account the partner has answered at once, at most. */
+  /** The highest number of concurrent requests that the partner served for one account. */
   readonly answeredAtOnce: number;
   /** Requests that failed for another reason. */
   readonly errors: number;
 }
 
 export const LIMIT_REPORT: Report<LimitRun> = {
-  titleOf: ({ way }) => TITLES[way],
+  getTitle: ({ way }) => TITLES[way],
   figures: [
-    ['requests', ({ requests }) => count(requests)],
-    ['refused (429)', ({ refused }) => count(refused)],
-    ['answered at once', ({ answeredAtOnce }) => count(answeredAtOnce)],
-    ['errors', ({ errors }) => count(errors)],
-    ['requests/s', ({ rps }) => count(rps)],
-    ['p50 / p99', ({ p50Ms, p99Ms }) => `${count(p50Ms)} / ${count(p99Ms)} ms`],
+    ['requests', ({ requests }) => formatCount(requests)],
+    ['refused (429)', ({ refused }) => formatCount(refused)],
+    ['peak concurrency', ({ answeredAtOnce }) => formatCount(answeredAtOnce)],
+    ['errors', ({ errors }) => formatCount(errors)],
+    ['requests/s', ({ rps }) => formatCount(rps)],
+    ['p50 / p99', ({ p50Ms, p99Ms }) => `${formatCount(p50Ms)} / ${formatCount(p99Ms)} ms`],
   ],
-  broken: ({ requests, refused, answeredAtOnce, errors }) => {
-    const broken: string[] = [];
-    if (refused > 0) broken.push(`the partner refused ${count(refused)} of ${count(requests)} requests`);
-    if (errors > 0) broken.push(`${count(errors)} requests failed`);
-    if (answeredAtOnce < LIMIT) broken.push(`the partner answered only ${count(answeredAtOnce)} at once`);
-    return broken;
+  findViolations: ({ requests, refused, answeredAtOnce, errors }) => {
+    const violations: string[] = [];
+    if (refused > 0)
+      violations.push(`the partner refused ${formatCount(refused)} of ${formatCount(requests)} requests`);
+    if (errors > 0) violations.push(`${formatCount(errors)} requests failed`);
+    if (answeredAtOnce < LIMIT) violations.push(`the peak concurrency was only ${formatCount(answeredAtOnce)}`);
+    return violations;
   },
-  kept: ({ requests, answeredAtOnce }) =>
-    `the partner refused none of ${count(requests)} requests, and answered ${count(answeredAtOnce)} at once for each account`,
+  describeSuccess: ({ requests, answeredAtOnce }) =>
+    `the partner refused none of ${formatCount(requests)} requests, and served up to ${formatCount(answeredAtOnce)} concurrently per account`,
 };

@@ -1,5 +1,5 @@
-/** Stands for a machine whose clock is wrong: the timers of `@Cron` and the locks read it by `Date.now()`. */
+/** Simulates clock skew by patching `Date.now()`, which both `@Cron` and the locks use. */
 export function setClockAhead(ms: number): void {
-  const rightTime = Date.now;
-  Date.now = () => rightTime() + ms;
+  const realNow = Date.now;
+  Date.now = () => realNow() + ms;
 }

@@ -1,29 +1,29 @@
-/** Ends this process when its parent has ended, however it did. An order that is cut off so is not in the database. */
-export function endWithParent(): void {
+/** Makes this process exit when its parent exits for any reason. The database rolls back any unfinished order. */
+export function exitWithParent(): void {
   process.once('disconnect', () => process.exit(1));
-  // Gone already, while this process was loading.
+  // The parent may have exited while this process was loading.
   if (process.send && !process.connected) process.exit(1);
 }
 
-/** What a process of the shop tells the one that has started it. */
-export type Told = 'ready' | 'paused' | StaleWrite;
+/** The status messages that a child process sends to the demo runner. */
+export type ProcessStatus = 'ready' | 'paused' | StaleWrite;
 
-/** What came of the transaction of a process that was stopped before its BEGIN. */
+/** The outcome of a transaction whose process was paused just before BEGIN. */
 export type StaleWrite = 'written' | 'refused';
 
-/** Tells one of these words, or an object of the demonstration's own. Settles when it is on its way. */
-export async function tellParent(told: Told | object): Promise<void> {
-  // A parent that is gone is seen by `endWithParent`; here it must not become an unhandled error.
+/** Sends a status or a demo-specific object to the parent, and resolves when it has been sent. */
+export async function sendToParent(message: ProcessStatus | object): Promise<void> {
+  // The callback ignores send errors. `exitWithParent` handles a parent that has exited.
   await new Promise<void>((resolve) => {
     if (!process.send) resolve();
-    process.send?.(told, undefined, undefined, () => {
+    process.send?.(message, undefined, undefined, () => {
       resolve();
     });
   });
 }
 
-export function onParentSays(command: 'pause', act: () => void): void {
+export function onParentCommand(command: 'pause', handler: () => void): void {
   process.on('message', (message) => {
-    if (message === command) act();
+    if (message === command) handler();
   });
 }

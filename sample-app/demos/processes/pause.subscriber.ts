@@ -1,44 +1,45 @@
 import { Injectable } from '@nestjs/common';
 import { DataSource, type EntitySubscriberInterface, type QueryRunner } from 'typeorm';
-import { onParentSays, type StaleWrite, tellParent } from './parent.js';
+import { onParentCommand, type StaleWrite, sendToParent } from './parent.js';
 
 /**
- * Stands for what no lock can prevent: when told to, the process stops between the grant of its lock and the BEGIN of its
- * transaction, until somebody wakes it. What comes of that transaction is told afterwards.
+ * Simulates a long process pause, which no lock can prevent. After a "pause" command, the process stops itself just
+ * before the BEGIN of its next transaction, while it holds the lock. When the parent resumes the process, this
+ * subscriber reports whether that transaction committed.
  */
 @Injectable()
 export class PauseSubscriber implements EntitySubscriberInterface {
-  private isToStop = false;
-  private stopped: QueryRunner | undefined;
+  private isPauseRequested = false;
+  private pausedRunner: QueryRunner | undefined;
 
   constructor(dataSource: DataSource) {
     dataSource.subscribers.push(this);
-    onParentSays('pause', () => {
-      this.isToStop = true;
+    onParentCommand('pause', () => {
+      this.isPauseRequested = true;
     });
   }
 
   async beforeTransactionStart({ queryRunner }: { queryRunner: QueryRunner }): Promise<void> {
-    if (!this.isToStop) return;
-    this.isToStop = false;
-    this.stopped = queryRunner;
-    // No event tells of a transaction whose connection is gone; but every runner is released in the end.
+    if (!this.isPauseRequested) return;
+    this.isPauseRequested = false;
+    this.pausedRunner = queryRunner;
+    // TypeORM emits no event if the transaction's connection is lost, but it always releases the query runner.
     const release = queryRunner.release.bind(queryRunner);
     queryRunner.release = async () => {
-      this.tell(queryRunner, 'refused');
+      this.reportOutcome(queryRunner, 'refused');
       await release();
     };
-    await tellParent('paused');
+    await sendToParent('paused');
     process.kill(process.pid, 'SIGSTOP');
   }
 
   afterTransactionCommit({ queryRunner }: { queryRunner: QueryRunner }): void {
-    this.tell(queryRunner, 'written');
+    this.reportOutcome(queryRunner, 'written');
   }
 
-  private tell(queryRunner: QueryRunner, outcome: StaleWrite): void {
-    if (queryRunner !== this.stopped) return;
-    this.stopped = undefined;
-    void tellParent(outcome);
+  private reportOutcome(queryRunner: QueryRunner, outcome: StaleWrite): void {
+    if (queryRunner !== this.pausedRunner) return;
+    this.pausedRunner = undefined;
+    void sendToParent(outcome);
   }
 }

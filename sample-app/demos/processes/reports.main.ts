@@ -2,19 +2,20 @@ import 'reflect-metadata';
 import { subscribe } from 'node:diagnostics_channel';
 import { NestFactory } from '@nestjs/core';
 import type { TickEvent } from 'nestjs-locked';
-import { endWithParent, tellParent } from './parent.js';
+import { exitWithParent, sendToParent } from './parent.js';
 import { setClockAhead } from './clock.js';
 import { SchedulerModule } from './scheduler.module.js';
-import { tellNews } from './tick.news.js';
+import { SHUTDOWN_SIGNALS } from './shutdown-signals.js';
+import { sendTickMessage } from './tick.message.js';
 
-endWithParent();
+exitWithParent();
 setClockAhead(Number(process.env['CLOCK_AHEAD_MS'] ?? 0));
 subscribe('nestjs-locked:tick', (message) => {
   const { what, tick, count, error } = message as TickEvent;
   const reason = error instanceof Error ? error.message : undefined;
-  void tellNews({ what, way: 'once', tick: tick.getTime(), count, reason });
+  void sendTickMessage({ what, variant: 'once', tick: tick.getTime(), count, reason });
 });
-// A run that was stopped for too long fails when it goes on. The parent tells it, so the log of it is left out.
+// A run fails when it resumes after a long pause. The parent prints that failure, so error logs are disabled here.
 const app = await NestFactory.createApplicationContext(SchedulerModule, { logger: ['fatal'], abortOnError: false });
-app.enableShutdownHooks();
-await tellParent('ready');
+app.enableShutdownHooks(SHUTDOWN_SIGNALS);
+await sendToParent('ready');

@@ -3,17 +3,18 @@ import type { LogLevel, Type } from '@nestjs/common';
 import { ConfigService } from '@nestjs/config';
 import { NestFactory } from '@nestjs/core';
 import type { Environment } from '../../app/shop/environment.js';
-import { endWithParent, tellParent } from './parent.js';
+import { exitWithParent, sendToParent } from './parent.js';
+import { SHUTDOWN_SIGNALS } from './shutdown-signals.js';
 
-/** Answers HTTP requests on the port that the environment names, and tells the parent where. */
+/** Serves the module over HTTP on `PORT`, and sends the URL to the parent. */
 export async function serve(module: Type, logger: LogLevel[] = ['error', 'fatal']): Promise<void> {
-  endWithParent();
+  exitWithParent();
   const app = await NestFactory.create(module, { logger, forceCloseConnections: true });
   const config = app.get<ConfigService<Environment, true>>(ConfigService);
-  app.enableShutdownHooks();
-  // A connection that is closed as idle, while the next request is on its way, would look like an error.
+  app.enableShutdownHooks(SHUTDOWN_SIGNALS);
+  // Keep idle connections open. Closing one could race with the next request, which would count as an error.
   (app.getHttpServer() as Server).keepAliveTimeout = 0;
   await app.listen(config.get<number>('PORT'), '127.0.0.1');
-  await tellParent({ url: await app.getUrl() });
-  await tellParent('ready');
+  await sendToParent({ url: await app.getUrl() });
+  await sendToParent('ready');
 }

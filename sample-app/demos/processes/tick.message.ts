@@ -1,19 +1,19 @@
 import type { TickEvent } from 'nestjs-locked';
-import { tellParent } from './parent.js';
-import type { Way } from '../../app/reports/report.entity.js';
+import { sendToParent } from './parent.js';
+import type { Variant } from '../../app/reports/report.entity.js';
 
-/** What an instance tells of a tick: that it has begun with it, or what the locks tell on `nestjs-locked:tick`. */
-export interface TickNews {
-  readonly what: 'begun' | TickEvent['what'];
-  readonly way: Way;
-  /** When it was due, in ms since 1970. */
+/** Tells the demo runner that a run has started, or forwards an event from the `nestjs-locked:tick` channel. */
+export interface TickMessage {
+  readonly what: 'started' | TickEvent['what'];
+  readonly variant: Variant;
+  /** The scheduled time, in ms since the Unix epoch. */
   readonly tick: number;
-  /** How many ticks it is about, this one and those before it. Absent: one. */
+  /** The number of consecutive ticks that the event covers, ending with `tick`. Defaults to 1. */
   readonly count?: number | undefined;
-  /** Why it has failed. */
+  /** The error message of a failed run. */
   readonly reason?: string | undefined;
 }
 
-export async function tellNews(news: TickNews): Promise<void> {
-  await tellParent(news);
+export async function sendTickMessage(message: TickMessage): Promise<void> {
+  await sendToParent(message);
 }

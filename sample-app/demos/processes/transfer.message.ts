@@ -1,20 +1,20 @@
-/** How a transfer is made. */
-export type Way = 'unlocked' | 'locked';
+/** Selects the service that performs a transfer. */
+export type Variant = 'unlocked' | 'locked';
 
-/** What an instance is asked for. */
+/** A transfer request from the demo runner to an instance. */
 export interface Transfer {
   readonly number: number;
-  readonly way: Way;
+  readonly variant: Variant;
   readonly from: string;
   readonly to: string;
   readonly cents: number;
 }
 
-/** What came of the transfer with that number. */
-export interface Answer {
+/** The reply to the transfer with the same `number`. */
+export interface TransferReply {
   readonly number: number;
-  /** `declined`: there was not enough money. `cutOff`: the lock was lost, so nothing was written. */
+  /** `declined`: the balance was too low. `cutOff`: an injected fault interrupted the transfer. */
   readonly outcome: 'made' | 'declined' | 'cutOff' | 'failed';
-  /** Why it has failed. */
+  /** The error message, if the transfer threw. */
   readonly reason?: string;
 }

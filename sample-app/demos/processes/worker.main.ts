@@ -6,13 +6,14 @@ import { type AsyncMicroserviceOptions, type MicroserviceOptions, Transport } fr
 import type { Environment } from '../../app/shop/environment.js';
 import { WorkerModule } from '../../app/worker/worker.module.js';
 import { UnsafeOrdersController } from '../baselines/unsafe-orders.controller.js';
-import { endWithParent, tellParent } from './parent.js';
+import { exitWithParent, sendToParent } from './parent.js';
 import { PauseSubscriber } from './pause.subscriber.js';
+import { SHUTDOWN_SIGNALS } from './shutdown-signals.js';
 
 @Module({ imports: [WorkerModule], controllers: [UnsafeOrdersController], providers: [PauseSubscriber] })
 class DemoModule {}
 
-endWithParent();
+exitWithParent();
 const app = await NestFactory.createMicroservice<AsyncMicroserviceOptions>(DemoModule, {
   logger: ['error', 'fatal'],
   inject: [ConfigService],
@@ -21,6 +22,6 @@ const app = await NestFactory.createMicroservice<AsyncMicroserviceOptions>(DemoM
     options: { host: '127.0.0.1', port: config.get<number>('PORT') },
   }),
 });
-app.enableShutdownHooks();
+app.enableShutdownHooks(SHUTDOWN_SIGNALS);
 await app.listen();
-await tellParent('ready');
+await sendToParent('ready');

@@ -1,16 +1,16 @@
 import { setTimeout } from 'node:timers/promises';
 
-/** Between two rebuilds. */
+/** The delay between two rebuilds. */
 const PAUSE_MS = 20;
 
-/** Has the catalog rebuilt, each time by another process. */
-export class Rebuilds {
+/** Requests catalog rebuilds from the processes, round-robin. */
+export class Rebuilder {
   done = 0;
-  /** Those that ended while somebody read. */
-  meanwhile = 0;
+  /** The number of rebuilds that finished while the readers were still running. */
+  duringReads = 0;
   failed = 0;
 
-  /** @param urls of the catalog, one for each process */
+  /** @param urls the catalog URL of each process */
   constructor(private readonly urls: readonly string[]) {}
 
   async next(): Promise<void> {
@@ -21,17 +21,17 @@ export class Rebuilds {
     else this.failed++;
   }
 
-  /** Again and again until `work` has settled. */
+  /** Rebuilds repeatedly until `work` settles. */
   async during<T>(work: Promise<T>): Promise<T> {
-    const over = new AbortController();
+    const finished = new AbortController();
     const end = (): void => {
-      over.abort();
+      finished.abort();
     };
     work.then(end, end);
-    const isOver = (): boolean => over.signal.aborted;
+    const isOver = (): boolean => finished.signal.aborted;
     while (!isOver()) {
       await this.next();
-      if (!isOver()) this.meanwhile++;
+      if (!isOver()) this.duringReads++;
       await setTimeout(PAUSE_MS);
     }
     return await work;

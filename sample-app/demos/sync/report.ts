@@ -1,39 +1,40 @@
-import { type Report, TITLES, type Way } from '../harness/report.js';
+import { type Report, TITLES, type Variant } from '../harness/report.js';
 import type { Timing } from '../harness/requests.js';
-import { count } from '../harness/table.js';
+import { formatCount } from '../harness/table.js';
 
-/** What came of one run. */
+/** The result of one run, as printed by `--json`. */
 export interface SyncRun extends Timing {
-  readonly way: Way;
+  readonly way: Variant;
   readonly reads: number;
-  /** Reads that got products of more than one rebuild. */
+  /** Reads that returned products from more than one rebuild. */
   readonly torn: number;
+  /** The highest number of concurrent reads. */
   readonly readersAtOnce: number;
-  /** While somebody read. */
+  /** Rebuilds that finished while the readers were still running. */
   readonly rebuilds: number;
   /** Reads and rebuilds that failed. */
   readonly errors: number;
 }
 
 export const SYNC_REPORT: Report<SyncRun> = {
-  titleOf: ({ way }) => TITLES[way],
+  getTitle: ({ way }) => TITLES[way],
   figures: [
-    ['reads', ({ reads }) => count(reads)],
-    ['torn reads', ({ torn }) => count(torn)],
-    ['readers at once', ({ readersAtOnce }) => count(readersAtOnce)],
-    ['rebuilds', ({ rebuilds }) => count(rebuilds)],
-    ['errors', ({ errors }) => count(errors)],
-    ['reads/s', ({ rps }) => count(rps)],
-    ['p50 / p99', ({ p50Ms, p99Ms }) => `${count(p50Ms)} / ${count(p99Ms)} ms`],
+    ['reads', ({ reads }) => formatCount(reads)],
+    ['torn reads', ({ torn }) => formatCount(torn)],
+    ['concurrent readers', ({ readersAtOnce }) => formatCount(readersAtOnce)],
+    ['rebuilds', ({ rebuilds }) => formatCount(rebuilds)],
+    ['errors', ({ errors }) => formatCount(errors)],
+    ['reads/s', ({ rps }) => formatCount(rps)],
+    ['p50 / p99', ({ p50Ms, p99Ms }) => `${formatCount(p50Ms)} / ${formatCount(p99Ms)} ms`],
   ],
-  broken: ({ reads, torn, readersAtOnce, rebuilds, errors }) => {
-    const broken: string[] = [];
-    if (torn > 0) broken.push(`${count(torn)} of ${count(reads)} reads were torn`);
-    if (errors > 0) broken.push(`${count(errors)} requests failed`);
-    if (rebuilds === 0) broken.push('the catalog was never rebuilt while it was read');
-    if (readersAtOnce < 2) broken.push('no two readers read at once');
-    return broken;
+  findViolations: ({ reads, torn, readersAtOnce, rebuilds, errors }) => {
+    const violations: string[] = [];
+    if (torn > 0) violations.push(`${formatCount(torn)} of ${formatCount(reads)} reads were torn`);
+    if (errors > 0) violations.push(`${formatCount(errors)} requests failed`);
+    if (rebuilds === 0) violations.push('no rebuild finished while the readers were running');
+    if (readersAtOnce < 2) violations.push('no reads ran concurrently');
+    return violations;
   },
-  kept: ({ reads, readersAtOnce }) =>
-    `none of ${count(reads)} reads was torn, and up to ${count(readersAtOnce)} readers read at once`,
+  describeSuccess: ({ reads, readersAtOnce }) =>
+    `none of ${formatCount(reads)} reads was torn, and up to ${formatCount(readersAtOnce)} ran concurrently`,
 };

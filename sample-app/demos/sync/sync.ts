@@ -1,44 +1,52 @@
 import { CatalogModule } from '../../app/catalog/catalog.module.js';
-import { openOffice } from '../harness/office.js';
-import { TITLES, type Way } from '../harness/report.js';
-import { showRequests, warmUp } from '../harness/requests.js';
-import { pathOf, withWebPrograms } from '../harness/web-program.js';
-import { Readers } from './readers.js';
-import { Rebuilds } from './rebuilds.js';
+import { openAdminApp } from '../harness/admin-app.js';
+import { TITLES, type Variant } from '../harness/report.js';
+import { sendRequestsWithProgress, warmUp } from '../harness/requests.js';
+import { getVariantPath, withHttpProcesses } from '../harness/http-process.js';
+import { ReadStats } from './readers.js';
+import { Rebuilder } from './rebuilds.js';
 import type { SyncRun } from './report.js';
 
-/** Reads a catalog so many times while it is being rebuilt. */
-export async function sync(reads: number): Promise<SyncRun[]> {
-  const office = await openOffice(CatalogModule);
-  await office.close();
-  return await withWebPrograms('catalog', { LOCK_LEASE: '10s' }, async (urls) => [
+/** Reads the catalog `reads` times per variant, while it is rebuilt repeatedly. */
+export async function runSyncDemo(reads: number): Promise<SyncRun[]> {
+  const admin = await openAdminApp(CatalogModule);
+  await admin.close();
+  return await withHttpProcesses('catalog', { LOCK_LEASE: '10s' }, async (urls) => [
     await readAndRebuild(urls, reads, 'unlocked'),
     await readAndRebuild(urls, reads, 'locked'),
   ]);
 }
 
-async function readAndRebuild(urls: readonly string[], reads: number, way: Way): Promise<SyncRun> {
-  const path = pathOf(way, '/catalog');
-  const rebuilds = new Rebuilds(urls.map((url) => url + path));
-  // Nobody reads an empty catalog.
+async function readAndRebuild(urls: readonly string[], reads: number, variant: Variant): Promise<SyncRun> {
+  const path = getVariantPath(variant, '/catalog');
+  const rebuilds = new Rebuilder(urls.map((url) => url + path));
+  // Fill the catalog before the first read.
   await rebuilds.next();
   await warmUp(urls, path, 200);
-  const readers = new Readers();
-  const reading = showRequests(
-    `${TITLES[way].padEnd(16)} {bar} read {value} · torn {torn} · rebuilt {rebuilt} times`,
+  const readers = new ReadStats();
+  const reading = sendRequestsWithProgress(
+    `${TITLES[variant].padEnd(16)} {bar} reads {value} · torn {torn} · rebuilds {rebuilt}`,
     {
       urls,
       amount: reads,
       connections: 100,
       request: { method: 'GET', path },
-      onAnswer: (status, body) => {
-        readers.hear(status, body);
+      onResponse: (status, body) => {
+        readers.record(status, body);
       },
     },
     () => ({ torn: readers.torn, rebuilt: rebuilds.done }),
   );
   const timing = await rebuilds.during(reading);
-  const { served, torn, atOnce } = readers;
+  const { served, torn, peakConcurrency } = readers;
   const errors = reads - served + rebuilds.failed;
-  return { way, reads, torn, readersAtOnce: atOnce, rebuilds: rebuilds.meanwhile, errors, ...timing };
+  return {
+    way: variant,
+    reads,
+    torn,
+    readersAtOnce: peakConcurrency,
+    rebuilds: rebuilds.duringReads,
+    errors,
+    ...timing,
+  };
 }

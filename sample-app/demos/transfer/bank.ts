@@ -2,58 +2,60 @@ import { setTimeout } from 'node:timers/promises';
 import type { Transfer } from '../processes/transfer.message.js';
 import type { StaleWrite } from '../processes/parent.js';
 import { LEASE_MS } from '../../app/shop/shop.module.js';
-import { type Ended, Instance } from './instance.js';
+import { type TransferResult, Instance } from './instance.js';
 
-/** How many transfers each instance makes at the same time. */
-const AT_ONCE = 4;
+/** The number of concurrent transfers per instance. */
+const CONCURRENCY = 4;
 
-/** Beyond the lease that it had. */
+/** Long enough for the paused instance's lease to expire. */
 const PAUSE_MS = 1.5 * LEASE_MS;
 
-/** Two instances of the service, and their accidents. */
+/** Runs transfers on two instances of the accounts service, and injects faults. */
 export class Bank {
-  /** Who is killed is replaced in here. */
+  /** A killed instance is replaced in this array. */
   readonly instances = [new Instance(), new Instance()];
-  private readonly successors = new Map<Instance, Promise<Instance>>();
-  /** What came of the transaction of the instance that was stopped. */
+  private readonly replacements = new Map<Instance, Promise<Instance>>();
+  /** The outcome of the paused instance's transaction. */
   staleWrite: StaleWrite | undefined;
 
-  constructor(private readonly onEnd: (how: Ended) => void) {}
+  constructor(private readonly onResult: (result: TransferResult) => void) {}
 
-  /** Makes these transfers. In the middle of them one of the instances is stopped, or killed. */
-  async make(transfers: readonly Transfer[], accident: 'stop' | 'kill'): Promise<void> {
-    const next = transfers.values();
+  /** Runs the transfers. Halfway through, one instance is paused or killed. */
+  async run(transfers: readonly Transfer[], fault: 'pause' | 'kill'): Promise<void> {
+    const queue = transfers.values();
     const middle = transfers[transfers.length >> 1];
-    const serve = async (first: Instance): Promise<void> => {
+    const runQueue = async (first: Instance): Promise<void> => {
       let instance = first;
-      for (const transfer of next) {
-        // Before the transfer is sent: so there is one in whose middle the instance can stop.
-        const accidentOver = transfer === middle ? this[accident](instance) : undefined;
-        instance = (await this.successors.get(instance)) ?? instance;
-        const [ended] = await Promise.all([instance.transfer(transfer), accidentOver]);
-        this.onEnd(ended);
+      for (const transfer of queue) {
+        // Inject the fault before sending the transfer, so that the instance has a transaction in which to pause.
+        const injection = transfer === middle ? this[fault](instance) : undefined;
+        instance = (await this.replacements.get(instance)) ?? instance;
+        const [result] = await Promise.all([instance.transfer(transfer), injection]);
+        this.onResult(result);
       }
     };
-    await Promise.all(this.instances.flatMap((one) => Array.from({ length: AT_ONCE }, () => serve(one))));
+    await Promise.all(
+      this.instances.flatMap((instance) => Array.from({ length: CONCURRENCY }, () => runQueue(instance))),
+    );
   }
 
-  /** It stands still for longer than its lease, and knows nothing of it. */
-  async stop(instance: Instance): Promise<void> {
+  /** Pauses the instance for longer than its lease. */
+  async pause(instance: Instance): Promise<void> {
     await instance.pause();
     await setTimeout(PAUSE_MS);
-    this.staleWrite = await instance.wake();
+    this.staleWrite = await instance.resume();
   }
 
-  /** As a crash or the kernel would, and starts it anew. */
+  /** Kills the instance to simulate a crash, and starts a replacement. */
   async kill(instance: Instance): Promise<void> {
     const replace = async (): Promise<Instance> => {
-      const successor = await instance.replace();
-      this.instances.splice(this.instances.indexOf(instance), 1, successor);
-      await successor.ready();
-      return successor;
+      const replacement = await instance.replace();
+      this.instances.splice(this.instances.indexOf(instance), 1, replacement);
+      await replacement.ready();
+      return replacement;
     };
-    const successor = replace();
-    this.successors.set(instance, successor);
-    await successor;
+    const replacement = replace();
+    this.replacements.set(instance, replacement);
+    await replacement;
   }
 }

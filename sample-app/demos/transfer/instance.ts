@@ -1,51 +1,54 @@
-import type { Answer, Transfer } from '../processes/transfer.message.js';
+import type { TransferReply, Transfer } from '../processes/transfer.message.js';
 import type { StaleWrite } from '../processes/parent.js';
-import { StoppableProgram } from '../harness/stoppable-program.js';
+import { PausableProcess } from '../harness/pausable-process.js';
 
-export type Ended = Omit<Answer, 'number'>;
+export type TransferResult = Omit<TransferReply, 'number'>;
 
-interface Pending {
-  readonly end: (how: Ended) => void;
-  /** Whether its instance stood still meanwhile: its connections may be gone. */
-  isStruck: boolean;
+interface PendingTransfer {
+  readonly resolve: (result: TransferResult) => void;
+  /**
+   * Whether the instance was paused during this transfer. Its connections may have been closed, so a failure is
+   * expected.
+   */
+  wasPaused: boolean;
 }
 
-/** A process of the service that makes transfers. */
-export class Instance extends StoppableProgram<'accounts'> {
-  private readonly pending = new Map<number, Pending>();
+/** A child process that performs transfers. */
+export class Instance extends PausableProcess<'accounts'> {
+  private readonly pending = new Map<number, PendingTransfer>();
 
   constructor() {
     super('accounts', {});
-    this.child.on('message', (told: Answer | string) => {
-      if (typeof told === 'object') this.hear(told);
+    this.child.on('message', (message: TransferReply | string) => {
+      if (typeof message === 'object') this.handleReply(message);
     });
     this.child.once('exit', () => {
-      for (const { end } of this.pending.values()) end({ outcome: 'cutOff' });
+      for (const { resolve } of this.pending.values()) resolve({ outcome: 'cutOff' });
     });
   }
 
-  async transfer(transfer: Transfer): Promise<Ended> {
-    if (!this.child.connected) return { outcome: 'failed', reason: 'Its instance has ended.' };
-    return await new Promise((end) => {
-      this.pending.set(transfer.number, { end, isStruck: false });
+  async transfer(transfer: Transfer): Promise<TransferResult> {
+    if (!this.child.connected) return { outcome: 'failed', reason: 'The instance has exited.' };
+    return await new Promise((resolve) => {
+      this.pending.set(transfer.number, { resolve, wasPaused: false });
       this.child.send(transfer);
     });
   }
 
-  override async wake(): Promise<StaleWrite> {
-    for (const transfer of this.pending.values()) transfer.isStruck = true;
-    return await super.wake();
+  override async resume(): Promise<StaleWrite> {
+    for (const transfer of this.pending.values()) transfer.wasPaused = true;
+    return await super.resume();
   }
 
-  /** Kills it, and the next one takes its place. */
+  /** Kills this instance, and starts a replacement. */
   async replace(): Promise<Instance> {
-    await this.end();
+    await this.killAndWait();
     return new Instance();
   }
 
-  private hear(answer: Answer): void {
-    const { end, isStruck = false } = this.pending.get(answer.number) ?? {};
-    this.pending.delete(answer.number);
-    end?.(isStruck && answer.outcome === 'failed' ? { outcome: 'cutOff' } : answer);
+  private handleReply(reply: TransferReply): void {
+    const { resolve, wasPaused = false } = this.pending.get(reply.number) ?? {};
+    this.pending.delete(reply.number);
+    resolve?.(wasPaused && reply.outcome === 'failed' ? { outcome: 'cutOff' } : reply);
   }
 }

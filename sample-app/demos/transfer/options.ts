@@ -1,9 +1,10 @@
 import {
-  between,
+  integerBetween,
   checkFiles,
   checkLock,
-  commandLine,
+  createCommand,
   databaseOption,
+  describeExitCodes,
   jsonOption,
   lockOption,
 } from '../harness/command-line.js';
@@ -16,18 +17,18 @@ export interface TransferOptions {
 }
 
 const EPILOGUE = `
-Exit code: 0 with @Locked no money was lost or made and no transfer failed, 1 it was not so, 2 it could not run (a bad argument, an
-unreachable store).
+${describeExitCodes('with @Locked, the total balance was unchanged and no transfer failed')}
 
-A store must notice soon that a process has died. For ZooKeeper that is its session: zookeeper://localhost?session=2s`;
+The backend must detect a dead process quickly. For ZooKeeper, set a short session:
+zookeeper://localhost?session=2s`;
 
-export function readOptions(argv: readonly string[]): TransferOptions {
-  const program = commandLine(
+export function parseOptions(argv: readonly string[]): TransferOptions {
+  const program = createCommand(
     'npm start -- transfer',
-    'Two instances of a service send money between the same accounts, first without and then with @Locked. One is stopped in the ' +
-      'middle of a transfer for longer than its lease, and one is killed.',
+    'Two instances transfer money between the same accounts, first without and then with @Locked. During each run, ' +
+      'one instance is paused for longer than its lease, and one is killed.',
   )
-    .option('--transfers <number>', 'how many transfers', between(100, 1_000_000), 1000)
+    .option('--transfers <number>', 'number of transfers per run', integerBetween(100, 1_000_000), 1000)
     .addOption(lockOption())
     .addOption(databaseOption('the accounts'))
     .addOption(jsonOption())

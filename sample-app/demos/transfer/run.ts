@@ -1,19 +1,19 @@
-import type { Way } from '../processes/transfer.message.js';
+import type { Variant } from '../processes/transfer.message.js';
 import type { StaleWrite } from '../processes/parent.js';
 
-/** What came of all transfers of one way, and what the database says afterwards. */
+/** The result of one run, as printed by `--json`. */
 export interface Run {
-  readonly way: Way;
+  readonly way: Variant;
   readonly made: number;
-  /** Not enough money. */
+  /** Transfers for which the balance was too low. */
   readonly declined: number;
-  /** Their instance was killed, or stopped beyond its lease. */
+  /** Transfers that were interrupted because their instance was killed or paused. */
   readonly cutOff: number;
   readonly failed: number;
-  /** Why the first one of them has failed. */
+  /** The error message of the first failed transfer. */
   readonly reason?: string | undefined;
   readonly staleWrite: StaleWrite | undefined;
-  /** In cents, as everything here. */
+  /** The total balance before and after the run, in cents. */
   readonly before: number;
   readonly after: number;
 }

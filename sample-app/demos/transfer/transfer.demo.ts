@@ -1,18 +1,18 @@
-import { outcomeOf } from '../harness/report.js';
-import type { Show } from '../harness/show.js';
-import { readOptions } from './options.js';
+import { toDemoResult } from '../harness/report.js';
+import type { Demo } from '../harness/demo.js';
+import { parseOptions } from './options.js';
 import { TRANSFER_REPORT } from './report.js';
 
-export function transferShow(argv: readonly string[]): Show {
-  const options = readOptions(argv);
+export function createTransferDemo(argv: readonly string[]): Demo {
+  const options = parseOptions(argv);
   const { lock, database } = options;
   return {
     lock,
     database,
     async run() {
-      // Only now: ConfigModule reads the environment while its module is being loaded.
-      const { transfers } = await import('./transfers.js');
-      return outcomeOf(await transfers(options), TRANSFER_REPORT, options.json);
+      // Imported late, because ConfigModule reads the environment at import time.
+      const { runTransfers } = await import('./transfers.js');
+      return toDemoResult(await runTransfers(options), TRANSFER_REPORT, options.json);
     },
   };
 }

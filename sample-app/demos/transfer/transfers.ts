@@ -1,66 +1,66 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { AccountsModule } from '../../app/accounts/accounts.module.js';
 import { AccountsService } from '../../app/accounts/accounts.service.js';
-import type { Transfer, Way } from '../processes/transfer.message.js';
-import { openOffice } from '../harness/office.js';
-import { showProgress } from '../harness/progress.js';
+import type { Transfer, Variant } from '../processes/transfer.message.js';
+import { openAdminApp } from '../harness/admin-app.js';
+import { startProgressBar } from '../harness/progress-bar.js';
 import { TITLES } from '../harness/report.js';
-import { withPrograms } from '../harness/with-programs.js';
+import { withProcesses } from '../harness/with-processes.js';
 import { Bank } from './bank.js';
 import type { TransferOptions } from './options.js';
-import { money } from './report.js';
+import { formatMoney } from './report.js';
 import type { Run } from './run.js';
 
-/** So few that transfers meet all the time. */
-const ACCOUNTS = 20;
-const CENTS_IN_EACH = 100_000;
-const MOST_CENTS = 2_000;
+/** Few enough that concurrent transfers often use the same account. */
+const ACCOUNT_COUNT = 20;
+const OPENING_BALANCE_CENTS = 100_000;
+const MAX_TRANSFER_CENTS = 2_000;
 
-export async function transfers(options: TransferOptions): Promise<Run[]> {
-  const office = await openOffice(AccountsModule);
+export async function runTransfers(options: TransferOptions): Promise<Run[]> {
+  const admin = await openAdminApp(AccountsModule);
   try {
-    const accounts = office.get(AccountsService);
+    const accounts = admin.get(AccountsService);
     return [await run(accounts, options, 'unlocked'), await run(accounts, options, 'locked')];
   } finally {
-    await office.close();
+    await admin.close();
   }
 }
 
-async function run(accounts: AccountsService, { transfers: total }: TransferOptions, way: Way): Promise<Run> {
-  // Accounts of its own for each run: nothing in the database has to be cleared away.
-  const ids = Array.from({ length: ACCOUNTS }, () => randomUUID());
-  await accounts.open(ids, CENTS_IN_EACH);
+async function run(accounts: AccountsService, { transfers: total }: TransferOptions, variant: Variant): Promise<Run> {
+  // Each run uses new accounts, so the database needs no cleanup.
+  const ids = Array.from({ length: ACCOUNT_COUNT }, () => randomUUID());
+  await accounts.open(ids, OPENING_BALANCE_CENTS);
   const before = await accounts.total(ids);
   const counts = { made: 0, declined: 0, cutOff: 0, failed: 0 };
   let done = 0;
   let reason: string | undefined;
-  const bank = new Bank((how) => {
+  const bank = new Bank((result) => {
     done++;
-    counts[how.outcome]++;
-    if (how.outcome === 'failed') reason ??= how.reason;
+    counts[result.outcome]++;
+    if (result.outcome === 'failed') reason ??= result.reason;
   });
-  return await withPrograms(bank.instances, async () => {
-    const format = `${TITLES[way].padEnd(16)} {bar} made {made} · money in all accounts {sum}`;
-    const progress = showProgress(format, total, { done, made: 0, sum: money(before) }, async () => ({
+  return await withProcesses(bank.instances, async () => {
+    const format = `${TITLES[variant].padEnd(16)} {bar} transfers {made} · total balance {sum}`;
+    const bar = startProgressBar(format, total, { done, made: 0, sum: formatMoney(before) }, async () => ({
       done,
       made: counts.made,
-      sum: money(await accounts.total(ids)),
+      sum: formatMoney(await accounts.total(ids)),
     }));
-    const all = Array.from({ length: total }, (_, number) => transferBetween(ids, number, way));
+    const all = Array.from({ length: total }, (_, number) => createRandomTransfer(ids, number, variant));
     try {
-      await bank.make(all.slice(0, total / 2), 'stop');
-      await bank.make(all.slice(total / 2), 'kill');
+      await bank.run(all.slice(0, total / 2), 'pause');
+      await bank.run(all.slice(total / 2), 'kill');
     } finally {
-      await progress.stop();
+      await bar.stop();
     }
     const { staleWrite } = bank;
-    return { way, ...counts, reason, staleWrite, before, after: await accounts.total(ids) };
+    return { way: variant, ...counts, reason, staleWrite, before, after: await accounts.total(ids) };
   });
 }
 
-function transferBetween(accounts: readonly string[], number: number, way: Way): Transfer {
+function createRandomTransfer(accounts: readonly string[], number: number, variant: Variant): Transfer {
   const payer = randomInt(accounts.length);
   const payee = (payer + randomInt(1, accounts.length)) % accounts.length;
   const [from = '', to = ''] = [accounts[payer], accounts[payee]];
-  return { number, way, from, to, cents: randomInt(1, MOST_CENTS) };
+  return { number, variant, from, to, cents: randomInt(1, MAX_TRANSFER_CENTS) };
 }

@@ -9,7 +9,7 @@ export class StockService {
   @Locked('stock', { transaction: true })
   async count(): Promise<string> {
     const rows = await currentTransaction().query<unknown[]>('SELECT * FROM nestjs_locked_fences');
-    return `guarded by ${rows.length}`;
+    return `fences: ${rows.length}`;
   }
 }
 

@@ -10,9 +10,9 @@ import { startSqlServer } from '../../support/servers/sql-server.js';
 
 const REQUESTS = 500;
 
-/** As options of the show. */
-const STORES = {
-  'throw-away files': () => Promise.resolve({ args: [], stop: () => Promise.resolve() }),
+/** Starts each backend, and returns the demo's arguments for it. */
+const BACKENDS = {
+  sqlite: () => Promise.resolve({ args: [], stop: () => Promise.resolve() }),
   redis: async () => {
     const server = await startRedis();
     return { args: ['--lock', server.url], stop: () => server.stop() };
@@ -32,30 +32,30 @@ describe('npm start -- cache', () => {
 
   afterAll(() => rm(folder, { recursive: true, force: true }));
 
-  const cache = (...args: string[]) => npmStart(folder, ['cache', ...args]);
+  const runCacheDemo = (...args: string[]) => npmStart(folder, ['cache', ...args]);
 
-  it.each(some(['throw-away files', 'redis', 'postgres'] as const))(
-    'with refresh() one process loads the value that has expired, without it many do: stores in %s',
+  it.each(some(['sqlite', 'redis', 'postgres'] as const))(
+    'loads an expired value once with refresh(), and many times without it: %s',
     async (name) => {
-      const store = await STORES[name]();
+      const backend = await BACKENDS[name]();
       try {
-        const { code, stdout, stderr } = await cache('--requests', String(REQUESTS), '--json', ...store.args);
+        const { code, stdout, stderr } = await runCacheDemo('--requests', String(REQUESTS), '--json', ...backend.args);
 
-        // A failure shows what happened.
+        // On failure, the diff shows the demo's output.
         expect(code === 0 ? '' : stdout + stderr).toBe('');
         const [unlocked, locked] = (JSON.parse(stdout) as { runs: [CacheRun, CacheRun] }).runs;
         expect(unlocked).toMatchObject({ way: 'unlocked', requests: REQUESTS, errors: 0 });
         expect(locked).toMatchObject({ way: 'locked', requests: REQUESTS, errors: 0 });
-        // How many come while the first one loads depends on the machine.
+        // The number of requests that arrive during the first load depends on the machine.
         expect(unlocked.loads).toBeGreaterThan(10 * locked.loads);
-        // Once more for each time that the value expires again, on a slow machine.
+        // On a slow machine, the value expires again during the run, and each expiry allows one more load.
         expect(locked.loads).toBeLessThanOrEqual(1 + Math.floor(locked.elapsedMs / FRESH_MS));
         expect(await readdir(folder)).toEqual([]);
       } finally {
-        await store.stop();
+        await backend.stop();
       }
     },
-    // Longer than the run may take: what it has said is shown then.
+    // Longer than the demo's own timeout, so that a hanging demo fails with its output.
     SALE_BOUND_MS + 60_000,
   );
 });

@@ -1,4 +1,4 @@
-/** A worker is replaced when the shop has just closed; this process ends when nobody of the shop is left. */
+// Restarts a worker just after the shop has closed. This process only exits once all its child processes have exited.
 import { Shop } from '../../../dist/sample-app/demos/flash-sale/shop.js';
 
 const shop = await Shop.open(2);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runNode } from '../../support/processes/run-node.js';
 
-it('a shop of the sample that closes while a worker is replaced leaves no process behind', async () => {
+it('the flash sale leaves no process running if a worker restarts while the shop closes', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'closing-shop-'));
   const env = {
     ...process.env,

@@ -1,4 +1,4 @@
-// One process of an application whose migrations run when it starts. Says how it went.
+// One instance of an application that runs its migrations at startup. Prints "locked", or the error message.
 import 'reflect-metadata';
 import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';

@@ -3,7 +3,7 @@ import { type SqlServer, startPostgres } from '../../support/servers/sql-server.
 
 const PROCESSES = 3;
 
-describe('the first deploy to an empty PostgreSQL, where each process runs the migrations', () => {
+describe('the first deployment to an empty PostgreSQL database, with migrations at startup', () => {
   let server: SqlServer;
   beforeEach(async () => {
     server = await startPostgres();
@@ -13,16 +13,16 @@ describe('the first deploy to an empty PostgreSQL, where each process runs the m
   const start = (migrates: 'yes' | 'no'): ReturnType<typeof runNode> =>
     runNode(['test/faults/samples/first-deploy.child.mjs', server.adminUrl, migrates]);
 
-  it('all start, although the locks look for their table before it is there', async () => {
-    const ends = await Promise.all(Array.from({ length: PROCESSES }, () => start('yes')));
-    // Where another process was quicker, TypeORM says that its migration has failed, and NestJS begins once more.
-    const quicker =
+  it('starts every process, although LockModule checks for its table before the migration has run', async () => {
+    const results = await Promise.all(Array.from({ length: PROCESSES }, () => start('yes')));
+    // If another process ran the migration first, TypeORM logs a failed migration, and NestJS retries.
+    const migrationConflict =
       /^Migration "CreateLocks1767225600000" failed, error: (relation .* already exists|duplicate key .*)\n/;
-    const said = ends.map(({ code, output }) => ({ code, output: output.replace(quicker, '') }));
-    expect(said).toEqual(Array.from({ length: PROCESSES }, () => ({ code: 0, output: 'locked\n' })));
+    const outputs = results.map(({ code, output }) => ({ code, output: output.replace(migrationConflict, '') }));
+    expect(outputs).toEqual(Array.from({ length: PROCESSES }, () => ({ code: 0, output: 'locked\n' })));
   }, 60_000);
 
-  it('without the migration the start is refused, and the message says what to do', async () => {
+  it('fails at startup if the migration is missing, and names the migration', async () => {
     expect(await start('no')).toEqual({ code: 1, output: expect.stringContaining('CreateLocks1767225600000') });
   }, 60_000);
 });

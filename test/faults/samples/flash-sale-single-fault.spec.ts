@@ -4,11 +4,11 @@ import { startRedis } from '../../support/servers/redis-server.js';
 import { startSqlServer } from '../../support/servers/sql-server.js';
 import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 
-/** Enough for every worker to sell some. */
-const SOME_EACH = ['--buyers', '300', '--stock', '120', '--workers', '2', '--json'];
+/** A sale with enough stock for every worker to sell some items. */
+const LARGER_SALE_ARGS = ['--buyers', '300', '--stock', '120', '--workers', '2', '--json'];
 
-/** As options of the sale. */
-const LOCK_STORES = {
+/** Starts each lock backend, and returns the sale's arguments for it. */
+const LOCK_BACKENDS = {
   sqlite: () => Promise.resolve({ args: [], stop: () => Promise.resolve() }),
   redis: async () => {
     const server = await startRedis();
@@ -24,28 +24,32 @@ describe('flash sale with one fault', () => {
   const { sale, saleInTime } = useSale();
 
   it.each(some(['redis', 'sqlite', 'zookeeper'] as const))(
-    'keeps the books when a worker is killed in mid-sale: locks in %s',
+    'sells exactly the stock when a worker is killed during the sale: locks in %s',
     async (name) => {
-      const store = await LOCK_STORES[name]();
+      const backend = await LOCK_BACKENDS[name]();
       try {
-        const { code, runs } = await sale(...SMALL, '--once', 'locked', '--kill', ...store.args);
+        const { code, runs } = await sale(...SMALL, '--once', 'locked', '--kill', ...backend.args);
 
         expect(runs()).toEqual([expect.objectContaining({ mode: 'locked', sold: 30, oversold: 0, duplicates: 0 })]);
         expect(code).toBe(0);
       } finally {
-        await store.stop();
+        await backend.stop();
       }
     },
     BOUND_MS,
   );
 
   it.each(some(['sqlite', 'postgres', 'mariadb'] as const))(
-    'a worker that was stopped beyond its lease oversells without the guard, and is refused with it: orders in %s',
+    'oversells after a worker pauses beyond its lease, unless fencing rejects the stale write: orders in %s',
     async (engine) => {
       const server = engine === 'sqlite' ? undefined : await startSqlServer(engine);
       try {
         const { adminUrl } = server ?? {};
-        const { code, runs } = await saleInTime(...SOME_EACH, '--pause', ...(adminUrl ? ['--database', adminUrl] : []));
+        const { code, runs } = await saleInTime(
+          ...LARGER_SALE_ARGS,
+          '--pause',
+          ...(adminUrl ? ['--database', adminUrl] : []),
+        );
 
         const [unguarded, locked] = runs();
         expect(unguarded).toMatchObject({ mode: 'unguarded', staleWrites: ['written'] });

@@ -5,8 +5,8 @@ import { describe, expect, it } from '@jest/globals';
 import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { isWhole, rounds, some } from '../../support/rounds.js';
 import type { SaleRun } from '../../support/processes/flash-sale.js';
-import { SALE_STORES, type SaleStoreKind } from './sale.stores.js';
-import { boundOf, type Scale, sellUnderFaults, type SaleUnderFaults } from './sale.under-faults.js';
+import { SALE_BACKENDS, type SaleBackendKind } from './sale.backends.js';
+import { getSaleTimeout, type Scale, sellUnderFaults, type SaleUnderFaults } from './sale.under-faults.js';
 
 const {
   SALE_BUYERS = '400',
@@ -15,80 +15,82 @@ const {
   SALE_SEED = '1',
 } = process.env;
 
-/** In full: `SALE_BUYERS=20000 SALE_STOCK=1000 SALE_ACCIDENTS=6 npx jest flash-sale-under-faults`. */
+/** For a full-scale run: `SALE_BUYERS=20000 SALE_STOCK=1000 SALE_ACCIDENTS=6 npx jest flash-sale-under-faults`. */
 const SCALE: Scale = {
   buyers: Number(SALE_BUYERS),
   stock: Number(SALE_STOCK),
-  accidents: Number(SALE_ACCIDENTS),
+  faults: Number(SALE_ACCIDENTS),
   seed: Number(SALE_SEED),
 };
 
-/** The sample's error when the stock sold out before a delayed worker could be stopped in the middle of an order. */
-const MISSED_PAUSE = /was to be stopped never sold/;
+/** The sample's error when the stock sold out before a delayed worker could be paused during an order. */
+const MISSED_PAUSE = /sale ended before a worker could be paused/;
 /** An estimate of how long the other workers need to sell the remaining stock. */
 const SELL_OUT_MS = 1_000;
 
-/** For the sales, and for their servers. */
-const BOUND_MS = MAX_ATTEMPTS * (boundOf(SCALE) + 120_000);
+/** Covers all attempts of a sale, including the startup of its servers. */
+const TEST_TIMEOUT_MS = MAX_ATTEMPTS * (getSaleTimeout(SCALE) + 120_000);
 
-describe('F01, F02, F40: workers killed and stopped, and the lock store killed and restarted, in mid-sale', () => {
-  it.each(some(SALE_STORES))(
-    'sold and left are the stock, and no buyer has two: locks in $name',
+describe('F01, F02, F40: a flash sale during which workers are killed and paused, and the lock backend restarts', () => {
+  it.each(some(SALE_BACKENDS))(
+    'sells exactly the stock, and at most one item per buyer: locks in $name',
     async (kind) => {
-      const { run, books, soldAtKill } = await sell(kind, 'locked');
+      const { run, totals, soldAtKill } = await sell(kind, 'locked');
 
-      expect(books).toEqual({ sold: SCALE.stock, left: 0, duplicates: 0 });
-      expect(run).toMatchObject({ ...books, oversold: 0, killed: SCALE.accidents });
-      // That it came to pass: every one who was stopped woke up when others had sold, and some were sold thereafter.
-      expect(run.staleWrites).toEqual(Array(SCALE.accidents).fill('refused'));
+      expect(totals).toEqual({ sold: SCALE.stock, left: 0, duplicates: 0 });
+      expect(run).toMatchObject({ ...totals, oversold: 0, killed: SCALE.faults });
+      // Check that the faults had an effect: every paused worker resumed after others had sold, and the backend was
+      // killed before the stock ran out.
+      expect(run.staleWrites).toEqual(Array(SCALE.faults).fill('refused'));
       if (kind.name !== 'sqlite') expect(soldAtKill).toBeLessThan(SCALE.stock);
     },
-    BOUND_MS,
+    TEST_TIMEOUT_MS,
   );
 
-  // Of these, flash-sale.spec shows one of each every time.
+  // The unsafe modes only run with all rounds. flash-sale.spec.ts and flash-sale-single-fault.spec.ts always cover
+  // them.
   if (isWhole) {
     it.each(['unguarded', 'unlocked'] as const)(
-      'the same sale %s sells more than there is',
+      'oversells under the same faults in %s mode',
       async (mode) => {
-        const { run, books } = await sell(
-          SALE_STORES.find(({ name }) => name === 'redis')!,
+        const { run, totals } = await sell(
+          SALE_BACKENDS.find(({ name }) => name === 'redis')!,
           mode,
         );
 
-        expect(books.sold).toBeGreaterThan(SCALE.stock);
-        expect(run.killed).toBe(SCALE.accidents);
+        expect(totals.sold).toBeGreaterThan(SCALE.stock);
+        expect(run.killed).toBe(SCALE.faults);
         expect(run.staleWrites).toContain('written');
       },
-      BOUND_MS,
+      TEST_TIMEOUT_MS,
     );
   }
 });
 
-function sell(kind: SaleStoreKind, mode: SaleRun['mode']): Promise<SaleUnderFaults> {
+function sell(kind: SaleBackendKind, mode: SaleRun['mode']): Promise<SaleUnderFaults> {
   return retryOnStall(async () => {
     const sale = await sellOnce(kind, mode);
-    if (mode !== 'locked' && sale.run.killed !== SCALE.accidents)
+    if (mode !== 'locked' && sale.run.killed !== SCALE.faults)
       throw new TimingFailure('The sale ended before the last worker was killed', { delayMs: SELL_OUT_MS });
     return sale;
   });
 }
 
-async function sellOnce(kind: SaleStoreKind, mode: SaleRun['mode']): Promise<SaleUnderFaults> {
+async function sellOnce(kind: SaleBackendKind, mode: SaleRun['mode']): Promise<SaleUnderFaults> {
   const folder = await mkdtemp(join(tmpdir(), 'flash-sale-faults-'));
   try {
-    const store = await kind.start(folder);
+    const backend = await kind.start(folder);
     try {
-      const sale = await sellUnderFaults(store, folder, mode, SCALE);
+      const sale = await sellUnderFaults(backend, folder, mode, SCALE);
       if ('SALE_BUYERS' in process.env) console.log(`${kind.name}, ${mode}: ${JSON.stringify(sale)}`);
       return sale;
     } catch (error) {
       if (!MISSED_PAUSE.test(String(error))) throw error;
       if (mode === 'locked')
-        expect(await store.database.books()).toEqual({ sold: SCALE.stock, left: 0, duplicates: 0 });
-      throw new TimingFailure('The sale ended before a worker was stopped', { delayMs: SELL_OUT_MS }, { cause: error });
+        expect(await backend.database.books()).toEqual({ sold: SCALE.stock, left: 0, duplicates: 0 });
+      throw new TimingFailure('The sale ended before a worker was paused', { delayMs: SELL_OUT_MS }, { cause: error });
     } finally {
-      await store.server?.stop();
+      await backend.server?.stop();
     }
   } finally {
     await rm(folder, { recursive: true, force: true });

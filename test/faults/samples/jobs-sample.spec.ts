@@ -6,7 +6,7 @@ import type { Results } from '../../../sample-app/demos/jobs/result.js';
 import { flashSale as npmStart, SALE_BOUND_MS } from '../../support/processes/flash-sale.js';
 import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 
-/** With the fewest ticks an instance is killed at one, and another one stopped at one. */
+/** The minimum number of ticks, which includes one kill and one pause. */
 const TICKS = 4;
 /** Ticks are 4 s apart. A takeover needs the lease (2 s), and each of the two runs needs 0.5 s. */
 const SLACK_MS = 1_000;
@@ -20,13 +20,13 @@ describe('npm start -- jobs', () => {
 
   afterAll(() => rm(folder, { recursive: true, force: true }));
 
-  const jobs = (...args: string[]) => npmStart(folder, ['jobs', ...args]);
+  const runJobsDemo = (...args: string[]) => npmStart(folder, ['jobs', ...args]);
 
-  /** On a stalled machine, a tick can take so long that it is merged into the next one. */
-  function inTime(): Promise<{ readonly results: Results; readonly stderr: string }> {
+  /** Runs the demo. Retries after a machine stall, which can delay a tick until it is merged into the next one. */
+  function runWithRetry(): Promise<{ readonly results: Results; readonly stderr: string }> {
     return retryOnStall(async () => {
-      const { code, stdout, stderr } = await jobs('--ticks', String(TICKS), '--json');
-      // A failure shows what happened.
+      const { code, stdout, stderr } = await runJobsDemo('--ticks', String(TICKS), '--json');
+      // On failure, the diff shows the demo's output.
       expect(code === 0 ? '' : stdout + stderr).toBe('');
       const results = JSON.parse(stdout) as Results;
       expect(results.once).toMatchObject({ lost: 0, repeated: 0 });
@@ -37,20 +37,21 @@ describe('npm start -- jobs', () => {
   }
 
   it(
-    "with `once: 'tick'` each tick is done once, whoever dies; not so the other ways",
+    "runs each tick exactly once despite kills and pauses with `once: 'tick'`, but not with the baselines",
     async () => {
-      const { results, stderr } = await inTime();
+      const { results, stderr } = await runWithRetry();
       const { unlocked, lockRunDelete, once } = results;
-      const each = { ticks: TICKS, doneOnce: TICKS, lost: 0, repeated: 0, merged: 0 };
-      expect(once).toEqual({ ...each, takenOver: expect.any(Number) });
+      const expected = { ticks: TICKS, doneOnce: TICKS, lost: 0, repeated: 0, merged: 0 };
+      expect(once).toEqual({ ...expected, takenOver: expect.any(Number) });
       expect(once.takenOver).toBeGreaterThan(0);
       expect(lockRunDelete.doneOnce).toBeLessThan(TICKS);
-      // Not every tick: two of the four instances may be dead, and on a busy machine a third one may miss its tick.
+      // Some ticks may run only once: two of the four instances may be down, and on a busy machine a third may miss the
+      // tick.
       expect(unlocked.repeated).toBeGreaterThanOrEqual(TICKS / 2);
-      expect(stderr).toMatch(/instance \d was killed in the middle of tick \d\d:\d\d:\d\d/);
+      expect(stderr).toMatch(/instance \d was killed during tick \d\d:\d\d:\d\d/);
       expect(await readdir(folder)).toEqual([]);
     },
-    // Longer than the run may take: what it has said is shown then.
+    // Longer than the demo's own timeout, so that a hanging demo fails with its output.
     MAX_ATTEMPTS * SALE_BOUND_MS + 30_000,
   );
 });

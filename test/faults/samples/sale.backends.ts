@@ -6,30 +6,34 @@ import type { SqlEngine } from '../../support/servers/sql-engines.js';
 import { startSqlServer } from '../../support/servers/sql-server.js';
 import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 
-/** Where a sale has its locks and its orders. */
-export interface SaleStore {
+/** The lock backend and the order database of a sale. */
+export interface SaleBackend {
   readonly lock: string;
   readonly database: ShopDatabase;
-  /** Of the locks; none where they are in a file. */
+  /** The server of the lock backend. Absent for SQLite. */
   readonly server?: OwnServer;
 }
 
-export interface SaleStoreKind {
+export interface SaleBackendKind {
   readonly name: string;
-  /** @param folder for what is in files */
-  start(folder: string): Promise<SaleStore>;
+  /** @param folder the folder for SQLite files */
+  start(folder: string): Promise<SaleBackend>;
 }
 
-const sql = (engine: SqlEngine, ordersToo: boolean): SaleStoreKind => ({
-  name: ordersToo ? `${engine}, and its orders too` : engine,
+const createSqlKind = (engine: SqlEngine, includesOrders: boolean): SaleBackendKind => ({
+  name: includesOrders ? `${engine}, shared with the orders` : engine,
   start: async (folder) => {
     const server = await startSqlServer(engine);
-    return { lock: server.adminUrl, server, database: ordersToo ? ShopDatabase.on(server) : ShopDatabase.in(folder) };
+    return {
+      lock: server.adminUrl,
+      server,
+      database: includesOrders ? ShopDatabase.on(server) : ShopDatabase.in(folder),
+    };
   },
 });
 
-export const SALE_STORES: readonly SaleStoreKind[] = [
-  sql('postgres', true),
+export const SALE_BACKENDS: readonly SaleBackendKind[] = [
+  createSqlKind('postgres', true),
   {
     name: 'redis',
     start: async (folder) => {
@@ -37,9 +41,9 @@ export const SALE_STORES: readonly SaleStoreKind[] = [
       return { lock: server.url, server, database: ShopDatabase.in(folder) };
     },
   },
-  sql('postgres', false),
-  sql('mariadb', true),
-  sql('mariadb', false),
+  createSqlKind('postgres', false),
+  createSqlKind('mariadb', true),
+  createSqlKind('mariadb', false),
   {
     name: 'sqlite',
     start: (folder) =>

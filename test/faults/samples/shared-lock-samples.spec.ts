@@ -6,26 +6,29 @@ import type { LimitRun } from '../../../sample-app/demos/limit/report.js';
 import type { SyncRun } from '../../../sample-app/demos/sync/report.js';
 import { flashSale as npmStart, SALE_BOUND_MS } from '../../support/processes/flash-sale.js';
 import { some } from '../../support/rounds.js';
-import { SALE_STORES, type SaleStoreKind } from './sale.stores.js';
+import { SALE_BACKENDS, type SaleBackendKind } from './sale.backends.js';
 
 const REQUESTS = 200;
 
-const BOUND_MS = SALE_BOUND_MS + 60_000;
+const TEST_TIMEOUT_MS = SALE_BOUND_MS + 60_000;
 
-/** The first one is what who gives no option gets: files that are thrown away. */
-const STORES: readonly (Pick<SaleStoreKind, 'name'> & Partial<SaleStoreKind>)[] = [{ name: 'files' }, ...SALE_STORES];
+/** The first entry passes no options, so the demo uses temporary SQLite files. */
+const BACKENDS: readonly (Pick<SaleBackendKind, 'name'> & Partial<SaleBackendKind>)[] = [
+  { name: 'files' },
+  ...SALE_BACKENDS,
+];
 
-describe('npm start, where several have a key at once', () => {
+describe('the read-write lock and semaphore demos', () => {
   let folder: string;
 
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'sharing-samples-spec-'));
+    folder = await mkdtemp(join(tmpdir(), 'shared-lock-samples-spec-'));
   });
 
   afterAll(() => rm(folder, { recursive: true, force: true }));
 
-  /** @returns what it told; a failure shows all that it said */
-  async function runsOf<Run>(...args: readonly string[]): Promise<[unlocked: Run, locked: Run]> {
+  /** Runs a demo and returns its two runs. If the demo fails, the assertion shows its output. */
+  async function runDemo<Run>(...args: readonly string[]): Promise<[unlocked: Run, locked: Run]> {
     const { code, stdout, stderr } = await npmStart(folder, [...args, '--requests', String(REQUESTS), '--json']);
     expect(code === 0 ? '' : stdout + stderr).toBe('');
     // The samples use a lease of 10 s, which outlasts the pauses of a busy machine.
@@ -33,46 +36,46 @@ describe('npm start, where several have a key at once', () => {
     return (JSON.parse(stdout) as { runs: [Run, Run] }).runs;
   }
 
-  async function onStore(
-    start: SaleStoreKind['start'] | undefined,
-    show: (lock: string[], database: string[]) => Promise<void>,
+  async function withBackend(
+    start: SaleBackendKind['start'] | undefined,
+    check: (lock: string[], database: string[]) => Promise<void>,
   ): Promise<void> {
-    const own = await mkdtemp(join(folder, 'stores-'));
-    const store = await start?.(own);
+    const backendFolder = await mkdtemp(join(folder, 'backend-'));
+    const backend = await start?.(backendFolder);
     try {
-      // Nobody dies here, so no session need be short.
-      const lock = store ? ['--lock', store.lock.replace('session=1s', 'session=10s')] : [];
-      await show(lock, store ? ['--database', store.database.url] : []);
+      // These demos kill no process, so ZooKeeper needs no short session.
+      const lock = backend ? ['--lock', backend.lock.replace('session=1s', 'session=10s')] : [];
+      await check(lock, backend ? ['--database', backend.database.url] : []);
     } finally {
-      await store?.server?.stop();
-      await rm(own, { recursive: true });
+      await backend?.server?.stop();
+      await rm(backendFolder, { recursive: true });
     }
     expect(await readdir(folder)).toEqual([]);
   }
 
-  it.each(some(STORES))(
-    'sync: readers read together, and what they get is torn only without the lock: $name',
+  it.each(some(BACKENDS))(
+    'sync: reads run concurrently, and are torn only without the lock: $name',
     ({ start }) =>
-      onStore(start, async (lock, database) => {
-        const [unlocked, locked] = await runsOf<SyncRun>('sync', ...lock, ...database);
+      withBackend(start, async (lock, database) => {
+        const [unlocked, locked] = await runDemo<SyncRun>('sync', ...lock, ...database);
 
         expect(unlocked.torn).toBeGreaterThan(0);
         expect(locked).toMatchObject({ reads: REQUESTS, torn: 0, errors: 0 });
         expect(locked.readersAtOnce).toBeGreaterThan(1);
         expect(locked.rebuilds).toBeGreaterThan(0);
       }),
-    BOUND_MS,
+    TEST_TIMEOUT_MS,
   );
 
-  it.each(some(STORES))(
-    'limit: the partner refuses requests only without the lock, and answers five at once with it: $name',
+  it.each(some(BACKENDS))(
+    'limit: the partner refuses requests only without the lock, and the semaphore uses all five permits: $name',
     ({ start }) =>
-      onStore(start, async (lock) => {
-        const [unlocked, locked] = await runsOf<LimitRun>('limit', ...lock);
+      withBackend(start, async (lock) => {
+        const [unlocked, locked] = await runDemo<LimitRun>('limit', ...lock);
 
         expect(unlocked.refused).toBeGreaterThan(0);
         expect(locked).toMatchObject({ requests: REQUESTS, refused: 0, answeredAtOnce: 5, errors: 0 });
       }),
-    BOUND_MS,
+    TEST_TIMEOUT_MS,
   );
 });

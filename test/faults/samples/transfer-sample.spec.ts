@@ -10,8 +10,8 @@ import { startSqlServer } from '../../support/servers/sql-server.js';
 
 const TRANSFERS = 200;
 
-/** As options of the sample. */
-const STORES = {
+/** Starts each backend, and returns the demo's arguments for it. */
+const BACKENDS = {
   sqlite: () => Promise.resolve({ args: [], stop: () => Promise.resolve() }),
   postgres: async () => {
     const server = await startSqlServer('postgres');
@@ -33,16 +33,21 @@ describe('npm start -- transfer', () => {
 
   afterAll(() => rm(folder, { recursive: true, force: true }));
 
-  const transfer = (...args: string[]) => npmStart(folder, ['transfer', ...args]);
+  const runTransferDemo = (...args: string[]) => npmStart(folder, ['transfer', ...args]);
 
   it.each(some(['sqlite', 'postgres', 'redis'] as const))(
-    'with @Locked all money is there, whoever is stopped or killed, and nobody waits in vain; not so without it: stores in %s',
+    'preserves the total balance despite a pause and a kill with @Locked, but not without it: %s',
     async (name) => {
-      const store = await STORES[name]();
+      const backend = await BACKENDS[name]();
       try {
-        const { code, stdout, stderr } = await transfer('--transfers', String(TRANSFERS), '--json', ...store.args);
+        const { code, stdout, stderr } = await runTransferDemo(
+          '--transfers',
+          String(TRANSFERS),
+          '--json',
+          ...backend.args,
+        );
 
-        // A failure shows what happened.
+        // On failure, the diff shows the demo's output.
         expect(code === 0 ? '' : stdout + stderr).toBe('');
         const [unlocked, locked] = (JSON.parse(stdout) as { runs: [Run, Run] }).runs;
         expect(unlocked).toMatchObject({ way: 'unlocked', staleWrite: 'written', before: 2_000_000 });
@@ -50,14 +55,14 @@ describe('npm start -- transfer', () => {
         expect(locked).toMatchObject({ way: 'locked', staleWrite: 'refused', before: 2_000_000, after: 2_000_000 });
         expect(locked.failed).toBe(0);
         expect(locked.made + locked.declined + locked.cutOff).toBe(TRANSFERS);
-        // That of the stopped instance at least.
+        // At least the paused instance's transfer is interrupted.
         expect(locked.cutOff).toBeGreaterThan(0);
         expect(await readdir(folder)).toEqual([]);
       } finally {
-        await store.stop();
+        await backend.stop();
       }
     },
-    // Longer than the run may take: what it has said is shown then.
+    // Longer than the demo's own timeout, so that a hanging demo fails with its output.
     SALE_BOUND_MS + 60_000,
   );
 });

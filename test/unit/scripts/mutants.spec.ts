@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { judge, readMutants } from '../../../scripts/support/mutants.mjs';
+import { evaluateMutant, readMutants } from '../../../scripts/support/mutants.mjs';
 
 const MUTANT = { spec: 'test/x.spec.ts', pattern: 'R01 (it counts) … two' };
 
@@ -15,22 +15,22 @@ const test = (status: string, fullName = 'x R01 (it counts) to two', failureMess
   failureMessages,
 });
 
-const TIME_OUT = 'thrown: "Exceeded timeout of 30000 ms for a test.';
+const TIMEOUT_MESSAGE = 'thrown: "Exceeded timeout of 30000 ms for a test.';
 
-describe('a mutant', () => {
+describe('the mutant runner', () => {
   it.each([
-    ['a test of its killer fails', true, '1 of 2 red', [test('passed'), test('failed', undefined, ['expect …'])]],
-    ['its killer stays green', false, 'survived', [test('passed')]],
-    ['another test fails', false, 'survived', [test('passed'), test('failed', 'x R01 (it counts) to three')]],
-    ['no test has the name', false, 'no test has that name', [test('pending'), test('failed', 'x R02')]],
-    ['its test runs out of time', false, 'its test only ran out of time', [test('failed', undefined, [TIME_OUT])]],
+    ['a matching test fails', true, '1 of 2 failed', [test('passed'), test('failed', undefined, ['expect …'])]],
+    ['the matching test passes', false, 'survived', [test('passed')]],
+    ['only another test fails', false, 'survived', [test('passed'), test('failed', 'x R01 (it counts) to three')]],
+    ['no test matches', false, 'no test matches the pattern', [test('pending'), test('failed', 'x R02')]],
+    ['the matching test times out', false, 'the test only timed out', [test('failed', undefined, [TIMEOUT_MESSAGE])]],
     ['the spec cannot be loaded', false, 'the spec did not run: Cannot find module', []],
-  ])('when %s: killed is %s', (_what, isKilled, why, tests) => {
-    expect(judge({ testResults: [spec(...tests)] }, MUTANT)).toEqual({ isKilled, why });
+  ])('when %s, reports isKilled as %s', (_case, isKilled, reason, tests) => {
+    expect(evaluateMutant({ testResults: [spec(...tests)] }, MUTANT)).toEqual({ isKilled, reason });
   });
 
-  it('applies to the code as it is', () => {
-    const unfit = readMutants().filter(({ patch }) => spawnSync('git', ['apply', '--check', patch]).status !== 0);
-    expect(unfit.map(({ name }) => name)).toEqual([]);
+  it('can apply every patch to the current code', () => {
+    const stale = readMutants().filter(({ patch }) => spawnSync('git', ['apply', '--check', patch]).status !== 0);
+    expect(stale.map(({ name }) => name)).toEqual([]);
   });
 });

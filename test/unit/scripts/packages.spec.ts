@@ -25,7 +25,7 @@ describe('the default install', () => {
   );
 });
 
-describe('the check whether npm ci has to run', () => {
+describe('matchesLockFile()', () => {
   const LOCKED: Packages = { '': {}, a: { version: '1.0.0' }, darwin: { version: '1.0.0', optional: true } };
   let folder: string;
 

@@ -16,11 +16,11 @@ describe('the arguments of npm test', () => {
       },
     ],
     [['--all', '--node', '26'], { node: '26', rest: ['--all'], suite: 'all', filtersByName: false, jestArgs: [] }],
-  ])('%j', (args, options) => {
+  ])('parses %j', (args, options) => {
     expect(readTestOptions(args)).toEqual(options);
   });
 
-  it.each([[['--node']], [['--node', 'latest']], [['--node', '../24']]])('%j is refused in words', (args) => {
+  it.each([[['--node']], [['--node', 'latest']], [['--node', '../24']]])('rejects %j with an explanation', (args) => {
     expect(() => readTestOptions(args)).toThrow(/--node needs a version, such as 24/);
   });
 });
