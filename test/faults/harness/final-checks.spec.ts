@@ -1,5 +1,5 @@
-import { FinalChecks, MAX_EXTENSION_MS, type Timing } from './endings.js';
-import type { RunningBackend } from './stores/store-kind.js';
+import { FinalChecks, MAX_EXTENSION_MS, type Timing } from './final-checks.js';
+import type { RunningBackend } from './backends/backend-kind.js';
 
 /** Longer than the timeout of the residue check, which is 250 ms with a lease of 0. */
 const READ_MS = 300;
@@ -82,7 +82,9 @@ describe('the checks at the end of a run', () => {
 
   it('give up on the real clock although the machine keeps stalling', async () => {
     const real = new FinalChecks();
-    expect(await real.checkResidue(slowBackend(Infinity, blockEventLoop), 0, 'F01')).toMatchObject([{ rule: 'residue' }]);
+    expect(await real.checkResidue(slowBackend(Infinity, blockEventLoop), 0, 'F01')).toMatchObject([
+      { rule: 'residue' },
+    ]);
     expect(real.stallExcuses).toBe(0);
   });
 });

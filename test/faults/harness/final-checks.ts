@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import type { Violation } from './checker/rule.js';
-import type { RunningBackend } from './stores/store-kind.js';
-import type { WorkerPool } from './workload/team.js';
+import type { RunningBackend } from './backends/backend-kind.js';
+import type { WorkerPool } from './workload/worker-pool.js';
 
 /** Time for hanging calls to time out, for clients to reconnect, and for the leases of dead processes to expire. */
 const RECOVERY_TIMEOUT_MS = 6_000;
@@ -18,7 +18,7 @@ export const MAX_EXTENSION_MS = 3_000;
 export interface Timing {
   now(): number;
   sleep(ms: number): Promise<void>;
-  /** Runs `work`, and measures how late the timers of this process fired meanwhile. */
+  /** Runs `work`, and measures how late the timers of this process fired during it. */
   withSchedulerDelay<T>(work: () => Promise<T>): Promise<{ readonly result: T; readonly delayMs: number }>;
 }
 

@@ -1,8 +1,8 @@
 import { cellsOf } from '../../support/rounds.js';
 import { describeFaults } from './describe-faults.js';
 import { FAULTS } from './faults/index.js';
-import { BACKENDS } from './stores/index.js';
-import { mariadbBackend, postgresBackend } from './stores/sql.stores.js';
+import { BACKENDS } from './backends/index.js';
+import { mariadbBackend, postgresBackend } from './backends/sql.backends.js';
 
 /**
  * The shortest lease for which SQL backends use their queue. With it, the key of a killed holder is soon free again.

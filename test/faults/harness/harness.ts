@@ -5,24 +5,33 @@ import { OwnClock } from '../../support/servers/own-clock.js';
 import { seeded } from '../../support/random.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { check } from './checker/check.js';
-import type { Stats } from './checker/figures.js';
+import type { Stats } from './checker/stats.js';
 import type { Violation } from './checker/rule.js';
-import { ineffectivePauses } from './checker/struck.rule.js';
-import { FinalChecks } from './endings.js';
+import { ineffectivePauses } from './checker/coverage.rule.js';
+import { FinalChecks } from './final-checks.js';
 import type { Fault, FaultContext } from './faults/fault.js';
 import { IN_MEMORY } from '../../support/servers/in-memory.js';
 import { readHistory } from './history/read-history.js';
-import type { RunningBackend } from './stores/store-kind.js';
-import { recordDisruptions } from './stores/witnessed-store.js';
-import { watchQueues } from './stores/watch-queues.js';
-import type { Scenario } from './workload/task.js';
-import { WorkerPool } from './workload/team.js';
-import type { CpuWatchers } from './workload/processors.js';
-import { watchClocks } from './workload/watch-itself.js';
+import type { RunningBackend } from './backends/backend-kind.js';
+import { recordDisruptions } from './backends/record-disruptions.js';
+import { watchQueues } from './backends/watch-queues.js';
+import type { Scenario } from './workload/worker-config.js';
+import { WorkerPool } from './workload/worker-pool.js';
+import type { CpuWatchers } from './workload/cpu-watchers.js';
+import { watchClocks } from './workload/monitor-process.js';
 
 export const DEFAULT_PROCESSES = 4;
 const CALLERS = 2;
-const DEFAULT_SCENARIOS: readonly Scenario[] = ['plain', 'plain', 'plain', 'tries', 'aborts', 'reads', 'reads', 'permits'];
+const DEFAULT_SCENARIOS: readonly Scenario[] = [
+  'plain',
+  'plain',
+  'plain',
+  'tries',
+  'aborts',
+  'reads',
+  'reads',
+  'permits',
+];
 const LONG_WORK_RATIO = 0.1;
 /**
  * Queue runs have more callers, so that a process usually waits for both keys. Their work is short unless a fault
@@ -96,7 +105,14 @@ export async function runFault(options: RunOptions): Promise<Run> {
       getEnvironment: (slot) => clocks[slot]?.environment ?? {},
     });
     unwatch = watchClocks(pool.recorder);
-    const context = createFaultContext({ backend: recordDisruptions(backend, pool.recorder), pool, proxies, random, leaseMs, clocks });
+    const context = createFaultContext({
+      backend: recordDisruptions(backend, pool.recorder),
+      pool,
+      proxies,
+      random,
+      leaseMs,
+      clocks,
+    });
     const queues = usesQueue ? watchQueues(backend, keys, pool) : undefined;
     try {
       await queues?.warmUp();

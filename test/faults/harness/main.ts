@@ -1,41 +1,50 @@
 import { availableParallelism, cpus } from 'node:os';
-import { runFault, type Run } from './laboratory.js';
+import { runFault, type Run } from './harness.js';
 import { readOptions } from './options.js';
 import { showProgress } from './report/progress.js';
-import { describe, replayOf } from './report/describe.js';
+import { formatRun, formatReplayCommand } from './report/format-run.js';
 import { currentSource, ReportError } from './report/source.js';
 import { writeReport } from './report/write-report.js';
-import { Processors } from './workload/processors.js';
+import { CpuWatchers } from './workload/cpu-watchers.js';
 
 const options = readOptions(process.argv);
 // Read before the runs, so that uncommitted changes are rejected immediately.
 const source = options.report && options.faults.length > 0 ? exitOnReportError(2, currentSource) : undefined;
 const runs: Run[] = [];
-const processors = await Processors.watch();
-console.log(`Node ${process.version}, ${process.platform}, ${availableParallelism()} of ${cpus().length} processors`);
-for (const kind of options.stores) {
+const cpuWatchers = await CpuWatchers.start();
+console.log(`Node ${process.version}, ${process.platform}, ${availableParallelism()} of ${cpus().length} CPUs`);
+for (const kind of options.backends) {
   const faults = options.faults.filter(({ applies }) => applies(kind));
   if (faults.length === 0) continue;
-  const store = await kind.start();
+  const backend = await kind.start();
   try {
     for (const fault of faults) {
       for (const seed of options.seeds) {
         const { ms, processes, leaseMs } = options;
         const progress = showProgress(`${fault.id} ${fault.name} on ${kind.name}, seed ${seed}`, ms);
-        const run = await runFault({ store, fault, processors, seed, ms, processes, leaseMs, onProgress: progress.at });
+        const run = await runFault({
+          backend,
+          fault,
+          cpuWatchers,
+          seed,
+          ms,
+          processes,
+          leaseMs,
+          onProgress: progress.at,
+        });
         progress.stop();
         runs.push(run);
-        console.log(describe(run));
-        if (run.violations.length > 0) console.log(`    again: ${replayOf(run, ms, leaseMs)}`);
+        console.log(formatRun(run));
+        if (run.violations.length > 0) console.log(`    To reproduce: ${formatReplayCommand(run, ms, leaseMs)}`);
       }
     }
   } finally {
-    await store.stop();
+    await backend.stop();
   }
 }
-await processors.end();
+await cpuWatchers.stop();
 if (runs.length === 0 && options.faults.length > 0) {
-  console.error('error: no store of these can suffer any fault of these.');
+  console.error('error: none of the selected faults applies to the selected backends. See docs/reference/faults.md.');
   process.exit(2);
 }
 const failed = runs.filter(({ violations }) => violations.length > 0).length;

@@ -1,9 +1,9 @@
 import { rounds } from '../../support/rounds.js';
 import { describeFaults } from './describe-faults.js';
 import { queueFaults } from './faults/queue.faults.js';
-import { mariadbStore } from './stores/sql.stores.js';
+import { mariadbBackend } from './backends/sql.backends.js';
 
-describeFaults('the MariaDB queue with the default lease', mariadbStore, queueFaults, {
+describeFaults('the MariaDB queue with the default lease', mariadbBackend, queueFaults, {
   ms: rounds('queueFaultMs'),
   processes: rounds('queueFaultProcesses'),
 });

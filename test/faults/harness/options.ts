@@ -1,23 +1,23 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { FAULTS } from './faults/index.js';
 import type { Fault } from './faults/fault.js';
-import { USUAL_PROCESSES } from './laboratory.js';
-import { STORES } from './stores/index.js';
-import type { StoreKind } from './stores/store-kind.js';
+import { DEFAULT_PROCESSES } from './harness.js';
+import { BACKENDS } from './backends/index.js';
+import type { BackendKind } from './backends/backend-kind.js';
 
 export interface Options {
-  readonly stores: readonly StoreKind[];
+  readonly backends: readonly BackendKind[];
   readonly faults: readonly Fault[];
   readonly seeds: readonly number[];
-  /** How long the nemesis is at work in each run, in ms. */
+  /** How long the fault is injected in each run. */
   readonly ms: number;
-  /** How many contend. */
+  /** The number of worker processes. */
   readonly processes: number;
   readonly leaseMs: number | undefined;
   readonly report: boolean;
 }
 
-interface Given {
+interface Flags {
   readonly backend?: readonly string[];
   readonly fault?: readonly string[];
   readonly all?: true;
@@ -30,23 +30,25 @@ interface Given {
 }
 
 const EPILOGUE = `
-Exit code: 0 every rule was kept, 1 one was broken, 2 it could not run.
+Exit codes: 0 if no rule was violated, 1 if a rule was violated, 2 if the harness could not run.
 
 Examples: npm run faults -- --backend redis --fault pause --seed 7 --minutes 1
           npm run faults -- --all --report`;
 
-/** Reads the command line; ends the process with 2 where it is wrong, with 0 after \`--help\`. */
+/** Parses the command line. Exits with code 2 if it is invalid, and with code 0 after `--help`. */
 export function readOptions(argv: readonly string[]): Options {
   const program = new Command('npm run faults --')
-    .description('Breaks lock stores, networks and processes, again and again, and judges what locks did meanwhile.')
-    .option('--backend <names...>', `which stores: ${[...new Set(STORES.map(({ name }) => name))].join(', ')}`)
-    .option('--fault <names...>', `which faults: ${FAULTS.map(({ id, name }) => `${name} (${id})`).join(', ')}`)
-    .option('--all', 'every fault on every store')
-    .option('--seed <number>', 'seed of the first run', wholeNumber, 1)
-    .option('--seeds <number>', 'how many runs of each, every one with the next seed', wholeNumber, 1)
-    .option('--minutes <number>', 'how long each run goes on', minutes, 0.05)
-    .option('--processes <number>', 'how many processes contend', processes, USUAL_PROCESSES)
-    .option('--lease <ms>', 'override the lease of every run', wholeNumber)
+    .description(
+      'Injects faults into backends, networks and processes, and checks that the locks keep their guarantees.',
+    )
+    .option('--backend <names...>', `backends to test: ${[...new Set(BACKENDS.map(({ name }) => name))].join(', ')}`)
+    .option('--fault <names...>', `faults to inject: ${FAULTS.map(({ id, name }) => `${name} (${id})`).join(', ')}`)
+    .option('--all', 'run every fault on every backend')
+    .option('--seed <number>', 'seed of the first run', parsePositiveInteger, 1)
+    .option('--seeds <number>', 'number of runs per fault and backend, with consecutive seeds', parsePositiveInteger, 1)
+    .option('--minutes <number>', 'duration of each run', parseMinutes, 0.05)
+    .option('--processes <number>', 'number of worker processes', parseProcessCount, DEFAULT_PROCESSES)
+    .option('--lease <ms>', 'override the lease of every run', parsePositiveInteger)
     .option(
       '--report',
       'write the results to docs/reference/faults.md; without a selection, only render the stored results again',
@@ -55,63 +57,64 @@ export function readOptions(argv: readonly string[]): Options {
     .allowExcessArguments(false)
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
     .parse(argv);
-  const given = program.opts<Given>();
-  const isAnyChosen = given.all ?? given.backend ?? given.fault;
-  if (!isAnyChosen && !given.report) program.error('error: say which: --backend, --fault, or --all.');
-  if (given.report && (given.lease !== undefined || given.processes !== USUAL_PROCESSES)) {
+  const flags = program.opts<Flags>();
+  const hasSelection = flags.all ?? flags.backend ?? flags.fault;
+  if (!hasSelection && !flags.report) program.error('error: nothing is selected. Pass --backend, --fault or --all.');
+  if (flags.report && (flags.lease !== undefined || flags.processes !== DEFAULT_PROCESSES)) {
     program.error('error: the report describes the default setup. Remove --lease and --processes, or --report.');
   }
-  const refuse = (what: string, name: string) => program.error(`error: there is no ${what} called ${name}.`);
-  const stores = chosen(
-    STORES,
-    given.backend,
+  const rejectUnknown = (kind: string, name: string) =>
+    program.error(`error: unknown ${kind} '${name}'. --help lists the valid names.`);
+  const backends = selectByName(
+    BACKENDS,
+    flags.backend,
     ({ name }) => [name],
-    (name) => refuse('store', name),
+    (name) => rejectUnknown('backend', name),
   );
-  const faults = chosen(
-    isAnyChosen ? FAULTS : [],
-    given.fault,
+  const faults = selectByName(
+    hasSelection ? FAULTS : [],
+    flags.fault,
     ({ id, name }) => [id, name],
-    (name) => refuse('fault', name),
+    (name) => rejectUnknown('fault', name),
   );
-  const seeds = Array.from({ length: given.seeds }, (_, i) => given.seed + i);
+  const seeds = Array.from({ length: flags.seeds }, (_, i) => flags.seed + i);
   return {
-    stores,
+    backends,
     faults,
     seeds,
-    ms: given.minutes * 60_000,
-    processes: given.processes,
-    leaseMs: given.lease,
-    report: given.report ?? false,
+    ms: flags.minutes * 60_000,
+    processes: flags.processes,
+    leaseMs: flags.lease,
+    report: flags.report ?? false,
   };
 }
 
-function chosen<T>(
+function selectByName<T>(
   all: readonly T[],
-  wishes: readonly string[] | undefined,
-  namesOf: (one: T) => readonly string[],
-  refuse: (name: string) => void,
+  requestedNames: readonly string[] | undefined,
+  getNames: (item: T) => readonly string[],
+  rejectUnknown: (name: string) => void,
 ): readonly T[] {
-  for (const wish of wishes ?? []) {
-    if (!all.some((one) => namesOf(one).includes(wish))) refuse(wish);
+  for (const requestedName of requestedNames ?? []) {
+    if (!all.some((item) => getNames(item).includes(requestedName))) rejectUnknown(requestedName);
   }
-  return wishes ? all.filter((one) => namesOf(one).some((name) => wishes.includes(name))) : all;
+  return requestedNames ? all.filter((item) => getNames(item).some((name) => requestedNames.includes(name))) : all;
 }
 
-function wholeNumber(text: string): number {
+function parsePositiveInteger(text: string): number {
   const value = Number(text);
   if (/^\d+$/.test(text) && value >= 1 && value <= 1_000_000) return value;
-  throw new InvalidArgumentError('Give a whole number from 1 to 1,000,000.');
+  throw new InvalidArgumentError('Expected an integer from 1 to 1,000,000.');
 }
 
-function processes(text: string): number {
+function parseProcessCount(text: string): number {
   const value = Number(text);
   if (/^\d+$/.test(text) && value >= 2 && value <= 16) return value;
-  throw new InvalidArgumentError('Give a whole number from 2 to 16.');
+  throw new InvalidArgumentError('Expected an integer from 2 to 16.');
 }
 
-function minutes(text: string): number {
+function parseMinutes(text: string): number {
   const value = Number(text);
   if (value > 0 && value <= 600) return value;
-  throw new InvalidArgumentError('Give a number above 0, at most 600.');
+  throw new InvalidArgumentError('Expected a number greater than 0 and at most 600.');
 }

@@ -1,9 +1,9 @@
 import { rounds } from '../../support/rounds.js';
 import { describeFaults } from './describe-faults.js';
 import { queueFaults } from './faults/queue.faults.js';
-import { redisStore } from './stores/redis.store.js';
+import { redisBackend } from './backends/redis.backend.js';
 
-describeFaults('the Redis queue with the default lease', redisStore, queueFaults, {
+describeFaults('the Redis queue with the default lease', redisBackend, queueFaults, {
   ms: rounds('queueFaultMs'),
   processes: rounds('queueFaultProcesses'),
 });

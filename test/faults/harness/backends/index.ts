@@ -1,10 +1,16 @@
 import { withOwnClock } from './own-clock.js';
-import { redisDefinition, readRedisClock, redisBackend } from './redis.store.js';
-import { redisSentinelBackend, zookeeperEnsembleBackend } from './replicated.stores.js';
-import { mariadbDefinition, mariadbBackend, postgresDefinition, postgresBackend, readSqlClock } from './sql.stores.js';
-import { sqliteBackend } from './sqlite.store.js';
-import type { BackendKind } from './store-kind.js';
-import { zookeeperBackend } from './zookeeper.store.js';
+import { redisDefinition, readRedisClock, redisBackend } from './redis.backend.js';
+import { redisSentinelBackend, zookeeperEnsembleBackend } from './replicated.backends.js';
+import {
+  mariadbDefinition,
+  mariadbBackend,
+  postgresDefinition,
+  postgresBackend,
+  readSqlClock,
+} from './sql.backends.js';
+import { sqliteBackend } from './sqlite.backend.js';
+import type { BackendKind } from './backend-kind.js';
+import { zookeeperBackend } from './zookeeper.backend.js';
 
 /** In the order of the report. */
 export const BACKENDS: readonly BackendKind[] = [

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { OwnClock } from '../../../support/servers/own-clock.js';
-import { type BackendDefinition, defineBackend, type BackendKind, type Disruption } from './store-kind.js';
+import { type BackendDefinition, defineBackend, type BackendKind, type Disruption } from './backend-kind.js';
 
 const HOUR_MS = 3_600_000;
 /** Far longer than a server needs to see a change of its clock. */

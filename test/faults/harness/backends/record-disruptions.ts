@@ -1,5 +1,5 @@
 import type { Recorder } from '../history/recorder.js';
-import type { RunningBackend } from './store-kind.js';
+import type { RunningBackend } from './backend-kind.js';
 
 /** Wraps a backend to record when each disruption happens. The checker needs these times to recognise known limits. */
 export function recordDisruptions(backend: RunningBackend, recorder: Recorder): RunningBackend {

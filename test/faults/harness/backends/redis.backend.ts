@@ -1,6 +1,6 @@
 import { MAX_WAITER_TTL_MS } from '../../../../lib/backends/redis/lua/lock.script.js';
 import { RedisStage } from '../../../support/stages/redis.stage.js';
-import { type BackendDefinition, defineBackend } from './store-kind.js';
+import { type BackendDefinition, defineBackend } from './backend-kind.js';
 
 export const redisDefinition: BackendDefinition<RedisStage> = {
   name: 'redis',

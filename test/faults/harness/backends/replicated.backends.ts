@@ -1,7 +1,7 @@
 import { leftovers } from '../../../support/clients/leftovers.js';
 import { RedisSentinel } from '../../../support/servers/redis-sentinel.js';
 import { ZookeeperEnsemble } from '../../../support/servers/zookeeper-ensemble.js';
-import { defineBackend } from './store-kind.js';
+import { defineBackend } from './backend-kind.js';
 import { withAdmin, listLockNodes } from './zookeeper-nodes.js';
 
 /** A master, its replica, and three Sentinels. */

@@ -1,7 +1,7 @@
 import { PROVISIONAL_GRANT_MS, ENTRY_END } from '../../../../lib/backends/sql/table/lock-row.js';
 import { type Engine, createLockTables, SqlStage } from '../../../support/stages/sql.stage.js';
 import { LOCKER } from '../../../support/servers/sql-accounts.js';
-import { type BackendDefinition, defineBackend } from './store-kind.js';
+import { type BackendDefinition, defineBackend } from './backend-kind.js';
 
 const LOCKER_NAME = LOCKER.username;
 

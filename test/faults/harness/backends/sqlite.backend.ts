@@ -1,6 +1,6 @@
 import { LockFile } from '../../../support/stages/sqlite.lock-file.js';
 import { IN_MEMORY } from '../../../support/servers/in-memory.js';
-import { defineBackend } from './store-kind.js';
+import { defineBackend } from './backend-kind.js';
 
 class SqliteFixture {
   private constructor(readonly file: LockFile) {}
@@ -23,11 +23,11 @@ export const sqliteBackend = defineBackend<SqliteFixture>({
   // Rows of expired leases and of free keys remain for a while, but they do not block the key.
   residue: ({ file }) =>
     file
-      .listFaults(`SELECT name FROM nestjs_locked WHERE expires_at > 1000 * unixepoch('subsec')`)
+      .rows(`SELECT name FROM nestjs_locked WHERE expires_at > 1000 * unixepoch('subsec')`)
       .map(([name]) => String(name)),
   disruptions: {
     F53: ({ file }) => {
-      const held = file.listFaults('SELECT name FROM nestjs_locked WHERE expires_at > 0');
+      const held = file.rows('SELECT name FROM nestjs_locked WHERE expires_at > 0');
       file.execute('UPDATE nestjs_locked SET expires_at = 0');
       return Promise.resolve(held.length);
     },

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MIN_HANDOFFS } from '../checker/handoffs.js';
 import { QueueEntries } from '../history/queue-entries.js';
-import type { WorkerPool } from '../workload/team.js';
-import type { RunningBackend } from './store-kind.js';
+import type { WorkerPool } from '../workload/worker-pool.js';
+import type { RunningBackend } from './backend-kind.js';
 
 const POLL_MS = 20;
 /** Not every waiter gets a handoff: some abort, and on SQL a reader can take the key first. */

@@ -1,5 +1,5 @@
 import { ZookeeperServer } from '../../../support/servers/zookeeper-server.js';
-import { defineBackend } from './store-kind.js';
+import { defineBackend } from './backend-kind.js';
 import { withAdmin, listLockNodes } from './zookeeper-nodes.js';
 
 /** Four ticks of the server. */

@@ -1,5 +1,5 @@
 import type { HistoryEvent } from '../history/event.js';
-import type { EventLoopDelays } from './late-spells.js';
+import type { EventLoopDelays } from './event-loop-delays.js';
 import type { Violation } from './rule.js';
 
 /** An aborted call must settle within this time, whatever the state of the backend. */

@@ -1,11 +1,11 @@
-import { PROCESSOR } from '../history/event.js';
+import { CPU_WATCHER } from '../history/event.js';
 import type { RuleName } from './rule.js';
-import { broken, late, type Script, started } from './script.fixture.js';
+import { violatedRules, late, type Script, started } from './script.fixture.js';
 
-describe('(g) the checker, of event loops,', () => {
+describe('the blocking rule', () => {
   it.each<[string, RuleName[], Script]>([
     [
-      'event loops that do not turn for work, again and again',
+      'event loops that are repeatedly blocked by CPU work',
       ['blocking'],
       [
         [0, 'A', started],
@@ -14,7 +14,7 @@ describe('(g) the checker, of event loops,', () => {
       ],
     ],
     [
-      'one that does not turn for long, for work, or for nothing at all',
+      'a single long block, whether the process computes or sleeps',
       ['blocking', 'blocking'],
       [
         [0, 'A', started],
@@ -22,13 +22,13 @@ describe('(g) the checker, of event loops,', () => {
         [1_900, 'A', late(1_100, 1, 20)],
       ],
     ],
-  ])('sees %s', (_, rules, script) => {
-    expect(broken(script)).toEqual(rules);
+  ])('reports %s', (_, rules, script) => {
+    expect(violatedRules(script)).toEqual(rules);
   });
 
   it.each<[string, Script]>([
     [
-      'an event loop does not turn while modules are loaded, while others have the processor, or once',
+      'a delay during startup, a delay while other processes use the CPU, and a single short block',
       [
         [60, 'A', started],
         [80, 'A', late(70, 60)],
@@ -39,16 +39,16 @@ describe('(g) the checker, of event loops,', () => {
       ],
     ],
     [
-      'a processor is taken away with whoever runs there, or with all who sleep',
+      'delays while the CPU was unavailable, whether the process was running or sleeping',
       [
         [0, 'A', started],
-        [300, `${PROCESSOR} 0`, late(200)],
+        [300, `${CPU_WATCHER} 0`, late(200)],
         [301, 'A', late(210, 205)],
-        [1_900, `${PROCESSOR} 1`, late(1_200)],
+        [1_900, `${CPU_WATCHER} 1`, late(1_200)],
         [1_901, 'A', late(1_210, 1, 1)],
       ],
     ],
-  ])('%s', (_, script) => {
-    expect(broken(script)).toEqual([]);
+  ])('accepts %s', (_, script) => {
+    expect(violatedRules(script)).toEqual([]);
   });
 });

@@ -1,39 +1,47 @@
 import type { HistoryEvent } from '../history/event.js';
-import type { LateSpells } from './late-spells.js';
+import type { EventLoopDelays } from './event-loop-delays.js';
 import type { Violation } from './rule.js';
 
-/** Of work at a stretch: always, and now and then. What a host takes from a virtual machine may count as work, too. */
-const LONGEST_MS = 50;
-const LONGEST_ONCE_MS = 150;
-const TIMES = 4;
-/** Of standing still although a processor was free: V8's helpers, or a disk, may keep it that long on a busy machine. */
-const LONGEST_IDLE_MS = 1_000;
-const FREE = 0.1;
+/**
+ * CPU work may block an event loop for longer than `MAX_BUSY_MS` only `MAX_OUTLIERS` times per run, and never for
+ * longer than `MAX_OUTLIER_MS`. Outliers are allowed because time that a host steals from a virtual machine can be
+ * counted as CPU work.
+ */
+const MAX_BUSY_MS = 50;
+const MAX_OUTLIER_MS = 150;
+const MAX_OUTLIERS = 4;
+/**
+ * The longest block without CPU work. On a busy machine, a process can wait this long for V8's helper threads or a
+ * disk.
+ */
+const MAX_IDLE_MS = 1_000;
+/** An idle block only counts if the process waited for a CPU for less than this fraction of the idle time. */
+const MAX_QUEUED_RATIO = 0.1;
 
-/** (g) Nobody's event loop stands still, by work or by waiting for something, once modules are loaded. */
+/** After startup, no worker blocks its event loop, either with CPU work or with a synchronous wait. */
 export class BlockingRule {
   readonly #startedAt = new Map<string, number>();
   readonly #late: (HistoryEvent & { readonly op: 'late' })[] = [];
 
-  see(event: HistoryEvent): void {
+  observe(event: HistoryEvent): void {
     if (event.op === 'process' && event.phase === 'started') this.#startedAt.set(event.process, event.t);
     if (event.op === 'late' && event.t - event.ms >= (this.#startedAt.get(event.process) ?? Infinity)) {
       this.#late.push(event);
     }
   }
 
-  violations(spells: LateSpells): Violation[] {
-    let times = 0;
+  violations(delays: EventLoopDelays): Violation[] {
+    let outliers = 0;
     return this.#late.flatMap(({ process, t, ms, ranMs = 0, queuedMs = ms }): Violation[] => {
-      const awayMs = spells.away(t - ms, t);
-      const atWorkMs = ranMs - awayMs;
-      const idleMs = ms - ranMs - queuedMs - awayMs;
-      const isBusy = atWorkMs > LONGEST_MS && (++times > TIMES || atWorkMs > LONGEST_ONCE_MS);
-      const isIdle = idleMs > LONGEST_IDLE_MS && queuedMs < FREE * idleMs;
+      const unavailableMs = delays.cpuUnavailableMs(t - ms, t);
+      const busyMs = ranMs - unavailableMs;
+      const idleMs = ms - ranMs - queuedMs - unavailableMs;
+      const isBusy = busyMs > MAX_BUSY_MS && (++outliers > MAX_OUTLIERS || busyMs > MAX_OUTLIER_MS);
+      const isIdle = idleMs > MAX_IDLE_MS && queuedMs < MAX_QUEUED_RATIO * idleMs;
       return [
-        ...(isBusy ? [`${process} was at work for ${atWorkMs.toFixed()} ms without turning its event loop`] : []),
-        ...(isIdle ? [`${process} stood still for ${idleMs.toFixed()} ms`] : []),
-      ].map((what) => ({ rule: 'blocking', what }));
+        ...(isBusy ? [`${process} blocked its event loop with ${busyMs.toFixed()} ms of CPU work`] : []),
+        ...(isIdle ? [`${process} blocked its event loop for ${idleMs.toFixed()} ms without using the CPU`] : []),
+      ].map((description) => ({ rule: 'blocking', description }));
     });
   }
 }

@@ -3,65 +3,65 @@ import type { HistoryEvent } from '../history/event.js';
 import { check } from './check.js';
 import type { RuleName } from './rule.js';
 import {
-  asked,
+  requested,
   asserted,
-  atStore,
-  broken,
+  backendRequest,
+  violatedRules,
   closed,
   ended,
   granted,
-  hungUp,
+  aborted,
   late,
   LEASE_MS,
   lost,
-  over,
-  refused,
+  releasing,
+  rejected,
   released,
   type Script,
   verdict,
 } from './script.fixture.js';
 
 describe('the checker', () => {
-  it('has nothing to say about turns that follow each other', () => {
+  it('accepts consecutive holders that do not overlap', () => {
     const script: Script = [
-      [0, 'A', asked('a')],
+      [0, 'A', requested('a')],
       [1, 'A', granted('a', '5', 300)],
-      [2, 'B', asked('b', 1_000)],
-      [50, 'A', over('a', 300)],
-      // Before A has heard that its release was done: it is the asking that counts.
+      [2, 'B', requested('b', 1_000)],
+      [50, 'A', releasing('a', 300)],
+      // B is granted the key before A's release returns. That is valid: a claim ends when the release is called.
       [51, 'B', granted('b', '6', 350)],
       [52, 'A', released('a')],
-      [60, 'B', over('b', 350)],
+      [60, 'B', releasing('b', 350)],
     ];
-    const { violations, figures } = verdict(script);
+    const { violations, stats } = verdict(script);
     expect(violations).toEqual([]);
-    expect(figures).toMatchObject({ events: 7, grants: 2, losses: 0 });
+    expect(stats).toMatchObject({ events: 7, grants: 2, losses: 0 });
   });
 
   it.each<[string, RuleName[], Script]>([
     [
-      '(a) two who rely on a key at once',
+      'two concurrent holders of a key',
       ['overlap'],
       [
         [1, 'A', granted('a', '5', 300)],
         [20, 'B', granted('b', '6', 320)],
-        [50, 'A', over('a', 300)],
+        [50, 'A', releasing('a', 300)],
       ],
     ],
     [
-      '(a) a long claim under two short ones',
+      'a long claim that overlaps two short ones',
       ['overlap', 'overlap'],
       [
         [1, 'A', granted('a', '5', 300)],
         [20, 'B', granted('b', '6', 320)],
-        [21, 'B', over('b', 320)],
+        [21, 'B', releasing('b', 320)],
         [30, 'B', granted('c', '7', 330)],
-        [31, 'B', over('c', 330)],
-        [50, 'A', over('a', 300)],
+        [31, 'B', releasing('c', 330)],
+        [50, 'A', releasing('a', 300)],
       ],
     ],
     [
-      '(a) a claim that was renewed and goes on',
+      'an overlap with a renewed claim',
       ['overlap'],
       [
         [1, 'A', granted('a', '5', 300)],
@@ -70,7 +70,7 @@ describe('the checker', () => {
       ],
     ],
     [
-      '(a) three who have two permits',
+      'three holders of a semaphore with two permits',
       ['overlap'],
       [
         [1, 'A', granted('a', '5', 300, 'oA', 2)],
@@ -79,7 +79,7 @@ describe('the checker', () => {
       ],
     ],
     [
-      '(a) one who has the key alone beside two readers',
+      'an exclusive grant while two shared holders have the key',
       ['overlap', 'overlap'],
       [
         [1, 'A', granted('a', '5', 300, 'oA', 1_000)],
@@ -88,7 +88,7 @@ describe('the checker', () => {
       ],
     ],
     [
-      '(a) two readers beside one who has the key alone: they are right to meet each other',
+      'two shared grants during an exclusive hold, but no overlap between the shared holders',
       ['overlap', 'overlap'],
       [
         [1, 'C', granted('c', '5', 300, 'oC')],
@@ -97,96 +97,96 @@ describe('the checker', () => {
       ],
     ],
     [
-      '(b) tokens that run backwards, one after the other',
+      'decreasing tokens of consecutive holders',
       ['tokens'],
       [
         [1, 'A', granted('a', '6', 300)],
-        [20, 'A', over('a', 300)],
+        [20, 'A', releasing('a', 300)],
         [21, 'B', granted('b', '5', 320)],
       ],
     ],
     [
-      '(b) tokens that run backwards under contention, where every request begins before the last grant',
+      'decreasing tokens under contention, when both calls start before the first grant',
       ['tokens'],
       [
-        [0, 'A', asked('a', 99)],
-        [0, 'B', asked('b', 99)],
+        [0, 'A', requested('a', 99)],
+        [0, 'B', requested('b', 99)],
         [1, 'A', granted('a', '6', 300)],
-        [20, 'A', over('a', 300)],
+        [20, 'A', releasing('a', 300)],
         [21, 'B', granted('b', '5', 320)],
       ],
     ],
     [
-      '(b) tokens that run backwards while both hold the key, whatever else that is',
+      'decreasing tokens of overlapping holders, in addition to the overlap',
       ['overlap', 'tokens'],
       [
         [1, 'A', granted('a', '6', 300)],
         [20, 'B', granted('b', '5', 320)],
-        [50, 'A', over('a', 300)],
+        [50, 'A', releasing('a', 300)],
       ],
     ],
     [
-      '(b) a token smaller than that of one before the last',
+      'a token that is larger than the previous one but smaller than an earlier one',
       ['tokens', 'tokens'],
       [
         [1, 'A', granted('a', '9', 300)],
-        [20, 'A', over('a', 300)],
+        [20, 'A', releasing('a', 300)],
         [21, 'B', granted('b', '5', 320)],
-        [30, 'B', over('b', 320)],
+        [30, 'B', releasing('b', 320)],
         [31, 'C', granted('c', '7', 330)],
       ],
     ],
     [
-      '(b) one token twice',
+      'a duplicate token',
       ['tokens', 'tokens'],
       [
         [1, 'A', granted('a', '5', 300)],
-        [20, 'A', over('a', 300)],
+        [20, 'A', releasing('a', 300)],
         [21, 'B', granted('b', '5', 320)],
       ],
     ],
     [
-      '(d) a call that is never answered',
+      'a call that never settles',
       ['waiting'],
       [
-        [0, 'A', asked('a')],
+        [0, 'A', requested('a')],
         [5, 'A', closed],
       ],
     ],
     [
-      '(d) a call that is answered long after its wait',
+      'a call that settles long after its wait timeout',
       ['waiting'],
       [
-        [0, 'A', asked('a', 1_000)],
-        [6_000, 'A', refused('a', 'LOCK_TIMEOUT')],
+        [0, 'A', requested('a', 1_000)],
+        [6_000, 'A', rejected('a', 'LOCK_TIMEOUT')],
       ],
     ],
     [
-      '(d) a caller who hung up and is told late',
+      'a call that settles too long after its abort',
       ['waiting'],
       [
-        [0, 'A', asked('a', 1_000)],
-        [10, 'A', hungUp('a')],
-        [70, 'A', refused('a', 'LOCK_ABORTED')],
+        [0, 'A', requested('a', 1_000)],
+        [10, 'A', aborted('a')],
+        [70, 'A', rejected('a', 'LOCK_ABORTED')],
       ],
     ],
     [
-      '(b) two holds of one owner',
+      'an owner ID that is reused for a second hold',
       ['owners'],
       [
-        [0, 'A', atStore('grant', 'invoke')],
-        [1, 'A', atStore('grant', 'ok', { deadline: 300, safeUntil: 270 })],
-        [2, 'A', atStore('grant', 'invoke')],
+        [0, 'A', backendRequest('grant', 'invoke')],
+        [1, 'A', backendRequest('grant', 'ok', { deadline: 300, safeUntil: 270 })],
+        [2, 'A', backendRequest('grant', 'invoke')],
       ],
     ],
-    ['(f) a rejection that nobody handles', ['trouble'], [[0, 'A', { op: 'trouble', what: 'Error: nobody' }]]],
-  ])('sees %s', (_, rules, script) => {
-    expect(broken(script)).toEqual(rules);
+    ['an unhandled rejection', ['unexpected'], [[0, 'A', { op: 'unexpected', description: 'Error: unhandled' }]]],
+  ])('reports %s', (_, rules, script) => {
+    expect(violatedRules(script)).toEqual(rules);
   });
 
   it.each<[string, Script]>([
     [
-      'a claim ends with its lease, also of who stood still and hears of it later',
+      'ends a claim at its deadline, even if the paused holder is notified later',
       [
         [1, 'A', granted('a', '5', 300)],
         [301, 'B', granted('b', '6', 600)],
@@ -195,7 +195,7 @@ describe('the checker', () => {
       ],
     ],
     [
-      'a claim ends with its process',
+      'ends a claim when its process exits',
       [
         [1, 'A', granted('a', '5', 300)],
         [20, 'A', ended],
@@ -203,7 +203,7 @@ describe('the checker', () => {
       ],
     ],
     [
-      'a claim ends with its loss',
+      'ends a claim when the loss is reported',
       [
         [1, 'A', granted('a', '5', 300)],
         [200, 'A', lost('a', 300)],
@@ -211,44 +211,44 @@ describe('the checker', () => {
       ],
     ],
     [
-      'a grant that came when its lease had ended claims nothing',
+      'ignores a grant that arrived after its deadline',
       [
         [310, 'A', granted('a', '5', 300)],
         [320, 'B', granted('b', '4', 600)],
       ],
     ],
     [
-      'what a process that was killed waited for ends with it',
+      'ignores the pending calls of a killed process',
       [
-        [0, 'A', asked('a')],
+        [0, 'A', requested('a')],
         [5, 'A', ended],
       ],
     ],
     [
-      'the time for which a process stood still is not held against it',
+      'does not count the time in which a process was paused against its wait timeout',
       [
-        [0, 'A', asked('a', 1_000)],
+        [0, 'A', requested('a', 1_000)],
         [5_500, 'A', late(4_500)],
-        [5_500, 'A', refused('a', 'LOCK_TIMEOUT')],
+        [5_500, 'A', rejected('a', 'LOCK_TIMEOUT')],
       ],
     ],
     [
-      'a caller who hung up is told at once, or as soon as the process runs again',
+      'accepts an aborted call that settles immediately, or as soon as its process resumes',
       [
-        [0, 'A', asked('a', 1_000)],
-        [0, 'A', asked('b', 1_000)],
-        [10, 'A', hungUp('a')],
-        [29, 'A', refused('a', 'LOCK_ABORTED')],
-        [30, 'A', hungUp('b')],
+        [0, 'A', requested('a', 1_000)],
+        [0, 'A', requested('b', 1_000)],
+        [10, 'A', aborted('a')],
+        [29, 'A', rejected('a', 'LOCK_ABORTED')],
+        [30, 'A', aborted('b')],
         [330, 'A', late(295)],
-        [330, 'A', refused('b', 'LOCK_ABORTED')],
+        [330, 'A', rejected('b', 'LOCK_ABORTED')],
       ],
     ],
   ])('%s', (_, script) => {
-    expect(broken(script)).toEqual([]);
+    expect(violatedRules(script)).toEqual([]);
   });
 
-  it('judges a long history in one pass', () => {
+  it('checks a long history in one pass', () => {
     const grants = isWhole ? 250_000 : 50_000;
     const events: HistoryEvent[] = [];
     for (let n = 0; n < grants; n++) {
@@ -259,8 +259,8 @@ describe('the checker', () => {
       events.push({ t: t + 2, process: 'A', op: 'release', phase: 'invoke', ...call, deadline: t + 300 });
       events.push({ t: t + 3, process: 'A', op: 'release', phase: 'ok', ...call, released: true });
     }
-    const { violations, figures } = check(events, { leaseMs: LEASE_MS });
+    const { violations, stats } = check(events, { leaseMs: LEASE_MS });
     expect(violations).toEqual([]);
-    expect(figures).toMatchObject({ events: 4 * grants, grants });
+    expect(stats).toMatchObject({ events: 4 * grants, grants });
   });
 });

@@ -1,58 +1,59 @@
 import type { HistoryEvent } from '../history/event.js';
 import { BlockingRule } from './blocking.rule.js';
-import { type Excuse, Strikes } from './excuses.js';
+import { type Excuse, Disruptions } from './excuses.js';
 import { overlaps, tokensOutOfOrder } from './claim.rules.js';
 import { Claims } from './claims.js';
 import { ErrorsRule } from './errors.rule.js';
-import { type Figures, FiguresOf } from './figures.js';
+import { type Stats, StatsCollector } from './stats.js';
 import { HalfLeaseRule } from './half-lease.rule.js';
 import { Handoffs } from './handoffs.js';
-import { HangUpRule } from './hang-up.rule.js';
-import { LateSpells } from './late-spells.js';
+import { AbortRule } from './abort.rule.js';
+import { EventLoopDelays } from './event-loop-delays.js';
 import { OwnersRule } from './owners.rule.js';
 import { RenewalsRule } from './renewals.rule.js';
-import { AssertRule, needlessLosses, toldTooLate } from './signal.rule.js';
+import { AssertRule, unjustifiedLosses, lateLossSignals } from './signal.rule.js';
 import { tooManyStalls } from './stalls.js';
-import { StruckRule } from './struck.rule.js';
-import { TroubleRule } from './trouble.rule.js';
+import { CoverageRule } from './coverage.rule.js';
+import { UnexpectedRule } from './unexpected.rule.js';
 import type { Violation } from './rule.js';
 import { WaitingRule } from './waiting.rule.js';
 
 export interface Verdict {
   readonly violations: readonly Violation[];
-  /** What breaks a rule as no library could avoid it on this store under this fault. */
+  /** Violations within a known limit: no library could avoid them on this backend under this fault. */
   readonly excused: readonly Violation[];
   /** Timing checks that only passed because of a measured stall. */
   readonly stallExcuses: number;
-  readonly figures: Figures;
+  readonly stats: Stats;
 }
 
 export interface Conditions {
   readonly leaseMs: number;
-  /** Whether what was done cannot cost anybody a lease. */
+  /** Whether the fault must cause neither lost leases nor backend errors. */
   readonly isHarmless?: boolean;
   /** Whether no lease may be lost, although calls may fail. */
   readonly keepsLeases?: boolean;
   /** Whether handoffs must have gone through the backend's queue. */
   readonly usesQueue?: boolean;
-  /** Whether what was done stops event loops or keeps them at work. */
+  /** Whether the fault itself pauses or blocks event loops. */
   readonly blocksLoops?: boolean;
   /** Whether the fault takes the CPU from the workers. */
   readonly starvesWorkers?: boolean;
   /** Checks outside the history that a stall has excused. */
   readonly stallExcuses?: number;
+  /** Recognises the violations that belong to a known limit of the backend. */
   readonly excuse?: Excuse | undefined;
-  /** What was seen beside the history. */
+  /** Violations that were found outside the history, such as leftover locks. */
   readonly found?: readonly Violation[];
-  /** Where a fault is to strike: what of a history shows that it did, beside what the nemesis says. */
-  readonly isShownBy?: ((event: HistoryEvent) => boolean) | undefined;
+  /** Recognises events that prove that the fault took effect. Without it, the checker does not require any effect. */
+  readonly isEvidence?: ((event: HistoryEvent) => boolean) | undefined;
 }
 
 /**
- * Judges a history by the rules of docs/reference/faults.md, in one pass. All processes share one clock, so the order of what they
- * did is known, and nothing has to be searched.
+ * Checks a history against the rules of docs/reference/faults.md, in one pass. All processes share one clock, so the
+ * order of their events is known and the checker does not have to search for a valid order.
  *
- * @param events in the order of time
+ * @param events sorted by time
  */
 export function check(events: readonly HistoryEvent[], conditions: Conditions): Verdict {
   const {
@@ -62,70 +63,77 @@ export function check(events: readonly HistoryEvent[], conditions: Conditions): 
     usesQueue = false,
     blocksLoops = false,
     starvesWorkers = false,
-    isShownBy,
+    isEvidence,
     excuse,
     found = [],
   } = conditions;
   const claims = new Claims();
-  const spells = new LateSpells();
-  const strikes = new Strikes();
+  const delays = new EventLoopDelays();
+  const disruptions = new Disruptions();
   const waiting = new WaitingRule();
-  const hangUps = new HangUpRule();
+  const aborts = new AbortRule();
   const errors = new ErrorsRule();
   const blocking = new BlockingRule();
   const halfLease = new HalfLeaseRule();
   const handoffs = new Handoffs();
-  const figures = new FiguresOf();
+  const stats = new StatsCollector();
   const rules = [
     new AssertRule(),
     new RenewalsRule(),
     new OwnersRule(),
-    new TroubleRule(),
-    ...(isShownBy ? [new StruckRule(isShownBy)] : []),
+    new UnexpectedRule(),
+    ...(isEvidence ? [new CoverageRule(isEvidence)] : []),
   ];
   for (const event of events) {
-    for (const part of [
+    for (const observer of [
       claims,
-      spells,
-      strikes,
+      delays,
+      disruptions,
       waiting,
-      hangUps,
+      aborts,
       errors,
       blocking,
       halfLease,
       handoffs,
-      figures,
+      stats,
       ...rules,
     ])
-      part.see(event);
+      observer.observe(event);
   }
   const byKey = claims.byKey();
   /** The rules that a slow machine can break. Safety rules must not be listed here. */
-  const timing = (workers: LateSpells, machine: LateSpells): Violation[] => [
+  const checkTiming = (workers: EventLoopDelays, machine: EventLoopDelays): Violation[] => [
     ...waiting.violations(workers),
-    ...hangUps.violations(workers),
-    ...toldTooLate(claims.all, workers),
-    ...(isHarmless ? errors.needless(byKey, machine, leaseMs) : []),
-    ...(isHarmless || keepsLeases ? needlessLosses(claims.all, machine, leaseMs) : []),
+    ...aborts.violations(workers),
+    ...lateLossSignals(claims.all, workers),
+    ...(isHarmless ? errors.unjustified(byKey, machine, leaseMs) : []),
+    ...(isHarmless || keepsLeases ? unjustifiedLosses(claims.all, machine, leaseMs) : []),
     ...(blocksLoops ? [] : blocking.violations(machine)),
   ];
-  const late = timing(spells, spells);
-  // The same rules without the measured delays show how many checks were excused. Delays that the fault injects are not stalls.
-  const none = new LateSpells();
-  const strict = timing(blocksLoops || starvesWorkers ? spells : none, none);
-  const stallExcuses = strict.length - late.length + (conditions.stallExcuses ?? 0);
+  const timingViolations = checkTiming(delays, delays);
+  // The same rules without the measured delays show how many checks were excused. Delays that the fault injects are not
+  // stalls.
+  const noDelays = new EventLoopDelays();
+  const strictViolations = checkTiming(blocksLoops || starvesWorkers ? delays : noDelays, noDelays);
+  const stallExcuses = strictViolations.length - timingViolations.length + (conditions.stallExcuses ?? 0);
   const all: Violation[] = [
     ...found,
     ...overlaps(byKey),
     ...tokensOutOfOrder(byKey),
-    ...late,
-    ...halfLease.violations(spells),
+    ...timingViolations,
+    ...halfLease.violations(delays),
     ...(usesQueue ? handoffs.violations() : []),
     ...errors.violations(),
     ...rules.flatMap((rule) => rule.violations()),
     ...tooManyStalls(stallExcuses),
   ];
-  const isExcused = (violation: Violation): boolean => excuse?.(violation, { strikes: strikes.all, leaseMs }) ?? false;
+  const isExcused = (violation: Violation): boolean =>
+    excuse?.(violation, { disruptions: disruptions.all, leaseMs }) ?? false;
   const violations = all.filter((violation) => !isExcused(violation));
-  return { violations, excused: all.filter(isExcused), stallExcuses, figures: figures.of(claims.all, handoffs.count) };
+  return {
+    violations,
+    excused: all.filter(isExcused),
+    stallExcuses,
+    stats: stats.summarise(claims.all, handoffs.count),
+  };
 }

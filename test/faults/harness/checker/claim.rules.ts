@@ -1,14 +1,16 @@
 import type { Claim } from './claims.js';
 import type { Violation } from './rule.js';
 
-/** (a) Nobody may rely on a key while somebody else does, or more than the smallest number of permits that one of them names. */
+/**
+ * Finds grants that exceed the number of holders that any open claim allows: one, or the smallest number of permits.
+ */
 export function overlaps(byKey: ReadonlyMap<string, readonly Claim[]>): Violation[] {
   const found: Violation[] = [];
   for (const claims of byKey.values()) {
     let open: Claim[] = [];
-    for (const claim of claims.filter(isWorthAnything)) {
+    for (const claim of claims.filter(isNonEmpty)) {
       open = open.filter(({ until }) => until > claim.from);
-      found.push(...inTheWay(open, claim).map((before) => overlapOf(before, claim)));
+      found.push(...findConflicts(open, claim).map((earlier) => overlapViolation(earlier, claim)));
       open.push(claim);
     }
   }
@@ -16,24 +18,25 @@ export function overlaps(byKey: ReadonlyMap<string, readonly Claim[]>): Violatio
 }
 
 /**
- * Those without whom the claim would be right. Whoever names too few permits for all comes first, and among equals the oldest:
- * readers who meet beside somebody who wrongly has the key alone do nothing wrong to each other.
+ * Returns the open claims that would have to end for `claim` to be valid. Claims whose own permit limit is exceeded are
+ * chosen first, oldest first. So shared holders that overlap an exclusive holder are reported against that holder, and
+ * not against each other.
  */
-function inTheWay(open: readonly Claim[], claim: Claim): Claim[] {
+function findConflicts(open: readonly Claim[], claim: Claim): Claim[] {
   const rest = [...open];
   const found: Claim[] = [];
   while (rest.length > 0) {
     const count = rest.length + 1;
-    const tooFew = rest.findIndex(({ permits }) => permits < count);
-    if (tooFew < 0 && count <= claim.permits) break;
-    found.push(...rest.splice(Math.max(tooFew, 0), 1));
+    const exceededIndex = rest.findIndex(({ permits }) => permits < count);
+    if (exceededIndex < 0 && count <= claim.permits) break;
+    found.push(...rest.splice(Math.max(exceededIndex, 0), 1));
   }
   return found;
 }
 
 /**
- * (b) Of claims that were worth anything, each has a larger token than any that was granted before. Not only of those
- * that do not touch: under contention that would compare next to nothing. And no token is given twice.
+ * Checks that no exclusive token is issued twice, and that each non-empty exclusive claim has a larger token than all
+ * earlier ones. Concurrent calls are compared too: under contention, almost all calls are concurrent.
  */
 export function tokensOutOfOrder(byKey: ReadonlyMap<string, readonly Claim[]>): Violation[] {
   const found: Violation[] = [];
@@ -44,15 +47,15 @@ export function tokensOutOfOrder(byKey: ReadonlyMap<string, readonly Claim[]>): 
     for (const claim of claims) {
       const { token } = claim;
       if (token === undefined) continue;
-      // Who shares a key has a token that says nothing about the others who do.
+      // The tokens of shared holders have no order among each other.
       if (claim.permits > 1) continue;
       const other = seen.get(token);
-      if (other) found.push(twice(other, claim));
+      if (other) found.push(duplicateTokenViolation(other, claim));
       seen.set(token, claim);
-      if (!isWorthAnything(claim)) continue;
-      // With the last one too: that the largest one is excused says nothing about who came after it.
-      for (const before of new Set([last, largest]))
-        if (!isLarger(claim, before)) found.push(backwards(before!, claim));
+      if (!isNonEmpty(claim)) continue;
+      // Also compare with the last claim: the violation against the largest token may be excused by a known limit.
+      for (const earlier of new Set([last, largest]))
+        if (!isLarger(claim, earlier)) found.push(tokenOrderViolation(earlier!, claim));
       last = claim;
       if (isLarger(claim, largest)) largest = claim;
     }
@@ -60,26 +63,26 @@ export function tokensOutOfOrder(byKey: ReadonlyMap<string, readonly Claim[]>): 
   return found;
 }
 
-function isWorthAnything({ from, until }: Claim): boolean {
+function isNonEmpty({ from, until }: Claim): boolean {
   return until > from;
 }
 
-function isLarger(claim: Claim, before: Claim | undefined): boolean {
-  return before?.token === undefined || claim.token === undefined || claim.token > before.token;
+function isLarger(claim: Claim, earlier: Claim | undefined): boolean {
+  return earlier?.token === undefined || claim.token === undefined || claim.token > earlier.token;
 }
 
-function overlapOf(before: Claim, claim: Claim): Violation {
-  const ms = (before.until - claim.from).toFixed(1);
-  const what = `${claim.key}: ${claim.call} was granted ${ms} ms before ${before.call} was over`;
-  return { rule: 'overlap', what, between: [before, claim] };
+function overlapViolation(earlier: Claim, claim: Claim): Violation {
+  const ms = (earlier.until - claim.from).toFixed(1);
+  const description = `${claim.key}: ${claim.call} was granted ${ms} ms before ${earlier.call} ended`;
+  return { rule: 'overlap', description, between: [earlier, claim] };
 }
 
-function twice(before: Claim, claim: Claim): Violation {
-  const what = `${claim.key}: ${claim.call} has token ${claim.token}, as had ${before.call}`;
-  return { rule: 'tokens', what, between: [before, claim] };
+function duplicateTokenViolation(earlier: Claim, claim: Claim): Violation {
+  const description = `${claim.key}: ${claim.call} has the same token ${claim.token} as ${earlier.call}`;
+  return { rule: 'tokens', description, between: [earlier, claim] };
 }
 
-function backwards(before: Claim, claim: Claim): Violation {
-  const what = `${claim.key}: ${claim.call} has token ${claim.token}, after ${before.token} of ${before.call}`;
-  return { rule: 'tokens', what, between: [before, claim] };
+function tokenOrderViolation(earlier: Claim, claim: Claim): Violation {
+  const description = `${claim.key}: ${claim.call} has token ${claim.token}, but the earlier ${earlier.call} had ${earlier.token}`;
+  return { rule: 'tokens', description, between: [earlier, claim] };
 }

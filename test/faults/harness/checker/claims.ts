@@ -1,42 +1,42 @@
-import type { Bounded, HistoryEvent } from '../history/event.js';
-import { Holds, type Span } from './holds.js';
+import type { LeaseBounds, HistoryEvent } from '../history/event.js';
+import { GrantTimes, type Span } from './grant-times.js';
 
-/** At which time, and how the lease was bounded by then. */
-interface Ended extends Bounded {
+/** When a claim ended, and the bounds of its lease at that time. */
+interface ClaimEnd extends LeaseBounds {
   readonly at: number;
 }
 
-/** The time for which a client could rely on a key. */
+/** The interval in which a caller could rely on holding a key. */
 export interface Claim {
   readonly call: string;
   readonly key: string;
   readonly process: string;
   readonly token: bigint | undefined;
-  /** How many may hold the key at once. */
+  /** How many callers may hold the key concurrently. */
   readonly permits: number;
-  /** When the store granted the hold that it is a turn of: it may have been told in another order. */
+  /** When the backend granted the underlying hold. Callers may receive their leases in a different order. */
   readonly grant: Span;
   readonly from: number;
-  /** When its release was *asked for*, its loss was told, its process ended or its lease did: whichever came first. */
+  /** The earliest of: the release was *called*, the loss was reported, the process ended, the lease expired. */
   until: number;
-  /** When its client was told that it was lost. */
-  lost?: Ended;
-  /** When its client gave it back. */
-  givenBack?: Ended;
+  /** When the caller was notified of the loss. */
+  lost?: ClaimEnd;
+  /** When the caller called release. */
+  released?: ClaimEnd;
 }
 
-/** Collects claims from what clients and processes did. */
+/** Builds the claims from the events of callers and processes. */
 export class Claims {
   readonly all: Claim[] = [];
   readonly #byCall = new Map<string, Claim>();
   readonly #open = new Map<string, Claim>();
-  readonly #holds = new Holds();
+  readonly #grantTimes = new GrantTimes();
 
-  see(event: HistoryEvent): void {
-    this.#holds.see(event);
+  observe(event: HistoryEvent): void {
+    this.#grantTimes.observe(event);
     if (event.op === 'acquire' && event.phase === 'ok') {
       const { call, key, process, t, deadline, token, owner, permits = 1 } = event;
-      const grant = (owner && this.#holds.grantOf(owner)) || { from: t, until: t };
+      const grant = (owner && this.#grantTimes.getGrantSpan(owner)) || { from: t, until: t };
       const claim: Claim = {
         ...{ call, key, process, grant, permits, from: t, until: deadline },
         token: token === undefined ? token : BigInt(token),
@@ -45,16 +45,16 @@ export class Claims {
       this.#byCall.set(call, claim);
       this.#open.set(call, claim);
     } else if (event.op === 'assert' && event.held) {
-      // It was renewed meanwhile.
-      this.#lasts(event.call, event.deadline);
+      // The lease may have been renewed since the grant.
+      this.#extend(event.call, event.deadline);
     } else if (event.op === 'lost') {
-      // Some hear of it only when they give it back.
+      // A loss may only be reported during the release, when the claim is already closed.
       const claim = this.#byCall.get(event.call);
       this.#close(event.call, event.t, event.deadline);
-      if (claim) claim.lost = endedBy(event);
+      if (claim) claim.lost = toClaimEnd(event);
     } else if (event.op === 'release' && event.phase === 'invoke') {
       const claim = this.#close(event.call, event.t, event.deadline);
-      if (claim) claim.givenBack = endedBy(event);
+      if (claim) claim.released = toClaimEnd(event);
     } else if (event.op === 'process' && event.phase === 'ended') {
       for (const claim of this.#open.values()) {
         if (claim.process === event.process) this.#close(claim.call, event.t, claim.until);
@@ -62,7 +62,7 @@ export class Claims {
     }
   }
 
-  /** By key, in the order of the grants. */
+  /** Groups the claims by key, in the order of their grants. */
   byKey(): Map<string, Claim[]> {
     const byKey = new Map<string, Claim[]>();
     for (const claim of this.all) {
@@ -73,7 +73,7 @@ export class Claims {
     return byKey;
   }
 
-  #lasts(call: string, deadline: number): void {
+  #extend(call: string, deadline: number): void {
     const claim = this.#open.get(call);
     if (claim) claim.until = Math.max(claim.until, deadline);
   }
@@ -87,6 +87,6 @@ export class Claims {
   }
 }
 
-function endedBy({ t, deadline, safeUntil }: Bounded & { readonly t: number }): Ended {
+function toClaimEnd({ t, deadline, safeUntil }: LeaseBounds & { readonly t: number }): ClaimEnd {
   return { at: t, deadline, ...(safeUntil !== undefined && { safeUntil }) };
 }

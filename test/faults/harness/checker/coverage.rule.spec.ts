@@ -2,7 +2,7 @@ import type { HistoryEvent } from '../history/event.js';
 import { check } from './check.js';
 import type { RuleName } from './rule.js';
 import { LEASE_MS } from './script.fixture.js';
-import { ineffectivePauses } from './struck.rule.js';
+import { ineffectivePauses } from './coverage.rule.js';
 
 describe('the coverage rule', () => {
   const injection = (hits: number): HistoryEvent[] => [
@@ -30,6 +30,7 @@ describe('the coverage rule', () => {
     const none = { plainLost: 0, staleRefused: 0, denied: 0 };
     expect(ineffectivePauses({ faults: 50, ...none })).toHaveLength(1);
     expect(ineffectivePauses({ faults: 49, ...none })).toEqual([]);
-    for (const counter of Object.keys(none)) expect(ineffectivePauses({ faults: 50, ...none, [counter]: 1 })).toEqual([]);
+    for (const counter of Object.keys(none))
+      expect(ineffectivePauses({ faults: 50, ...none, [counter]: 1 })).toEqual([]);
   });
 });

@@ -1,52 +1,52 @@
-import { LABORATORY, PROCESSOR } from '../history/event.js';
+import { HARNESS, CPU_WATCHER } from '../history/event.js';
 import {
-  asked,
-  broken,
+  requested,
+  violatedRules,
   closing,
   granted,
-  hungUp,
+  aborted,
   late,
   lost,
-  notReleased,
-  over,
-  refused,
+  releaseFailed,
+  releasing,
+  rejected,
   type Script,
 } from './script.fixture.js';
 
-describe('the errors that our own library answers with', () => {
+describe('the errors rule', () => {
   it.each<[string, string, Script]>([
-    ['busy, of who waits', 'LOCK_BUSY', [[0, 'A', asked('a', 100)]]],
-    ['timeout, before the wait is over', 'LOCK_TIMEOUT', [[50, 'A', asked('a', 100)]]],
-    ['timeout, of who does not wait', 'LOCK_TIMEOUT', [[0, 'A', asked('a')]]],
-    ['aborted, of who has not hung up', 'LOCK_ABORTED', [[0, 'A', asked('a', 100)]]],
-    ['lost, of who was told of no loss', 'LOCK_LOST', [[0, 'A', asked('a', 100)]]],
+    ['LOCK_BUSY for a call that waits', 'LOCK_BUSY', [[0, 'A', requested('a', 100)]]],
+    ['LOCK_TIMEOUT before the wait timeout', 'LOCK_TIMEOUT', [[50, 'A', requested('a', 100)]]],
+    ['LOCK_TIMEOUT for a call that does not wait', 'LOCK_TIMEOUT', [[0, 'A', requested('a')]]],
+    ['LOCK_ABORTED without an abort', 'LOCK_ABORTED', [[0, 'A', requested('a', 100)]]],
+    ['LOCK_LOST without a reported loss', 'LOCK_LOST', [[0, 'A', requested('a', 100)]]],
     [
-      'shutdown, while another process closes',
+      'LOCK_SHUTDOWN while only another process is closing',
       'LOCK_SHUTDOWN',
       [
-        [0, 'A', asked('a', 100)],
+        [0, 'A', requested('a', 100)],
         [1, 'B', closing],
       ],
     ],
-    ['an error of the driver', 'ECONNRESET', [[0, 'A', asked('a', 100)]]],
-  ])('are wrong: %s', (_, code, script) => {
-    expect(broken([...script, [101, 'A', refused('a', code)]])).toEqual(['errors']);
+    ['an unwrapped driver error', 'ECONNRESET', [[0, 'A', requested('a', 100)]]],
+  ])('reports %s', (_, code, script) => {
+    expect(violatedRules([...script, [101, 'A', rejected('a', code)]])).toEqual(['errors']);
   });
 
   it.each<[string, Script]>([
-    ['LOCK_BUSY', [[100, 'A', asked('a')]]],
-    ['LOCK_TIMEOUT', [[0, 'A', asked('a', 100)]]],
+    ['LOCK_BUSY', [[100, 'A', requested('a')]]],
+    ['LOCK_TIMEOUT', [[0, 'A', requested('a', 100)]]],
     [
       'LOCK_ABORTED',
       [
-        [80, 'A', asked('a', 100)],
-        [95, 'A', hungUp('a')],
+        [80, 'A', requested('a', 100)],
+        [95, 'A', aborted('a')],
       ],
     ],
     [
       'LOCK_LOST',
       [
-        [0, 'A', asked('a', 100)],
+        [0, 'A', requested('a', 100)],
         [1, 'A', granted('a', '5', 80)],
         [50, 'A', lost('a', 80)],
       ],
@@ -54,51 +54,54 @@ describe('the errors that our own library answers with', () => {
     [
       'LOCK_SHUTDOWN',
       [
-        [90, 'A', asked('a', 100)],
+        [90, 'A', requested('a', 100)],
         [95, 'A', closing],
       ],
     ],
-    ['LOCK_BACKEND', [[90, 'A', asked('a', 100)]]],
-  ])('are right where that has happened: %s', (code, script) => {
-    expect(broken([...script, [101, 'A', refused('a', code)]])).toEqual([]);
+    ['LOCK_BACKEND', [[90, 'A', requested('a', 100)]]],
+  ])('accepts %s if its cause occurred', (code, script) => {
+    expect(violatedRules([...script, [101, 'A', rejected('a', code)]])).toEqual([]);
   });
 
-  it('say to nobody who waits for a free key that it was taken', () => {
+  it('reports a timeout on a free key under a harmless fault', () => {
     const waits = (from: number): Script => [
-      [from, 'A', asked('a', 100)],
-      [from + 100, 'A', refused('a', 'LOCK_TIMEOUT')],
+      [from, 'A', requested('a', 100)],
+      [from + 100, 'A', rejected('a', 'LOCK_TIMEOUT')],
     ];
     const held: Script = [
-      [0, 'B', asked('b', 100)],
+      [0, 'B', requested('b', 100)],
       [1, 'B', granted('b', '5', 300)],
-      [50, 'B', over('b', 300)],
+      [50, 'B', releasing('b', 300)],
     ];
-    const judged = (from: number): string[] => broken([...held, ...waits(from)], { isHarmless: true });
-    expect([judged(60), judged(400)]).toEqual([[], ['errors']]);
+    const rulesFor = (from: number): string[] => violatedRules([...held, ...waits(from)], { isHarmless: true });
+    expect([rulesFor(60), rulesFor(400)]).toEqual([[], ['errors']]);
   });
 
-  it('blame the store nowhere where nothing is wrong with it', () => {
-    const judged = (...between: Script): string[] => {
-      const script: Script = [[1, 'A', asked('a', 100)], ...between, [101, 'A', refused('a', 'LOCK_BACKEND')]];
-      return broken(script, { isHarmless: true });
+  it('reports LOCK_BACKEND under a harmless fault, unless the machine stalled', () => {
+    const rulesFor = (...between: Script): string[] => {
+      const script: Script = [[1, 'A', requested('a', 100)], ...between, [101, 'A', rejected('a', 'LOCK_BACKEND')]];
+      return violatedRules(script, { isHarmless: true });
     };
-    expect(judged()).toEqual(['errors']);
-    // The laboratory stood still, or a processor was away, and perhaps the server with it.
-    expect(judged([100, LABORATORY, late(51)])).toEqual([]);
-    expect(judged([100, `${PROCESSOR} 1`, late(51)])).toEqual([]);
+    expect(rulesFor()).toEqual(['errors']);
+    // The harness process stalled, or a CPU was unavailable. The server may have stalled too.
+    expect(rulesFor([100, HARNESS, late(51)])).toEqual([]);
+    expect(rulesFor([100, `${CPU_WATCHER} 1`, late(51)])).toEqual([]);
   });
 
   it.each<[string, boolean, string[]]>([
     ['LOCK_BACKEND', false, []],
     ['LOCK_BACKEND', true, ['errors']],
     ['LOCK_LOST', false, ['errors']],
-  ])('fail a release for nothing but the store: %s, harmless: %s', (code, isHarmless, rules) => {
-    const script: Script = [
-      [0, 'A', asked('a', 100)],
-      [1, 'A', granted('a', '5', 300)],
-      [50, 'A', notReleased('a', code)],
-      [60, 'A', lost('a', 300)],
-    ];
-    expect(broken(script, { isHarmless }).filter((rule) => rule === 'errors')).toEqual(rules);
-  });
+  ])(
+    'only lets a release fail with LOCK_BACKEND under a harmful fault: %s, harmless: %s',
+    (code, isHarmless, rules) => {
+      const script: Script = [
+        [0, 'A', requested('a', 100)],
+        [1, 'A', granted('a', '5', 300)],
+        [50, 'A', releaseFailed('a', code)],
+        [60, 'A', lost('a', 300)],
+      ];
+      expect(violatedRules(script, { isHarmless }).filter((rule) => rule === 'errors')).toEqual(rules);
+    },
+  );
 });

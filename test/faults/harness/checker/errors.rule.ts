@@ -1,31 +1,31 @@
 import type { HistoryEvent } from '../history/event.js';
 import type { Claim } from './claims.js';
-import type { LateSpells } from './late-spells.js';
+import type { EventLoopDelays } from './event-loop-delays.js';
 import type { Rule, Violation } from './rule.js';
 
-/** Timers keep whole milliseconds. */
-const TIMER_MS = 1;
+/** Timers have a resolution of one millisecond, so they can fire this much too early. */
+const TIMER_RESOLUTION_MS = 1;
 
 interface Call {
   readonly key: string;
   readonly process: string;
   readonly from: number;
   readonly waitMs: number;
-  hasHungUp?: true;
-  hasLost?: true;
-  /** When the store was blamed. */
-  blamedAt?: number;
-  /** When its wait was over. */
+  wasAborted?: true;
+  wasLost?: true;
+  /** When the call failed with `LOCK_BACKEND`. */
+  backendErrorAt?: number;
+  /** When the call failed with `LOCK_TIMEOUT`. */
   timedOutAt?: number;
 }
 
-/** Each error of ours says what has happened: it comes where that did, and no other one does. */
+/** Every error has one of the library's codes, and the code matches its cause. */
 export class ErrorsRule implements Rule {
   readonly #calls = new Map<string, Call>();
   readonly #closing = new Set<string>();
   readonly #violations: Violation[] = [];
 
-  see(event: HistoryEvent): void {
+  observe(event: HistoryEvent): void {
     const { process, t } = event;
     if (event.op === 'process' && event.phase === 'closing') this.#closing.add(process);
     if (!('call' in event)) return;
@@ -34,15 +34,18 @@ export class ErrorsRule implements Rule {
     }
     const call = this.#calls.get(event.call);
     if (!call) return;
-    if (event.op === 'abort') call.hasHungUp = true;
-    if (event.op === 'lost') call.hasLost = true;
+    if (event.op === 'abort') call.wasAborted = true;
+    if (event.op === 'lost') call.wasLost = true;
     if (!('phase' in event) || event.phase !== 'fail') return;
     const { op, code } = event;
-    if (code === 'LOCK_BACKEND') call.blamedAt = t;
+    if (code === 'LOCK_BACKEND') call.backendErrorAt = t;
     if (code === 'LOCK_TIMEOUT') call.timedOutAt = t;
-    // Whoever has lost a lease is told so by what a release answers; it fails with nothing but the store.
-    if (code !== 'LOCK_BACKEND' && (op === 'release' || !this.#hasHappened(code, call, t))) {
-      this.#violations.push({ rule: 'errors', what: `${event.call}: ${op} failed with ${code}, which is not so` });
+    // A release reports a lost lease in its result, so it may only fail with LOCK_BACKEND.
+    if (code !== 'LOCK_BACKEND' && (op === 'release' || !this.#matchesCause(code, call, t))) {
+      this.#violations.push({
+        rule: 'errors',
+        description: `${event.call}: ${op} failed with ${code}, which does not match what happened`,
+      });
     }
   }
 
@@ -51,33 +54,33 @@ export class ErrorsRule implements Rule {
   }
 
   /**
-   * Where nothing is wrong with the store, and this machine kept no answers waiting, nobody blames it, nor waits in vain for
-   * a key that nobody held, or had until a lease before.
+   * For harmless faults. Unless the machine stalled, no call may fail with `LOCK_BACKEND`, and no call may time out on
+   * a key that was free from one lease before the call until the timeout.
    */
-  needless(byKey: ReadonlyMap<string, readonly Claim[]>, spells: LateSpells, leaseMs: number): Violation[] {
+  unjustified(byKey: ReadonlyMap<string, readonly Claim[]>, delays: EventLoopDelays, leaseMs: number): Violation[] {
     const found: Violation[] = [];
-    for (const [id, { key, process, from, blamedAt, timedOutAt }] of this.#calls) {
-      const until = blamedAt ?? timedOutAt;
-      if (until === undefined || spells.stalled(process, from, until) > leaseMs / 6) continue;
+    for (const [id, { key, process, from, backendErrorAt, timedOutAt }] of this.#calls) {
+      const until = backendErrorAt ?? timedOutAt;
+      if (until === undefined || delays.stalledMs(process, from, until) > leaseMs / 6) continue;
       const isHeld = (claim: Claim): boolean => claim.from <= until && claim.until >= from - leaseMs;
-      if (blamedAt !== undefined)
-        found.push({ rule: 'errors', what: `${id} blamed the store, and nothing was wrong with it` });
+      if (backendErrorAt !== undefined)
+        found.push({ rule: 'errors', description: `${id} failed with LOCK_BACKEND although the backend was healthy` });
       else if (!byKey.get(key)?.some(isHeld))
-        found.push({ rule: 'errors', what: `${id} waited in vain for a free key` });
+        found.push({ rule: 'errors', description: `${id} timed out although the key was free` });
     }
     return found;
   }
 
-  #hasHappened(code: string, { process, from, waitMs, hasHungUp, hasLost }: Call, t: number): boolean {
+  #matchesCause(code: string, { process, from, waitMs, wasAborted, wasLost }: Call, t: number): boolean {
     switch (code) {
       case 'LOCK_BUSY':
         return waitMs === 0;
       case 'LOCK_TIMEOUT':
-        return waitMs > 0 && t - from >= waitMs - TIMER_MS;
+        return waitMs > 0 && t - from >= waitMs - TIMER_RESOLUTION_MS;
       case 'LOCK_ABORTED':
-        return hasHungUp === true;
+        return wasAborted === true;
       case 'LOCK_LOST':
-        return hasLost === true;
+        return wasLost === true;
       case 'LOCK_SHUTDOWN':
         return this.#closing.has(process);
       default:

@@ -1,97 +1,103 @@
-import { countedAnew, type Excuse, forgottenLease } from './excuses.js';
+import { tokenReset, type Excuse, droppedLease } from './excuses.js';
 import type { RuleName } from './rule.js';
-import { atStore, granted, over, type Script, strike, verdict } from './script.fixture.js';
+import { backendRequest, granted, releasing, type Script, disruption, verdict } from './script.fixture.js';
 
-/** A hold of this owner, as the store's client sees it. */
-const hold = (asked: number, answered: number, process: string, owner: string): Script => [
-  [asked, process, atStore('grant', 'invoke', { owner })],
-  [answered, process, atStore('grant', 'ok', { owner })],
+/** The request and the reply of a successful grant by the backend. */
+const hold = (requestedAt: number, repliedAt: number, process: string, owner: string): Script => [
+  [requestedAt, process, backendRequest('grant', 'invoke', { owner })],
+  [repliedAt, process, backendRequest('grant', 'ok', { owner })],
 ];
 
-/** In the order of time, as a history is. */
+/** Merges parts of a history and sorts them by time. */
 const script = (...parts: readonly Script[]): Script => parts.flat().sort(([a], [b]) => a - b);
 
-function judged(excuse: Excuse, ...parts: readonly Script[]): { broken: RuleName[]; excused: RuleName[] } {
+function checkWith(excuse: Excuse, ...parts: readonly Script[]): { violatedRules: RuleName[]; excused: RuleName[] } {
   const { violations, excused } = verdict(script(...parts), { excuse });
-  return { broken: violations.map(({ rule }) => rule), excused: excused.map(({ rule }) => rule) };
+  return { violatedRules: violations.map(({ rule }) => rule), excused: excused.map(({ rule }) => rule) };
 }
 
-/** Two at once: the first one granted at 1, the second one at 120. */
-const twoAtOnce = (first: string, second: string, until = 300): readonly Script[] => [
+/** Two overlapping holders with the given tokens. The backend grants the first at 1 ms and the second at 120 ms. */
+const overlapping = (first: string, second: string, until = 300): readonly Script[] => [
   hold(0, 1, 'A', 'oA'),
   [[2, 'A', granted('a', first, until, 'oA')]],
   hold(118, 120, 'B', 'oB'),
   [[121, 'B', granted('b', second, 420, 'oB')]],
 ];
 
-describe('a lease that the store has forgotten', () => {
-  it('excuses its holder until the lease ends', () => {
-    const { broken, excused } = judged(forgottenLease, ...twoAtOnce('5', '6'), [[100, 'laboratory', strike(20)]]);
-    expect([broken, excused]).toEqual([[], ['overlap']]);
+describe('the known limit of a backend that drops a lease', () => {
+  it('excuses an overlap until the dropped lease expires', () => {
+    const { violatedRules, excused } = checkWith(droppedLease, ...overlapping('5', '6'), [
+      [100, 'harness', disruption(20)],
+    ]);
+    expect([violatedRules, excused]).toEqual([[], ['overlap']]);
   });
 
-  it('excuses its holder beside readers who came afterwards, and who may meet each other', () => {
-    const { broken, excused } = judged(
-      forgottenLease,
-      [[100, 'laboratory', strike(20)]],
+  it('excuses overlaps with shared holders that were granted the key after the fault', () => {
+    const { violatedRules, excused } = checkWith(
+      droppedLease,
+      [[100, 'harness', disruption(20)]],
       ...[hold(0, 1, 'A', 'oA'), hold(118, 120, 'B', 'oB'), hold(128, 130, 'C', 'oC')],
       [[2, 'A', granted('a', '5', 300, 'oA')]],
       [[121, 'B', granted('b', '6', 420, 'oB', 1_000)]],
       [[131, 'C', granted('c', '7', 430, 'oC', 1_000)]],
     );
-    expect([broken, excused]).toEqual([[], ['overlap', 'overlap']]);
+    expect([violatedRules, excused]).toEqual([[], ['overlap', 'overlap']]);
   });
 
-  it('excuses that it went on to the next turn, after another holder had been told', () => {
+  it('excuses a local handover of the dropped hold after another process was granted the key', () => {
     const next: Script = [[130, 'A', granted('c', '6', 300, 'oA')]];
-    const { broken, excused } = judged(
-      forgottenLease,
+    const { violatedRules, excused } = checkWith(
+      droppedLease,
       ...[hold(0, 1, 'A', 'oA'), next, hold(118, 120, 'B', 'oB')],
-      ...([[[2, 'A', granted('a', '5', 300, 'oA')]], [[129, 'A', over('a', 300)]]] as Script[]),
-      ...([[[121, 'B', granted('b', '9', 420, 'oB')]], [[100, 'laboratory', strike()]]] as Script[]),
+      ...([[[2, 'A', granted('a', '5', 300, 'oA')]], [[129, 'A', releasing('a', 300)]]] as Script[]),
+      ...([[[121, 'B', granted('b', '9', 420, 'oB')]], [[100, 'harness', disruption()]]] as Script[]),
     );
-    expect(broken).toEqual([]);
+    expect(violatedRules).toEqual([]);
     expect(excused).toEqual(['overlap', 'overlap', 'tokens']);
   });
 
   it.each<[string, RuleName[], readonly Script[]]>([
-    ['before the first strike', ['overlap'], [...twoAtOnce('5', '6'), [[130, 'laboratory', strike(5)]]]],
-    ['without any strike', ['overlap'], twoAtOnce('5', '6')],
-    ['of two who were granted it afterwards', ['overlap'], [...twoAtOnce('5', '6'), [[-10, 'laboratory', strike(5)]]]],
-    ['longer than a lease after it', ['overlap'], [...twoAtOnce('5', '6', 401), [[100, 'laboratory', strike(20)]]]],
+    ['before the first disruption', ['overlap'], [...overlapping('5', '6'), [[130, 'harness', disruption(5)]]]],
+    ['without a disruption', ['overlap'], overlapping('5', '6')],
+    ['of two grants after the disruption', ['overlap'], [...overlapping('5', '6'), [[-10, 'harness', disruption(5)]]]],
     [
-      'if its token is larger than that of who came afterwards',
+      'that lasts more than one lease after the disruption',
+      ['overlap'],
+      [...overlapping('5', '6', 401), [[100, 'harness', disruption(20)]]],
+    ],
+    [
+      'if the earlier holder has the larger token',
       ['overlap', 'tokens'],
-      [...twoAtOnce('6', '5'), [[100, 'laboratory', strike(20)]]],
+      [...overlapping('6', '5'), [[100, 'harness', disruption(20)]]],
     ],
     [
-      'if both have one token',
+      'if both holders have the same token',
       ['overlap', 'tokens', 'tokens'],
-      [...twoAtOnce('5', '5'), [[100, 'laboratory', strike(20)]]],
+      [...overlapping('5', '5'), [[100, 'harness', disruption(20)]]],
     ],
-  ])('excuses nobody %s', (_, rules, parts) => {
-    const { broken, excused } = judged(forgottenLease, ...parts);
-    expect([broken, excused]).toEqual([rules, []]);
+  ])('does not excuse an overlap %s', (_, rules, parts) => {
+    const { violatedRules, excused } = checkWith(droppedLease, ...parts);
+    expect([violatedRules, excused]).toEqual([rules, []]);
   });
 });
 
-describe('a server that counts from the beginning', () => {
+describe('the known limit of a server that resets its tokens', () => {
   const turns = (...tokens: readonly [t: number, token: string][]): Script =>
     tokens.flatMap(([t, token], i) => [
       [t, 'A', granted(`a${i}`, token, t + 300)],
-      [t + 9, 'A', over(`a${i}`, t + 300)],
+      [t + 9, 'A', releasing(`a${i}`, t + 300)],
     ]);
 
-  it('excuses tokens across its restart', () => {
-    const { broken, excused } = judged(countedAnew, turns([1, '8'], [200, '5'], [220, '8']), [
-      [150, 'laboratory', strike(30)],
+  it('excuses decreasing and duplicate tokens across the restart', () => {
+    const { violatedRules, excused } = checkWith(tokenReset, turns([1, '8'], [200, '5'], [220, '8']), [
+      [150, 'harness', disruption(30)],
     ]);
-    expect([broken, excused]).toEqual([[], ['tokens', 'tokens', 'tokens']]);
+    expect([violatedRules, excused]).toEqual([[], ['tokens', 'tokens', 'tokens']]);
   });
 
   it.each<[string, readonly [number, string][]]>([
     [
-      'before',
+      'a decreasing token before the restart',
       [
         [1, '8'],
         [20, '5'],
@@ -99,7 +105,7 @@ describe('a server that counts from the beginning', () => {
       ],
     ],
     [
-      'afterwards',
+      'a decreasing token after the restart',
       [
         [1, '9'],
         [200, '8'],
@@ -107,20 +113,20 @@ describe('a server that counts from the beginning', () => {
       ],
     ],
     [
-      'twice afterwards',
+      'a duplicate token after the restart',
       [
         [1, '9'],
         [200, '5'],
         [220, '5'],
       ],
     ],
-  ])('excuses none that run backwards %s', (_, tokens) => {
-    const { broken } = judged(countedAnew, turns(...tokens), [[150, 'laboratory', strike(30)]]);
-    expect(broken).toContain('tokens');
+  ])('does not excuse %s', (_, tokens) => {
+    const { violatedRules } = checkWith(tokenReset, turns(...tokens), [[150, 'harness', disruption(30)]]);
+    expect(violatedRules).toContain('tokens');
   });
 
-  it('excuses no two at once', () => {
-    const { broken } = judged(countedAnew, ...twoAtOnce('5', '6'), [[100, 'laboratory', strike(20)]]);
-    expect(broken).toEqual(['overlap']);
+  it('does not excuse an overlap', () => {
+    const { violatedRules } = checkWith(tokenReset, ...overlapping('5', '6'), [[100, 'harness', disruption(20)]]);
+    expect(violatedRules).toEqual(['overlap']);
   });
 });

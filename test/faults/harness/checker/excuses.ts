@@ -1,28 +1,30 @@
 import type { HistoryEvent } from '../history/event.js';
 import type { Claim } from './claims.js';
-import type { Span } from './holds.js';
+import type { Span } from './grant-times.js';
 import type { Violation } from './rule.js';
 
-/** What an excuse goes by. */
-export interface Past {
-  /** When something was done to the store. */
-  readonly strikes: readonly Span[];
+/** The facts about a run that an excuse can use. */
+export interface RunFacts {
+  /** The intervals in which the harness disrupted the backend. */
+  readonly disruptions: readonly Span[];
   readonly leaseMs: number;
 }
 
-/** Whether a violation is one that no library can avoid on this kind of store under this fault, and nothing else. */
-export type Excuse = (violation: Violation, past: Past) => boolean;
+/** Returns true only for a violation that no library can avoid on this backend under this fault: a known limit. */
+export type Excuse = (violation: Violation, past: RunFacts) => boolean;
 
 /**
- * Of two who hold a key, one was granted it before the store forgot that, the other one afterwards, with a larger token,
- * and the first one hears of it before the lease ends that it had by then. Until then it may even go from turn to turn,
- * so that tokens are told in another order than that in which the store gave them.
+ * The backend dropped a lease early. The older hold was granted before the disruption, and its claim ends within one
+ * lease of it. The newer hold was granted after the disruption and has a larger token.
+ *
+ * Until the old holder notices the loss, it can still hand the lock over locally. Callers may therefore receive tokens
+ * in a different order than the backend issued them.
  */
-export const forgottenLease: Excuse = ({ rule, between }, { strikes, leaseMs }) => {
+export const droppedLease: Excuse = ({ rule, between }, { disruptions, leaseMs }) => {
   if (!between || (rule !== 'overlap' && rule !== 'tokens')) return false;
-  const [older, newer] = inOrderOfTokens(between);
+  const [older, newer] = sortByToken(between);
   if (older.token !== undefined && older.token === newer.token) return false;
-  return strikes.some(
+  return disruptions.some(
     ({ from, until }) =>
       older.grant.from <= until &&
       newer.grant.until >= from &&
@@ -32,27 +34,27 @@ export const forgottenLease: Excuse = ({ rule, between }, { strikes, leaseMs }) 
 };
 
 /**
- * A server that has lost everything counts from the beginning: tokens of before and of afterwards have no order, and a fence
- * cannot tell two holders apart whose tokens are one number.
+ * The server lost its data and restarted its token counter. Tokens from before and after the restart have no order, and
+ * the fencing check cannot distinguish two holders with the same token.
  */
-export const countedAnew: Excuse = ({ rule, between }, { strikes }) => {
-  if (rule === 'register') return strikes.length > 0;
+export const tokenReset: Excuse = ({ rule, between }, { disruptions }) => {
+  if (rule === 'register') return disruptions.length > 0;
   if (!between || rule !== 'tokens') return false;
   const [before, claim] = between;
-  return strikes.some(({ from, until }) => before.grant.from <= until && claim.grant.until >= from);
+  return disruptions.some(({ from, until }) => before.grant.from <= until && claim.grant.until >= from);
 };
 
-/** Where there are none, as they were told. */
-function inOrderOfTokens([before, claim]: readonly [Claim, Claim]): readonly [older: Claim, newer: Claim] {
-  const isTurned = before.token !== undefined && claim.token !== undefined && claim.token < before.token;
-  return isTurned ? [claim, before] : [before, claim];
+/** Sorts two claims by token. Keeps their order if a token is missing. */
+function sortByToken([before, claim]: readonly [Claim, Claim]): readonly [older: Claim, newer: Claim] {
+  const isReversed = before.token !== undefined && claim.token !== undefined && claim.token < before.token;
+  return isReversed ? [claim, before] : [before, claim];
 }
 
-/** Collects what was done to the store. */
-export class Strikes {
+/** Collects the intervals in which the harness disrupted the backend. */
+export class Disruptions {
   readonly all: Span[] = [];
 
-  see(event: HistoryEvent): void {
-    if (event.op === 'strike') this.all.push({ from: event.t - event.ms, until: event.t });
+  observe(event: HistoryEvent): void {
+    if (event.op === 'disruption') this.all.push({ from: event.t - event.ms, until: event.t });
   }
 }

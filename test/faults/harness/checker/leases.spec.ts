@@ -1,45 +1,54 @@
 import type { RuleName } from './rule.js';
-import { asserted, atStore, broken, granted, late, lost, over, type Script } from './script.fixture.js';
+import {
+  asserted,
+  backendRequest,
+  violatedRules,
+  granted,
+  late,
+  lost,
+  releasing,
+  type Script,
+} from './script.fixture.js';
 
-describe('the checker, of holders whose leases end,', () => {
+describe('the rules for the end of a lease', () => {
   it.each<[string, RuleName[], Script]>([
     [
-      '(g) a renewal after the release',
+      'a renewal after the release',
       ['renewals'],
       [
-        [0, 'A', atStore('grant', 'ok', { deadline: 300, safeUntil: 270 })],
-        [10, 'A', atStore('give-back', 'invoke')],
-        [100, 'A', atStore('renew', 'invoke', { decidedAt: 100 })],
+        [0, 'A', backendRequest('grant', 'ok', { deadline: 300, safeUntil: 270 })],
+        [10, 'A', backendRequest('release', 'invoke')],
+        [100, 'A', backendRequest('renew', 'invoke', { decidedAt: 100 })],
       ],
     ],
     [
-      '(g) a renewal after the store has refused one',
+      'a renewal after the backend rejected an earlier one',
       ['renewals'],
       [
-        [0, 'A', atStore('grant', 'ok', { deadline: 300, safeUntil: 270 })],
-        [101, 'A', atStore('renew', 'no')],
-        [110, 'A', atStore('renew', 'invoke', { decidedAt: 110 })],
+        [0, 'A', backendRequest('grant', 'ok', { deadline: 300, safeUntil: 270 })],
+        [101, 'A', backendRequest('renew', 'no')],
+        [110, 'A', backendRequest('renew', 'invoke', { decidedAt: 110 })],
       ],
     ],
     [
-      '(g) a renewal after the end',
+      'a renewal after the lease ended',
       ['renewals'],
       [
-        [0, 'A', atStore('grant', 'ok', { deadline: 300, safeUntil: 270 })],
-        [271, 'A', atStore('renew', 'invoke', { decidedAt: 271 })],
+        [0, 'A', backendRequest('grant', 'ok', { deadline: 300, safeUntil: 270 })],
+        [271, 'A', backendRequest('renew', 'invoke', { decidedAt: 271 })],
       ],
     ],
     [
-      '(g) a renewal that who stood still decides upon as soon as it gets up',
+      'a renewal that a paused process starts when it resumes after the lease ended',
       ['renewals'],
       [
-        [0, 'A', atStore('grant', 'ok', { deadline: 300, safeUntil: 270 })],
-        [450, 'A', atStore('renew', 'invoke', { decidedAt: 450 })],
+        [0, 'A', backendRequest('grant', 'ok', { deadline: 300, safeUntil: 270 })],
+        [450, 'A', backendRequest('renew', 'invoke', { decidedAt: 450 })],
         [451, 'A', late(400)],
       ],
     ],
     [
-      'a loss that is told late, though before the lease ends',
+      'a loss that is reported late, although before the deadline',
       ['signal'],
       [
         [1, 'A', granted('a', '5', 300)],
@@ -47,7 +56,7 @@ describe('the checker, of holders whose leases end,', () => {
       ],
     ],
     [
-      'a loss that is told long after who stood still has got up',
+      'a loss that is reported long after a paused process resumed',
       ['signal'],
       [
         [1, 'A', granted('a', '5', 300)],
@@ -56,15 +65,15 @@ describe('the checker, of holders whose leases end,', () => {
       ],
     ],
     [
-      'a loss that nobody is told of',
+      'a loss that is never reported',
       ['signal'],
       [
         [1, 'A', granted('a', '5', 300)],
-        [271, 'A', over('a', 300, 270)],
+        [271, 'A', releasing('a', 300, 270)],
       ],
     ],
     [
-      'assertHeld() that passes after the end',
+      'assertHeld() that passes after the deadline',
       ['assert'],
       [
         [1, 'A', granted('a', '5', 300)],
@@ -72,7 +81,7 @@ describe('the checker, of holders whose leases end,', () => {
       ],
     ],
     [
-      'assertHeld() that passes when the holder ought to have stopped',
+      'assertHeld() that passes within the safety margin before the deadline',
       ['assert'],
       [
         [1, 'A', granted('a', '5', 300)],
@@ -88,21 +97,21 @@ describe('the checker, of holders whose leases end,', () => {
         [201, 'A', asserted('a', 201, 300)],
       ],
     ],
-  ])('sees %s', (_, rules, script) => {
-    expect(broken(script)).toEqual(rules);
+  ])('report %s', (_, rules, script) => {
+    expect(violatedRules(script)).toEqual(rules);
   });
 
   it.each<[string, Script]>([
     [
-      'a renewal is decided upon in time, and asked for by who stood still in between',
+      'a renewal that was started in time but sent after a pause',
       [
-        [0, 'A', atStore('grant', 'ok', { deadline: 300, safeUntil: 270 })],
-        [450, 'A', atStore('renew', 'invoke', { decidedAt: 100 })],
+        [0, 'A', backendRequest('grant', 'ok', { deadline: 300, safeUntil: 270 })],
+        [450, 'A', backendRequest('renew', 'invoke', { decidedAt: 100 })],
         [451, 'A', late(400)],
       ],
     ],
     [
-      'who is stopped while it hears that it holds the key was told the truth',
+      'assertHeld() that passed just before the process was paused',
       [
         [1, 'A', granted('a', '5', 300)],
         [450, 'A', asserted('a', 200, 300, 270)],
@@ -111,7 +120,7 @@ describe('the checker, of holders whose leases end,', () => {
       ],
     ],
     [
-      'a loss is told a little late, or as soon as who stood still gets up, or when the key is given back',
+      'a loss that is reported slightly late, right after a pause, or during the release',
       [
         [1, 'A', granted('a', '5', 300)],
         [290, 'A', lost('a', 300, 270)],
@@ -119,11 +128,11 @@ describe('the checker, of holders whose leases end,', () => {
         [900, 'A', late(400)],
         [905, 'A', lost('b', 700, 670)],
         [1_000, 'A', granted('c', '7', 1_300)],
-        [1_271, 'A', over('c', 1_300, 1_270)],
+        [1_271, 'A', releasing('c', 1_300, 1_270)],
         [1_271, 'A', lost('c', 1_300, 1_270)],
       ],
     ],
-  ])('%s', (_, script) => {
-    expect(broken(script)).toEqual([]);
+  ])('accept %s', (_, script) => {
+    expect(violatedRules(script)).toEqual([]);
   });
 });

@@ -2,32 +2,32 @@ import type { HistoryEvent } from '../history/event.js';
 import type { Rule, Violation } from './rule.js';
 
 /**
- * No two processes ask in the name of one owner, however they were started, nor does one for two holds: what is late of one
- * hold, a renewal or a release, would work on the other.
+ * An owner ID is never shared by two processes, however they were started, or reused for a second hold. Otherwise a
+ * delayed renewal or release of one hold would affect the other.
  */
 export class OwnersRule implements Rule {
-  readonly #processOf = new Map<string, string>();
+  readonly #processByOwner = new Map<string, string>();
   readonly #used = new Set<string>();
   readonly #violations: Violation[] = [];
 
-  see(event: HistoryEvent): void {
-    if (event.op !== 'store') return;
-    const { process, owner, what } = event;
-    const first = this.#processOf.get(owner) ?? process;
-    this.#processOf.set(owner, first);
-    if (first !== process) this.#add(`${first} and ${process} are one owner`);
-    if (what === 'grant' && event.phase === 'invoke' && this.#used.has(owner)) {
-      this.#add(`${process} asks again as an owner that had a hold`);
+  observe(event: HistoryEvent): void {
+    if (event.op !== 'backend') return;
+    const { process, owner, request } = event;
+    const first = this.#processByOwner.get(owner) ?? process;
+    this.#processByOwner.set(owner, first);
+    if (first !== process) this.#add(`${first} and ${process} used the same owner ID`);
+    if (request === 'grant' && event.phase === 'invoke' && this.#used.has(owner)) {
+      this.#add(`${process} reused the owner ID of an earlier hold`);
     }
-    const isEnd = event.phase === 'invoke' && (what === 'give-back' || what === 'abandon');
-    if (isEnd || (what === 'grant' && event.phase === 'ok')) this.#used.add(owner);
+    const isEnd = event.phase === 'invoke' && (request === 'release' || request === 'abandon');
+    if (isEnd || (request === 'grant' && event.phase === 'ok')) this.#used.add(owner);
   }
 
   violations(): Violation[] {
     return this.#violations;
   }
 
-  #add(what: string): void {
-    this.#violations.push({ rule: 'owners', what });
+  #add(description: string): void {
+    this.#violations.push({ rule: 'owners', description });
   }
 }

@@ -1,9 +1,18 @@
 import { toShortName } from '../../../../lib/backends/sql/mysql/owner-column.js';
 import { MIN_HANDOFFS } from './handoffs.js';
-import { atStore, broken, granted, late, lost, over, type Script, verdict } from './script.fixture.js';
+import {
+  backendRequest,
+  violatedRules,
+  granted,
+  late,
+  lost,
+  releasing,
+  type Script,
+  verdict,
+} from './script.fixture.js';
 
 describe('the half-lease rule', () => {
-  const reply: Script[number] = [0, 'A', atStore('grant', 'ok', { leaseMs: 300 })];
+  const reply: Script[number] = [0, 'A', backendRequest('grant', 'ok', { leaseMs: 300 })];
 
   it.each<[string, Script]>([
     ['on a provisional grant', [reply, [1, 'A', granted('a', '5', 149, 'o')]]],
@@ -13,7 +22,7 @@ describe('the half-lease rule', () => {
       [reply, [500, 'A', late(900)], [500, 'A', granted('a', '5', 149, 'o')]],
     ],
   ])('rejects work that starts %s', (_, script) => {
-    expect(broken(script)).toEqual(['half-lease']);
+    expect(violatedRules(script)).toEqual(['half-lease']);
   });
 
   it.each<[string, Script]>([
@@ -24,32 +33,32 @@ describe('the half-lease rule', () => {
       [
         reply,
         [1, 'A', granted('a', '5', 300, 'o')],
-        [200, 'A', over('a', 300)],
+        [200, 'A', releasing('a', 300)],
         [201, 'A', granted('b', '6', 300, 'o')],
       ],
     ],
   ])('accepts work that starts %s', (_, script) => {
-    expect(broken(script)).toEqual([]);
+    expect(violatedRules(script)).toEqual([]);
   });
 });
 
 describe('a queue run', () => {
-  /** One more grant than the handoffs that a run needs. */
-  const grants = (processes: readonly string[], entryOf: (owner: string) => string): Script =>
+  /** Creates just enough grants for the minimum number of handoffs. The first grant is not a handoff. */
+  const grants = (processes: readonly string[], toEntry: (owner: string) => string): Script =>
     Array.from({ length: MIN_HANDOFFS + 1 }, (_, i): Script => {
       const owner = `owner-${i}`;
       return [
-        [2 * i, 'laboratory', { op: 'queued', entry: entryOf(owner) }],
-        [2 * i + 1, processes[i % processes.length]!, atStore('grant', 'ok', { owner })],
+        [2 * i, 'harness', { op: 'queued', entry: toEntry(owner) }],
+        [2 * i + 1, processes[i % processes.length]!, backendRequest('grant', 'ok', { owner })],
       ];
     }).flat();
 
   it.each([
     ['the owner', String],
     ['a hash of the owner', toShortName],
-  ])('counts handoffs if the queue stores %s', (_, entryOf) => {
-    const { violations, figures } = verdict(grants(['A', 'B'], entryOf), { usesQueue: true });
-    expect([violations, figures.handoffs]).toEqual([[], MIN_HANDOFFS]);
+  ])('counts handoffs if the queue stores %s', (_, toEntry) => {
+    const { violations, stats } = verdict(grants(['A', 'B'], toEntry), { usesQueue: true });
+    expect([violations, stats.handoffs]).toEqual([[], MIN_HANDOFFS]);
   });
 
   it.each<[string, Script]>([
@@ -57,7 +66,7 @@ describe('a queue run', () => {
     ['the key stayed in one process', grants(['A'], String)],
     ['there were too few handoffs', grants(['A', 'B'], String).slice(2)],
   ])('fails if %s', (_, script) => {
-    expect(broken(script, { usesQueue: true })).toEqual(['void']);
+    expect(violatedRules(script, { usesQueue: true })).toEqual(['coverage']);
   });
 
   it('fails if a lease is lost under a fault that is shorter than the lease', () => {
@@ -65,6 +74,6 @@ describe('a queue run', () => {
       [1, 'A', granted('a', '5', 300)],
       [200, 'A', lost('a', 300)],
     ];
-    expect(broken(script, { keepsLeases: true })).toEqual(['loss']);
+    expect(violatedRules(script, { keepsLeases: true })).toEqual(['loss']);
   });
 });

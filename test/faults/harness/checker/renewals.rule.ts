@@ -1,34 +1,34 @@
-import type { HistoryEvent, StoreEvent } from '../history/event.js';
+import type { HistoryEvent, BackendEvent } from '../history/event.js';
 import type { Rule, Violation } from './rule.js';
 
 /**
- * (g) What is given back, is lost or has ended is not renewed any more: that would keep a key for an owner who has forgotten
- * it, or call a lease held again that was not. A process can be stopped after it has decided to ask, so the time counts that
- * it decided by.
+ * A released, lost or expired hold is never renewed. That would keep the key for an owner that no longer uses it, or
+ * revive a lease that had ended. A process can be paused between deciding to renew and sending the request, so the rule
+ * checks the time of the decision.
  */
 export class RenewalsRule implements Rule {
   readonly #safeUntil = new Map<string, number>();
-  /** Why a hold is over, by owner. */
-  readonly #over = new Map<string, string>();
+  /** Why each hold has ended, by owner. */
+  readonly #endReasons = new Map<string, string>();
   readonly #violations: Violation[] = [];
 
-  see(event: HistoryEvent): void {
-    if (event.op !== 'store') return;
-    const { what, phase, owner, safeUntil } = event;
+  observe(event: HistoryEvent): void {
+    if (event.op !== 'backend') return;
+    const { request, phase, owner, safeUntil } = event;
     if (safeUntil !== undefined) this.#safeUntil.set(owner, Math.max(safeUntil, this.#safeUntil.get(owner) ?? 0));
-    if (what === 'renew') this.#checkRenewal(event);
-    else if (what !== 'grant' && phase === 'invoke') this.#over.set(owner, 'it was given back');
+    if (request === 'renew') this.#checkRenewal(event);
+    else if (request !== 'grant' && phase === 'invoke') this.#endReasons.set(owner, 'it was released');
   }
 
   violations(): Violation[] {
     return this.#violations;
   }
 
-  #checkRenewal({ phase, key, owner, decidedAt = 0 }: StoreEvent): void {
-    if (phase === 'no') this.#over.set(owner, 'the store had refused that');
+  #checkRenewal({ phase, key, owner, decidedAt = 0 }: BackendEvent): void {
+    if (phase === 'no') this.#endReasons.set(owner, 'the backend had rejected a renewal');
     if (phase !== 'invoke') return;
     const isLate = decidedAt > (this.#safeUntil.get(owner) ?? Infinity);
-    const why = isLate ? 'it had ended for its holder' : this.#over.get(owner);
-    if (why) this.#violations.push({ rule: 'renewals', what: `${key} was renewed after ${why}` });
+    const reason = isLate ? 'its lease had ended' : this.#endReasons.get(owner);
+    if (reason) this.#violations.push({ rule: 'renewals', description: `${key} was renewed after ${reason}` });
   }
 }

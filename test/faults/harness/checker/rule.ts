@@ -9,7 +9,7 @@ export type RuleName =
   | 'waiting'
   | 'recovery'
   | 'residue'
-  | 'trouble'
+  | 'unexpected'
   | 'errors'
   | 'blocking'
   | 'renewals'
@@ -18,17 +18,17 @@ export type RuleName =
   | 'half-lease'
   | 'loss'
   | 'stalls'
-  | 'void';
+  | 'coverage';
 
 export interface Violation {
   readonly rule: RuleName;
-  readonly what: string;
-  /** Which claims do not agree with each other, in the order in which they were told. */
+  readonly description: string;
+  /** The two conflicting claims, in the order in which their callers received them. */
   readonly between?: readonly [Claim, Claim];
 }
 
-/** Sees a history once, in the order of time, and then tells what broke it. */
+/** Observes each event of a history once, in time order, and then reports the violations. */
 export interface Rule {
-  see(event: HistoryEvent): void;
+  observe(event: HistoryEvent): void;
   violations(): Violation[];
 }

@@ -1,24 +1,29 @@
-import type { Happening, HistoryEvent, StoreEvent } from '../history/event.js';
+import type { EventData, HistoryEvent, BackendEvent } from '../history/event.js';
 import { check, type Conditions, type Verdict } from './check.js';
 import type { RuleName } from './rule.js';
 
 export const LEASE_MS = 300;
 
-/** Events of several processes, each at its moment, in ms. */
-export type Script = readonly (readonly [t: number, process: string, happening: Happening])[];
+/** A handwritten history. Each entry has a time in ms, a process name and an event. */
+export type Script = readonly (readonly [t: number, process: string, data: EventData])[];
 
 export function verdict(script: Script, conditions: Partial<Conditions> = {}): Verdict {
-  const events: HistoryEvent[] = script.map(([t, process, happening]) => ({ t, process, ...happening }));
+  const events: HistoryEvent[] = script.map(([t, process, data]) => ({ t, process, ...data }));
   return check(events, { leaseMs: LEASE_MS, ...conditions });
 }
 
-export function broken(script: Script, conditions: Partial<Conditions> = {}): RuleName[] {
+export function violatedRules(script: Script, conditions: Partial<Conditions> = {}): RuleName[] {
   return verdict(script, conditions).violations.map(({ rule }) => rule);
 }
 
-const of = (call: string) => ({ call, key: 'k' });
+const callRef = (call: string) => ({ call, key: 'k' });
 
-export const asked = (call: string, waitMs = 0): Happening => ({ op: 'acquire', phase: 'invoke', ...of(call), waitMs });
+export const requested = (call: string, waitMs = 0): EventData => ({
+  op: 'acquire',
+  phase: 'invoke',
+  ...callRef(call),
+  waitMs,
+});
 
 export const granted = (
   call: string,
@@ -26,53 +31,53 @@ export const granted = (
   deadline: number,
   owner?: string,
   permits?: number,
-): Happening => ({
+): EventData => ({
   ...{ op: 'acquire', phase: 'ok', token, deadline, owner, permits },
-  ...of(call),
+  ...callRef(call),
 });
 
-export const refused = (call: string, code = 'LOCK_BUSY'): Happening => ({
+export const rejected = (call: string, code = 'LOCK_BUSY'): EventData => ({
   ...{ op: 'acquire', phase: 'fail', code },
-  ...of(call),
+  ...callRef(call),
 });
 
-export const hungUp = (call: string): Happening => ({ op: 'abort', ...of(call) });
+export const aborted = (call: string): EventData => ({ op: 'abort', ...callRef(call) });
 
-export const over = (call: string, deadline: number, safeUntil = deadline): Happening => ({
+export const releasing = (call: string, deadline: number, safeUntil = deadline): EventData => ({
   ...{ op: 'release', phase: 'invoke', deadline, safeUntil },
-  ...of(call),
+  ...callRef(call),
 });
 
-export const released = (call: string): Happening => ({ op: 'release', phase: 'ok', ...of(call), released: true });
+export const released = (call: string): EventData => ({ op: 'release', phase: 'ok', ...callRef(call), released: true });
 
-export const lost = (call: string, deadline: number, safeUntil = deadline): Happening => ({
+export const lost = (call: string, deadline: number, safeUntil = deadline): EventData => ({
   ...{ op: 'lost', reason: 'expired', deadline, safeUntil },
-  ...of(call),
+  ...callRef(call),
 });
 
-export const asserted = (call: string, askedAt: number, deadline: number, safeUntil = deadline): Happening => ({
-  ...{ op: 'assert', held: true, askedAt, deadline, safeUntil },
-  ...of(call),
+export const asserted = (call: string, calledAt: number, deadline: number, safeUntil = deadline): EventData => ({
+  ...{ op: 'assert', held: true, calledAt, deadline, safeUntil },
+  ...callRef(call),
 });
 
-export const notReleased = (call: string, code: string): Happening => ({
+export const releaseFailed = (call: string, code: string): EventData => ({
   ...{ op: 'release', phase: 'fail', code },
-  ...of(call),
+  ...callRef(call),
 });
 
-export const late = (ms: number, ranMs?: number, queuedMs?: number): Happening => ({
+export const late = (ms: number, ranMs?: number, queuedMs?: number): EventData => ({
   ...{ op: 'late', ms },
   ...(ranMs !== undefined && { ranMs }),
   ...(queuedMs !== undefined && { queuedMs }),
 });
-export const strike = (ms = 0): Happening => ({ op: 'strike', what: 'restart', ms });
-export const ended: Happening = { op: 'process', phase: 'ended' };
-export const started: Happening = { op: 'process', phase: 'started' };
-export const closing: Happening = { op: 'process', phase: 'closing' };
-export const closed: Happening = { op: 'process', phase: 'closed' };
+export const disruption = (ms = 0): EventData => ({ op: 'disruption', description: 'restart', ms });
+export const ended: EventData = { op: 'process', phase: 'ended' };
+export const started: EventData = { op: 'process', phase: 'started' };
+export const closing: EventData = { op: 'process', phase: 'closing' };
+export const closed: EventData = { op: 'process', phase: 'closed' };
 
-export const atStore = (
-  what: StoreEvent['what'],
-  phase: StoreEvent['phase'],
-  more: Partial<StoreEvent> = {},
-): Happening => ({ ...{ op: 'store', what, phase, key: 'k', owner: 'o' }, ...more });
+export const backendRequest = (
+  request: BackendEvent['request'],
+  phase: BackendEvent['phase'],
+  overrides: Partial<BackendEvent> = {},
+): EventData => ({ ...{ op: 'backend', request, phase, key: 'k', owner: 'o' }, ...overrides });

@@ -1,51 +1,60 @@
-import type { Bounded, HistoryEvent } from '../history/event.js';
+import type { LeaseBounds, HistoryEvent } from '../history/event.js';
 import type { Claim } from './claims.js';
-import type { LateSpells } from './late-spells.js';
+import type { EventLoopDelays } from './event-loop-delays.js';
 import type { Rule, Violation } from './rule.js';
 
-/** What timers may be late although nobody has been stopped. */
-const USUAL_MS = 25;
+/** How late a timer may fire in a process that was not paused. */
+const TIMER_TOLERANCE_MS = 25;
 
 /**
- * Whoever loses a lease is told, and before it can end at the store: a margin before its deadline, or as soon as its event
- * loop turns again.
+ * A holder is notified of a loss before the lease can expire in the backend: at the safety margin before its deadline,
+ * or as soon as its event loop runs again.
  */
-export function toldTooLate(claims: readonly Claim[], spells: LateSpells): Violation[] {
-  return claims.flatMap(({ call, process, lost, givenBack }): Violation[] => {
+export function lateLossSignals(claims: readonly Claim[], delays: EventLoopDelays): Violation[] {
+  return claims.flatMap(({ call, process, lost, released }): Violation[] => {
     if (!lost) {
-      const isUntold = givenBack?.safeUntil !== undefined && givenBack.at > givenBack.safeUntil;
-      return isUntold ? [{ rule: 'signal', what: `${call} was never told that its lease had ended` }] : [];
+      const isUnreported = released?.safeUntil !== undefined && released.at > released.safeUntil;
+      return isUnreported
+        ? [{ rule: 'signal', description: `${call} was never notified that its lease had ended` }]
+        : [];
     }
     if (lost.safeUntil === undefined) return [];
-    const stoodStillMs = spells.within(process, lost.safeUntil, lost.at);
-    // Where it began to stand still is known to a timer's period.
-    const lateMs = lost.at - lost.safeUntil - stoodStillMs - (stoodStillMs > 0 ? USUAL_MS : 0);
-    if (lateMs <= USUAL_MS) return [];
-    return [{ rule: 'signal', what: `${call} was told of its loss ${lateMs.toFixed(1)} ms late` }];
+    const pausedMs = delays.delayedMs(process, lost.safeUntil, lost.at);
+    // The start of a pause is only known to within one timer period.
+    const lateMs = lost.at - lost.safeUntil - pausedMs - (pausedMs > 0 ? TIMER_TOLERANCE_MS : 0);
+    if (lateMs <= TIMER_TOLERANCE_MS) return [];
+    return [{ rule: 'signal', description: `${call} was notified of its loss ${lateMs.toFixed(1)} ms too late` }];
   });
 }
 
-/** A lease is not lost where nothing has threatened it. */
-export function needlessLosses(claims: readonly Claim[], spells: LateSpells, leaseMs: number): Violation[] {
+/** Reports every lost lease that no machine stall explains. For faults that must not cause losses. */
+export function unjustifiedLosses(claims: readonly Claim[], delays: EventLoopDelays, leaseMs: number): Violation[] {
   return claims.flatMap(({ call, process, from, lost }): Violation[] => {
-    // What this machine kept waiting in the time of the last lease may have renewed too late.
-    if (!lost || spells.stalled(process, Math.max(from, lost.at - leaseMs) - leaseMs / 2, lost.at) > leaseMs / 6)
+    // A stall during or shortly before the last lease period may have delayed the renewal.
+    if (!lost || delays.stalledMs(process, Math.max(from, lost.at - leaseMs) - leaseMs / 2, lost.at) > leaseMs / 6)
       return [];
-    return [{ rule: 'loss', what: `${call} lost its lease, and nothing had threatened it` }];
+    return [{ rule: 'loss', description: `${call} lost its lease under a fault that should not affect leases` }];
   });
 }
 
-/** `assertHeld()` never passes once the lease has ended, or was released or lost, whatever stood still. */
+/** `assertHeld()` never passes after the lease has expired, been released or been lost. No stall excuses that. */
 export class AssertRule implements Rule {
-  readonly #over = new Set<string>();
+  readonly #endedCalls = new Set<string>();
   readonly #violations: Violation[] = [];
 
-  see(event: HistoryEvent): void {
-    if (event.op === 'lost' || (event.op === 'release' && event.phase === 'invoke')) this.#over.add(event.call);
+  observe(event: HistoryEvent): void {
+    if (event.op === 'lost' || (event.op === 'release' && event.phase === 'invoke')) this.#endedCalls.add(event.call);
     if (event.op !== 'assert' || !event.held) return;
-    const why = this.#over.has(event.call) ? 'was over' : hasEnded(event) ? 'had ended' : undefined;
-    if (why)
-      this.#violations.push({ rule: 'assert', what: `${event.call} was told that it holds a lease that ${why}` });
+    const reason = this.#endedCalls.has(event.call)
+      ? 'was released or lost'
+      : hasEnded(event)
+        ? 'had ended'
+        : undefined;
+    if (reason)
+      this.#violations.push({
+        rule: 'assert',
+        description: `${event.call}: assertHeld() passed after the lease ${reason}`,
+      });
   }
 
   violations(): Violation[] {
@@ -53,7 +62,7 @@ export class AssertRule implements Rule {
   }
 }
 
-/** For its holder, who is to stop a margin before the store does. */
-function hasEnded({ askedAt, safeUntil, deadline }: Bounded & { readonly askedAt: number }): boolean {
-  return askedAt > (safeUntil ?? deadline);
+/** For the holder, a lease ends one safety margin before its deadline in the backend. */
+function hasEnded({ calledAt, safeUntil, deadline }: LeaseBounds & { readonly calledAt: number }): boolean {
+  return calledAt > (safeUntil ?? deadline);
 }

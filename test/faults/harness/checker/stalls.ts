@@ -6,6 +6,6 @@ export const MAX_STALL_EXCUSES = 20;
 /** A run in which too many checks were excused proves nothing, so it fails. */
 export function tooManyStalls(excused: number): Violation[] {
   if (excused <= MAX_STALL_EXCUSES) return [];
-  const what = `machine stalls excused ${excused} timing checks, and the limit is ${MAX_STALL_EXCUSES}. Use a less busy machine`;
-  return [{ rule: 'stalls', what }];
+  const description = `machine stalls excused ${excused} timing checks, and the limit is ${MAX_STALL_EXCUSES}. Use a less busy machine`;
+  return [{ rule: 'stalls', description }];
 }

@@ -9,7 +9,8 @@ export class UnexpectedRule implements Rule {
   readonly #violations: Violation[] = [];
 
   observe(event: HistoryEvent): void {
-    if (event.op === 'unexpected') this.#violations.push({ rule: 'unexpected', description: `${event.process}: ${event.description}` });
+    if (event.op === 'unexpected')
+      this.#violations.push({ rule: 'unexpected', description: `${event.process}: ${event.description}` });
   }
 
   violations(): Violation[] {

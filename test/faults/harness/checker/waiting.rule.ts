@@ -1,11 +1,14 @@
 import { OPERATION_TIMEOUT_MS } from 'nestjs-locked/core';
 import type { HistoryEvent } from '../history/event.js';
-import type { LateSpells } from './late-spells.js';
+import type { EventLoopDelays } from './event-loop-delays.js';
 import type { Violation } from './rule.js';
 
-/** What timers take, beyond the wait. */
-const GRACE_MS = 100;
-/** Who does not wait asks once, after the release of whoever of the same process came before: two calls to the store. */
+/** Tolerance for timer delays after the wait timeout. */
+const TIMER_TOLERANCE_MS = 100;
+/**
+ * A call that does not wait can take two backend requests: the release of the previous local holder, and its own
+ * attempt.
+ */
 const TRY_MS = 2 * OPERATION_TIMEOUT_MS;
 
 interface Call {
@@ -16,13 +19,13 @@ interface Call {
   until?: number;
 }
 
-/** (d) Every call that asks for a key ends: granted, refused or failed, within its wait. */
+/** Every acquire call resolves or rejects within its wait timeout. */
 export class WaitingRule {
   readonly #calls = new Map<string, Call>();
-  /** Processes that were asked to close, and did. Of the others, what they waited for ended with them. */
+  /** Processes that closed gracefully. The other processes may have been killed with calls still pending. */
   readonly #closed = new Set<string>();
 
-  see(event: HistoryEvent): void {
+  observe(event: HistoryEvent): void {
     if (event.op === 'process' && event.phase === 'closed') this.#closed.add(event.process);
     if (event.op !== 'acquire') return;
     const { call, process, t } = event;
@@ -30,14 +33,19 @@ export class WaitingRule {
     else Object.assign(this.#calls.get(call) ?? {}, { until: t });
   }
 
-  violations(spells: LateSpells): Violation[] {
+  violations(delays: EventLoopDelays): Violation[] {
     return [...this.#calls.values()].flatMap(({ call, process, from, until, waitMs }): Violation[] => {
       if (until === undefined) {
-        return this.#closed.has(process) ? [{ rule: 'waiting', what: `${call} was never answered` }] : [];
+        return this.#closed.has(process) ? [{ rule: 'waiting', description: `${call} never settled` }] : [];
       }
-      const late = until - from - (waitMs || TRY_MS) - GRACE_MS - spells.within(process, from, until);
-      if (late <= 0) return [];
-      return [{ rule: 'waiting', what: `${call} was answered ${late.toFixed()} ms after its wait and its grace` }];
+      const lateMs = until - from - (waitMs || TRY_MS) - TIMER_TOLERANCE_MS - delays.delayedMs(process, from, until);
+      if (lateMs <= 0) return [];
+      return [
+        {
+          rule: 'waiting',
+          description: `${call} exceeded its wait timeout and the tolerance by ${lateMs.toFixed()} ms`,
+        },
+      ];
     });
   }
 }

@@ -1,10 +1,10 @@
 import { type Clock, type ClockTimer, systemClock } from 'nestjs-locked/core';
 
-/** The machine's own time, and at which time the code that is running now began to look at it. */
+/** The system clock. It also remembers when the currently running code first read it, until the next microtask. */
 export class DecisionClock implements Clock {
   #decidedAt: number | undefined;
 
-  /** What is done now was decided upon by this time, or by a later one. */
+  /** The earliest clock reading on which the current action can be based. */
   get decidedAt(): number {
     return this.#decidedAt ?? systemClock.mono();
   }

@@ -7,17 +7,17 @@ import {
   marginMs,
   type Wish,
 } from 'nestjs-locked/core';
-import type { StoreEvent } from '../history/event.js';
-import { type Recorder, sharedMs } from '../history/recorder.js';
+import type { BackendEvent } from '../history/event.js';
+import { type Recorder, toSharedTime } from '../history/recorder.js';
 import type { DecisionClock } from './decision.clock.js';
 
-/** When a hold ends, and when its holder is told at the latest, in monotonic ms. */
+/** A hold's deadline, and the latest time at which its holder must be notified of a loss, in monotonic ms. */
 interface Bounds {
   readonly deadline: number;
   readonly safeUntil: number;
 }
 
-/** A hold of this process, also when it is over. */
+/** A current or past hold of this process. */
 interface RecordedHold {
   readonly owner: string;
   readonly first: bigint;
@@ -25,10 +25,12 @@ interface RecordedHold {
   bounds(): Bounds;
 }
 
-/** Of one key that this process remembers. */
-const MOST_HOLDS = 8;
+/** How many earlier holds are remembered for each key. */
+const MAX_HOLDS = 8;
 
-/** A backend that writes down what is asked of it, and knows when the holds of this process end. */
+/**
+ * Wraps a backend, records its requests and replies in the history, and tracks the deadlines of this process's holds.
+ */
 export class RecordingBackend implements LockBackend {
   readonly name: string;
   readonly waits: boolean;
@@ -55,31 +57,36 @@ export class RecordingBackend implements LockBackend {
     if (freed) this.freed = (...wait) => freed.apply(real, wait);
   }
 
-  /** The hold that a token is of. Some stores give the same tokens to all who share a key: then it is the one that lasts longest. */
-  holdOf(key: string, token: bigint): RecordedHold {
-    const ofToken = this.#holds.get(key)?.filter(({ first, count }) => token >= first && token < first + BigInt(count));
-    const hold = ofToken?.at(-1);
-    if (!ofToken || !hold) throw new Error(`Nothing holds ${key}.`);
+  /**
+   * Finds the hold that issued a token. Some backends give all shared holders the same token; then the latest deadline
+   * applies.
+   */
+  findHold(key: string, token: bigint): RecordedHold {
+    const matching = this.#holds
+      .get(key)
+      ?.filter(({ first, count }) => token >= first && token < first + BigInt(count));
+    const hold = matching?.at(-1);
+    if (!matching || !hold) throw new Error(`No hold of ${key} with token ${token} was recorded.`);
     const latest = (): Bounds =>
-      ofToken.map(({ bounds }) => bounds()).reduce((a, b) => (b.deadline > a.deadline ? b : a));
-    return ofToken.length === 1 ? hold : { ...hold, bounds: latest };
+      matching.map(({ bounds }) => bounds()).reduce((a, b) => (b.deadline > a.deadline ? b : a));
+    return matching.length === 1 ? hold : { ...hold, bounds: latest };
   }
 
-  #keep(key: string, hold: RecordedHold): void {
-    this.#holds.set(key, [...(this.#holds.get(key) ?? []).slice(-MOST_HOLDS), hold]);
+  #remember(key: string, hold: RecordedHold): void {
+    this.#holds.set(key, [...(this.#holds.get(key) ?? []).slice(-MAX_HOLDS), hold]);
   }
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {
     const { key, owner, leaseMs } = request;
-    const answer = await this.#record(
+    const reply = await this.#record(
       'grant',
       key,
       owner,
       () => this.real.acquire(request),
-      (hold) => (isBusy(hold) ? undefined : { ...boundsOf(hold, leaseMs), leaseMs: fullLeaseMs(hold, leaseMs) }),
+      (hold) => (isBusy(hold) ? undefined : { ...getHoldBounds(hold, leaseMs), leaseMs: fullLeaseMs(hold, leaseMs) }),
     );
-    if (isBusy(answer)) return answer;
-    return this.#recorded(answer, key, owner, leaseMs);
+    if (isBusy(reply)) return reply;
+    return this.#wrapHold(reply, key, owner, leaseMs);
   }
 
   abandon(key: string, owner: string, wish?: Wish): Promise<void> {
@@ -100,21 +107,21 @@ export class RecordingBackend implements LockBackend {
     await this.real.close?.();
   }
 
-  #recorded(hold: Hold, key: string, owner: string, leaseMs: number): Hold {
-    let bounds = boundsOf(hold, leaseMs);
+  #wrapHold(hold: Hold, key: string, owner: string, leaseMs: number): Hold {
+    let bounds = getHoldBounds(hold, leaseMs);
     const { first, count, grantedMs } = hold;
-    const release: Hold['release'] = (how) =>
+    const release: Hold['release'] = (options) =>
       this.#record(
-        'give-back',
+        'release',
         key,
         owner,
-        () => hold.release(how),
+        () => hold.release(options),
         () => undefined,
       );
     const admits = hold.admits && ((): Promise<boolean> => hold.admits!());
     const granted = { first, count, release, ...(grantedMs !== undefined && { grantedMs }), ...(admits && { admits }) };
     if (!hold.renew) {
-      this.#keep(key, { ...{ owner, first, count }, bounds: () => boundsOf(hold, leaseMs) });
+      this.#remember(key, { ...{ owner, first, count }, bounds: () => getHoldBounds(hold, leaseMs) });
       return {
         ...granted,
         get deadline() {
@@ -126,42 +133,46 @@ export class RecordingBackend implements LockBackend {
         watch: (watcher) => hold.watch?.(watcher),
       };
     }
-    this.#keep(key, { ...{ owner, first, count }, bounds: () => bounds });
-    const renewing = async (length: number, renew: () => Promise<number | false>): Promise<number | false> => {
-      const until = await this.#record('renew', key, owner, renew, (answer) =>
-        answer === false ? undefined : safely(answer, length),
+    this.#remember(key, { ...{ owner, first, count }, bounds: () => bounds });
+    const recordRenewal = async (length: number, renew: () => Promise<number | false>): Promise<number | false> => {
+      const until = await this.#record('renew', key, owner, renew, (reply) =>
+        reply === false ? undefined : withMargin(reply, length),
       );
-      if (until !== false && until > bounds.deadline) bounds = safely(until, length);
+      if (until !== false && until > bounds.deadline) bounds = withMargin(until, length);
       return until;
     };
     const { renewal } = hold;
     return {
       ...granted,
       deadline: hold.deadline,
-      ...(renewal && { renewal: renewing(leaseMs, () => renewal) }),
-      renew: (length) => renewing(length, () => hold.renew!(length)),
+      ...(renewal && { renewal: recordRenewal(leaseMs, () => renewal) }),
+      renew: (length) => recordRenewal(length, () => hold.renew!(length)),
     };
   }
 
   async #record<T>(
-    what: StoreEvent['what'],
+    request: BackendEvent['request'],
     key: string,
     owner: string,
-    ask: () => Promise<T>,
-    boundsAfter: (answer: T) => (Bounds & { readonly leaseMs?: number }) | undefined,
+    send: () => Promise<T>,
+    getBounds: (reply: T) => (Bounds & { readonly leaseMs?: number }) | undefined,
   ): Promise<T> {
-    const event = { op: 'store', what, key, owner } as const;
-    const decidedAt = sharedMs(this.clock.decidedAt);
-    this.recorder.add({ ...event, phase: 'invoke', ...(what === 'renew' && { decidedAt }) });
+    const event = { op: 'backend', request, key, owner } as const;
+    const decidedAt = toSharedTime(this.clock.decidedAt);
+    this.recorder.add({ ...event, phase: 'invoke', ...(request === 'renew' && { decidedAt }) });
     try {
-      const answer = await ask();
-      const bounds = boundsAfter(answer);
-      const isNo = answer === false || (typeof answer === 'object' && answer !== null && 'busy' in answer);
+      const reply = await send();
+      const bounds = getBounds(reply);
+      const isRefusal = reply === false || (typeof reply === 'object' && reply !== null && 'busy' in reply);
       this.recorder.add({
-        ...{ ...event, phase: isNo ? 'no' : 'ok' },
-        ...(bounds && { ...bounds, deadline: sharedMs(bounds.deadline), safeUntil: sharedMs(bounds.safeUntil) }),
+        ...{ ...event, phase: isRefusal ? 'no' : 'ok' },
+        ...(bounds && {
+          ...bounds,
+          deadline: toSharedTime(bounds.deadline),
+          safeUntil: toSharedTime(bounds.safeUntil),
+        }),
       });
-      return answer;
+      return reply;
     } catch (error) {
       this.recorder.add({ ...event, phase: 'fail' });
       throw error;
@@ -174,13 +185,13 @@ function fullLeaseMs(hold: Hold, requestedMs: number): number {
   return hold.renew ? requestedMs : (hold.grantedMs ?? requestedMs);
 }
 
-function safely(deadline: number, lengthMs: number): Bounds {
+function withMargin(deadline: number, lengthMs: number): Bounds {
   // oxlint-disable-next-line typescript/no-deprecated -- the harness checks the margin of the built package
   return { deadline, safeUntil: deadline - marginMs(lengthMs) };
 }
 
-/** A short grant has less time until its first renewal, a session a length of its own. */
-function boundsOf({ deadline, grantedMs, renew }: Hold, leaseMs: number): Bounds {
+/** A provisional grant is shorter than the lease until its first renewal. A session has its own length. */
+function getHoldBounds({ deadline, grantedMs, renew }: Hold, leaseMs: number): Bounds {
   const lengthMs = grantedMs ?? leaseMs;
-  return safely(deadline, renew ? Math.min(lengthMs, leaseMs) : lengthMs);
+  return withMargin(deadline, renew ? Math.min(lengthMs, leaseMs) : lengthMs);
 }

@@ -1,12 +1,15 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-/** They would end by themselves if nobody ended them. */
-const LONGEST_MS = 20_000;
+/** The busy processes exit after this time, in case the harness fails to kill them. */
+const MAX_LIFETIME_MS = 20_000;
 
-/** Keeps all processors busy; answers how to stop that, which answers how many have been at it until then. */
+/**
+ * Starts processes that spin on the CPU. The returned function kills them and resolves with the number that were still
+ * running.
+ */
 export function startBusyProcesses(count: number): () => Promise<number> {
-  const code = `for (const end = Date.now() + ${LONGEST_MS}; Date.now() < end;);`;
+  const code = `for (const end = Date.now() + ${MAX_LIFETIME_MS}; Date.now() < end;);`;
   const children = Array.from({ length: count }, () => spawn(process.execPath, ['-e', code], { stdio: 'ignore' }));
   return async () => {
     const busy = children.filter(({ exitCode, pid }) => exitCode === null && pid !== undefined).length;

@@ -1,45 +1,45 @@
-import { forgottenLease } from '../checker/excuses.js';
-import { type Fault, withServer, withTrouble } from './fault.js';
+import { droppedLease } from '../checker/excuses.js';
+import { type Fault, withServer, withDisruption } from './fault.js';
 
-/** What happens to wall clocks. */
+/** Jumps of the wall clock. */
 export const clockFaults: readonly Fault[] = [
   {
     id: 'F08',
     name: 'client-clock',
-    what: 'the wall clock of a process jumps by an hour, forwards or backwards',
-    // Without a server there is one machine, and one clock.
+    description: 'the wall clock of a process jumps by an hour, forwards or backwards',
+    // Without a server, all processes run on one machine and share its clock.
     applies: withServer,
     ownClocks: true,
     isHarmless: true,
-    isShownBy: (event) => event.op === 'wall',
-    async bout({ clocks, oneOf, leases }) {
-      oneOf(clocks).set(oneOf([1, -1, 0]));
-      await leases(0.5, 1.5);
+    isEvidence: (event) => event.op === 'wall',
+    async inject({ clocks, pick, waitLeases }) {
+      pick(clocks).set(pick([1, -1, 0]));
+      await waitLeases(0.5, 1.5);
       return 0;
     },
   },
   {
     id: 'F46',
     name: 'server-clock-ahead',
-    what: 'the wall clock of the server jumps forward by an hour',
-    applies: withTrouble('F46'),
-    // Its leases are over at once; who held one hears of it with the next renewal.
-    excuses: () => forgottenLease,
-    async bout({ store, leases }) {
-      const { struck } = await store.trouble('F46');
-      await leases(2, 4);
-      return struck;
+    description: 'the wall clock of the server jumps forward by an hour',
+    applies: withDisruption('F46'),
+    // All leases expire immediately, and their holders only notice at the next renewal.
+    excuses: () => droppedLease,
+    async inject({ backend, waitLeases }) {
+      const { hits } = await backend.disrupt('F46');
+      await waitLeases(2, 4);
+      return hits;
     },
   },
   {
     id: 'F47',
     name: 'server-clock-back',
-    what: 'the wall clock of the server jumps back by an hour',
-    applies: withTrouble('F47'),
-    async bout({ store, leases }) {
-      const { struck } = await store.trouble('F47');
-      await leases(2, 4);
-      return struck;
+    description: 'the wall clock of the server jumps back by an hour',
+    applies: withDisruption('F47'),
+    async inject({ backend, waitLeases }) {
+      const { hits } = await backend.disrupt('F47');
+      await waitLeases(2, 4);
+      return hits;
     },
   },
 ];

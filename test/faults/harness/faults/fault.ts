@@ -2,61 +2,61 @@ import type { OwnClock } from '../../../support/servers/own-clock.js';
 import type { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import type { Excuse } from '../checker/excuses.js';
 import type { HistoryEvent } from '../history/event.js';
-import type { Store, StoreKind } from '../stores/store-kind.js';
-import type { Team } from '../workload/team.js';
-import type { Habit } from '../workload/task.js';
+import type { RunningBackend, BackendKind } from '../backends/backend-kind.js';
+import type { WorkerPool } from '../workload/worker-pool.js';
+import type { Scenario } from '../workload/worker-config.js';
 
-/** All that a nemesis can lay hands on. */
-export interface Rig {
-  /** Numbers in [0, 1) that the seed of the run repeats. */
+/** Everything that a fault can act on. */
+export interface FaultContext {
+  /** Returns a number in [0, 1). The run's seed determines the sequence. */
   readonly random: () => number;
-  readonly team: Team;
-  readonly store: Store;
-  /** Each process of the team reaches the store through one of its own; none where there is no wire. */
+  readonly pool: WorkerPool;
+  readonly backend: RunningBackend;
+  /** The proxy between each worker and the backend, by slot. Empty if the backend has no proxies. */
   readonly proxies: readonly TcpProxy[];
   readonly leaseMs: number;
-  /** Of each process; none where the fault asks for none. */
+  /** The wall clock of each worker, by slot. Empty unless the fault sets `ownClocks`. */
   readonly clocks: readonly OwnClock[];
-  /** Lets so many leases pass. */
-  leases(from: number, to?: number): Promise<void>;
-  /** One of them. */
-  oneOf<T>(list: readonly T[]): T;
-  /** Some place of the team. */
-  place(): number;
+  /** Sleeps for a random time between `from` and `to` leases. */
+  waitLeases(from: number, to?: number): Promise<void>;
+  /** Picks a random element. */
+  pick<T>(list: readonly T[]): T;
+  /** Picks the slot of a random worker. */
+  pickSlot(): number;
 }
 
-/** A row of the matrix: something that goes wrong, again and again. */
+/** A failure that the harness injects repeatedly during a run. Each fault is one row of the fault matrix. */
 export interface Fault {
-  /** Row of the matrix. */
+  /** The ID in the report, such as F01. */
   readonly id: string;
-  /** As it is called on the command line. */
+  /** The name for the `--fault` option. */
   readonly name: string;
-  readonly what: string;
-  /** Whether stores of this kind can suffer it. */
-  readonly applies: (kind: StoreKind) => boolean;
+  readonly description: string;
+  /** Whether the fault can be injected on this kind of backend. */
+  readonly applies: (kind: BackendKind) => boolean;
   /**
-   * One bout: it begins, lasts, and is over.
+   * Performs one injection: starts the fault, waits, and ends it.
    *
-   * @returns how often it struck, as far as the nemesis can see
+   * @returns the number of effects that the harness could observe, such as killed processes or affected network chunks
    */
-  bout(rig: Rig): Promise<number>;
-  /** What in a history shows that it struck, where only those can tell whom it strikes. */
-  readonly isShownBy?: (event: HistoryEvent) => boolean;
-  /** Whether holders stand still beyond their leases, so that some must come too late. */
-  readonly stopsHolders?: true;
-  /** Whether event loops are stopped or kept at work by it. */
+  inject(context: FaultContext): Promise<number>;
+  /** Recognises events that prove that the fault took effect. Needed if only the affected workers can observe that. */
+  readonly isEvidence?: (event: HistoryEvent) => boolean;
+  /** Whether holders are paused beyond their lease, so that some must become stale. */
+  readonly pausesHolders?: true;
+  /** Whether the fault pauses or blocks event loops. */
   readonly blocksLoops?: true;
   /** Whether it takes the CPU from the workers. */
   readonly starvesWorkers?: true;
-  /** What it breaks by what the kind of store is; docs/reference/faults.md says why. */
-  readonly excuses?: (kind: StoreKind) => Excuse;
-  /** Instead of the usual ones. */
-  readonly habits?: readonly Habit[];
-  /** Clients share so many keys; 2 unless told. */
-  readonly leaseMs?: (kind: StoreKind) => number;
-  /** Whether each process has a clock of its own, which the nemesis sets. */
+  /** The known limit of a backend under this fault. docs/reference/faults.md explains each limit. */
+  readonly excuses?: (kind: BackendKind) => Excuse;
+  /** Replaces the default scenarios of the workload. */
+  readonly scenarios?: readonly Scenario[];
+  /** Replaces the backend's default lease. */
+  readonly leaseMs?: (kind: BackendKind) => number;
+  /** Whether each worker has its own wall clock, which the fault sets. */
   readonly ownClocks?: true;
-  /** Whether nobody may lose a lease by it. */
+  /** Whether the fault must cause neither lost leases nor backend errors. */
   readonly isHarmless?: boolean;
   /** No lease may be lost, although calls may fail. `isHarmless` implies it. */
   readonly keepsLeases?: true;
@@ -64,10 +64,10 @@ export interface Fault {
   readonly usesQueue?: true;
 }
 
-export const everywhere = ({ isSpecial }: StoreKind): boolean => !isSpecial;
-export const withWire = ({ hasWire, isSpecial }: StoreKind): boolean => hasWire && !isSpecial;
-export const withServer = ({ hasServer, isSpecial }: StoreKind): boolean => hasServer && !isSpecial;
-export const withTrouble =
+export const onAllBackends = ({ isVariant }: BackendKind): boolean => !isVariant;
+export const withProxy = ({ hasProxy, isVariant }: BackendKind): boolean => hasProxy && !isVariant;
+export const withServer = ({ hasServer, isVariant }: BackendKind): boolean => hasServer && !isVariant;
+export const withDisruption =
   (fault: string) =>
-  ({ troubles }: StoreKind): boolean =>
-    troubles.includes(fault);
+  ({ disruptions }: BackendKind): boolean =>
+    disruptions.includes(fault);

@@ -12,13 +12,13 @@ import {
 } from '../../../support/proxy/toxics.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { eachWay } from '../../../support/proxy/toxic.js';
-import { type Fault, type Rig, withTrouble, withWire } from './fault.js';
+import { type Fault, type FaultContext, withDisruption, withProxy } from './fault.js';
 
-/** Answers, when asked later, how much of it was met. */
-type Met = () => number;
+/** Returns how many chunks or connections a fault has affected so far. */
+type HitCounter = () => number;
 
-/** Chunks that come to the proxy from now on, until it is healed. */
-function chunksAt(proxy: TcpProxy): Met {
+/** Counts the chunks that reach the proxy from now until it is healed. */
+function countChunks(proxy: TcpProxy): HitCounter {
   let chunks = 0;
   proxy.add(
     eachWay(() => ({
@@ -31,43 +31,46 @@ function chunksAt(proxy: TcpProxy): Met {
   return () => chunks;
 }
 
-/** Connections that are over from now on. */
-function endsAt(proxy: TcpProxy): Met {
+/** Counts the connections that end from now on. */
+function countClosedConnections(proxy: TcpProxy): HitCounter {
   const before = proxy.ended;
   return () => proxy.ended - before;
 }
 
-/** Does something to the network of one process, or of all at once, and ends it. */
-const onWire = (
+/** Creates a fault that disturbs the network of one worker, or of all workers, and then heals it. */
+const networkFault = (
   id: string,
   name: string,
-  what: string,
-  begin: (proxy: TcpProxy, rig: Rig, onStruck: () => void) => void,
-  { isHarmless = false, metAt = chunksAt }: { isHarmless?: boolean; metAt?: (proxy: TcpProxy) => Met } = {},
+  description: string,
+  begin: (proxy: TcpProxy, context: FaultContext, onHit: () => void) => void,
+  {
+    isHarmless = false,
+    countHits = countChunks,
+  }: { isHarmless?: boolean; countHits?: (proxy: TcpProxy) => HitCounter } = {},
 ): Fault => ({
-  ...{ id, name, what, applies: withWire, isHarmless },
-  async bout(rig) {
-    const { proxies, oneOf, random, leases } = rig;
-    const struck = random() < 0.3 ? proxies : [oneOf(proxies)];
-    let told = 0;
-    const met = struck.map((proxy) => {
-      // Before the fault, which lets nothing by.
-      const metHere = metAt(proxy);
-      begin(proxy, rig, () => told++);
-      return metHere;
+  ...{ id, name, description, applies: withProxy, isHarmless },
+  async inject(context) {
+    const { proxies, pick, random, waitLeases } = context;
+    const targets = random() < 0.3 ? proxies : [pick(proxies)];
+    let reportedHits = 0;
+    const counters = targets.map((proxy) => {
+      // The counter must be added first, because the fault may drop chunks before a later counter sees them.
+      const counter = countHits(proxy);
+      begin(proxy, context, () => reportedHits++);
+      return counter;
     });
-    await leases(0.3, 2);
-    await Promise.all(struck.map((proxy) => proxy.heal()));
-    return met.reduce((sum, here) => sum + here(), told);
+    await waitLeases(0.3, 2);
+    await Promise.all(targets.map((proxy) => proxy.heal()));
+    return counters.reduce((sum, counter) => sum + counter(), reportedHits);
   },
 });
 
-/** How connections end that somebody ends: at once, in the middle of something, by one side only, late. */
-const ENDINGS: readonly ((proxy: TcpProxy, rig: Rig) => void)[] = [
+/** Ways to break a connection: a cut, a reset, a cut mid-message, a close on one side only, and a delayed close. */
+const CONNECTION_FAILURES: readonly ((proxy: TcpProxy, context: FaultContext) => void)[] = [
   (proxy) => proxy.cut(),
   (proxy) => proxy.strike(resetPeer({ ms: 5 })),
   (proxy, { random }) => proxy.strike(limitData({ bytes: 1 + Math.floor(random() * 400) })),
-  (proxy, { oneOf }) => proxy.strike(halfOpen({ believer: oneOf(['client', 'server'] as const) })),
+  (proxy, { pick }) => proxy.strike(halfOpen({ believer: pick(['client', 'server'] as const) })),
   (proxy) => {
     proxy.strike(slowClose({ delayMs: 50 }));
     proxy.cut();
@@ -75,25 +78,28 @@ const ENDINGS: readonly ((proxy: TcpProxy, rig: Rig) => void)[] = [
 ];
 
 export const networkFaults: readonly Fault[] = [
-  onWire(
+  networkFault(
     'F20',
     'reset',
     'connections are reset, cut mid-message or left half-open',
-    (proxy, rig) => rig.oneOf(ENDINGS)(proxy, rig),
-    { metAt: endsAt },
+    (proxy, context) => context.pick(CONNECTION_FAILURES)(proxy, context),
+    { countHits: countClosedConnections },
   ),
-  onWire('F21', 'blackhole', 'a network partition silently blocks both directions', (proxy) => proxy.add(blackhole())),
-  onWire('F22', 'one-way', 'a network partition blocks one direction', (proxy, { oneOf }) =>
-    proxy.add(blackhole(), oneOf(['toServer', 'toClient'] as const)),
+  networkFault('F21', 'blackhole', 'a network partition silently blocks both directions', (proxy) =>
+    proxy.add(blackhole()),
   ),
-  onWire(
+  networkFault('F22', 'one-way', 'a network partition blocks one direction', (proxy, { pick }) =>
+    proxy.add(blackhole(), pick(['toServer', 'toClient'] as const)),
+  ),
+  networkFault(
     'F23',
     'lost-replies',
     'the server executes a request, but the reply is lost',
-    (proxy, rig, onLost) => proxy.add(lostReplies({ how: rig.oneOf(['cut', 'silence'] as const), times: 1, onLost })),
-    { metAt: () => () => 0 },
+    (proxy, context, onLost) =>
+      proxy.add(lostReplies({ how: context.pick(['cut', 'silence'] as const), times: 1, onLost })),
+    { countHits: () => () => 0 },
   ),
-  onWire(
+  networkFault(
     'F25',
     'latency',
     'latency of up to a twelfth of the lease in each direction',
@@ -103,46 +109,46 @@ export const networkFaults: readonly Fault[] = [
     },
     { isHarmless: true },
   ),
-  onWire(
+  networkFault(
     'F26',
     'drip',
     'data arrives a few bytes at a time',
     (proxy, { random }) => proxy.add(slicer({ averageBytes: 5, variation: 4, delayMs: 0.1, random })),
     { isHarmless: true },
   ),
-  onWire(
+  networkFault(
     'F27',
     'thin-line',
     'bandwidth is limited to 32 kB/s, or 30 % of packets are retransmitted',
-    (proxy, { random, oneOf }) =>
-      proxy.add(oneOf([bandwidth({ kbPerSecond: 32 }), packetLoss({ probability: 0.3, random })])),
+    (proxy, { random, pick }) =>
+      proxy.add(pick([bandwidth({ kbPerSecond: 32 }), packetLoss({ probability: 0.3, random })])),
   ),
   {
     id: 'F28',
     name: 'deaf',
-    what: 'the connections that notify waiters are closed',
-    applies: withTrouble('F28'),
+    description: 'the connections that notify waiters are closed',
+    applies: withDisruption('F28'),
     isHarmless: true,
-    async bout({ store, leases }) {
-      const { struck } = await store.trouble('F28');
-      await leases(0.2, 1);
-      return struck;
+    async inject({ backend, waitLeases }) {
+      const { hits } = await backend.disrupt('F28');
+      await waitLeases(0.2, 1);
+      return hits;
     },
   },
   {
     id: 'F29',
     name: 'moved',
-    what: 'connections are reset and the server address changes',
-    applies: withWire,
-    async bout({ proxies, store, leaseMs, oneOf, leases }) {
-      const proxy = oneOf(proxies);
-      const elsewhere = await TcpProxy.start(store.url(leaseMs));
-      proxy.retarget(elsewhere.url);
+    description: 'connections are reset and the server address changes',
+    applies: withProxy,
+    async inject({ proxies, backend, leaseMs, pick, waitLeases }) {
+      const proxy = pick(proxies);
+      const newAddress = await TcpProxy.start(backend.url(leaseMs));
+      proxy.retarget(newAddress.url);
       proxy.cut();
-      await leases(0.5, 2);
-      proxy.retarget(store.url(leaseMs));
-      const { accepted } = elsewhere;
-      await elsewhere.close();
+      await waitLeases(0.5, 2);
+      proxy.retarget(backend.url(leaseMs));
+      const { accepted } = newAddress;
+      await newAddress.close();
       return accepted;
     },
   },

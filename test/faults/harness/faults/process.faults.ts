@@ -1,92 +1,92 @@
 import { startBusyProcesses } from './busy-processes.js';
-import { everywhere, type Fault } from './fault.js';
+import { onAllBackends, type Fault } from './fault.js';
 
-/** Longer than a busy machine has an event loop wait. */
-const STANDSTILL_MS = 50;
+/** Longer than the event loop delays that a busy machine causes. */
+const MIN_BLOCK_MS = 50;
 
-/** What happens to processes that hold locks. */
+/** Faults of the worker processes. */
 export const processFaults: readonly Fault[] = [
   {
     id: 'F01',
     name: 'kill',
-    what: 'a process is killed with SIGKILL and replaced',
-    applies: everywhere,
-    async bout({ team, place, leases }) {
-      const victim = place();
-      await team.at(victim).kill();
-      await leases(0, 0.5);
-      await team.fill(victim);
+    description: 'a process is killed with SIGKILL and replaced',
+    applies: onAllBackends,
+    async inject({ pool, pickSlot, waitLeases }) {
+      const victim = pickSlot();
+      await pool.at(victim).kill();
+      await waitLeases(0, 0.5);
+      await pool.startWorker(victim);
       return 1;
     },
   },
   {
     id: 'F02',
     name: 'pause',
-    what: 'a process is paused (SIGSTOP) for longer than the lease',
-    applies: everywhere,
-    stopsHolders: true,
+    description: 'a process is paused (SIGSTOP) for longer than the lease',
+    applies: onAllBackends,
+    pausesHolders: true,
     blocksLoops: true,
-    // The shortest lease there is, and it was stopped for longer.
-    isShownBy: (event) => event.op === 'late' && event.ms > 150,
-    // Twice the shortest session of the test servers; the shortest lease there is.
+    // The pause lasts longer than the minimum lease of 150 ms.
+    isEvidence: (event) => event.op === 'late' && event.ms > 150,
+    // On ZooKeeper, twice the minimum session of the test servers. Elsewhere, the minimum lease.
     leaseMs: ({ name }) => (name === 'zookeeper' ? 400 : 150),
-    async bout({ team, place, leases }) {
-      const victim = team.at(place());
-      victim.stop();
-      await leases(1.2, 2.3);
-      victim.goOn();
+    async inject({ pool, pickSlot, waitLeases }) {
+      const victim = pool.at(pickSlot());
+      victim.pause();
+      await waitLeases(1.2, 2.3);
+      victim.resume();
       return 0;
     },
   },
   {
     id: 'F03',
     name: 'block',
-    what: 'an event loop is blocked for up to two leases',
-    applies: everywhere,
+    description: 'an event loop is blocked for up to two leases',
+    applies: onAllBackends,
     blocksLoops: true,
-    isShownBy: (event) => event.op === 'late' && event.ms > STANDSTILL_MS,
-    async bout({ team, place, leaseMs, random, leases }) {
-      team.at(place()).tell({ blockMs: leaseMs * 2 * random() });
-      await leases(1, 2);
+    isEvidence: (event) => event.op === 'late' && event.ms > MIN_BLOCK_MS,
+    async inject({ pool, pickSlot, leaseMs, random, waitLeases }) {
+      pool.at(pickSlot()).send({ blockMs: leaseMs * 2 * random() });
+      await waitLeases(1, 2);
       return 0;
     },
   },
   {
     id: 'F04',
     name: 'starve',
-    what: 'four busy processes compete for the CPU',
-    applies: everywhere,
+    description: 'four busy processes compete for the CPU',
+    applies: onAllBackends,
     starvesWorkers: true,
-    async bout({ leases }) {
+    async inject({ waitLeases }) {
       const stop = startBusyProcesses(4);
-      await leases(2, 4);
+      await waitLeases(2, 4);
       return stop();
     },
   },
   {
     id: 'F10',
     name: 'shutdown',
-    what: 'a process shuts down while it holds and awaits locks',
-    applies: everywhere,
+    description: 'a process shuts down while it holds and waits for locks',
+    applies: onAllBackends,
     isHarmless: true,
-    async bout({ team, place, leases }) {
-      const leaving = place();
-      await team.at(leaving).leave('close');
-      await leases(0, 0.5);
-      await team.fill(leaving);
+    async inject({ pool, pickSlot, waitLeases }) {
+      const slot = pickSlot();
+      await pool.at(slot).shutDown('close');
+      await waitLeases(0, 0.5);
+      await pool.startWorker(slot);
       return 1;
     },
   },
   {
     id: 'F11',
     name: 'exit',
-    what: 'a process calls process.exit() while it holds and awaits locks',
-    applies: everywhere,
-    async bout({ team, place, leases }) {
-      const victim = place();
-      await team.at(victim).leave('exit');
-      await leases(0, 0.5);
-      await team.fill(victim);
+    description: 'a process calls process.exit() while it holds and waits for locks',
+    applies: onAllBackends,
+    async inject({ pool, pickSlot, waitLeases }) {
+      const victim = pickSlot();
+      await pool.at(victim).shutDown('exit');
+      await waitLeases(0, 0.5);
+      await pool.startWorker(victim);
       return 1;
     },
   },

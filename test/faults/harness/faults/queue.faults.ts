@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { blackhole, halfOpen, lostReplies } from '../../../support/proxy/toxics.js';
 import type { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
-import type { AtHandoff } from '../workload/task.js';
-import type { Fault, Rig } from './fault.js';
+import type { AtHandoff } from '../workload/worker-config.js';
+import type { Fault, FaultContext } from './fault.js';
 
 /** The library's default. It is at least twice as long as the provisional grant of every backend. */
 const LEASE_MS = 10_000;
@@ -12,30 +12,30 @@ const OVERRUN_MS = 1_000;
 const AFTERMATH_MS = 500;
 
 /**
- * A fault that begins right after a handoff to the victim, and lasts longer than a provisional grant. It ends well within the lease, so
- * the victim must keep its lock.
+ * A fault that begins right after a handoff to the victim, and lasts longer than a provisional grant. It ends well
+ * within the lease, so the victim must keep its lock.
  */
 function atHandoff(
   id: string,
   name: string,
-  what: string,
+  description: string,
   action: AtHandoff['action'],
-  breakNetwork?: (proxy: TcpProxy, rig: Rig) => void,
+  breakNetwork?: (proxy: TcpProxy, context: FaultContext) => void,
 ): Fault {
   return {
-    ...{ id, name, what, usesQueue: true, keepsLeases: true, ...(action !== 'hold' && { blocksLoops: true }) },
+    ...{ id, name, description, usesQueue: true, keepsLeases: true, ...(action !== 'hold' && { blocksLoops: true }) },
     applies: ({ provisionalMs }) => provisionalMs !== undefined,
     leaseMs: () => LEASE_MS,
-    habits: ['plain', 'plain', 'plain', 'plain', 'plain', 'tries', 'aborts', 'reads'],
-    async bout(rig) {
-      const place = rig.place();
-      const victim = rig.team.at(place);
-      const proxy = rig.proxies[place]!;
-      const ms = rig.store.kind.provisionalMs! + OVERRUN_MS;
+    scenarios: ['plain', 'plain', 'plain', 'plain', 'plain', 'tries', 'aborts', 'reads'],
+    async inject(context) {
+      const slot = context.pickSlot();
+      const victim = context.pool.at(slot);
+      const proxy = context.proxies[slot]!;
+      const ms = context.backend.kind.provisionalMs! + OVERRUN_MS;
       if (!(await victim.trap({ action, ms }))) return 0;
-      breakNetwork?.(proxy, rig);
+      breakNetwork?.(proxy, context);
       await sleep(ms);
-      victim.goOn();
+      victim.resume();
       await proxy.heal();
       await sleep(AFTERMATH_MS);
       return 1;
@@ -54,8 +54,8 @@ export const queueFaults: readonly Fault[] = [
     'queue-half-open',
     'all connections of a process become half-open after a handoff',
     'hold',
-    // Each connection stays open on one side for good. New connections work.
-    (proxy, { oneOf }) => proxy.strike(() => halfOpen({ believer: oneOf(['client', 'client', 'server'] as const) })()),
+    // Each connection stays open on one side permanently. New connections work.
+    (proxy, { pick }) => proxy.strike(() => halfOpen({ believer: pick(['client', 'client', 'server'] as const) })()),
   ),
   atHandoff(
     'F74',

@@ -1,71 +1,75 @@
-import { countedAnew, type Excuse, forgottenLease } from '../checker/excuses.js';
-import { type Fault, type Rig, withServer, withTrouble } from './fault.js';
+import { tokenReset, type Excuse, droppedLease } from '../checker/excuses.js';
+import { type Fault, type FaultContext, withServer, withDisruption } from './fault.js';
 
-const trouble = (
+/**
+ * Creates a fault that each backend implements in its `disruptions`. It lasts for a random number of leases in the
+ * given range.
+ */
+const backendFault = (
   id: string,
   name: string,
-  what: string,
-  lasting: readonly [number, number] = [0.5, 2],
+  description: string,
+  durationInLeases: readonly [number, number] = [0.5, 2],
   excuse?: Excuse,
 ): Fault => ({
-  ...{ id, name, what, applies: withTrouble(id), ...(excuse && { excuses: () => excuse }) },
-  async bout({ store, leases }: Rig) {
-    const { struck, undo } = await store.trouble(id);
-    await leases(...lasting);
+  ...{ id, name, description, applies: withDisruption(id), ...(excuse && { excuses: () => excuse }) },
+  async inject({ backend, waitLeases }: FaultContext) {
+    const { hits, undo } = await backend.disrupt(id);
+    await waitLeases(...durationInLeases);
     await undo();
-    return struck;
+    return hits;
   },
 });
 
-/** What happens to stores. */
+/** Faults of the backend's server. */
 export const serverFaults: readonly Fault[] = [
   {
     id: 'F40',
     name: 'restart',
-    what: 'the server is killed and restarts with its data',
+    description: 'the server is killed and restarts with its data',
     applies: withServer,
-    async bout({ store: { server }, leases }) {
+    async inject({ backend: { server }, waitLeases }) {
       await server!.kill();
-      await leases(0, 1);
+      await waitLeases(0, 1);
       await server!.restart('kept');
-      await leases(1, 3);
+      await waitLeases(1, 3);
       return 1;
     },
   },
   {
     id: 'F41',
     name: 'amnesia',
-    what: 'the server is killed and restarts without its data',
+    description: 'the server is killed and restarts without its data',
     applies: withServer,
-    async bout({ store, leases }) {
-      await store.server!.restart('lost');
-      await store.prepare();
-      await leases(2, 4);
+    async inject({ backend, waitLeases }) {
+      await backend.server!.restart('lost');
+      await backend.prepare();
+      await waitLeases(2, 4);
       return 1;
     },
-    // Leases that a server has forgotten are granted again. Sessions that it has forgotten are told at once, but its
-    // transaction ids, which are the tokens there, begin anew, and may come twice.
-    excuses: ({ name }) => (name === 'zookeeper' ? countedAnew : forgottenLease),
+    // A server that has lost its leases grants the keys again. ZooKeeper clients notice a lost session immediately, but
+    // the transaction IDs, which serve as tokens, restart from zero and may repeat.
+    excuses: ({ name }) => (name === 'zookeeper' ? tokenReset : droppedLease),
   },
   {
     id: 'F42',
     name: 'frozen-server',
-    what: 'the server is paused (SIGSTOP) for up to 2.5 leases',
+    description: 'the server is paused (SIGSTOP) for up to 2.5 leases',
     applies: withServer,
-    async bout({ store: { server }, leases }) {
+    async inject({ backend: { server }, waitLeases }) {
       server!.signal('SIGSTOP');
-      await leases(0.5, 2.5);
+      await waitLeases(0.5, 2.5);
       server!.signal('SIGCONT');
-      await leases(1, 2);
+      await waitLeases(1, 2);
       return 1;
     },
   },
-  trouble('F44', 'leader-killed', 'the Redis master or the ZooKeeper leader is killed'),
-  trouble('F45', 'minority', 'a Redis master lacks replicas, or a ZooKeeper follower is isolated'),
-  trouble('F49', 'out-of-memory', 'the server is out of memory and rejects writes'),
-  trouble('F51', 'no-connections', 'the server closes connections and is at its connection limit'),
-  trouble('F52', 'forgetful', 'the script cache is flushed, or the database rejects writes'),
-  // What an administrator frees is granted at once; who held it hears with the next renewal or heartbeat, and hands it over
-  // from turn to turn until then.
-  trouble('F53', 'admin-deletes', 'an administrator deletes held locks', [0.3, 1], forgottenLease),
+  backendFault('F44', 'leader-killed', 'the Redis master or the ZooKeeper leader is killed'),
+  backendFault('F45', 'minority', 'a Redis master lacks replicas, or a ZooKeeper follower is isolated'),
+  backendFault('F49', 'out-of-memory', 'the server is out of memory and rejects writes'),
+  backendFault('F51', 'no-connections', 'the server closes connections and is at its connection limit'),
+  backendFault('F52', 'forgetful', 'the script cache is flushed, or the database rejects writes'),
+  // A deleted lock can be granted again immediately. The old holder only notices at its next renewal or heartbeat, and
+  // continues its local handovers until then.
+  backendFault('F53', 'admin-deletes', 'an administrator deletes held locks', [0.3, 1], droppedLease),
 ];

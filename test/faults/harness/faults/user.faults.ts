@@ -1,20 +1,25 @@
-import type { Habit } from '../workload/task.js';
-import { everywhere, type Fault } from './fault.js';
+import type { Scenario } from '../workload/worker-config.js';
+import { onAllBackends, type Fault } from './fault.js';
 
-/** What users do to locks; it goes on all the time, and a bout only lets some pass. */
-const habit = (id: string, name: Habit, what: string): Fault => ({
-  ...{ id, name, what, applies: everywhere, habits: [name, name, 'plain'], isHarmless: true },
-  isShownBy: (event) => event.op === 'habit' && event.habit === name,
-  async bout({ leases }) {
-    await leases(1, 2);
+/**
+ * Creates a fault that the calling code causes. The scenario runs continuously, so an injection only lets time pass.
+ */
+const scenarioFault = (id: string, name: Scenario, description: string): Fault => ({
+  ...{ id, name, description, applies: onAllBackends, scenarios: [name, name, 'plain'], isHarmless: true },
+  isEvidence: (event) => event.op === 'scenario' && event.scenario === name,
+  async inject({ waitLeases }) {
+    await waitLeases(1, 2);
     return 0;
   },
 });
 
 export const userFaults: readonly Fault[] = [
-  habit('F05', 'throws', 'the work throws'),
-  habit('F06', 'releases-twice', 'a lease is released several times, concurrently and later'),
-  habit('F07', 'aborts', 'callers abort while they wait'),
-  habit('F13', 'joins', 'concurrent reentrant calls take the key of their caller'),
-  { ...habit('F65', 'never-settles', 'the work never settles and is ended by maxHold'), isHarmless: false },
+  scenarioFault('F05', 'throws', 'the callback throws'),
+  scenarioFault('F06', 'releases-twice', 'a lease is released several times, concurrently and later'),
+  scenarioFault('F07', 'aborts', 'callers abort while they wait'),
+  scenarioFault('F13', 'joins', 'concurrent reentrant calls lock a key that their caller holds'),
+  {
+    ...scenarioFault('F65', 'never-settles', 'the callback never settles, and maxHold ends the lease'),
+    isHarmless: false,
+  },
 ];

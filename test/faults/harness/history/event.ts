@@ -1,65 +1,65 @@
-/** The process that the nemesis and the proxies live in. */
-export const LABORATORY = 'laboratory';
-/** Those that watch a processor each are called so, and its number. */
-export const PROCESSOR = 'processor';
+/** The name of the harness process, which injects the faults and runs the proxies. */
+export const HARNESS = 'harness';
+/** The name prefix of the CPU watcher processes. The number of the CPU follows it. */
+export const CPU_WATCHER = 'cpu-watcher';
 
-/** When, in ms of CLOCK_MONOTONIC, which is one clock for all processes of a machine; and in which process. */
-interface Moment {
+/** The process of an event, and its time in ms on CLOCK_MONOTONIC, which all processes of a machine share. */
+interface EventOrigin {
   readonly t: number;
   readonly process: string;
 }
 
-/** One attempt of a client to hold a key, from its asking on. */
-interface OfCall {
+/** Identifies one call, from the acquire request to the release. */
+interface CallRef {
   readonly call: string;
   readonly key: string;
 }
 
-/** When the lease ends for its holder, as far as that is known at this moment. */
-export interface Bounded {
+/** The end of a lease, as known at the time of the event. */
+export interface LeaseBounds {
   readonly deadline: number;
-  /** When its holder is told at the latest that it is lost, where the library promises that. */
+  /** The latest time at which the holder must be notified of a loss, if the library guarantees one. */
   readonly safeUntil?: number;
 }
 
-/** What clients ask for, and what they are told. */
-export type ClientEvent = OfCall &
+/** The calls that a caller makes to the library, and their results. */
+export type CallerEvent = CallRef &
   (
     | { readonly op: 'acquire'; readonly phase: 'invoke'; readonly waitMs: number }
     | ({
         readonly op: 'acquire';
         readonly phase: 'ok';
         readonly token?: string | undefined;
-        /** Whose hold it is at the store, where that is known: turns of one hold have one owner. */
+        /** The owner ID in the backend, if known. All turns of one hold have the same owner. */
         readonly owner?: string | undefined;
-        /** So many may hold the key at once. Absent: one. */
+        /** How many callers may hold the key concurrently. Default: one. */
         readonly permits?: number | undefined;
-      } & Bounded)
+      } & LeaseBounds)
     | { readonly op: 'acquire'; readonly phase: 'fail'; readonly code: string }
-    /** Its caller has hung up. */
+    /** The caller aborted the call. */
     | { readonly op: 'abort' }
-    /** It was used in a way that is no usual one, to the point of it. */
-    | { readonly op: 'habit'; readonly habit: string }
-    /** Asked at that time, or just after. */
-    | ({ readonly op: 'assert'; readonly held: boolean; readonly askedAt: number } & Bounded)
-    | ({ readonly op: 'lost'; readonly reason: string } & Bounded)
-    | ({ readonly op: 'release'; readonly phase: 'invoke' } & Bounded)
+    /** The call reached the situation that its scenario is meant to test. */
+    | { readonly op: 'scenario'; readonly scenario: string }
+    /** `assertHeld()` was called at `calledAt`, or just after. */
+    | ({ readonly op: 'assert'; readonly held: boolean; readonly calledAt: number } & LeaseBounds)
+    | ({ readonly op: 'lost'; readonly reason: string } & LeaseBounds)
+    | ({ readonly op: 'release'; readonly phase: 'invoke' } & LeaseBounds)
     | { readonly op: 'release'; readonly phase: 'ok'; readonly released: boolean }
     | { readonly op: 'release'; readonly phase: 'fail'; readonly code: string }
     | { readonly op: 'write'; readonly register: RegisterKind; readonly phase: 'invoke' | 'ok' | 'refused' }
   );
 
-/** `plain` trusts the lock; `fenced` looks at tokens. */
+/** The `plain` register trusts the lock. The `fenced` register checks fencing tokens. */
 export type RegisterKind = 'plain' | 'fenced';
 
-/** What one process asks of the store for a hold of its own. */
-export interface StoreEvent extends Partial<Bounded> {
-  readonly op: 'store';
-  readonly what: 'grant' | 'renew' | 'give-back' | 'abandon';
+/** A request of a worker to the backend, or its outcome. The phase `no` is a busy reply or a rejected renewal. */
+export interface BackendEvent extends Partial<LeaseBounds> {
+  readonly op: 'backend';
+  readonly request: 'grant' | 'renew' | 'release' | 'abandon';
   readonly phase: 'invoke' | 'ok' | 'no' | 'fail';
   readonly key: string;
   readonly owner: string;
-  /** Of a renewal: the time that whoever decided to ask for it went by. */
+  /** For a renewal: the clock reading on which the library based its decision to renew. */
   readonly decidedAt?: number;
   /** For a grant: the length of the full lease. On ZooKeeper, the part of the session that a holder may rely on. */
   readonly leaseMs?: number;
@@ -68,26 +68,26 @@ export interface StoreEvent extends Partial<Bounded> {
 export type ProcessEvent =
   | { readonly op: 'process'; readonly phase: 'started' | 'closing' | 'closed' | 'ended' }
   /**
-   * Timers were late by so much, up to this moment: the process was stopped, or its event loop blocked. Since they were last
-   * looked at, it ran for `ranMs`, and for `queuedMs` no processor was free; where systems tell.
+   * A timer fired `ms` late, because the process was paused or its event loop was blocked. Since the previous sample,
+   * the process ran for `ranMs` and waited for a CPU for `queuedMs`. Only Linux reports these two values.
    */
   | { readonly op: 'late'; readonly ms: number; readonly ranMs?: number; readonly queuedMs?: number }
-  /** The wall clock went so much further than the monotonic one since it was last looked at. */
+  /** The wall clock jumped by `ms` relative to the monotonic clock since the previous sample. */
   | { readonly op: 'wall'; readonly ms: number }
-  /** A rejection nobody handled, an exception, a warning. */
-  | { readonly op: 'trouble'; readonly what: string };
+  /** An unhandled rejection, an uncaught exception, a process warning or a failed check of a scenario. */
+  | { readonly op: 'unexpected'; readonly description: string };
 
-/** What the nemesis does. */
+/** The start or the end of an injection. */
 export type FaultEvent = { readonly op: 'fault'; readonly fault: string } & (
   | { readonly phase: 'begin' }
-  /** How often it struck in this bout, as far as the nemesis can see. */
-  | { readonly phase: 'end'; readonly struck: number }
+  /** `hits` is the number of effects that the harness observed during this injection. */
+  | { readonly phase: 'end'; readonly hits: number }
 );
 
-/** What it did to the store, which took it so many ms, up to this moment: a part of a bout. */
-export interface StrikeEvent {
-  readonly op: 'strike';
-  readonly what: string;
+/** An action against the backend during an injection. It took `ms` and ended at the time of the event. */
+export interface DisruptionEvent {
+  readonly op: 'disruption';
+  readonly description: string;
   readonly ms: number;
 }
 
@@ -97,5 +97,5 @@ export interface QueuedEvent {
   readonly entry: string;
 }
 
-export type Happening = ClientEvent | StoreEvent | ProcessEvent | FaultEvent | StrikeEvent | QueuedEvent;
-export type HistoryEvent = Moment & Happening;
+export type EventData = CallerEvent | BackendEvent | ProcessEvent | FaultEvent | DisruptionEvent | QueuedEvent;
+export type HistoryEvent = EventOrigin & EventData;

@@ -1,13 +1,13 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
-import type { Happening } from './event.js';
+import type { EventData } from './event.js';
 
 const SAMPLES = 20;
 
-/** Between performance.now() and CLOCK_MONOTONIC, which all processes of a machine share. */
-const SINCE_BOOT_MS = sinceBoot();
+/** The offset from `performance.now()` to CLOCK_MONOTONIC, which all processes of a machine share. */
+const CLOCK_OFFSET_MS = measureClockOffset();
 
-/** The sample that took the shortest: between two readings of a clock a process may be made to wait. */
-function sinceBoot(): number {
+/** Uses the fastest of several samples, because the process can be preempted between two clock readings. */
+function measureClockOffset(): number {
   const samples = Array.from({ length: SAMPLES }, () => {
     const before = performance.now();
     const boot = Number(process.hrtime.bigint()) / 1e6;
@@ -17,12 +17,12 @@ function sinceBoot(): number {
   return samples.reduce((best, sample) => (sample.took < best.took ? sample : best)).offset;
 }
 
-/** Turns a time of this process, as core tells deadlines, into one that other processes understand. */
-export function sharedMs(mono: number): number {
-  return mono + SINCE_BOOT_MS;
+/** Converts a monotonic time of this process, such as a deadline, to the clock that all processes share. */
+export function toSharedTime(mono: number): number {
+  return mono + CLOCK_OFFSET_MS;
 }
 
-/** Writes down what happens in one process, line by line, so that a `kill -9` loses no line that was written. */
+/** Records the events of one process. Each line is written synchronously, so that SIGKILL loses no recorded event. */
 export class Recorder {
   readonly #file: number;
 
@@ -33,10 +33,10 @@ export class Recorder {
     this.#file = openSync(path, 'a');
   }
 
-  /** @param process of which something is told by another: that it has ended */
-  add(happening: Happening, process = this.process): void {
-    const t = sharedMs(performance.now());
-    writeSync(this.#file, `${JSON.stringify({ t, process, ...happening })}\n`);
+  /** @param process the process that the event is about. The harness uses it to record that a worker has ended */
+  add(data: EventData, process = this.process): void {
+    const t = toSharedTime(performance.now());
+    writeSync(this.#file, `${JSON.stringify({ t, process, ...data })}\n`);
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 import { FAULTS } from '../faults/index.js';
-import type { Run } from '../laboratory.js';
+import type { Run } from '../harness.js';
 
 /** How many violations are printed for each run. */
 const MAX_PRINTED_VIOLATIONS = 3;
@@ -19,13 +19,13 @@ export function formatRun(run: Run): string {
     `recovered in ${Math.round(run.backAfterMs)} ms`,
     `${run.stallExcuses} checks excused by stalls`,
   ];
-  const lines = violations.slice(0, MAX_PRINTED_VIOLATIONS).map(({ rule, description }) => `    ${rule}: ${description}`);
+  const lines = violations
+    .slice(0, MAX_PRINTED_VIOLATIONS)
+    .map(({ rule, description }) => `    ${rule}: ${description}`);
   if (violations.length > MAX_PRINTED_VIOLATIONS)
     lines.push(`    and ${violations.length - MAX_PRINTED_VIOLATIONS} more; the history is in ${run.folder}`);
   if (excused.length > 0)
-    lines.push(
-      `    ${excused.length} violations within a known limit of the backend, for example: ${excused[0]!.description}`,
-    );
+    lines.push(`    ${excused.length} within a known limit of the backend, for example: ${excused[0]!.description}`);
   const symbol = violations.length === 0 ? '✓' : '✗';
   return [`${symbol} ${fault} ${name} on ${store}, seed ${seed}: ${facts.join('; ')}`, ...lines].join('\n');
 }

@@ -1,87 +1,100 @@
 /* The prose of docs/reference/faults.md. */
 import { MIN_HANDOFFS } from '../checker/handoffs.js';
 import { MAX_STALL_EXCUSES } from '../checker/stalls.js';
-import { MAX_EXTENSION_MS } from '../endings.js';
+import { MAX_EXTENSION_MS } from '../final-checks.js';
 
 export const INTRODUCTION = `# Fault tests
 
-The fault harness kills and pauses processes, breaks connections and restarts servers while several processes compete for the same
-locks. It then checks the recorded history against the [rules](#rules) below.
+The fault harness kills and pauses processes, breaks connections and restarts servers while several processes compete
+for the same locks. It then checks the recorded history against the [rules](#rules) below.
 
 \`\`\`sh
 npm run faults -- --backend redis --fault pause --seed 7 --minutes 1   # one fault on one backend
 npm run faults -- --all --report                                       # the whole matrix; generates this page
 \`\`\`
 
-\`npm run test:faults\` runs each fault briefly on one backend, and \`npm run test:all\` on every backend it applies to. A failed run prints the
-command that repeats it. The harness is in \`test/faults/harness\`.`;
+\`npm run test:faults\` runs each fault briefly on one backend. \`npm run test:all\` runs it on every backend that it
+applies to. A failed run prints the command that reproduces it. The harness is in \`test/faults/harness\`.`;
 
 export const METHOD = `## How a run works
 
-Four processes with two callers each lock two keys. Most calls take an exclusive lock; some take a shared lock or a permit. Each process
-connects through its own TCP proxy, except on SQLite and on replicated servers. The harness injects one kind of fault repeatedly, at times
-drawn from a seed. The processes record every request and result on a shared monotonic clock.
+Four processes, each with two callers, compete for two keys. Most calls take an exclusive lock; some take a shared lock
+or a semaphore permit. Each process connects through its own TCP proxy, except on SQLite and on replicated servers. The
+harness injects one kind of fault repeatedly, at random times that a seed determines. The processes record every request
+and result on a shared monotonic clock.
 
-Except in the queue runs, leases are short, so that faults outlast them: 300 ms, or 150 ms when processes are paused and 1 s with
-Redis Sentinel. ZooKeeper sessions last 400 to 2,000 ms.`;
+Except in the queue runs, leases are short, so that faults outlast them. The lease is 300 ms, or 150 ms when processes
+are paused, or 1 s with Redis Sentinel. ZooKeeper sessions last 400 to 2,000 ms.`;
+
+export const FAULT_LIST = `## Injected faults
+
+Select a fault by passing its ID or its name to \`--fault\`.`;
 
 export const QUEUE = `## Queue runs
 
-On Redis, PostgreSQL and MariaDB, a release reserves the key for the next waiter with a provisional grant: up to 5 s on Redis, and 2.5 s
-on SQL. Short leases do not exercise this, so F70 to F74 use the default lease of 10 s and four callers per process.
+On Redis, PostgreSQL and MariaDB, a release reserves the key for the next waiter with a provisional grant. The grant
+lasts up to 5 s on Redis and 2.5 s on SQL. Short leases do not exercise this mechanism, so F70 to F74 use the default
+lease of 10 s and four callers per process.
 
-Each fault starts when a process has just received one key from the queue and still waits for the other. It lasts 1 s longer than the
-provisional grant, and no lease may be lost. The harness also reads the queue on the server. A **handoff** is a grant to a waiter that was
-seen there, after another process held the key. A run with fewer than ${MIN_HANDOFFS} handoffs fails. \`npm run test:faults\` includes all of these runs.`;
+Each fault starts when a process has just received one key from the queue and still waits for the other key. The fault
+lasts 1 s longer than the provisional grant, and no lease may be lost. The harness also reads the queue on the server.
+It counts a **handoff** when a waiter that it saw in the queue is granted a key that another process held before. A run
+with fewer than ${MIN_HANDOFFS} handoffs fails. \`npm run test:faults\` includes all of these runs.`;
 
 export const RULES = `## Rules
 
-| Rule | What must hold |
+| Rule | Requirement |
 | --- | --- |
-| overlap | An exclusive holder is alone, and a semaphore has no more holders than permits. A caller counts as a holder until it calls release, is told of the loss, exits or reaches its deadline. |
+| overlap | An exclusive holder is the only holder, and a semaphore has no more holders than permits. A caller counts as a holder until it calls release, is notified of the loss, exits or reaches its deadline. |
 | tokens | Each exclusive grant has a larger fencing token than the previous one. |
 | register | A counter that checks fencing tokens loses no acknowledged write. |
 | owners | No two processes or holds use the same owner ID. |
 | assert | \`assertHeld()\` never passes after the lease has ended. |
 | half-lease | After a grant from the backend, work starts with at least half of the lease remaining, unless the process is paused after the backend's reply. On ZooKeeper, the lease is two thirds of the session. |
 | renewals | A released, lost or expired lease is not renewed. |
-| signal | A holder is told of a loss before its deadline. A paused or blocked process is told as soon as it resumes. |
+| signal | A holder is notified of a lost lease before its deadline. A paused or blocked process is notified as soon as it resumes. |
 | loss | No lease is lost under a fault that should not affect leases. |
 | waiting | Every call settles within 100 ms of its wait timeout, and within 45 ms of an abort. |
 | errors | Every error code matches its cause. For example, \`LOCK_TIMEOUT\` only occurs after the wait timeout. |
 | blocking | The library does not block the event loop. |
-| trouble | There are no unhandled rejections, uncaught exceptions or process warnings. |
+| unexpected | There are no unhandled rejections, uncaught exceptions or process warnings, and the workload's own checks pass. |
 | recovery | Every key is granted again after the last fault. |
 | residue | Processes exit after \`close()\`, and no lock remains in the backend two leases later. |
-| void | The fault took effect, and a queue run used the queue. |
+| coverage | The fault took effect, and a queue run used the queue. |
 
 ### Machine stalls
 
-A run is never repeated, and a stall never excuses a safety violation. Only timing checks make allowances:
+A run is never retried, and a stall of the test machine never excuses a safety violation. Only timing checks make
+allowances:
 
-- A lost lease or an unexpected error is excused only if the kernel, the harness process or a CPU watcher measured a stall.
-- The time limits of *waiting* and *signal* exclude time in which the caller's event loop did not run. *blocking* checks that time separately.
+- A lost lease or an unexpected error is excused only if the kernel, the harness process or a CPU watcher measured a
+  stall. A CPU watcher is an idle process that is pinned to one CPU and records when its timer fires late.
+- The time limits of *waiting* and *signal* exclude time in which the caller's event loop did not run. *blocking* checks
+  that time separately.
 - A stall of the harness process extends the time limits of *recovery* and *residue* by up to ${MAX_EXTENSION_MS / 1_000} s.
 
-Excused checks are counted, and a run with more than ${MAX_STALL_EXCUSES} fails.`;
+The harness counts the excused checks, and fails a run that has more than ${MAX_STALL_EXCUSES}.`;
 
 export const LIMITS = `## Known limits
 
-Under these faults the backend itself cannot keep a rule. Such cells never count as passed, even if a run saw no violation.
+Under the following faults, the backend itself cannot satisfy a rule. These cells never count as passed, even if a run
+saw no violation.
 
-- **The backend drops a lease early.** This happens when Redis, PostgreSQL or MariaDB loses its data (F41) or its clock jumps forward
-  (F46), and when an administrator deletes a lock on any backend (F53). The key can be granted again before the first holder notices, so
-  two holders overlap. The checker accepts this only if the first grant precedes the fault and ends within one lease of it, and the second
-  grant follows the fault and has the larger token. Fenced writes stay safe.
-- **ZooKeeper loses all its data** (F41). Its transaction IDs are the fencing tokens, and they start again from zero. The fencing check
-  rejects new holders until you call \`resetFence\`, and a reused token can admit a stale holder. The checker does not compare tokens across
-  the restart, and accepts lost fenced writes in this cell.`;
+- **The backend drops a lease early.** This happens when Redis, PostgreSQL or MariaDB loses its data (F41) or its clock
+  jumps forward (F46), and when an administrator deletes a lock on any backend (F53). The key can be granted again
+  before the first holder notices, so two holders overlap. The checker accepts the overlap only if the first grant
+  precedes the fault and ends within one lease of it, and the second grant follows the fault and has the larger token.
+  Fenced writes stay safe.
+- **ZooKeeper loses all its data** (F41). Its transaction IDs are the fencing tokens, and they restart from zero. The
+  fencing check rejects new holders until you call \`resetFence\`, and a reused token can admit a stale holder. The
+  checker does not compare tokens across the restart, and accepts lost fenced writes in this cell.`;
 
 export const CELLS = `## All cells
 
-- **Reported in time**: lost leases whose holder was told before its deadline. A paused process only learns of the loss when it resumes.
-- **Unfenced writes lost**: lost updates of a counter that ignores fencing tokens. The workload writes even after it has lost the lease, so
-  these are expected. They show what [fencing](../guides/fencing.md) prevents.
+- **Reported in time**: lost leases whose holder was notified before its deadline. A paused process only learns of the
+  loss when it resumes.
+- **Unfenced writes lost**: lost updates of a counter that ignores fencing tokens. The workload writes even after it has
+  lost the lease, so these losses are expected. They show what [fencing](../guides/fencing.md) prevents.
 - **Recovery**: the time from the end of the last fault until every key was granted again.
 
 A cell without grants has tested nothing, and the report generator rejects it.`;

@@ -1,8 +1,8 @@
-import { ELSEWHERE, rows } from '../catalogue.js';
+import { SEPARATE_SPECS, listFaults } from '../catalogue.js';
 import { FAULTS } from '../faults/index.js';
-import { STORES } from '../stores/index.js';
-import { type Cell, type Outcome, outcomeOf } from './cell.js';
-import { CELLS, INTRODUCTION, LIMITS, METHOD, QUEUE, RULES, SPECS } from './page.texts.js';
+import { BACKENDS } from '../backends/index.js';
+import { type Cell, type Outcome, getOutcome } from './cell.js';
+import { CELLS, FAULT_LIST, INTRODUCTION, LIMITS, METHOD, QUEUE, RULES, SPECS } from './page.texts.js';
 
 type Column<Row> = readonly [heading: string, textOf: (row: Row) => string | number];
 
@@ -14,29 +14,40 @@ const count = (value: number): string => value.toLocaleString('en');
 const distinct = (values: readonly (string | number)[]): string => [...new Set(values)].join(' or ');
 
 /** Renders docs/reference/faults.md. */
-export function pageOf(cells: readonly Cell[]): string {
-  const descriptions = new Map(rows().map(({ id, what }) => [id, what]));
+export function renderPage(cells: readonly Cell[]): string {
+  const descriptions = new Map(listFaults().map(({ id, description }) => [id, description]));
   const sections = [
     INTRODUCTION,
-    summaryOf(cells),
+    renderSummary(cells),
     '![Results by fault and backend](faults.svg)',
     METHOD,
+    FAULT_LIST,
+    table(FAULTS, [
+      ['ID', ({ id }) => id],
+      ['Name', ({ name }) => name],
+      ['Description', ({ description }) => description],
+    ]),
     QUEUE,
     table(
       cells.filter(({ fault }) => FAULTS.some(({ id, usesQueue }) => id === fault && usesQueue)),
-      [FAULT, BACKEND, ['Result', resultOf], INJECTIONS, ['Handoffs', ({ handoffs }) => handoffs]],
+      [FAULT, BACKEND, ['Result', formatResult], INJECTIONS, ['Handoffs', ({ handoffs }) => handoffs]],
     ),
     RULES,
     LIMITS,
     table(
       cells.filter(({ hasKnownLimit }) => hasKnownLimit),
-      [FAULT, BACKEND, INJECTIONS, ['Violations within the limit', ({ excused }) => rulesOf(excused) || 'none seen']],
+      [
+        FAULT,
+        BACKEND,
+        INJECTIONS,
+        ['Violations within the limit', ({ excused }) => formatRuleCounts(excused) || 'none seen'],
+      ],
     ),
     CELLS,
     table(cells, [
       FAULT,
       BACKEND,
-      ['Result', resultOf],
+      ['Result', formatResult],
       INJECTIONS,
       ['Grants', ({ grants }) => grants],
       ['Leases lost', ({ losses }) => losses],
@@ -46,7 +57,7 @@ export function pageOf(cells: readonly Cell[]): string {
       ['Recovery', ({ backAfterMs }) => (backAfterMs === null ? 'never' : `${count(backAfterMs)} ms`)],
     ]),
     SPECS,
-    table(ELSEWHERE, [
+    table(SEPARATE_SPECS, [
       ['Fault', ({ id }) => id],
       ['Description', ({ id }) => descriptions.get(id) ?? ''],
       ['Backends', ({ specs }) => Object.keys(specs).join(', ')],
@@ -56,14 +67,18 @@ export function pageOf(cells: readonly Cell[]): string {
   return `${sections.join('\n\n')}\n`;
 }
 
-function summaryOf(cells: readonly Cell[]): string {
-  const total = (of: (cell: Cell) => number): string => count(cells.reduce((sum, cell) => sum + of(cell), 0));
-  const having = (outcome: Outcome): number => cells.filter((cell) => outcomeOf(cell) === outcome).length;
-  const all = STORES.flatMap((kind) => FAULTS.filter(({ applies }) => applies(kind))).length;
+function renderSummary(cells: readonly Cell[]): string {
+  const total = (getValue: (cell: Cell) => number): string =>
+    count(cells.reduce((sum, cell) => sum + getValue(cell), 0));
+  const countCells = (outcome: Outcome): number => cells.filter((cell) => getOutcome(cell) === outcome).length;
+  const all = BACKENDS.flatMap((kind) => FAULTS.filter(({ applies }) => applies(kind))).length;
   const counts: [string, number][] = [
-    ['Passed: every rule held', having('passed')],
-    ['[Known limit](#known-limits): the backend cannot keep a rule; all other rules held', having('limited')],
-    ['Failed', having('failed')],
+    ['Passed: no rule was violated', countCells('passed')],
+    [
+      '[Known limit](#known-limits): the backend cannot satisfy a rule; no other rule was violated',
+      countCells('limited'),
+    ],
+    ['Failed', countCells('failed')],
   ];
   if (cells.length < all) counts.push(['Not measured on this commit', all - cells.length]);
   return [
@@ -83,13 +98,13 @@ function summaryOf(cells: readonly Cell[]): string {
   ].join('\n\n');
 }
 
-function resultOf(cell: Cell): string {
-  return { passed: 'passed', limited: 'known limit', failed: `**failed: ${rulesOf(cell.violations)}**` }[
-    outcomeOf(cell)
+function formatResult(cell: Cell): string {
+  return { passed: 'passed', limited: 'known limit', failed: `**failed: ${formatRuleCounts(cell.violations)}**` }[
+    getOutcome(cell)
   ];
 }
 
-function rulesOf(counts: Cell['violations']): string {
+function formatRuleCounts(counts: Cell['violations']): string {
   return Object.entries(counts)
     .map(([rule, times]) => `${count(times)} × ${rule}`)
     .join(', ');
@@ -101,6 +116,6 @@ function table<Row>(body: readonly Row[], columns: readonly Column<Row>[]): stri
   return [
     line(columns.map(([heading]) => heading)),
     line(columns.map(() => '---')),
-    ...body.map((row) => line(columns.map(([, textOf]) => textOf(row)))),
+    ...body.map((row) => line(columns.map(([, getText]) => getText(row)))),
   ].join('\n');
 }

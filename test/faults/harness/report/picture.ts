@@ -1,5 +1,5 @@
-import { COLUMNS, ELSEWHERE, rows } from '../catalogue.js';
-import { type Cell, outcomeOf } from './cell.js';
+import { COLUMNS, SEPARATE_SPECS, listFaults } from '../catalogue.js';
+import { type Cell, getOutcome } from './cell.js';
 
 const TITLE_WIDTH = 520;
 const WIDTH = 96;
@@ -12,8 +12,8 @@ interface Box {
 }
 
 /** Renders docs/reference/faults.svg: one row per fault, one column per backend. */
-export function pictureOf(cells: readonly Cell[]): string {
-  const lines = rows();
+export function renderPicture(cells: readonly Cell[]): string {
+  const lines = listFaults();
   const width = TITLE_WIDTH + COLUMNS.length * WIDTH + 8;
   const height = (lines.length + 2) * HEIGHT + 12;
   const parts = [
@@ -22,11 +22,11 @@ export function pictureOf(cells: readonly Cell[]): string {
     `<rect width="${width}" height="${height}" fill="#ffffff"/>`,
     ...COLUMNS.map((name, column) => label(TITLE_WIDTH + (column + 0.5) * WIDTH, 18, name, 'middle', 'bold')),
   ];
-  lines.forEach(({ id, what }, row) => {
+  lines.forEach(({ id, description }, row) => {
     const top = (row + 1) * HEIGHT;
-    parts.push(label(8, top + 16, id, 'start', 'bold'), label(44, top + 16, what, 'start'));
+    parts.push(label(8, top + 16, id, 'start', 'bold'), label(44, top + 16, description, 'start'));
     COLUMNS.forEach((name, column) => {
-      const { colour, text } = boxOf(cells, id, name);
+      const { colour, text } = getBox(cells, id, name);
       const left = TITLE_WIDTH + column * WIDTH;
       parts.push(
         `<rect x="${left}" y="${top}" width="${WIDTH - 2}" height="${HEIGHT - 2}" rx="3" fill="${colour}"/>`,
@@ -45,16 +45,16 @@ export function pictureOf(cells: readonly Cell[]): string {
   return parts.join('\n');
 }
 
-function boxOf(cells: readonly Cell[], fault: string, store: string): Box {
-  const cell = cells.find((one) => one.fault === fault && one.store === store);
+function getBox(cells: readonly Cell[], fault: string, store: string): Box {
+  const cell = cells.find((candidate) => candidate.fault === fault && candidate.store === store);
   if (cell) {
-    const outcome = outcomeOf(cell);
+    const outcome = getOutcome(cell);
     return {
       colour: COLOURS[outcome],
       text: outcome === 'failed' ? 'failed' : `${cell.faults.toLocaleString('en')} ×`,
     };
   }
-  const spec = ELSEWHERE.some(({ id, specs }) => id === fault && specs[store] !== undefined);
+  const spec = SEPARATE_SPECS.some(({ id, specs }) => id === fault && specs[store] !== undefined);
   return spec ? { colour: COLOURS.spec, text: 'spec' } : { colour: COLOURS.none, text: '' };
 }
 

@@ -5,14 +5,17 @@ export interface Progress {
   stop(): void;
 }
 
-/** A bar on a terminal, a line now and then elsewhere; on stderr, because stdout belongs to the result. */
+/**
+ * Shows a progress bar on a terminal, and periodic lines elsewhere. Writes to stderr, because stdout is for the
+ * results.
+ */
 export function showProgress(title: string, ms: number): Progress {
   const bar = new SingleBar({
     format: `${title} {bar} {value}/{total} s · {grants} grants`,
     stream: process.stderr,
     barsize: 20,
     clearOnComplete: true,
-    noTTYOutput: ms > NOTICEABLE_MS,
+    noTTYOutput: ms > LONG_RUN_MS,
     notTTYSchedule: 10_000,
   });
   bar.start(Math.ceil(ms / 1000), 0, { grants: 0 });
@@ -22,5 +25,5 @@ export function showProgress(title: string, ms: number): Progress {
   };
 }
 
-/** What takes longer than this is told of while it lasts, also where nobody sees a bar. */
-const NOTICEABLE_MS = 10_000;
+/** Without a terminal, progress is only printed for runs that are longer than this. */
+const LONG_RUN_MS = 10_000;

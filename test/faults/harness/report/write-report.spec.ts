@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { verdict } from '../checker/script.fixture.js';
-import type { Run } from '../laboratory.js';
+import type { Run } from '../harness.js';
 import { currentSource } from './source.js';
 import { writeReport } from './write-report.js';
 
@@ -14,7 +14,7 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 const run = (fault: string, overrides: Partial<Run> = {}): Run => ({
-  ...verdict([]).figures,
+  ...verdict([]).stats,
   ...{ store: 'redis', fault, seed: 1, folder: '', processes: 4, grants: 10, hasKnownLimit: false },
   ...{ violations: [], excused: [], plainLost: 0, fencedLost: 0, staleRefused: 0, stallExcuses: 0 },
   ...overrides,
@@ -48,7 +48,7 @@ describe('the fault report', () => {
   });
 
   it('counts passed cells, known limits and failures separately', () => {
-    const violations = [{ rule: 'overlap', what: '' }] as const;
+    const violations = [{ rule: 'overlap', description: '' }] as const;
     const page = report([
       run('F01'),
       run('F41', { hasKnownLimit: true }),

@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Bounded, RegisterKind } from '../history/event.js';
-import { type Recorder, sharedMs } from '../history/recorder.js';
-import type { Held } from '../client/held.js';
-import type { RemoteBank } from './remote-bank.js';
-import type { Habit, Manner } from './task.js';
+import type { LeaseBounds, RegisterKind } from '../history/event.js';
+import { type Recorder, toSharedTime } from '../history/recorder.js';
+import type { HeldLease } from '../client/held-lease.js';
+import type { RegisterClient } from './register-client.js';
+import type { Scenario, WorkloadProfile } from './worker-config.js';
 
-/** How long clients think, at most, between what they read and what they write; some of them beyond a lease or two. */
-const USUAL_THOUGHT_MS = 30;
-const LONG_THOUGHT_LEASES = 2;
+/** The longest time between a caller's read and its write: normally in ms, and for long work in leases. */
+const MAX_WORK_MS = 30;
+const MAX_LONG_WORK_LEASES = 2;
 
-/** One attempt to hold a key, from its asking on, and its part in the history. */
+/** One call of the workload, from the acquire request to the release. Records each step in the history. */
 export class Call {
   wasGranted = false;
 
@@ -19,101 +19,101 @@ export class Call {
     readonly random: () => number,
     private readonly leaseMs: number,
     private readonly recorder: Recorder,
-    private readonly bank: RemoteBank,
-    /** Of this moment: whoever waits may be told to be brief. */
-    private readonly manner: () => Manner,
+    private readonly registers: RegisterClient,
+    /** Returns the current profile, which can change while the call waits. */
+    private readonly profile: () => WorkloadProfile,
   ) {}
 
-  asked(waitMs: number): void {
-    this.recorder.add({ op: 'acquire', phase: 'invoke', ...this.#me, waitMs });
+  recordRequest(waitMs: number): void {
+    this.recorder.add({ op: 'acquire', phase: 'invoke', ...this.#ref, waitMs });
   }
 
-  refused(error: unknown): void {
+  recordFailure(error: unknown): void {
     const code = error instanceof Error && 'code' in error ? String(error.code) : String(error);
-    this.recorder.add({ op: 'acquire', phase: 'fail', ...this.#me, code });
+    this.recorder.add({ op: 'acquire', phase: 'fail', ...this.#ref, code });
   }
 
-  /** Its caller hangs up. */
-  hangsUp(hangUp: AbortController): void {
-    this.recorder.add({ op: 'abort', ...this.#me });
-    hangUp.abort();
+  /** Records the abort, and then aborts the call. */
+  abort(controller: AbortController): void {
+    this.recorder.add({ op: 'abort', ...this.#ref });
+    controller.abort();
   }
 
-  /** What was to be shown has been. */
-  did(habit: Habit): void {
-    this.recorder.add({ op: 'habit', ...this.#me, habit });
+  /** Records that the call reached the situation that its scenario is meant to test. */
+  recordScenario(scenario: Scenario): void {
+    this.recorder.add({ op: 'scenario', ...this.#ref, scenario });
   }
 
-  /** From now on the key is relied upon. */
-  granted(held: Held): void {
+  /** Records the grant, which starts the caller's claim, and a later loss. */
+  recordGrant(held: HeldLease): void {
     this.wasGranted = true;
     const token = held.token.toString();
     const { owner, permits } = held;
-    this.recorder.add({ op: 'acquire', phase: 'ok', ...this.#me, token, owner, permits, ...boundsOf(held) });
+    this.recorder.add({ op: 'acquire', phase: 'ok', ...this.#ref, token, owner, permits, ...getBounds(held) });
     held.onLost((reason) => {
-      this.recorder.add({ op: 'lost', ...this.#me, reason, ...boundsOf(held) });
+      this.recorder.add({ op: 'lost', ...this.#ref, reason, ...getBounds(held) });
     });
   }
 
-  /** Reads both registers, thinks, and writes each one higher, as a service does that trusts its lock. */
-  async work(held: Held): Promise<void> {
+  /** Reads both registers, waits, and writes them back incremented, like a service that trusts its lock. */
+  async work(held: HeldLease): Promise<void> {
     const token = held.token.toString();
-    const plain = await this.bank.ask({ key: this.key, register: 'plain' });
-    const fenced = await this.bank.ask({ key: this.key, register: 'fenced', token });
-    const isLong = this.random() < this.manner().longThoughts;
-    await sleep(this.random() * (isLong ? LONG_THOUGHT_LEASES * this.leaseMs : USUAL_THOUGHT_MS));
-    this.ask(held);
+    const plain = await this.registers.send({ key: this.key, register: 'plain' });
+    const fenced = await this.registers.send({ key: this.key, register: 'fenced', token });
+    const isLong = this.random() < this.profile().longWorkRatio;
+    await sleep(this.random() * (isLong ? MAX_LONG_WORK_LEASES * this.leaseMs : MAX_WORK_MS));
+    this.checkHeld(held);
     if ('value' in plain) await this.#write('plain', plain.value + 1);
     if ('value' in fenced) await this.#write('fenced', fenced.value + 1, token);
   }
 
-  /** What others may do at the same time. */
-  async read(held: Held): Promise<void> {
-    await this.bank.ask({ key: this.key, register: 'plain' });
-    await sleep(this.random() * USUAL_THOUGHT_MS);
-    this.ask(held);
+  /** The work of a shared holder, which only reads. */
+  async read(held: HeldLease): Promise<void> {
+    await this.registers.send({ key: this.key, register: 'plain' });
+    await sleep(this.random() * MAX_WORK_MS);
+    this.checkHeld(held);
   }
 
-  /** Whether the library says that the key is held. */
-  ask(held: Held): void {
-    // Before it is asked: whoever is stopped afterwards was told the truth of that time.
-    const askedAt = sharedMs(performance.now());
+  /** Calls `assertHeld()` and records the result. */
+  checkHeld(held: HeldLease): void {
+    // Read the time first: if the process is paused after the check, the result was still correct at this time.
+    const calledAt = toSharedTime(performance.now());
     const isHeld = held.isHeld();
-    this.recorder.add({ op: 'assert', ...this.#me, held: isHeld, askedAt, ...boundsOf(held) });
+    this.recorder.add({ op: 'assert', ...this.#ref, held: isHeld, calledAt, ...getBounds(held) });
   }
 
-  /** Just before the release: whoever is granted the key afterwards does not overlap. */
-  over(held: Held): void {
-    this.recorder.add({ op: 'release', phase: 'invoke', ...this.#me, ...boundsOf(held) });
+  /** Ends the caller's claim. Call it just before the release, so that the next grant does not count as an overlap. */
+  recordRelease(held: HeldLease): void {
+    this.recorder.add({ op: 'release', phase: 'invoke', ...this.#ref, ...getBounds(held) });
   }
 
-  async release(held: Held): Promise<boolean | undefined> {
-    this.over(held);
+  async release(held: HeldLease): Promise<boolean | undefined> {
+    this.recordRelease(held);
     try {
       const released = await held.release();
-      this.recorder.add({ op: 'release', phase: 'ok', ...this.#me, released });
+      this.recorder.add({ op: 'release', phase: 'ok', ...this.#ref, released });
       return released;
     } catch (error) {
       const code = error instanceof Error && 'code' in error ? String(error.code) : String(error);
-      this.recorder.add({ op: 'release', phase: 'fail', ...this.#me, code });
+      this.recorder.add({ op: 'release', phase: 'fail', ...this.#ref, code });
       return undefined;
     }
   }
 
-  /** For what must not be: it is held against the library. */
-  complain(what: string): void {
-    this.recorder.add({ op: 'trouble', what: `${this.id}: ${what}` });
+  /** Records incorrect behaviour of the library, which fails the run. */
+  reportViolation(description: string): void {
+    this.recorder.add({ op: 'unexpected', description: `${this.id}: ${description}` });
   }
 
-  get #me(): { readonly call: string; readonly key: string } {
+  get #ref(): { readonly call: string; readonly key: string } {
     return { call: this.id, key: this.key };
   }
 
   async #write(register: RegisterKind, value: number, token?: string): Promise<void> {
-    await this.bank.ask({ key: this.key, register, value, token });
+    await this.registers.send({ key: this.key, register, value, token });
   }
 }
 
-function boundsOf(held: Held): Bounded {
+function getBounds(held: HeldLease): LeaseBounds {
   return { deadline: held.deadline(), safeUntil: held.safeUntil() };
 }

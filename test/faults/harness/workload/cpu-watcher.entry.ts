@@ -1,6 +1,6 @@
 /** The entry point of a CPU watcher. It only sleeps and wakes, so a late timer shows that its CPU was unavailable. */
 import { Recorder } from '../history/recorder.js';
-import { watchClocks } from './watch-itself.js';
+import { watchClocks } from './monitor-process.js';
 
 /**
  * The scheduler runs a mostly idle process within a few ms, even under load. A longer delay means that the CPU was

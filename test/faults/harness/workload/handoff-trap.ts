@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Held } from '../client/held.js';
+import type { HeldLease } from '../client/held-lease.js';
 import { QueueEntries } from '../history/queue-entries.js';
 import type { Call } from './call.js';
-import type { AtHandoff } from './task.js';
+import type { AtHandoff } from './worker-config.js';
 
 /**
  * Starts a fault at the worst moment for a worker: it has just received one key from the backend's queue, and still waits for another.
@@ -19,7 +19,7 @@ export class HandoffTrap {
   }
 
   /** Call it in the same tick as the grant: a pause or a block must begin before the library can do any more I/O. */
-  async onGrant(call: Call, held: Held): Promise<void> {
+  async onGrant(call: Call, held: HeldLease): Promise<void> {
     if (!this.#armed || !held.isFirstTurn || !this.queued.has(held.owner)) return;
     const others = [...this.calls].filter((other) => other !== call);
     if (others.some(({ wasGranted }) => wasGranted) || others.every(({ key }) => key === call.key)) return;

@@ -49,7 +49,10 @@ export function watchClocks(recorder: Recorder, toleranceMs = TIMER_TOLERANCE_MS
 export function monitorProcess(recorder: Recorder): void {
   watchClocks(recorder);
   const recordError = (error: unknown): void => {
-    recorder.add({ op: 'unexpected', description: error instanceof Error ? (error.stack ?? error.message) : String(error) });
+    recorder.add({
+      op: 'unexpected',
+      description: error instanceof Error ? (error.stack ?? error.message) : String(error),
+    });
   };
   process.on('unhandledRejection', recordError).on('uncaughtException', recordError);
   process.on('warning', (warning) => {

@@ -1,4 +1,4 @@
-import type { RegisterReply, RegisterRequest } from './bank.js';
+import type { RegisterReply, RegisterRequest } from './register-server.js';
 
 /** Sends a worker's requests over IPC to the `RegisterServer` in the harness process. */
 export class RegisterClient {

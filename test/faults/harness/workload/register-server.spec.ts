@@ -1,4 +1,4 @@
-import { RegisterServer } from './bank.js';
+import { RegisterServer } from './register-server.js';
 
 describe('the register server', () => {
   const stale = { key: 'k', register: 'fenced', token: '5' } as const;

@@ -3,7 +3,7 @@ import type { CallOptions, Lease } from 'nestjs-locked/core';
 import { LockAbortedError, LockUsageError } from 'nestjs-locked/core';
 import type { Call } from './call.js';
 import type { Locks } from '../client/locks.js';
-import type { Scenario, WorkerConfig } from './task.js';
+import type { Scenario, WorkerConfig } from './worker-config.js';
 
 type ScenarioRunner = (call: Call, locks: Locks, config: WorkerConfig) => Promise<void>;
 

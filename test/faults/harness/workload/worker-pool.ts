@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { HARNESS } from '../history/event.js';
 import { Recorder } from '../history/recorder.js';
-import { RegisterServer } from './bank.js';
-import type { WorkloadProfile, WorkerConfig } from './task.js';
-import { WorkerProcess } from './team-process.js';
+import { RegisterServer } from './register-server.js';
+import type { WorkloadProfile, WorkerConfig } from './worker-config.js';
+import { WorkerProcess } from './worker-process.js';
 
 /** The configuration that all workers of a pool share. */
 export type SharedWorkerConfig = Omit<WorkerConfig, 'process' | 'history' | 'url' | 'seed' | 'profile'>;

@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endWithUs } from '../../../support/servers/running-program.js';
 import type { Recorder } from '../history/recorder.js';
-import type { RegisterServer, RegisterRequest } from './bank.js';
-import type { AtHandoff, WorkerCommand, WorkerConfig } from './task.js';
+import type { RegisterServer, RegisterRequest } from './register-server.js';
+import type { AtHandoff, WorkerCommand, WorkerConfig } from './worker-config.js';
 
 /** The time for a worker to exit: it waits for its holders to finish, and then closes its connections. */
 const EXIT_TIMEOUT_MS = 8_000;
@@ -39,7 +39,12 @@ export class WorkerProcess {
   }
 
   /** @param environment additional environment variables, for example to give the worker its own clock */
-  static async start(config: WorkerConfig, registers: RegisterServer, recorder: Recorder, environment: NodeJS.ProcessEnv): Promise<WorkerProcess> {
+  static async start(
+    config: WorkerConfig,
+    registers: RegisterServer,
+    recorder: Recorder,
+    environment: NodeJS.ProcessEnv,
+  ): Promise<WorkerProcess> {
     const child = fork(join(process.cwd(), ENTRY), [JSON.stringify(config)], {
       execArgv: [],
       env: { ...process.env, NODE_OPTIONS: '', ...environment },

@@ -1,70 +1,73 @@
-/** Entry of the processes that the laboratory starts. */
+/** The entry point of a worker process. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { seeded } from '../../../support/random.js';
 import { Recorder } from '../history/recorder.js';
-import type { BankAnswer } from './bank.js';
+import type { RegisterReply } from './register-server.js';
 import { Call } from './call.js';
 import { HandoffTrap } from './handoff-trap.js';
-import { HABITS } from './habits.js';
+import { SCENARIOS } from './scenarios.js';
 import { Locks } from '../client/locks.js';
-import { RemoteBank } from './remote-bank.js';
-import type { Habit, Order, Task } from './task.js';
-import { watchItself } from './watch-itself.js';
+import { RegisterClient } from './register-client.js';
+import type { Scenario, WorkerCommand, WorkerConfig } from './worker-config.js';
+import { monitorProcess } from './monitor-process.js';
 
-const task = JSON.parse(process.argv[2] ?? '') as Task;
-const recorder = new Recorder(task.history, task.process);
-const bank = new RemoteBank();
+const config = JSON.parse(process.argv[2] ?? '') as WorkerConfig;
+const recorder = new Recorder(config.history, config.process);
+const registers = new RegisterClient();
 const trap = new HandoffTrap();
-const random = seeded(task.seed);
-let { manner } = task;
+const random = seeded(config.seed);
+let { profile } = config;
 let calls = 0;
 let isClosing = false;
 
-function oneOf<T>(list: readonly T[]): T {
+function pick<T>(list: readonly T[]): T {
   return list[Math.floor(random() * list.length)] as T;
 }
 
-/** Permits have keys of their own: readers of one process are one holder, who would count as one. */
-function callOf(habit: Habit): Call {
-  const key = oneOf(task.keys);
-  const id = `${task.process}#${calls++}`;
-  const named = habit === 'permits' ? `${key}-permits` : key;
-  return new Call(named, id, random, task.leaseMs, recorder, bank, () => manner);
+/**
+ * Semaphores use separate keys: the shared-lock callers of one process form one holder, which would take only one
+ * permit.
+ */
+function createCall(scenario: Scenario): Call {
+  const key = pick(config.keys);
+  const id = `${config.process}#${calls++}`;
+  const lockKey = scenario === 'permits' ? `${key}-permits` : key;
+  return new Call(lockKey, id, random, config.leaseMs, recorder, registers, () => profile);
 }
 
-async function turn(call: Call, habit: Habit): Promise<void> {
-  if (habit !== 'plain') {
-    await HABITS[habit](call, locks, task);
+async function runCall(call: Call, scenario: Scenario): Promise<void> {
+  if (scenario !== 'plain') {
+    await SCENARIOS[scenario](call, locks, config);
     return;
   }
-  call.asked(task.waitMs);
+  call.recordRequest(config.waitMs);
   const held = await locks.acquire(call.key, AbortSignal.timeout(60_000));
-  call.granted(held);
+  call.recordGrant(held);
   await trap.onGrant(call, held);
   await call.work(held);
   await call.release(held);
 }
 
-async function client(): Promise<void> {
+async function runCaller(): Promise<void> {
   while (!isClosing) {
-    const habit = oneOf(manner.habits);
-    const call = callOf(habit);
+    const scenario = pick(profile.scenarios);
+    const call = createCall(scenario);
     trap.calls.add(call);
-    await turn(call, habit).catch((error: unknown) => call.refused(error));
+    await runCall(call, scenario).catch((error: unknown) => call.recordFailure(error));
     trap.calls.delete(call);
     await sleep(random() * 5);
   }
 }
 
-watchItself(recorder);
-const locks = await Locks.open(task, recorder);
-const clients = Array.from({ length: task.clients }, () => client());
+monitorProcess(recorder);
+const locks = await Locks.open(config, recorder);
+const callers = Array.from({ length: config.callers }, () => runCaller());
 recorder.add({ op: 'process', phase: 'started' });
 process.send?.({ started: true });
 
-process.on('message', (message: Order | { readonly id: number; readonly answer: BankAnswer }) => {
-  if ('answer' in message) bank.answered(message.id, message.answer);
-  else if ('manner' in message) ({ manner } = message);
+process.on('message', (message: WorkerCommand | { readonly id: number; readonly reply: RegisterReply }) => {
+  if ('reply' in message) registers.onReply(message.id, message.reply);
+  else if ('profile' in message) ({ profile } = message);
   else if ('blockMs' in message) block(message.blockMs);
   else if ('atHandoff' in message) trap.arm(message.atHandoff ?? undefined);
   else if ('queued' in message) trap.queued.add(message.queued);
@@ -76,15 +79,16 @@ function block(ms: number): void {
   for (const end = performance.now() + ms; performance.now() < end;);
 }
 
-/** As Nest does it at a SIGTERM: whoever holds a key may finish, whoever waits is refused. */
+/** Shuts down as Nest does on SIGTERM: holders may finish, and waiters are rejected. */
 async function close(): Promise<void> {
   isClosing = true;
   recorder.add({ op: 'process', phase: 'closing' });
   try {
     await locks.close();
   } finally {
-    // A library that fails to close is found out as a rejection that nobody handles, not by what hangs after it.
-    await Promise.all(clients);
+    // Exit even if close() fails, so that the failure is reported as an unhandled rejection and not as a hanging
+    // process.
+    await Promise.all(callers);
     recorder.add({ op: 'process', phase: 'closed' });
     process.disconnect();
   }
