@@ -9,7 +9,7 @@ import { Locked } from 'nestjs-locked';
 import type { Lockers } from '../../../lib/nest/module/lock.service.js';
 import { LOCKERS } from '../../../lib/nest/module/open-lockers.js';
 import { Gate } from './gate.js';
-import { boot, getResultOrCode, waitUntil } from './support.js';
+import { boot, getResultOrCode, until } from './support.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 
 const pendingWrites = new AsyncLocalStorage<string[]>();
@@ -84,7 +84,7 @@ describe('@Locked with a transaction decorator, in two applications that share a
     await firstCommit.entered;
     const second = getResultOrCode(() => sell(apps[1].get(Shop)));
     const [firstLocker, secondLocker] = apps.map((app) => app.get<Lockers>(LOCKERS, { strict: false }).get('default')!);
-    await waitUntil(() => reads === 2 || (firstLocker?.counts().held === 1 && secondLocker?.counts().waiting === 1));
+    await until(() => reads === 2 || (firstLocker?.counts().held === 1 && secondLocker?.counts().waiting === 1));
     firstCommit.open();
     return Promise.all([first, second]);
   };

@@ -2,7 +2,7 @@ import { type INestApplicationContext, Injectable } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nestjs/schedule';
 import { currentLease, detached, Locked, LockService } from 'nestjs-locked';
-import { boot, waitUntil } from './support.js';
+import { boot, until } from './support.js';
 
 let runs: string[] = [];
 const recordRun = (): Promise<void> => {
@@ -86,15 +86,15 @@ describe('@Locked on scheduled methods and event listeners', () => {
       const otherJob = `interval:${name === 'above' ? 'below' : 'above'}`;
       await locks.using(job, async () => {
         runs = [];
-        await waitUntil(() => runs.filter((key) => key === otherJob).length > 3);
+        await until(() => runs.filter((key) => key === otherJob).length > 3);
         expect(runs).not.toContain(job);
       });
-      await waitUntil(() => runs.includes(job));
+      await until(() => runs.includes(job));
     },
   );
 
   it('runs a @Timeout method with the lock held', async () => {
-    await waitUntil(() => runs.includes('timeout'));
+    await until(() => runs.includes('timeout'));
   });
 
   it.each(['above', 'below'])('skips an event while the lock is busy, with @OnEvent %s @Locked', async (name) => {

@@ -3,14 +3,14 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { waitUntil } from './support.js';
+import { until } from './support.js';
 
 /** The application runs in a child process, so that the test can check that the process exits by itself. */
 describe('shutdown of an application', () => {
   let folder: string;
   let child: ChildProcess;
   let events: string[];
-  const waitForEvent = (event: string) => waitUntil(() => events.includes(event));
+  const waitForEvent = (event: string) => until(() => events.includes(event));
 
   beforeEach(async () => {
     folder = await mkdtemp(join(tmpdir(), 'shutdown-'));

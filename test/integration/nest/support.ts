@@ -80,7 +80,7 @@ export async function callWhileHeldAndFree(
 }
 
 /** Polls a condition for which there is no event. Times out, so that a failing test does not keep the process alive. */
-export async function waitUntil(condition: () => boolean | Promise<boolean>): Promise<void> {
+export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
   const deadline = performance.now() + 10_000;
   while (!(await condition())) {
     if (performance.now() > deadline) throw new Error(`Timed out waiting for: ${condition.toString()}`);
