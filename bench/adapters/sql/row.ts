@@ -1,0 +1,28 @@
+import { randomUUID } from 'node:crypto';
+import { openDatabase } from '../../sql/database.js';
+import type { Contestant, ContestantSettings } from '../../support/contestant.js';
+
+const INSERT = {
+  name: 'insert',
+  text: 'INSERT INTO bare (name, owner, first_token, last_token, expires_at) VALUES (?, ?, ?, ?, ?)',
+};
+export const DELETE = { name: 'delete', text: 'DELETE FROM bare WHERE name = ? AND owner = ?' };
+
+/**
+ * Baseline for a lock in a table: inserts a row to acquire and deletes it to release. Only works for uncontended keys.
+ */
+export async function open({ url, leaseMs, poolSize = 1 }: ContestantSettings, remove = DELETE): Promise<Contestant> {
+  const database = await openDatabase({ url, connections: poolSize });
+  return {
+    acquire: async (key) => {
+      const owner = randomUUID();
+      const now = Date.now();
+      await database.run(INSERT, [key, owner, now * 1000, now * 1000 + 63, now + leaseMs]);
+      return async () => {
+        await database.run(remove, [key, owner]);
+        return true;
+      };
+    },
+    close: () => database.close(),
+  };
+}

@@ -1,0 +1,26 @@
+import type { Bench } from '../support/bench.js';
+import { rateOf, waitsOf } from '../support/crowd.figures.js';
+import { percentile } from '../support/statistics.js';
+import { crowds } from './crowds.js';
+import { ourField } from './field.js';
+
+const BUSY_WORKERS = 100;
+
+export const redisUnequal: Bench = {
+  name: `Redis, one key, ${String(BUSY_WORKERS)} workers in one process against 1 in another`,
+  settings: `wait time of the single worker; its fair share is one turn in ${String(BUSY_WORKERS + 1)} at the total grant rate; nestjs-locked: 64 turns, 25 ms`,
+  contestants: ourField(async (entrant, { ms }) => {
+    const { logs } = await crowds(entrant, { processes: [BUSY_WORKERS, 1], ms });
+    const waits = waitsOf(logs.slice(1));
+    const rate = rateOf(logs, ms);
+    const shareMs = ((BUSY_WORKERS + 1) / rate) * 1000;
+    const meanMs = waits.reduce((sum, wait) => sum + wait, 0) / waits.length;
+    return {
+      'mean wait ÷ share': meanMs / shareMs,
+      'share ms': shareMs,
+      'wait p50 ms': percentile(waits, 50),
+      'wait p99 ms': percentile(waits, 99),
+      'grants/s': rate,
+    };
+  }),
+};

@@ -1,0 +1,105 @@
+import type { Figures } from './bench.js';
+import type { Crowd, CrowdLog } from './crowd.js';
+import { jain, percentile } from './statistics.js';
+
+export interface Held {
+  readonly process: number;
+  readonly worker: number;
+  readonly granted: number;
+  readonly released: number;
+  readonly token: number;
+}
+
+/** Merges the logs of all processes into one list, sorted by grant time. */
+export function holdsOf(logs: readonly CrowdLog[]): Held[] {
+  const holds = logs.flatMap(({ worker, granted, released, token }, process) =>
+    Array.from(granted, (at, i) => ({
+      process,
+      worker: worker[i] ?? NaN,
+      granted: at,
+      released: released[i] ?? NaN,
+      token: token[i] ?? NaN,
+    })),
+  );
+  return holds.sort((a, b) => a.granted - b.granted);
+}
+
+/** Returns the highest number of concurrent holders. */
+export function mostInside(logs: readonly CrowdLog[]): number {
+  const events = holdsOf(logs).flatMap(({ granted, released }) => [
+    { at: granted, change: 1 },
+    { at: released, change: -1 },
+  ]);
+  // Sort releases before grants: a release and a grant at the same instant do not overlap.
+  events.sort((a, b) => a.at - b.at || a.change - b.change);
+  let holders = 0;
+  return events.reduce((max, { change }) => Math.max(max, (holders += change)), 0);
+}
+
+/** Counts violations of mutual exclusion: the number of overlapping grants or of lost updates, whichever is higher. */
+export function twoInside(logs: readonly CrowdLog[]): number {
+  let overlaps = 0;
+  let freeAt = -Infinity;
+  for (const { granted, released } of holdsOf(logs)) {
+    if (granted < freeAt) overlaps++;
+    freeAt = Math.max(freeAt, released);
+  }
+  return Math.max(
+    overlaps,
+    logs.reduce((sum, { lost }) => sum + lost, 0),
+  );
+}
+
+/** Counts the grants whose token is not greater than that of the previous grant. */
+export function backwardTokens(logs: readonly CrowdLog[]): number {
+  return holdsOf(logs).filter(({ token }, i, holds) => token <= (holds[i - 1]?.token ?? NaN)).length;
+}
+
+/** Returns the number of grants of each worker, across all processes. */
+export function grantsOf(logs: readonly CrowdLog[], workers: number): number[] {
+  return logs.flatMap(({ worker }) => {
+    const grants = Array.from({ length: workers }, () => 0);
+    for (const index of worker) grants[index] = (grants[index] ?? 0) + 1;
+    return grants;
+  });
+}
+
+export function waitsOf(logs: readonly CrowdLog[]): number[] {
+  return logs.flatMap(({ asked, granted }) => Array.from(granted, (at, i) => at - (asked[i] ?? NaN)));
+}
+
+/** Returns the grants before the deadline. Pending requests are still granted after it, but under less contention. */
+function listGrantsBeforeDeadline(logs: readonly CrowdLog[], ms: number): Held[] {
+  const end = Math.min(...logs.map(({ startAt }) => startAt)) + ms;
+  return holdsOf(logs).filter(({ granted }) => granted < end);
+}
+
+export function rateOf(logs: readonly CrowdLog[], ms: number): number {
+  return listGrantsBeforeDeadline(logs, ms).length / (ms / 1000);
+}
+
+/**
+ * Returns how often per second the key moved to a different worker. This excludes a worker that immediately reacquires
+ * its own key.
+ */
+function getHolderChangeRate(logs: readonly CrowdLog[], ms: number): number {
+  const changes = listGrantsBeforeDeadline(logs, ms).filter(({ process, worker }, i, holds) => {
+    const previous = holds[i - 1];
+    return previous && (previous.process !== process || previous.worker !== worker);
+  });
+  return changes.length / (ms / 1000);
+}
+
+/** Computes throughput, wait times and fairness for processes that all have the same number of workers. */
+export function crowdFigures(logs: readonly CrowdLog[], workload: Pick<Crowd, 'workers' | 'ms'>): Figures {
+  const grants = grantsOf(logs, workload.workers);
+  const waits = waitsOf(logs);
+  return {
+    'grants/s': rateOf(logs, workload.ms),
+    'holder changes/s': getHolderChangeRate(logs, workload.ms),
+    'wait p50 ms': percentile(waits, 50),
+    'wait p99 ms': percentile(waits, 99),
+    Jain: jain(grants),
+    'min/max grants': Math.min(...grants) / Math.max(...grants),
+  };
+}

@@ -1,0 +1,18 @@
+import { type CallOptions, type Locker, LockTimeoutError } from 'nestjs-locked/core';
+import type { Contestant } from './contestant.js';
+
+/** Wraps a `Locker` with any backend in the adapter interface. */
+export function asContestant(locks: Locker, options?: CallOptions): Contestant {
+  return {
+    acquire: async (key) => {
+      try {
+        const lease = await locks.acquire(key, options);
+        return Object.assign(async () => (await lease.release()).released, { token: lease.token });
+      } catch (error) {
+        if (error instanceof LockTimeoutError) return undefined;
+        throw error;
+      }
+    },
+    close: () => locks.close(),
+  };
+}

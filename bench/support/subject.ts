@@ -1,0 +1,27 @@
+/** The lock under test: an adapter and its configuration. */
+export interface Entrant {
+  /** The path of the adapter, relative to `adapters/` and without an extension. */
+  readonly module: string;
+  readonly retryMs: number;
+  readonly handOver?: false | { readonly turns: number };
+  /** The maximum number of connections, for libraries that have a pool. */
+  readonly poolSize?: number;
+}
+
+export const OURS = 'nestjs-locked';
+export const CONTROL = 'no-lock';
+
+/** Fails the benchmark if a lock has violations. For the negative control, fails if the check found none. */
+export function mustNotHappen(description: string, count: number, { module }: Entrant): void {
+  if (module === CONTROL) {
+    if (count === 0)
+      throw new Error(`The check for "${description}" found no violation without a lock, so the check is broken.`);
+  } else if (count > 0) {
+    throw new Error(`${module}: ${description} (${count} violations).`);
+  }
+}
+
+/** Like {@link mustNotHappen}, for guarantees that only nestjs-locked gives. Ignores all other subjects. */
+export function weMustNot(description: string, count: number, entrant: Entrant): void {
+  if (entrant.module.endsWith(OURS)) mustNotHappen(description, count, entrant);
+}

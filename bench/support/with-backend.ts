@@ -1,0 +1,28 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { KindName } from '../../test/support/servers/server-kinds.js';
+import { startServer } from '../../test/support/servers/start-server.js';
+
+/** Runs `work` with the URL of a temporary backend, and cleans up afterwards. */
+export type OnStore = <T>(work: (url: string) => Promise<T>) => Promise<T>;
+
+export const onServer =
+  (kind: KindName): OnStore =>
+  async (work) => {
+    const server = await startServer(kind);
+    try {
+      return await work(server.url);
+    } finally {
+      await server.stop();
+    }
+  };
+
+export const onFile: OnStore = async (work) => {
+  const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-readers-'));
+  try {
+    return await work(`sqlite:${join(folder, 'locks.db')}`);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+};
