@@ -8,6 +8,7 @@ export { LockInterceptor } from './nest/invocation/lock.interceptor.js';
 export { Leader, type LeaderOptions } from './nest/decorators/leader.decorator.js';
 export { LockKey } from './nest/decorators/lock-key.decorator.js';
 export type { ContextKey } from './nest/decorators/lock.metadata.js';
+export { type PostponableJob, postponeWhenBusy } from './nest/messages/postpone-when-busy.js';
 export { LockModule } from './nest/module/lock.module.js';
 export type {
   BackendSource,

@@ -18,6 +18,7 @@ export {
   lockChannels,
 } from './diagnostics/channel.js';
 export type {
+  DroppedEvent,
   PermitsEvent,
   RefusedEvent,
   ReleasedEvent,

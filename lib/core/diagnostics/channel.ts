@@ -70,6 +70,17 @@ export interface PermitsEvent extends LockEvent {
   readonly counted: number;
 }
 
+/**
+ * A locked message handler did not run, and the message will not be delivered again. RabbitMQ routes a rejected message
+ * to the queue's dead-letter exchange, if there is one.
+ */
+export interface DroppedEvent extends LockEvent {
+  /** The class and method, for example `OrdersController.onPaid`. */
+  readonly handler: string;
+  /** Why the handler did not run: a LockError, or the error of a key function. */
+  readonly error: unknown;
+}
+
 /** A tick of a scheduled job did not run normally in this process. A tick is a time at which the schedule is due. */
 export interface TickEvent extends LockEvent {
   /**
@@ -100,6 +111,7 @@ export interface LockEvents {
   readonly trouble: TroubleEvent;
   readonly permits: PermitsEvent;
   readonly tick: TickEvent;
+  readonly dropped: DroppedEvent;
 }
 
 type Channels = { readonly [Name in keyof LockEvents]: Channel<unknown, LockEvents[Name]> };
@@ -117,6 +129,7 @@ export const lockChannels: Channels = {
   trouble: createChannel('trouble'),
   permits: createChannel('permits'),
   tick: createChannel('tick'),
+  dropped: createChannel('dropped'),
 };
 
 function createChannel<Name extends keyof LockEvents>(name: Name): Channel<unknown, LockEvents[Name]> {

@@ -35,6 +35,7 @@ const UNINTERCEPTED_CLASSES: readonly (readonly [key: string, handler: string, k
 ];
 
 const MESSAGE_HANDLER = 1;
+const EVENT_HANDLER = 2;
 const GRAPHQL_REQUEST_TYPES = new Set<unknown>(['Query', 'Mutation']);
 
 /**
@@ -83,4 +84,9 @@ export function hasMessageHandlers(type: unknown): type is object {
   if (Reflect.hasMetadata(GATEWAY, type as object)) return true;
   const names = new MetadataScanner().getAllMethodNames(prototype);
   return names.some((name) => Reflect.hasMetadata(RPC_HANDLER, prototype[name] ?? {}));
+}
+
+/** Whether the method has `@EventPattern`. */
+export function isEventHandler(method: object): boolean {
+  return Reflect.getMetadata(RPC_HANDLER, method) === EVENT_HANDLER;
 }

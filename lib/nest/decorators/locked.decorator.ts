@@ -1,5 +1,5 @@
 import { UseInterceptors } from '@nestjs/common';
-import { DisconnectSignalInterceptor } from '../invocation/disconnect-signal.js';
+import { HandlerContextInterceptor } from '../invocation/handler-context.js';
 import { LockKeyError, LockUsageError } from '../../core/contract/errors.js';
 import { returnsObservable, returnsPromise } from '../results/declared-result.js';
 import type { JobOptions } from '../../core/contract/options.js';
@@ -106,7 +106,7 @@ export function Locked<
     injectLockService(target);
     const locked: LockedMethod = { name, property, rule, resolveKeys, returns };
     descriptor.value = wrapMethod(method as Method, locked);
-    UseInterceptors(new DisconnectSignalInterceptor(locked))(target, property, descriptor);
+    UseInterceptors(new HandlerContextInterceptor(locked))(target, property, descriptor);
     addErrorHandling(target, property, descriptor);
   };
   return decorate as LockedDecorator<K, S, A, V>;

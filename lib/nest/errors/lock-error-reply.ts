@@ -1,6 +1,7 @@
 import type { ArgumentsHost } from '@nestjs/common';
 import { throwError } from 'rxjs';
 import type { LockError } from '../../core/contract/errors.js';
+import { findBrokerDelivery } from '../messages/delivery.js';
 import { logLockError } from './lock-error.log.js';
 import { lockErrorToHttp } from './lock-error-to-http.js';
 
@@ -33,7 +34,7 @@ export function replyWithLockError(error: LockError, host: ArgumentsHost): unkno
   switch (transport) {
     case 'rpc': {
       const grpc = { code: GRPC_STATUS[status] ?? GRPC_INTERNAL, message: `${code}: ${message}` };
-      return throwError(() => (isGrpc(host) ? grpc : reply));
+      return findBrokerDelivery(host)?.onUnhandledError(error) ?? throwError(() => (isGrpc(host) ? grpc : reply));
     }
     case 'ws':
       sendSocketException(host.switchToWs().getClient<SocketClient>(), reply);

@@ -2,13 +2,15 @@ import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/com
 import { catchError, type Observable, throwError } from 'rxjs';
 import { LockError } from '../../core/contract/errors.js';
 import { getRawResponse } from '../invocation/disconnect-signal.js';
-import { logLockError } from './lock-error.log.js';
+import { getDelivery } from '../messages/delivery.js';
+import { logLockError, markAsLogged } from './lock-error.log.js';
 import { lockErrorToHttp } from './lock-error-to-http.js';
 import { toNonHttpLockError } from './non-http-error.js';
 
 /**
  * Intercepts lock errors that a handler throws. For HTTP, it logs the error and sets the response headers, regardless
  * of which filter sends the response. For other transports, it tags the error so that NonHttpErrorFilter catches it.
+ * It also shows a message's Delivery when the handler and its interceptors have ended.
  */
 export class LockErrorInterceptor implements NestInterceptor {
   /**
@@ -19,13 +21,18 @@ export class LockErrorInterceptor implements NestInterceptor {
 
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
     const mapError = (error: unknown) => (error instanceof LockError ? this.#handleError(error, context) : error);
-    return next.handle().pipe(catchError((error: unknown) => throwError(() => mapError(error))));
+    const result = next.handle().pipe(catchError((error: unknown) => throwError(() => mapError(error))));
+    return getDelivery(context)?.track(result) ?? result;
   }
 
   #handleError(error: LockError, context: ExecutionContext): LockError {
     const transport = context.getType<string>();
-    // WebSocket gateways run global interceptors, but not global filters.
-    if (transport !== 'http') return toNonHttpLockError(error, this.isGlobal && transport !== 'ws');
+    if (transport !== 'http') {
+      // WebSocket gateways run global interceptors, but not global filters.
+      const tagged = toNonHttpLockError(error, this.isGlobal && transport !== 'ws');
+      if (getDelivery(context)?.isRefusedEvent) markAsLogged(tagged);
+      return tagged;
+    }
     logLockError(error, transport);
     const response = getRawResponse(context);
     if (response?.headersSent === false) {

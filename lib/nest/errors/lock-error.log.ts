@@ -25,6 +25,11 @@ export function logLockError(error: LockError, transport: string): void {
   else warnRateLimited(logger, error, transport);
 }
 
+/** Makes {@link logLockError} skip an error that is logged elsewhere. */
+export function markAsLogged(error: LockError): void {
+  logged.add(error);
+}
+
 function warnRateLimited(logger: Logger, { code, message, key }: LockError, transport: string): void {
   // Messages that differ only in numbers, such as the time waited, count as the same warning. The key is ignored too.
   const signature = `${code} ${message.replaceAll(/\d+/g, '')}`;

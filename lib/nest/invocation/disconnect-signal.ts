@@ -1,45 +1,4 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
-import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
-import type { Observable } from 'rxjs';
-
-/** The handler that is about to be called, and the disconnect signal of its request. */
-interface HandlerCall {
-  readonly handler: object;
-  readonly signal: AbortSignal;
-}
-
-const currentCall = new AsyncLocalStorage<HandlerCall | undefined>();
-
-/**
- * Passes a disconnect signal to a `@Locked` handler, so that it stops waiting for the lock when the HTTP client
- * disconnects.
- */
-export class DisconnectSignalInterceptor implements NestInterceptor {
-  /** @param handler identifies the handler in calls to `getDisconnectSignal` */
-  constructor(private readonly handler: object) {}
-
-  intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
-    const signal = createDisconnectSignal(context);
-    return signal ? currentCall.run({ handler: this.handler, signal }, () => next.handle()) : next.handle();
-  }
-}
-
-/**
- * Returns the disconnect signal of the current request, if it is meant for this handler. Other locks in the same
- * request, such as those that an interceptor acquires, do not receive the signal.
- */
-export function getDisconnectSignal(handler: object): AbortSignal | undefined {
-  const call = currentCall.getStore();
-  return call?.handler === handler ? call.signal : undefined;
-}
-
-/**
- * Hides the signal from the handler's body. The handler keeps running after a disconnect, and a recursive call must not
- * be aborted.
- */
-export function runWithoutDisconnectSignal<T>(callback: () => T): T {
-  return currentCall.getStore() ? currentCall.run(undefined, callback) : callback();
-}
+import type { ExecutionContext } from '@nestjs/common';
 
 /** The Node.js response object. Express exposes it directly, and Fastify as `reply.raw`. */
 interface RawResponse {

@@ -5,6 +5,7 @@ import { createDisconnectSignal } from './disconnect-signal.js';
 import { isSseHandler } from '../decorators/handler.kind.js';
 import { type RunUnderLock, lockObservable } from '../results/locked-result.js';
 import { getHandlerLock } from '../decorators/lock.metadata.js';
+import { getDelivery } from '../messages/delivery.js';
 import { getLocker, LockService, describeReplacement } from '../module/lock.service.js';
 import { LockNotBoundError } from '../../core/contract/errors.js';
 import { returnsObservable } from '../results/declared-result.js';
@@ -38,7 +39,16 @@ export class LockInterceptor implements NestInterceptor {
           ? AbortSignal.any([unsubscribeSignal, disconnectSignal])
           : (unsubscribeSignal ?? disconnectSignal);
       const args = [context];
-      return await rule.run(locker, validateKeyFunctionResult(getKey(context), args), { signal, args }, callback);
+      const resolveKeys = (): string | readonly string[] => validateKeyFunctionResult(getKey(context), args);
+      const delivery = getDelivery(context);
+      if (!delivery) return await rule.run(locker, resolveKeys(), { signal, args }, callback);
+      const handler = `${context.getClass().name}.${context.getHandler().name}`;
+      return await delivery.run({
+        ...rule.describeCall(locker, { signal, args }),
+        handler,
+        resolveKeys,
+        body: callback,
+      });
     };
     // Unsubscribing does not stop a running handler, so the lock is held until the handler settles, even if the lease
     // is lost.

@@ -140,6 +140,12 @@ export class LockRule {
     return locker.run(keys, this.#getCallSettings(locker, call), callback);
   }
 
+  /** Returns what a message handler needs to acquire the lock itself, instead of calling {@link run}. */
+  describeCall(locker: Locker, call: CallDetails): { locker: Locker; settings: Settings; limitsWait: boolean } {
+    const limitsWait = this.#options.wait !== undefined || this.#options.onBusy !== undefined;
+    return { locker, settings: this.#getCallSettings(locker, call), limitsWait };
+  }
+
   /** Whether the current async context already holds all of these keys. */
   isReentrant(locker: Locker, keys: unknown): boolean {
     const { namespace } = this.getSettings(locker);

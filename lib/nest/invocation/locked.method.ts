@@ -1,5 +1,5 @@
 import { callJob } from './job.method.js';
-import { getDisconnectSignal, runWithoutDisconnectSignal } from './disconnect-signal.js';
+import { getHandlerContext, runWithoutHandlerContext } from './handler-context.js';
 import { lockPromise, lockObservable, type RunUnderLock, type StreamingOptions } from '../results/locked-result.js';
 import { getBoundLocker, getBoundTransactionRunner, isUnderConstruction, warnIfInTransaction } from './lock.binding.js';
 import { LockUsageError } from '../../core/contract/errors.js';
@@ -10,10 +10,11 @@ import { promiseOrObservable } from '../results/undeclared-result.js';
 /** Handles one call of a `@Locked` method. */
 export function callLocked(locked: LockedMethod, method: Method, self: unknown, args: unknown[]): unknown {
   const { rule, name } = locked;
-  const disconnectSignal = getDisconnectSignal(locked);
+  const context = getHandlerContext(locked);
+  const disconnectSignal = context?.disconnectSignal;
   const isInConstructor = isUnderConstruction(self);
-  const call = disconnectSignal
-    ? () => runWithoutDisconnectSignal(() => Reflect.apply(method, self, args))
+  const call = context
+    ? () => runWithoutHandlerContext(() => Reflect.apply(method, self, args))
     : () => Reflect.apply(method, self, args);
   const invoke = rule.dataSource === undefined ? call : async () => requireCompleteResult(name, await call());
   if (rule.job) return callJob(locked, rule.job, self, args, isInConstructor, withTransaction(locked, self, invoke));
@@ -23,6 +24,15 @@ export function callLocked(locked: LockedMethod, method: Method, self: unknown, 
       unsubscribeSignal && disconnectSignal
         ? AbortSignal.any([unsubscribeSignal, disconnectSignal])
         : (unsubscribeSignal ?? disconnectSignal);
+    if (context?.delivery) {
+      return context.delivery.run({
+        ...rule.describeCall(locker, { signal, args, self }),
+        handler: name,
+        resolveKeys: () => locked.resolveKeys(self, args),
+        body,
+        wrap: (callback) => withTransaction(locked, self, callback),
+      });
+    }
     const keys = locked.resolveKeys(self, args);
     // A method with `transaction` needs no warning, because starting its transaction inside another one throws.
     if (rule.dataSource === undefined) warnIfInTransaction(self, name, () => rule.isReentrant(locker, keys));

@@ -11,6 +11,8 @@ import { LockerRegistry } from '../module/locker.registry.js';
 @Injectable()
 export class ApplicationLocks implements OnApplicationShutdown {
   readonly lockers = new LockerRegistry();
+  /** `shutdown.drain` in ms, for each Locker. */
+  readonly drainTimeouts = new Map<Locker, number>();
   /** The Lockers that are draining. `at` is the drain deadline, in monotonic ms. */
   readonly #draining = new Map<Locker, { readonly at: number; readonly timer: NodeJS.Timeout }>();
 

@@ -3,6 +3,7 @@ import { DiscoveryModule, ModulesContainer } from '@nestjs/core';
 import { ApplicationJobs } from './application-jobs.js';
 import { ApplicationLeaders } from './application-leaders.js';
 import { ApplicationLocks, ApplicationLocksModule } from './application-locks.module.js';
+import { ApplicationMessages } from './application-messages.js';
 import { NEAREST, setModuleDistance } from './module-order.js';
 
 /** Signals leaders and jobs to stop before any other module is destroyed, because they may depend on those modules. */
@@ -20,9 +21,9 @@ class BackgroundTasksShutdown implements OnModuleDestroy {
   }
 }
 
-/** Runs the leaders and the job catch-ups. It starts after all other modules and stops before them. */
+/** Runs the leaders, job catch-ups and waiting events. It starts after all other modules and stops before them. */
 @Module({
   imports: [DiscoveryModule, ApplicationLocksModule],
-  providers: [BackgroundTasksShutdown, ApplicationLeaders, ApplicationJobs],
+  providers: [BackgroundTasksShutdown, ApplicationLeaders, ApplicationJobs, ApplicationMessages],
 })
 export class BackgroundTasksModule {}

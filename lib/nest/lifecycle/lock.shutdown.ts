@@ -18,7 +18,7 @@ export class LockShutdown implements BeforeApplicationShutdown, OnApplicationShu
 
   constructor(
     private readonly lockers: Lockers,
-    private readonly application: Pick<ApplicationLocks, 'drain'>,
+    private readonly application: Pick<ApplicationLocks, 'drain' | 'drainTimeouts'>,
     modules: ModulesContainer,
     { wait = 1_000, drain = 10_000, ...unknown }: ShutdownOptions = {},
   ) {
@@ -27,6 +27,7 @@ export class LockShutdown implements BeforeApplicationShutdown, OnApplicationShu
     }
     this.#waitMs = parseDuration('shutdown.wait', wait);
     this.#drainMs = parseDuration('shutdown.drain', drain);
+    for (const locker of lockers.values()) application.drainTimeouts.set(locker, this.#drainMs);
     // The module that provides a borrowed connection must not close it before the locks are released.
     if (this.#borrowingLockers.length > 0) closeSiblingImportsLast(modules, ApplicationLocksModule);
   }

@@ -18,6 +18,13 @@ const DIFFERENT_OPTIONS =
 const SEPARATE_MEMORY =
   'each time with its own memory backend. Locks in one backend do not exclude locks in the other.';
 
+const optionsByLocker = new WeakMap<Locker, LockerOptions>();
+
+/** Returns the options that the application set explicitly for a Locker, without the defaults. */
+export function getLockerOptions(locker: Locker): LockerOptions {
+  return optionsByLocker.get(locker) ?? {};
+}
+
 interface Entry extends BackendConfig {
   readonly locker: Promise<Locker>;
 }
@@ -56,7 +63,9 @@ export class LockerRegistry {
     // A backend without `close` is a memory backend. Reuse it, because a second instance would not see the locks of the
     // first.
     const backend = existing && !existing.close ? existing : await openBackend(source);
-    return new Locker(backend, { ...options, name });
+    const locker = new Locker(backend, { ...options, name });
+    optionsByLocker.set(locker, options);
+    return locker;
   }
 
   /** Whether this is a memory backend and another import uses a separate memory backend under the same name. */

@@ -1,0 +1,212 @@
+/*
+ * Refusing an event that its broker cannot redeliver would lose it, so such events wait in the backlog instead.
+ *
+ * The backlog has a FIFO queue for each key. Only the first event of a queue acquires the lock, and it retries until
+ * its handler starts. The next event then takes its place, in time for a local handover. This has three effects:
+ *
+ * - The events of a key start in the order of their arrival, also across a backend outage.
+ * - An outage costs one retry loop per key, regardless of the number of events.
+ * - The Locker sees one waiter per key, so a burst of events does not use up the quota of other callers.
+ */
+
+import { MAX_LEASE_MS } from '../../core/contract/deadline.js';
+import {
+  isLockError,
+  LockAbortedError,
+  type LockError,
+  type LockErrorContext,
+  LockQuotaError,
+  LockShutdownError,
+  LockTimeoutError,
+} from '../../core/contract/errors.js';
+import type { Settings } from '../../core/contract/options.js';
+import { lockChannels } from '../../core/diagnostics/channel.js';
+import type { Locker } from '../../core/locker.js';
+import { systemClock } from '../../core/util/clock.js';
+import { Fifo, type FifoEntry } from '../../core/util/fifo.js';
+import { exponentialDelay, jittered, sleep } from '../../core/util/retry.js';
+import { getLockerOptions } from '../module/locker.registry.js';
+import { describeSource, isPermanent, type LockAttempt } from './lock-attempt.js';
+import { getMessageLog } from './message.log.js';
+
+/** The most events that can wait for one backend in one process, unless `quota.waiting` is set. */
+const MAX_BACKLOG = 100_000;
+
+const FIRST_RETRY_MS = 50;
+const MAX_RETRY_MS = 1_000;
+
+class Entry implements FifoEntry<Entry> {
+  previous: Entry | undefined;
+  next: Entry | undefined;
+  isQueued = true;
+  /** Called when the entry becomes the first of its queue. */
+  wake: (() => void) | undefined;
+  readonly cancellation = new AbortController();
+  readonly since = systemClock.mono();
+}
+
+class EventQueue extends Fifo<Entry> {
+  /** Why the first event is still waiting, if the reason is not a busy lock. */
+  failure: unknown;
+}
+
+const backlogs = new WeakMap<Locker, Backlog>();
+
+export function getBacklog(locker: Locker): Backlog {
+  let backlog = backlogs.get(locker);
+  if (!backlog) backlogs.set(locker, (backlog = new Backlog(locker)));
+  return backlog;
+}
+
+/** The events that wait for the locks of one Locker. */
+class Backlog {
+  readonly #queues = new Map<string, EventQueue>();
+  #waiting = 0;
+  /** Events that are waiting or being handled. */
+  #unfinished = 0;
+  #onIdle: (() => void) | undefined;
+  #isStopped = false;
+
+  constructor(private readonly locker: Locker) {}
+
+  /**
+   * Runs the handler as soon as its lock can be acquired.
+   *
+   * @param waitMs how long the event may wait; can be `Infinity`
+   */
+  async run(attempt: LockAttempt, waitMs: number): Promise<unknown> {
+    const id = attempt.storeKeys.join('\n');
+    const queue = this.#queues.get(id) ?? new EventQueue();
+    this.#assertHasRoom(attempt, queue);
+    const entry = new Entry();
+    this.#queues.set(id, queue);
+    queue.push(entry);
+    this.#waiting++;
+    this.#unfinished++;
+    const leave = (): void => this.#leave(id, queue, entry);
+    try {
+      const { signal: callerSignal } = attempt.settings;
+      const { signal: ownSignal } = entry.cancellation;
+      const signal = callerSignal ? AbortSignal.any([callerSignal, ownSignal]) : ownSignal;
+      const wait = { entry, queue, signal, deadline: entry.since + waitMs };
+      if (queue.head !== entry) await this.#waitUntilFirst(attempt, wait);
+      return await this.#acquireWithRetry(attempt, wait, leave);
+    } catch (error) {
+      const isCancelled = entry.isQueued && this.#isStopped && error instanceof LockAbortedError;
+      throw isCancelled ? new LockShutdownError(this.#errorContext(attempt)) : error;
+    } finally {
+      leave();
+      if (--this.#unfinished === 0) this.#onIdle?.();
+    }
+  }
+
+  /**
+   * Resolves when all events are handled. After `timeoutMs`, it drops those that are still waiting.
+   *
+   * @returns whether it dropped an event
+   */
+  async drain(timeoutMs: number): Promise<boolean> {
+    if (this.#unfinished > 0) {
+      const idle = new AbortController();
+      this.#onIdle = () => idle.abort();
+      await sleep(timeoutMs, { signal: idle.signal, keepAlive: true });
+    }
+    this.#isStopped = true;
+    const reason = new LockShutdownError();
+    const entries = [...this.#queues.values()].flatMap((queue) => [...queue]);
+    for (const entry of entries) entry.cancellation.abort(reason);
+    return entries.length > 0;
+  }
+
+  #assertHasRoom(attempt: LockAttempt, queue: EventQueue): void {
+    const { waiting = MAX_BACKLOG, waitingPerKey = Infinity } = getLockerOptions(this.locker).quota ?? {};
+    const refuse = (what: string, limit: number): LockError =>
+      this.#refuse(attempt, new LockQuotaError(what, limit, this.#errorContext(attempt)), 0);
+    if (queue.size >= waitingPerKey) throw refuse('events waiting for this key', waitingPerKey);
+    if (this.#waiting >= waiting) throw refuse('events waiting for locks', waiting);
+  }
+
+  async #waitUntilFirst(attempt: LockAttempt, { entry, queue, signal, deadline }: Wait): Promise<void> {
+    await new Promise<void>((resolve) => {
+      const wake = (): void => {
+        timer?.cancel();
+        signal.removeEventListener('abort', wake);
+        resolve();
+      };
+      const timer = deadline === Infinity ? undefined : systemClock.setTimer(wake, deadline - entry.since, true);
+      entry.wake = wake;
+      if (signal.aborted) wake();
+      else signal.addEventListener('abort', wake);
+    });
+    if (signal.aborted) throw new LockAbortedError({ ...this.#errorContext(attempt), cause: signal.reason });
+    if (queue.head === entry) return;
+    // During an outage the key is not known to be busy, so `onBusy` must not apply.
+    if (queue.failure !== undefined) throw queue.failure as Error;
+    const waitedMs = systemClock.mono() - entry.since;
+    throw this.#refuse(attempt, new LockTimeoutError(waitedMs, this.#errorContext(attempt)), waitedMs);
+  }
+
+  async #acquireWithRetry(attempt: LockAttempt, wait: Wait, onStart: () => void): Promise<unknown> {
+    const { entry, queue, signal, deadline } = wait;
+    for (let retry = 0; ; retry++) {
+      const waitMs = Math.min(MAX_LEASE_MS, Math.max(1, deadline - systemClock.mono()));
+      const settings: Settings = { ...attempt.settings, waitMs, signal };
+      try {
+        return await attempt.run(settings, () => {
+          queue.failure = undefined;
+          onStart();
+        });
+      } catch (error) {
+        // An entry leaves the queue when its handler starts, so a later error belongs to the handler.
+        if (!entry.isQueued || !this.#canRetry(error)) throw error;
+        // A timeout before the deadline comes from `shutdown.wait`, which does not apply to the backlog.
+        const isTimeout = error instanceof LockTimeoutError;
+        if (!isTimeout && retry === 0) getMessageLog(this.locker).add(attempt.handler, 'delayed', error);
+        queue.failure = isTimeout ? undefined : error;
+        const now = systemClock.mono();
+        if (now >= deadline)
+          throw isTimeout ? new LockTimeoutError(now - entry.since, this.#errorContext(attempt)) : error;
+        const delayMs = jittered(exponentialDelay(retry, FIRST_RETRY_MS, MAX_RETRY_MS));
+        await sleep(Math.min(delayMs, deadline - now), { signal, keepAlive: true });
+        if (queue.failure !== undefined && systemClock.mono() >= deadline) throw error;
+      }
+    }
+  }
+
+  #canRetry(error: unknown): boolean {
+    if (isPermanent(error) || this.#isStopped) return false;
+    const code = isLockError(error) ? error.code : undefined;
+    if (code === 'LOCK_ABORTED' || code === 'LOCK_SHUTDOWN') return false;
+    // Only a quota that the application has set may drop an event.
+    const { held, waiting } = getLockerOptions(this.locker).quota ?? {};
+    return code !== 'LOCK_QUOTA' || (held === undefined && waiting === undefined);
+  }
+
+  #leave(id: string, queue: EventQueue, entry: Entry): void {
+    if (!entry.isQueued) return;
+    entry.isQueued = false;
+    this.#waiting--;
+    const wasFirst = queue.head === entry;
+    queue.remove(entry);
+    if (queue.size === 0) this.#queues.delete(id);
+    else if (wasFirst) queue.head?.wake?.();
+  }
+
+  /** Publishes a refusal that the Locker has not seen. */
+  #refuse(attempt: LockAttempt, error: LockError, waitedMs: number): LockError {
+    lockChannels.refused.publish({ ...describeSource(attempt), code: error.code, waitedMs });
+    return error;
+  }
+
+  #errorContext({ storeKeys: [key] }: LockAttempt): LockErrorContext {
+    return { key, backend: this.locker.backend.name };
+  }
+}
+
+interface Wait {
+  readonly entry: Entry;
+  readonly queue: EventQueue;
+  readonly signal: AbortSignal;
+  /** In monotonic ms. */
+  readonly deadline: number;
+}

@@ -1,0 +1,41 @@
+import { type Duration, parseDuration } from '../../core/contract/duration.js';
+import { LockUsageError } from '../../core/contract/errors.js';
+import type { Taken } from '../../core/contract/options.js';
+
+/** The part of a BullMQ job that {@link postponeWhenBusy} uses. */
+export interface PostponableJob {
+  readonly token?: string | undefined;
+  moveToDelayed(timestamp: number, token?: string): Promise<unknown>;
+}
+
+/**
+ * Options for `@Locked` on the `process()` method of a BullMQ processor. If the key is busy, the job moves to the
+ * delayed set. It uses none of its attempts, and does not occupy a worker slot while it waits.
+ *
+ * ```ts
+ * @Locked('order:<job.data.orderId>', postponeWhenBusy())
+ * async process(job: Job<Payment>): Promise<void> {}
+ * ```
+ *
+ * @param delay the average delay; default 1 s. Each job gets between 50 % and 150 % of it, so that jobs with the same
+ *   key do not all return together.
+ * @throws LockOptionsError if `delay` is not a positive duration
+ */
+export function postponeWhenBusy(delay: Duration = '1s'): {
+  readonly wait: 0;
+  readonly onBusy: (busy: Taken, job: PostponableJob) => Promise<never>;
+} {
+  const delayMs = parseDuration('delay', delay, { min: 1 });
+  return {
+    wait: 0,
+    async onBusy(busy, job) {
+      if (typeof (job as Partial<PostponableJob> | undefined)?.moveToDelayed !== 'function') {
+        const message = 'postponeWhenBusy() needs a BullMQ job as the first argument of the locked method.';
+        throw new LockUsageError(message, { cause: busy });
+      }
+      await job.moveToDelayed(Date.now() + Math.round(delayMs * (0.5 + Math.random())), job.token);
+      // BullMQ recognises its DelayedError by name, so this package does not have to load BullMQ.
+      throw Object.assign(new Error('The job was postponed, because its lock is busy.'), { name: 'DelayedError' });
+    },
+  };
+}
