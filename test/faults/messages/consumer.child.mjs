@@ -1,0 +1,104 @@
+// A NestJS microservice with one locked handler. fleet.ts starts it with its configuration, and receives its events.
+// It uses the version of the package that its location resolves.
+import 'reflect-metadata';
+import { subscribe } from 'node:diagnostics_channel';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Catch, Controller, Module, UseFilters, UseGuards, UseInterceptors } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { Ctx, EventPattern, MessagePattern, Payload, Transport } from '@nestjs/microservices';
+import { Locked, LockError, LockModule, UseLock } from 'nestjs-locked';
+import { catchError, of, retry, throwError } from 'rxjs';
+
+const config = JSON.parse(process.argv[2]);
+const report = (type, details) => process.send({ type, ...details });
+const isManualAck = config.options.noAck === false;
+
+process.once('disconnect', () => process.exit(1));
+subscribe('nestjs-locked:refused', ({ code }) => report('refused', { code }));
+subscribe('nestjs-locked:dropped', ({ handler, error }) => report('dropped', { handler, code: error.code }));
+
+const settle = (context, method, ...options) => context.getChannelRef()[method](context.getMessage(), ...options);
+const rpcContextOf = (host) => host.switchToRpc().getContext();
+
+function filter(onError) {
+  class LockErrorFilter {
+    catch(error, host) {
+      onError(rpcContextOf(host));
+      return of(undefined);
+    }
+  }
+  Catch(LockError)(LockErrorFilter);
+  return UseFilters(new LockErrorFilter());
+}
+
+const interceptor = (toOperator) =>
+  UseInterceptors({ intercept: (host, next) => next.handle().pipe(toOperator(rpcContextOf(host))) });
+
+const settleLater = (...call) =>
+  filter((context) => setTimeout(() => (settle(context, ...call), report('settled')), config.settleDelayMs));
+
+/** The ways in which an application can settle its messages itself. */
+const OWN_LOGIC = {
+  'nack in onBusy': { options: { onBusy: (_error, _order, context) => void settle(context, 'nack', false, false) } },
+  'delayed nack in onBusy': {
+    options: {
+      onBusy: (_error, _order, context) => void setTimeout(() => settle(context, 'nack', false, false), 2_000),
+    },
+  },
+  'nack in a filter': { method: filter((context) => settle(context, 'nack', false, false)) },
+  'nack in an interceptor': {
+    method: interceptor((context) =>
+      catchError((error) => {
+        settle(context, 'nack', false, false);
+        return throwError(() => error);
+      }),
+    ),
+  },
+  'retry in an interceptor': { class: interceptor(() => retry({ count: 20, delay: 1_500 })) },
+  'delayed nack in a filter': { method: settleLater('nack', false, false) },
+  'delayed batch ack in a filter': { method: settleLater('ack', true) },
+  'ack in a guard': {
+    class: UseGuards({ canActivate: (host) => (settle(rpcContextOf(host), 'ack'), true) }),
+    handlerAcks: false,
+  },
+};
+const ownLogic = OWN_LOGIC[config.ownLogic] ?? {};
+
+class Orders {
+  async handle({ id, order, workMs, ack = 'one' }, context) {
+    const startedAt = Number(process.hrtime.bigint() / 1000n);
+    if (workMs) await sleep(workMs);
+    if (isManualAck && ownLogic.handlerAcks !== false && ack !== 'none') settle(context, 'ack', ack === 'all');
+    report('processed', { id, order, startedAt, endedAt: Number(process.hrtime.bigint() / 1000n) });
+    return id;
+  }
+}
+
+const options = { ...config.lock, ...ownLogic.options };
+const decorators = [
+  (config.isRequest ? MessagePattern : EventPattern)(config.pattern),
+  UseGuards({ canActivate: (host) => (report('received', { id: host.switchToRpc().getData().id }), true) }),
+  ownLogic.method,
+  config.decorator === '@UseLock'
+    ? UseLock((host) => `order:${host.switchToRpc().getData().order.toString()}`, options)
+    : Locked('order:<0.order>', options),
+].filter(Boolean);
+Payload()(Orders.prototype, 'handle', 0);
+Ctx()(Orders.prototype, 'handle', 1);
+const descriptor = Object.getOwnPropertyDescriptor(Orders.prototype, 'handle');
+Object.defineProperty(Orders.prototype, 'handle', Reflect.decorate(decorators, Orders.prototype, 'handle', descriptor));
+Reflect.decorate([Controller(), ownLogic.class].filter(Boolean), Orders);
+
+// oxlint-disable-next-line typescript/no-extraneous-class
+class ConsumerModule {}
+Module({ imports: [LockModule.forRoot(config.module)], controllers: [Orders] })(ConsumerModule);
+
+const log = (message) => report('log', { text: String(message?.stack ?? message) });
+const app = await NestFactory.createMicroservice(ConsumerModule, {
+  transport: Transport[config.transport],
+  options: config.options,
+  logger: { log: () => undefined, warn: log, error: log },
+});
+app.enableShutdownHooks(['SIGTERM']);
+await app.listen();
+report('ready');

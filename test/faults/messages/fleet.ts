@@ -1,0 +1,163 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type LockModuleOptions, Locker } from 'nestjs-locked';
+import { redis } from 'nestjs-locked/redis';
+import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { type Server, startServer } from '../../support/servers/start-server.js';
+
+export const CONSUMER_SCRIPT = 'test/faults/messages/consumer.child.mjs';
+export const TEST_TIMEOUT_MS = 180_000;
+/** Consumers that report nothing for this long have stalled. */
+const STALL_MS = 45_000;
+
+export interface Order {
+  readonly id: number;
+  /** The lock key. A message without it is invalid. */
+  readonly order?: string;
+  readonly workMs?: number;
+  /** How the handler acks: not at all, this message (default), or all messages up to this one. */
+  readonly ack?: 'none' | 'one' | 'all';
+}
+
+export interface ConsumerConfig {
+  readonly transport: 'RMQ' | 'NATS' | 'KAFKA' | 'MQTT' | 'REDIS' | 'TCP';
+  /** The options of the transport. */
+  readonly options: object;
+  readonly pattern: string;
+  readonly decorator?: '@Locked' | '@UseLock';
+  /** The options of the decorator. */
+  readonly lock?: object;
+  readonly module?: Omit<LockModuleOptions, 'backend'>;
+  readonly isRequest?: boolean;
+  /** A key of OWN_LOGIC in the consumer script. */
+  readonly ownLogic?: string;
+  readonly settleDelayMs?: number;
+}
+
+interface Events {
+  ready: object;
+  received: { id: number };
+  processed: { id: number; order: string; startedAt: number; endedAt: number };
+  refused: { code: string };
+  dropped: { handler: string; code?: string };
+  settled: object;
+  log: { text: string };
+}
+
+/** Returns `count` messages with consecutive IDs. */
+export function orders(count: number, describe: (id: number) => Omit<Order, 'id'>, firstId = 0): Order[] {
+  return Array.from({ length: count }, (_, index) => ({ id: firstId + index, ...describe(firstId + index) }));
+}
+
+/** The outcome of `sent` messages that were all processed exactly once, and one at a time for each key. */
+export const allProcessed = (sent: number) => ({ processed: sent, duplicates: 0, overlaps: 0, dropped: 0 });
+
+/** Consumer processes whose locks are in one Redis, behind a proxy that can simulate an outage. */
+export class Fleet {
+  readonly #processes: ChildProcess[] = [];
+  readonly #events: { [Type in keyof Events]?: Events[Type][] } = {};
+  readonly #changes = new EventEmitter();
+
+  constructor(
+    private readonly proxy: TcpProxy,
+    /** Lets the test hold the consumers' keys. */
+    readonly locks: Locker,
+    private readonly namespace: string,
+  ) {}
+
+  /** @param folder the project whose version of the package the consumers use */
+  async start(config: ConsumerConfig, count = 2, folder = '.'): Promise<void> {
+    const module = { backend: this.proxy.url, namespace: this.namespace, ...config.module };
+    for (let i = 0; i < count; i++) {
+      const child = fork(join(folder, CONSUMER_SCRIPT), [JSON.stringify({ ...config, module })], { execArgv: [] });
+      child.on('message', ({ type, ...details }: { type: keyof Events }) => {
+        ((this.#events[type] ??= []) as object[]).push(details);
+        this.#changes.emit('change');
+      });
+      this.#processes.push(child);
+    }
+    await this.waitFor('ready', this.#processes.length);
+  }
+
+  get<Type extends keyof Events>(type: Type): Events[Type][] {
+    return this.#events[type] ?? [];
+  }
+
+  waitFor(type: keyof Events, count: number): Promise<void> {
+    return this.waitUntil(`${count} "${type}" events`, () => this.get(type).length >= count);
+  }
+
+  async waitUntil(description: string, isDone: () => boolean): Promise<void> {
+    while (!isDone()) {
+      await once(this.#changes, 'change', { signal: AbortSignal.timeout(STALL_MS) }).catch(() => {
+        const logs = this.get('log').map(({ text }) => text.slice(0, 300));
+        throw new Error(
+          [`Stalled before ${description}: ${JSON.stringify(this.outcome())}`, ...logs.slice(0, 5)].join('\n'),
+        );
+      });
+    }
+  }
+
+  outcome(): ReturnType<typeof allProcessed> {
+    const runs = this.get('processed').toSorted((a, b) => a.startedAt - b.startedAt);
+    const lastEnds = new Map<string, number>();
+    let overlaps = 0;
+    for (const { order, startedAt, endedAt } of runs) {
+      if (startedAt < (lastEnds.get(order) ?? 0)) overlaps++;
+      lastEnds.set(order, endedAt);
+    }
+    const processed = new Set(runs.map(({ id }) => id)).size;
+    return { processed, duplicates: runs.length - processed, overlaps, dropped: this.get('dropped').length };
+  }
+
+  /** Makes the lock backend unreachable, calls `during`, and restores the backend `ms` later. */
+  async outage(ms: number, during: () => Promise<unknown>): Promise<void> {
+    this.proxy.refuse();
+    this.proxy.cut();
+    await during();
+    await sleep(ms);
+    await this.proxy.heal();
+  }
+
+  /** Signals the running consumers, or the first `count` of them, and resolves when they have exited. */
+  async stop(signal: 'SIGTERM' | 'SIGKILL', count = Infinity): Promise<void> {
+    const running = this.#processes.filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);
+    await Promise.all(
+      running.slice(0, count).map(async (child) => {
+        const closed = once(child, 'close');
+        child.kill(signal);
+        await closed;
+      }),
+    );
+  }
+
+  async close(): Promise<void> {
+    await this.stop('SIGKILL');
+    await this.locks.close({ drain: 0 });
+    await this.proxy.close();
+  }
+}
+
+/** Gives each test of the file a new Fleet. `name` is unique to the test, for queues, subjects and topics. */
+export function useFleet(): { readonly fleet: Fleet; readonly name: string; readonly redisUrl: string } {
+  let server: Server;
+  let tests = 0;
+  const current = {} as { fleet: Fleet; name: string; redisUrl: string };
+  beforeAll(async () => {
+    server = await startServer('redis');
+  }, TEST_TIMEOUT_MS);
+  beforeEach(async () => {
+    const name = `orders-${process.pid}-${++tests}`;
+    const locks = new Locker(redis({ url: server.url }), { namespace: name });
+    Object.assign(current, {
+      name,
+      redisUrl: server.url,
+      fleet: new Fleet(await TcpProxy.start(server.url), locks, name),
+    });
+  });
+  afterEach(() => current.fleet.close());
+  afterAll(() => server.stop());
+  return current;
+}

@@ -1,0 +1,135 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { jest } from '@jest/globals';
+import { type Admin, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
+import type { Broker } from '../../support/brokers/broker.js';
+import { startKafka } from '../../support/brokers/kafka.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { allProcessed, type ConsumerConfig, type Order, orders, TEST_TIMEOUT_MS, useFleet } from './fleet.js';
+
+/** The shortest session that a broker accepts by default. */
+const SESSION_MS = 6_000;
+
+jest.setTimeout(TEST_TIMEOUT_MS);
+const current = useFleet();
+let broker: Broker;
+let admin: Admin;
+let producer: Producer;
+
+beforeAll(async () => {
+  broker = await startKafka();
+  const kafka = new Kafka({ brokers: [broker.url], logLevel: logLevel.NOTHING, retry: { retries: 10 } });
+  admin = kafka.admin();
+  producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
+  await Promise.all([admin.connect(), producer.connect()]);
+}, 4 * TEST_TIMEOUT_MS);
+beforeEach(async () => {
+  await admin.createTopics({ topics: [{ topic: current.name, numPartitions: 2 }], waitForLeaders: false });
+  await askUntil('the topic exists', async () => (await admin.fetchTopicOffsets(current.name)).length === 2);
+});
+afterAll(async () => {
+  await Promise.all([admin.disconnect(), producer.disconnect()]);
+  await broker.stop();
+});
+
+async function getMembers(): Promise<string[]> {
+  const [group] = (await admin.describeGroups([current.name])).groups;
+  return group?.state === 'Stable' ? group.members.map(({ memberId }) => memberId).sort() : [];
+}
+
+async function start(config: Partial<ConsumerConfig> = {}, count = 2): Promise<void> {
+  const consumer = {
+    groupId: current.name,
+    sessionTimeout: SESSION_MS,
+    heartbeatInterval: 1_000,
+    maxWaitTimeInMs: 200,
+  };
+  const options = { client: { brokers: [broker.url] }, consumer, postfixId: '', subscribe: { fromBeginning: true } };
+  await current.fleet.start({ transport: 'KAFKA', options, pattern: current.name, ...config }, count);
+  await askUntil('the group is stable', async () => (await getMembers()).length === current.fleet.get('ready').length);
+}
+
+async function send(messages: readonly Order[]): Promise<void> {
+  const records = messages.map((message) => ({ partition: message.id % 2, value: JSON.stringify(message) }));
+  await producer.send({ topic: current.name, messages: records });
+}
+
+/** The number of messages whose offsets are committed. */
+async function getCommitted(): Promise<number> {
+  const [topic] = await admin.fetchOffsets({ groupId: current.name, topics: [current.name] });
+  return topic!.partitions.reduce((sum, { offset }) => sum + Math.max(0, Number(offset)), 0);
+}
+
+async function finish(sent: number) {
+  await askUntil('all offsets are committed', async () => (await getCommitted()) === sent, 60_000);
+  await current.fleet.stop('SIGTERM');
+  return current.fleet.outcome();
+}
+
+const busy = orders(20, () => ({ order: 'busy' }));
+
+describe('Kafka', () => {
+  it.each([
+    ['@EventPattern', false],
+    ['@MessagePattern', true],
+  ])('does not commit the messages of a busy key, and processes them later: %s', async (_name, isRequest) => {
+    const { fleet } = current;
+    await start({ lock: { wait: '1s' }, isRequest });
+    await fleet.locks.using('order:busy', async () => {
+      await send(busy);
+      await fleet.waitFor('refused', 4);
+      expect(await getCommitted()).toBe(0);
+    });
+    expect(await finish(20)).toEqual(allProcessed(20));
+  });
+
+  it('survives more refusals than kafkajs retries', async () => {
+    const { fleet } = current;
+    await start({ lock: { wait: 0 } }, 1);
+    await fleet.locks.using('order:busy', async () => {
+      await send(busy);
+      await fleet.waitUntil('a restart', () => fleet.get('log').some(({ text }) => text.includes('Restarting')));
+      expect(await getCommitted()).toBe(0);
+    });
+    expect(await finish(20)).toEqual(allProcessed(20));
+  });
+
+  it('processes the messages that a backend outage refused', async () => {
+    const { fleet } = current;
+    await start();
+    await fleet.outage(4_000, () => send(orders(20, (id) => ({ order: String(id) }))));
+    expect(await finish(20)).toEqual(allProcessed(20));
+    expect(fleet.get('refused')).toContainEqual({ code: 'LOCK_BACKEND' });
+  });
+
+  it('stays in its group during a wait that is longer than the session timeout', async () => {
+    const { fleet } = current;
+    await start({ lock: { wait: '1m' } });
+    const members = await getMembers();
+    await fleet.locks.using('order:busy', async () => {
+      await send(busy);
+      await fleet.waitFor('received', 2);
+      await sleep(2 * SESSION_MS);
+      expect(await getMembers()).toEqual(members);
+    });
+    expect(await finish(20)).toEqual(allProcessed(20));
+    expect(fleet.get('received')).toHaveLength(20);
+  });
+
+  it('stops waiting when the group rebalances, so that a new consumer can join', async () => {
+    const { fleet } = current;
+    await start({ lock: { wait: '2m' } }, 1);
+    await fleet.locks.using('order:busy', async () => {
+      await send(busy);
+      await fleet.waitFor('received', 1);
+      await start({ lock: { wait: '2m' } }, 1);
+    });
+    expect(await finish(20)).toEqual(allProcessed(20));
+    expect(fleet.get('refused')).toContainEqual({ code: 'LOCK_ABORTED' });
+  });
+
+  it('drops a message with an invalid key, so that it does not block its partition', async () => {
+    await start();
+    await send([{ id: 100 }, ...busy]);
+    expect(await finish(21)).toEqual({ ...allProcessed(20), dropped: 1 });
+  });
+});

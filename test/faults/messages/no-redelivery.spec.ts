@@ -1,0 +1,143 @@
+import { setImmediate } from 'node:timers/promises';
+import { jest } from '@jest/globals';
+import { type ClientOptions, type ClientProxy, ClientProxyFactory, Transport } from '@nestjs/microservices';
+import { firstValueFrom, lastValueFrom } from 'rxjs';
+import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { type Broker, startMosquitto, startNats } from '../../support/brokers/broker.js';
+import { allProcessed, type ConsumerConfig, type Order, orders, TEST_TIMEOUT_MS, useFleet } from './fleet.js';
+
+jest.setTimeout(TEST_TIMEOUT_MS);
+const current = useFleet();
+let nats: Broker;
+let mosquitto: Broker;
+let client: ClientProxy;
+
+beforeAll(async () => {
+  nats = await startNats();
+  mosquitto = await startMosquitto();
+}, 2 * TEST_TIMEOUT_MS);
+afterEach(() => client.close());
+afterAll(() => Promise.all([nats.stop(), mosquitto.stop()]));
+
+const OPTIONS = {
+  NATS: () => ({ servers: [nats.url], queue: 'consumers' }),
+  MQTT: () => ({ url: mosquitto.url }),
+  REDIS: () => {
+    const { hostname, port, username, password } = new URL(current.redisUrl);
+    return { host: hostname, port: Number(port), username, password };
+  },
+  TCP: async () => ({ host: '127.0.0.1', port: (await freePorts(1))[0] }),
+};
+
+async function start(config: Partial<ConsumerConfig> = {}, count = 2, transport: keyof typeof OPTIONS = 'NATS') {
+  const options = await OPTIONS[transport]();
+  await current.fleet.start({ transport, options, pattern: current.name, ...config }, count);
+  client = ClientProxyFactory.create({ transport: Transport[transport], options } as ClientOptions);
+  await client.connect();
+}
+
+async function send(messages: readonly Order[]): Promise<void> {
+  for (const message of messages) {
+    await lastValueFrom(client.emit(current.name, message), { defaultValue: undefined });
+    // This process also runs the proxy and renews the test's leases.
+    await setImmediate();
+  }
+}
+
+const busy = (count: number, workMs = 0) => orders(count, () => ({ order: 'busy', workMs }));
+const logLines = (): string[] => current.fleet.get('log').map(({ text }) => text);
+const droppedInLog = (): number =>
+  logLines().reduce((sum, line) => sum + Number(/(\d+) messages? dropped/.exec(line)?.[1] ?? 0), 0);
+
+describe('events that cannot be redelivered', () => {
+  it.each(['@Locked', '@UseLock'] as const)('processes 5,000 NATS events for one key: %s', async (decorator) => {
+    const { fleet } = current;
+    await start({ decorator });
+    await fleet.locks.using('order:busy', async () => {
+      await send(busy(5_000));
+      await fleet.waitFor('received', 5_000);
+    });
+    await fleet.waitFor('processed', 5_000);
+    expect(fleet.outcome()).toEqual(allProcessed(5_000));
+    expect(logLines()).toEqual([]);
+  });
+
+  it('processes 200 NATS events of 100 ms for one key, which takes longer than the default wait', async () => {
+    await start();
+    await send(busy(200, 100));
+    await current.fleet.waitFor('processed', 200);
+    expect(current.fleet.outcome()).toEqual(allProcessed(200));
+  });
+
+  it('processes the NATS events that arrive during a backend outage', async () => {
+    const { fleet } = current;
+    await start();
+    await fleet.outage(4_000, () => send(orders(20, (id) => ({ order: String(id % 4) }))));
+    await fleet.waitFor('processed', 20);
+    expect(fleet.outcome()).toEqual(allProcessed(20));
+    expect(logLines()).toContainEqual(expect.stringMatching(/^Orders.handle: \d+ messages? delayed.*LOCK_BACKEND/));
+  });
+
+  it.each(['MQTT', 'REDIS', 'TCP'] as const)('keeps the order of %s events across an outage', async (transport) => {
+    const { fleet } = current;
+    const messages = busy(20);
+    await start({}, 1, transport);
+    await fleet.outage(0, async () => {
+      await send(messages.slice(0, 10));
+      await fleet.waitFor('refused', 1);
+      await send(messages.slice(10));
+    });
+    await fleet.waitFor('processed', 20);
+    expect(fleet.get('processed').map(({ id }) => id)).toEqual(messages.map(({ id }) => id));
+  });
+
+  it.each([
+    ['the wait of the decorator', { lock: { wait: '200ms' } }, 30, 'LOCK_TIMEOUT'],
+    ['the wait of the module', { module: { wait: '200ms' } }, 30, 'LOCK_TIMEOUT'],
+    ['wait: 0', { lock: { wait: 0 } }, 30, 'LOCK_BUSY'],
+    ['quota.waitingPerKey', { module: { quota: { waitingPerKey: 10 } } }, 20, 'LOCK_QUOTA'],
+    ['quota.waiting', { module: { quota: { waiting: 5 } } }, 25, 'LOCK_QUOTA'],
+  ])('applies %s, and counts the dropped events in the log', async (_name, config, dropped, code) => {
+    const { fleet } = current;
+    await start(config, 1);
+    await fleet.locks.using('order:busy', async () => {
+      await send(busy(30));
+      await fleet.waitFor('dropped', dropped);
+    });
+    await fleet.stop('SIGTERM');
+    expect(fleet.outcome()).toEqual({ ...allProcessed(30 - dropped), dropped });
+    expect(fleet.get('dropped')[0]).toEqual({ handler: 'Orders.handle', code });
+    expect(fleet.get('refused')).toHaveLength(dropped);
+    expect(droppedInLog()).toBe(dropped);
+    // The second line is written at shutdown, if the first one did not cover the whole burst.
+    expect(logLines().length).toBeLessThanOrEqual(2);
+  });
+
+  it('drops an event with an invalid key immediately', async () => {
+    const { fleet } = current;
+    await start({}, 1);
+    await send([{ id: 0 }]);
+    await fleet.waitFor('log', 1);
+    expect(fleet.get('dropped')).toEqual([{ handler: 'Orders.handle', code: 'LOCK_KEY' }]);
+    expect(logLines()).toEqual([expect.stringMatching(/^Orders.handle: 1 message dropped.*LOCK_KEY/)]);
+  });
+
+  it('drops and reports the events that are still waiting after shutdown.drain', async () => {
+    const { fleet } = current;
+    await start({ module: { shutdown: { drain: '500ms' } } }, 1);
+    await fleet.locks.acquire('order:busy');
+    await send(busy(30));
+    await fleet.waitFor('received', 30);
+    await fleet.stop('SIGTERM');
+    expect(fleet.get('dropped').map(({ code }) => code)).toEqual(Array.from({ length: 30 }, () => 'LOCK_SHUTDOWN'));
+    expect(droppedInLog()).toBe(30);
+  });
+
+  it('still replies to a request with the lock error during an outage', async () => {
+    await start({ isRequest: true }, 1);
+    await current.fleet.outage(0, async () => {
+      const reply = firstValueFrom(client.send(current.name, { id: 0, order: 'free' }));
+      await expect(reply).rejects.toMatchObject({ code: 'LOCK_BACKEND' });
+    });
+  });
+});

@@ -1,0 +1,59 @@
+import { type Channel, type ChannelModel, connect } from 'amqplib';
+import type { Broker } from '../../support/brokers/broker.js';
+import { startRabbitMq } from '../../support/brokers/rabbitmq.js';
+import { askUntil } from '../../support/timing/ask-until.js';
+import { type ConsumerConfig, type Order, TEST_TIMEOUT_MS, useFleet } from './fleet.js';
+
+/** Gives each test of the file a Fleet, and a RabbitMQ queue with a dead-letter queue. */
+export function useRabbitMq() {
+  const test = useFleet();
+  let broker: Broker;
+  let connection: ChannelModel;
+  let channel: Channel;
+  const deadLetterQueue = (): string => `${test.name}-dead`;
+  const queueOptions = () => ({ durable: false, deadLetterExchange: '', deadLetterRoutingKey: deadLetterQueue() });
+  const count = async (queue: string): Promise<number> => (await channel.checkQueue(queue)).messageCount;
+
+  beforeAll(async () => {
+    broker = await startRabbitMq();
+    connection = await connect(broker.url);
+    channel = await connection.createChannel();
+  }, 2 * TEST_TIMEOUT_MS);
+  beforeEach(async () => {
+    await channel.assertQueue(deadLetterQueue(), { durable: false });
+    await channel.assertQueue(test.name, queueOptions());
+  });
+  afterAll(async () => {
+    await connection.close();
+    await broker.stop();
+  });
+
+  const transportOptions = () => ({ urls: [broker.url], queue: test.name, queueOptions: queueOptions() });
+  return {
+    test,
+    transportOptions,
+
+    /** By default, a consumer with manual ack and a prefetch count of 10. */
+    consumer(config: Partial<ConsumerConfig> = {}): ConsumerConfig {
+      const options = { ...transportOptions(), noAck: false, prefetchCount: 10, ...config.options };
+      return { transport: 'RMQ', pattern: 'paid', ...config, options };
+    },
+
+    async send(messages: readonly Order[]): Promise<void> {
+      for (const data of messages)
+        channel.sendToQueue(test.name, Buffer.from(JSON.stringify({ pattern: 'paid', data })));
+      // The broker replies after it has read the messages.
+      await count(test.name);
+    },
+
+    waitForDeadLetters: (expected: number) =>
+      askUntil(`${expected} dead letters`, async () => (await count(deadLetterQueue())) >= expected),
+
+    /** Shuts the consumers down, which returns their unacked messages to the queue, and counts what is left. */
+    async finish() {
+      await test.fleet.stop('SIGTERM');
+      await askUntil('no consumer is left', async () => (await channel.checkQueue(test.name)).consumerCount === 0);
+      return { ...test.fleet.outcome(), queued: await count(test.name), deadLettered: await count(deadLetterQueue()) };
+    },
+  };
+}

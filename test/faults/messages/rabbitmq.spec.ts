@@ -1,0 +1,124 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { jest } from '@jest/globals';
+import { ClientProxyFactory, Transport } from '@nestjs/microservices';
+import { firstValueFrom } from 'rxjs';
+import { allProcessed, type ConsumerConfig, orders, TEST_TIMEOUT_MS } from './fleet.js';
+import { useRabbitMq } from './rabbitmq.fixture.js';
+
+jest.setTimeout(TEST_TIMEOUT_MS);
+const rabbit = useRabbitMq();
+const { test: current, consumer, send, finish } = rabbit;
+const EMPTY = { queued: 0, deadLettered: 0 };
+
+const busy = (count: number) => orders(count, () => ({ order: 'busy' }));
+const free = (count: number) => orders(count, (id) => ({ order: `free-${id}` }), 1_000);
+
+describe('RabbitMQ with manual ack', () => {
+  const VARIANTS: Record<string, Partial<ConsumerConfig>> = {
+    '@Locked': {},
+    '@UseLock': { decorator: '@UseLock' },
+    nackOnInternalError: { options: { nackOnInternalError: true } },
+  };
+
+  it.each(Object.keys(VARIANTS))(
+    'redelivers the messages of a busy key that fill the prefetch window: %s',
+    async (name) => {
+      const { fleet } = current;
+      await fleet.start(consumer({ ...VARIANTS[name], lock: { wait: '1s' } }));
+      await fleet.locks.using('order:busy', async () => {
+        await send([...busy(20), ...free(100)]);
+        await Promise.all([sleep(2_500), fleet.waitFor('refused', 20)]);
+      });
+      await fleet.waitFor('processed', 120);
+      expect(await finish()).toEqual({ ...allProcessed(120), ...EMPTY });
+    },
+  );
+
+  it.each(Object.keys(VARIANTS))('redelivers the messages that a backend outage refused: %s', async (name) => {
+    const { fleet } = current;
+    await fleet.start(consumer({ ...VARIANTS[name], lock: { wait: '1s' } }));
+    await fleet.outage(4_000, () => send(free(120)));
+    await fleet.waitFor('processed', 120);
+    expect(await finish()).toEqual({ ...allProcessed(120), ...EMPTY });
+    expect(fleet.get('refused')).toContainEqual({ code: 'LOCK_BACKEND' });
+  });
+
+  it("acks the messages that onBusy: 'skip' skips", async () => {
+    const { fleet } = current;
+    await fleet.start(consumer({ lock: { wait: '1s', onBusy: 'skip' } }));
+    await fleet.locks.acquire('order:busy');
+    await send([...busy(20), ...free(100)]);
+    await Promise.all([fleet.waitFor('processed', 100), fleet.waitFor('refused', 20)]);
+    expect(await finish()).toEqual({ ...allProcessed(100), ...EMPTY });
+    expect(fleet.get('received')).toHaveLength(120);
+  });
+
+  it.each(['@Locked', '@UseLock'] as const)(
+    'dead-letters a message with an invalid key once: %s',
+    async (decorator) => {
+      const { fleet } = current;
+      await fleet.start(consumer({ decorator }));
+      await send([...orders(25, () => ({})), ...free(5)]);
+      await Promise.all([fleet.waitFor('processed', 5), rabbit.waitForDeadLetters(25)]);
+      expect(await finish()).toEqual({ ...allProcessed(5), dropped: 25, queued: 0, deadLettered: 25 });
+      expect(fleet.get('received')).toHaveLength(30);
+    },
+  );
+
+  it('does not run a waiting message after its channel has closed, because the broker redelivers it', async () => {
+    const { fleet } = current;
+    // With a long `shutdown.wait`, the message would still be waiting when the key becomes free.
+    await fleet.start(consumer({ module: { shutdown: { wait: '30s' } } }), 1);
+    await fleet.locks.using('order:busy', async () => {
+      await send(busy(5));
+      await fleet.waitFor('received', 5);
+      await fleet.stop('SIGTERM');
+    });
+    expect(fleet.get('refused')).toEqual(Array.from({ length: 5 }, () => ({ code: 'LOCK_ABORTED' })));
+    await fleet.start(consumer(), 1);
+    await fleet.waitFor('processed', 5);
+    expect(await finish()).toEqual({ ...allProcessed(5), ...EMPTY });
+  });
+
+  it('replies to a request with the lock error, and acks it', async () => {
+    const { fleet } = current;
+    await fleet.start(consumer({ isRequest: true, lock: { wait: 0 }, options: { prefetchCount: 1 } }), 1);
+    await fleet.locks.acquire('order:busy');
+    const client = ClientProxyFactory.create({ transport: Transport.RMQ, options: rabbit.transportOptions() });
+    const request = (order: string) => firstValueFrom(client.send<number>('paid', { id: 1, order }));
+    try {
+      await expect(request('busy')).rejects.toMatchObject({ code: 'LOCK_BUSY' });
+      await expect(request('free')).resolves.toBe(1);
+    } finally {
+      await client.close();
+    }
+    expect(await finish()).toEqual({ ...allProcessed(1), ...EMPTY });
+  });
+});
+
+describe('RabbitMQ with auto-ack', () => {
+  const options = { noAck: true, prefetchCount: 0 };
+
+  it('processes 5,000 events for one key', async () => {
+    const { fleet } = current;
+    await fleet.start(consumer({ options }));
+    await fleet.locks.using('order:busy', async () => {
+      await send(busy(5_000));
+      await fleet.waitFor('received', 5_000);
+    });
+    await fleet.waitFor('processed', 5_000);
+    expect(await finish()).toEqual({ ...allProcessed(5_000), ...EMPTY });
+    expect(fleet.get('log')).toEqual([]);
+  });
+
+  it.each([true, false])(
+    'processes 40 waiting events after SIGTERM, with gracefulShutdown: %s',
+    async (gracefulShutdown) => {
+      const { fleet } = current;
+      await fleet.start(consumer({ options: { ...options, gracefulShutdown } }));
+      await send(orders(40, () => ({ order: 'busy', workMs: 100 })));
+      await fleet.waitFor('received', 40);
+      expect(await finish()).toEqual({ ...allProcessed(40), ...EMPTY });
+    },
+  );
+});

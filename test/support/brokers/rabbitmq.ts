@@ -1,0 +1,53 @@
+import { join } from 'node:path';
+import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { type Broker, startProgram } from './broker.js';
+
+const PACKAGES = ['rabbitmq-server'];
+/** The script on the PATH switches to the system's RabbitMQ account and data. */
+const SERVER = '/usr/lib/rabbitmq/bin/rabbitmq-server';
+
+/** Starts RabbitMQ with its own Erlang port mapper. Erlang would otherwise leave one running on all interfaces. */
+export async function startRabbitMq(): Promise<Broker> {
+  const portMapper = await startProgram({
+    program: 'epmd',
+    packages: PACKAGES,
+    files: [SERVER],
+    ready: /entering the main select/,
+    arguments: (port) => ['-d', '-d', '-address', '127.0.0.1', '-port', String(port)],
+  });
+  try {
+    const [distributionPort = 0] = await freePorts(1);
+    const server = await startProgram({
+      program: 'env',
+      packages: PACKAGES,
+      ready: /Server startup complete/,
+      async prepare({ port, write }) {
+        await write('rabbitmq.conf', `listeners.tcp.default = 127.0.0.1:${port}\n`);
+        await write('plugins', '[].\n');
+      },
+      arguments: (_port, folder) => [
+        ...Object.entries({
+          HOME: folder,
+          ERL_EPMD_ADDRESS: '127.0.0.1',
+          ERL_EPMD_PORT: portMapper.port,
+          RABBITMQ_CONF_ENV_FILE: join(folder, 'none'),
+          RABBITMQ_CONFIG_FILE: join(folder, 'rabbitmq.conf'),
+          RABBITMQ_DIST_PORT: distributionPort,
+          RABBITMQ_ENABLED_PLUGINS_FILE: join(folder, 'plugins'),
+          RABBITMQ_LOG_BASE: folder,
+          RABBITMQ_LOGS: '-',
+          RABBITMQ_MNESIA_BASE: join(folder, 'data'),
+          RABBITMQ_NODENAME: 'rabbit@localhost',
+          RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+S 1 -kernel inet_dist_use_interface {127,0,0,1}',
+          // Makes the script replace itself with the Erlang VM, so that killing it stops the broker.
+          RUNNING_UNDER_SYSTEMD: 'true',
+        }).map(([name, value]) => `${name}=${value}`),
+        SERVER,
+      ],
+    });
+    return { url: `amqp://127.0.0.1:${server.port}`, stop: () => server.stop().then(() => portMapper.stop()) };
+  } catch (error) {
+    await portMapper.stop();
+    throw error;
+  }
+}

@@ -1,0 +1,89 @@
+import { type ExecutionContext, Logger } from '@nestjs/common';
+import { EventPattern } from '@nestjs/microservices';
+import { LockBackendError, LockBusyError, Locker, LockQuotaError, memory } from 'nestjs-locked';
+import { type Delivery, getDelivery, type HandlerCall } from '../../../lib/nest/messages/delivery.js';
+
+class Consumer {
+  @EventPattern('paid')
+  onPaid(this: void): void {}
+}
+
+/** An imitation of the context of an event on a transport without redelivery. */
+function createDelivery(): Delivery {
+  const context = {
+    getType: () => 'rpc',
+    getHandler: () => Consumer.prototype.onPaid,
+    switchToRpc: () => ({ getContext: () => undefined }),
+  };
+  return getDelivery(context as unknown as ExecutionContext)!;
+}
+
+describe('an event in the backlog', () => {
+  let locker: Locker;
+  beforeAll(() => Logger.overrideLogger(false));
+  beforeEach(() => {
+    locker = new Locker(memory());
+  });
+  afterEach(() => locker.close({ drain: 0 }));
+
+  const deliver = (call: Partial<HandlerCall> = {}): Promise<unknown> =>
+    createDelivery().run({
+      handler: 'Consumer.onPaid',
+      locker,
+      settings: locker.prepare(),
+      limitsWait: false,
+      resolveKeys: () => 'order',
+      body: () => 'handled',
+      ...call,
+    });
+
+  it('is retried if its transaction fails before the handler starts', async () => {
+    let attempts = 0;
+    const wrap: HandlerCall['wrap'] = (callback) => (held) => {
+      if (++attempts < 3) throw new LockBackendError('No connection.', { outcome: 'not-applied' });
+      return callback(held);
+    };
+    await expect(deliver({ wrap })).resolves.toBe('handled');
+    expect(attempts).toBe(3);
+  });
+
+  it('is not retried or skipped if its handler throws a lock error', async () => {
+    let runs = 0;
+    const body = (): never => {
+      runs++;
+      throw new LockBusyError({});
+    };
+    await expect(deliver({ body, settings: locker.prepare({ onBusy: 'skip' }) })).rejects.toThrow(LockBusyError);
+    expect(runs).toBe(1);
+  });
+
+  it('runs concurrently with the other events for its key under a shared lock', async () => {
+    let running = 0;
+    let finish: () => void;
+    const allRunning = new Promise<void>((resolve) => (finish = resolve));
+    const body = async (): Promise<void> => {
+      if (++running === 3) finish();
+      await allRunning;
+    };
+    await Promise.all([1, 2, 3].map(() => deliver({ body, settings: locker.prepare({ mode: 'shared' }) })));
+    expect(running).toBe(3);
+  });
+
+  it('calls onBusy when its wait runs out behind other events', async () => {
+    const lease = await locker.acquire('order');
+    const first = deliver();
+    const settings = locker.prepare({ wait: 10, onBusy: ({ code }) => code });
+    await expect(deliver({ settings, limitsWait: true })).resolves.toBe('LOCK_TIMEOUT');
+    await lease.release();
+    await expect(first).resolves.toBe('handled');
+  });
+
+  it('is refused when 100,000 events are waiting, which leaves the quota of other callers unused', async () => {
+    const lease = await locker.acquire('order');
+    const waiting = Array.from({ length: 100_000 }, () => deliver());
+    await expect(deliver()).rejects.toThrow(LockQuotaError);
+    expect(locker.counts().waiting).toBe(1);
+    await lease.release();
+    expect(new Set(await Promise.all(waiting))).toEqual(new Set(['handled']));
+  }, 120_000);
+});
