@@ -2,48 +2,52 @@ import { MAX_WAITER_TTL_MS } from '../../../lib/backends/redis/lua/lock.script.j
 import type { RedisLockOptions } from '../../../lib/backends/redis/index.js';
 import { RedisStage } from '../../support/stages/redis.stage.js';
 
-const HOUR = 3_600_000;
-const WAITERS = 'nestjs-locked:waiters{lock:order}';
+const HOUR_MS = 3_600_000;
+const WAITERS_KEY = 'nestjs-locked:waiters{lock:order}';
 const OPTIONS = { lease: 3_000, wait: 5_000 };
 
-/** What was to end in a moment ends in an hour, by the server's clock. */
-describe('redis: the clock of the server is set back', () => {
-  let stage: RedisStage;
+/** Simulates the clock change by moving a stored expiry time one hour into the future. */
+describe('redis: the server clock is set back', () => {
+  let fixture: RedisStage;
 
   beforeEach(async () => {
-    stage = await RedisStage.start();
+    fixture = await RedisStage.start();
   }, 120_000);
 
-  afterEach(() => stage.stop());
+  afterEach(() => fixture.stop());
 
-  const serverMs = async (): Promise<number> => Number((await stage.admin.time())[0]) * 1_000;
+  const getServerTimeMs = async (): Promise<number> => Number((await fixture.admin.time())[0]) * 1_000;
 
   it.each<Partial<RedisLockOptions>>([{ compat: 'redlock' }, { foreignRetry: '1s' }])(
-    'while the key is left free for clients that poll: it can be had, and is left free again, %j',
+    'during a gap for polling clients: grants the key, and opens a new gap, %j',
     async (mode) => {
-      const locker = stage.locker({ ...mode, url: stage.server.url });
+      const locker = fixture.locker({ ...mode, url: fixture.server.url });
       await locker.using('order', OPTIONS, () => undefined);
-      await stage.admin.hset(WAITERS, '', (await serverMs()) + HOUR);
-      await stage.admin.pexpire(WAITERS, HOUR);
+      await fixture.admin.hset(WAITERS_KEY, '', (await getServerTimeMs()) + HOUR_MS);
+      await fixture.admin.pexpire(WAITERS_KEY, HOUR_MS);
       const lease = await locker.acquire('order', { ...OPTIONS, wait: 0 });
       await lease.release();
-      expect(Number(await stage.admin.hget(WAITERS, '')) - (await serverMs())).toBeLessThan(HOUR / 2);
+      expect(Number(await fixture.admin.hget(WAITERS_KEY, '')) - (await getServerTimeMs())).toBeLessThan(HOUR_MS / 2);
       await expect(locker.acquire('order', { ...OPTIONS, wait: 0 })).rejects.toMatchObject({ code: 'LOCK_BUSY' });
     },
   );
 
-  it('while a dead process is first in the queue: it is waited for as long as any other', async () => {
-    const holder = await stage.locker().acquire('order', OPTIONS);
-    const waiting = stage.locker().acquire('order', { ...OPTIONS, wait: 2 * MAX_WAITER_TTL_MS });
-    await stage.untilQueued('order', 1);
-    await stage.admin.hset(WAITERS, 'dead', `${String((await serverMs()) + HOUR)}.64.nestjs-locked:wake:gone`);
-    await stage.admin.zadd('nestjs-locked:queue{lock:order}', 1, 'dead');
+  it('while a dead process is first in the queue: waits no longer than the maximum waiter TTL', async () => {
+    const holder = await fixture.locker().acquire('order', OPTIONS);
+    const waiting = fixture.locker().acquire('order', { ...OPTIONS, wait: 2 * MAX_WAITER_TTL_MS });
+    await fixture.untilQueued('order', 1);
+    await fixture.admin.hset(
+      WAITERS_KEY,
+      'dead',
+      `${String((await getServerTimeMs()) + HOUR_MS)}.64.nestjs-locked:wake:gone`,
+    );
+    await fixture.admin.zadd('nestjs-locked:queue{lock:order}', 1, 'dead');
     await holder.release();
-    expect(await stage.admin.get('lock:order')).toMatch(/\.dead$/);
-    const leftMs = await stage.admin.pttl('lock:order');
-    expect(leftMs).toBeGreaterThan(0);
-    expect(leftMs).toBeLessThanOrEqual(MAX_WAITER_TTL_MS);
-    await stage.admin.pexpire('lock:order', 1);
+    expect(await fixture.admin.get('lock:order')).toMatch(/\.dead$/);
+    const remainingMs = await fixture.admin.pttl('lock:order');
+    expect(remainingMs).toBeGreaterThan(0);
+    expect(remainingMs).toBeLessThanOrEqual(MAX_WAITER_TTL_MS);
+    await fixture.admin.pexpire('lock:order', 1);
     const next = await waiting;
     expect(await next.release()).toEqual({ released: true });
   });

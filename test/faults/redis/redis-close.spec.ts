@@ -7,13 +7,15 @@ import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { runNode } from '../../support/processes/run-node.js';
 import { RedisStage } from '../../support/stages/redis.stage.js';
 
-/** Half of what core gives to closing. */
+/** Half of the time that core allows for closing a backend. */
 const CLOSED_WITHIN_MS = 1_000;
-/** The driver's timer for a socket in silence lasts as long as any call to a store. */
-const GONE_WITHIN_MS = 2_000;
+/** The driver's timer for an unresponsive socket lasts as long as the operation timeout. */
+const EXITED_WITHIN_MS = 2_000;
 
-/** Of the built package: uses a key, closes, and tells how long that took, and how long its process stayed, in ms. */
-const script = (target: string, done: string): string => `
+/**
+ * A script that uses a key through the built package, closes, and prints the ms until it closed and until it exited.
+ */
+const createScript = (target: string, cleanup: string): string => `
   import { Redis } from 'ioredis';
   import { Locker } from 'nestjs-locked/core';
   import { redis } from 'nestjs-locked/redis';
@@ -23,33 +25,33 @@ const script = (target: string, done: string): string => `
   const lease = await locker.acquire('order');
   await lease.release();
   const since = performance.now();
-  const stayed = () => Math.round(performance.now() - since);
-  const ends = {};
-  process.on('exit', () => console.log(JSON.stringify({ ...ends, goneMs: stayed() })));
+  const elapsed = () => Math.round(performance.now() - since);
+  const times = {};
+  process.on('exit', () => console.log(JSON.stringify({ ...times, exitedMs: elapsed() })));
   await locker.close();
-  ends.closedMs = stayed();
-  ${done}
+  times.closedMs = elapsed();
+  ${cleanup}
 `;
 
-/** F42: the server stands still when the locks are closed. */
-describe('redis: close() of what nobody answers', () => {
-  let stage: RedisStage;
+/** F42: the server stops responding while the locker closes. */
+describe('redis: close() with an unresponsive server', () => {
+  let fixture: RedisStage;
 
   beforeEach(async () => {
-    stage = await RedisStage.start();
+    fixture = await RedisStage.start();
   }, 120_000);
 
-  afterEach(() => stage.stop());
+  afterEach(() => fixture.stop());
 
   it.each([
-    ['our own connections', '{ url }', ''],
+    ['with connections that the backend opened', '{ url }', ''],
     [
-      'beside a client of the user',
+      'with a client supplied by the user',
       '{ client: new Redis(url) }',
       'target.client.disconnect(); target.client.stream.destroy();',
     ],
-  ])('%s: ends within its bound, and nothing keeps the process', async (_name, target, done) => {
-    const proxy = await stage.proxy();
+  ])('%s: finishes within its timeout, and lets the process exit', async (_name, target, cleanup) => {
+    const proxy = await fixture.proxy();
     let quits = 0;
     proxy.filter((direction, chunk) => {
       if (direction === 'toClient' || !/\r\nquit\r\n/i.test(String(chunk))) return chunk;
@@ -58,44 +60,44 @@ describe('redis: close() of what nobody answers', () => {
       return undefined;
     });
     const { result, delayMs } = await withSchedulerDelay(() =>
-      runNode(['--input-type=module', '-e', script(target, done), proxy.url]),
+      runNode(['--input-type=module', '-e', createScript(target, cleanup), proxy.url]),
     );
     expect(result).toMatchObject({ code: 0 });
-    const { closedMs, goneMs } = JSON.parse(result.output) as { closedMs: number; goneMs: number };
+    const { closedMs, exitedMs } = JSON.parse(result.output) as { closedMs: number; exitedMs: number };
     const slackMs = 100 + 10 * delayMs;
     expect(quits).toBeGreaterThan(0);
     expect(closedMs).toBeLessThan(CLOSED_WITHIN_MS + slackMs);
-    expect(goneMs).toBeLessThan(GONE_WITHIN_MS + slackMs);
+    expect(exitedMs).toBeLessThan(EXITED_WITHIN_MS + slackMs);
   });
 
-  it('while it begins to hear of grants: opens no other connection, which would keep the process for ever', async () => {
-    let heard!: () => void;
-    const hears = new Promise<void>((resolve) => (heard = resolve));
-    const made: Redis[] = [];
-    class LateToHear extends Redis {
+  it('while subscribing: opens no further connection, which would keep the process alive', async () => {
+    let finishSubscribe!: () => void;
+    const subscribeFinished = new Promise<void>((resolve) => (finishSubscribe = resolve));
+    const clients: Redis[] = [];
+    class SlowSubscriber extends Redis {
       override async subscribe(...channels: unknown[]): Promise<unknown> {
         const count = await super.subscribe(...(channels as string[]));
-        await hears;
+        await subscribeFinished;
         return count;
       }
     }
-    const make = (): Redis => {
-      made.push(new LateToHear(stage.server.url));
-      return made.at(-1)!;
+    const createClient = (): Redis => {
+      clients.push(new SlowSubscriber(fixture.server.url));
+      return clients.at(-1)!;
     };
-    await stage.locker().acquire('order');
+    await fixture.locker().acquire('order');
     const backend = new RedisBackend({
-      ...{ source: { isCluster: false, create: make }, toLockName: (key) => `lock:${key}` },
+      ...{ source: { isCluster: false, create: createClient }, toLockName: (key) => `lock:${key}` },
       ...{ usesQueue: true, gapMs: 0, minReplicas: 0, strict: false, onWarning: () => undefined },
     });
     const waiting = backend.acquire(request({ key: 'order', mayWait: true }));
-    // The holder of the key hears, too.
-    await askUntil('it begins to hear', async () => (await stage.listening()) === 2);
+    // The holder is subscribed too.
+    await askUntil('the waiter has subscribed', async () => (await fixture.listening()) === 2);
     await Promise.all([expect(waiting).rejects.toMatchObject({ code: 'LOCK_BACKEND' }), backend.close()]);
-    heard();
+    finishSubscribe();
     await setImmediate();
-    for (const client of made) client.disconnect();
-    // For commands, and for messages.
-    expect(made).toHaveLength(2);
+    for (const client of clients) client.disconnect();
+    // One connection for commands, and one for notifications.
+    expect(clients).toHaveLength(2);
   });
 });

@@ -4,42 +4,43 @@ import { askUntil } from '../../support/timing/ask-until.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { RedisStage } from '../../support/stages/redis.stage.js';
 
-/** A number that is none any more: the answer is as long as before, and says who it is for. */
-const spoil = (chunk: Buffer): Buffer => Buffer.from(chunk.toString('latin1').replace(/1 (\d+)\./, '1 $1:'), 'latin1');
+/** Corrupts the token of a grant. The reply keeps its length and its owner. */
+const corrupt = (chunk: Buffer): Buffer =>
+  Buffer.from(chunk.toString('latin1').replace(/1 (\d+)\./, '1 $1:'), 'latin1');
 
-/** What a renewal answers, and what was one. */
-const DONE = '$1\r\n1\r\n';
+/** The reply to a successful renewal, and a corrupted version of it. */
+const RENEWED = '$1\r\n1\r\n';
 const UNREADABLE = '$1\r\nl\r\n';
 
-/** F63: a grant that cannot be read is nobody's, and whoever asked beside it has its answer. */
-describe('redis: an answer that was spoilt on its way', () => {
-  let stage: RedisStage;
+/** F63: an unreadable grant is never used, and the other requests in its batch still get their replies. */
+describe('redis: a reply that was corrupted in transit', () => {
+  let fixture: RedisStage;
   let proxy: TcpProxy;
 
   beforeAll(async () => {
-    stage = await RedisStage.start();
-    proxy = await TcpProxy.start(stage.server.url);
+    fixture = await RedisStage.start();
+    proxy = await TcpProxy.start(fixture.server.url);
   });
   afterAll(async () => {
     await proxy.close();
-    await stage.stop();
+    await fixture.stop();
   });
 
-  async function ask(wait: number): Promise<[unread: Promise<Lease>, beside: Promise<Lease>]> {
-    const locker = stage.locker(proxy.url);
+  async function acquireTwoKeys(wait: number): Promise<[corrupted: Promise<Lease>, intact: Promise<Lease>]> {
+    const locker = fixture.locker(proxy.url);
     const key = randomUUID();
     await locker.using(key, () => Promise.resolve());
-    let isSpoilt = false;
+    let isCorrupted = false;
     proxy.filter((direction, chunk) => {
-      if (direction === 'toServer' || isSpoilt) return chunk;
-      const spoilt = spoil(chunk);
-      isSpoilt = !spoilt.equals(chunk);
-      return spoilt;
+      if (direction === 'toServer' || isCorrupted) return chunk;
+      const corrupted = corrupt(chunk);
+      isCorrupted = !corrupted.equals(chunk);
+      return corrupted;
     });
-    const asked = [key, `${key}-beside`].map((each) => locker.acquire(each, { wait, lease: 60_000 }));
-    await Promise.allSettled(asked);
-    expect(isSpoilt).toBe(true);
-    return asked as [Promise<Lease>, Promise<Lease>];
+    const acquisitions = [key, `${key}-beside`].map((name) => locker.acquire(name, { wait, lease: 60_000 }));
+    await Promise.allSettled(acquisitions);
+    expect(isCorrupted).toBe(true);
+    return acquisitions as [Promise<Lease>, Promise<Lease>];
   }
 
   async function expectHeldAndReleased(lease: Lease): Promise<void> {
@@ -47,31 +48,31 @@ describe('redis: an answer that was spoilt on its way', () => {
     expect(await lease.release()).toEqual({ released: true });
   }
 
-  it('fails the call that asked for it, and no other', async () => {
-    const [unread, beside] = await ask(0);
-    await expect(unread).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown' });
-    await expectHeldAndReleased(await beside);
-    await askUntil('it is taken back', async () => (await stage.leftovers()).length === 0);
+  it('fails only the call that it belongs to', async () => {
+    const [corrupted, intact] = await acquireTwoKeys(0);
+    await expect(corrupted).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown' });
+    await expectHeldAndReleased(await intact);
+    await askUntil('the unreadable grant is abandoned', async () => (await fixture.leftovers()).length === 0);
   });
 
-  it('is asked for again by who waits, and found', async () => {
-    for (const lease of await Promise.all(await ask(5_000))) await expectHeldAndReleased(lease);
+  it('is retried by a caller that waits, which then gets the grant', async () => {
+    for (const lease of await Promise.all(await acquireTwoKeys(5_000))) await expectHeldAndReleased(lease);
   });
 
-  it('is no loss of what it was to renew', async () => {
-    const locker = stage.locker(proxy.url);
+  it('does not lose the lease if it is the reply to a renewal', async () => {
+    const locker = fixture.locker(proxy.url);
     const lease = await locker.acquire(randomUUID(), { lease: 3_000 });
-    let spoilt = 0;
+    let corrupted = 0;
     let renewals = 0;
     proxy.filter((direction, chunk) => {
-      const isDone = direction === 'toClient' && chunk.includes(DONE);
-      if (isDone) renewals++;
-      if (!isDone || spoilt > 0) return chunk;
-      spoilt++;
-      return Buffer.from(chunk.toString('latin1').replace(DONE, UNREADABLE), 'latin1');
+      const isRenewal = direction === 'toClient' && chunk.includes(RENEWED);
+      if (isRenewal) renewals++;
+      if (!isRenewal || corrupted > 0) return chunk;
+      corrupted++;
+      return Buffer.from(chunk.toString('latin1').replace(RENEWED, UNREADABLE), 'latin1');
     });
-    await askUntil('it is renewed again', () => Promise.resolve(renewals > 1));
+    await askUntil('the lease is renewed again', () => Promise.resolve(renewals > 1));
     await expectHeldAndReleased(lease);
-    expect(spoilt).toBe(1);
+    expect(corrupted).toBe(1);
   });
 });

@@ -1,36 +1,36 @@
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { RedisStage } from '../../support/stages/redis.stage.js';
 
-const DEAD = 2;
-/** Whoever waits is taken for alive for as long as the lease that it wants. */
+const CUT_OFF_WAITERS = 2;
+/** A waiter counts as alive for the length of the lease that it requested. */
 const OPTIONS = { lease: 1_000, wait: 20_000 };
 
-describe('redis: who waits is cut off from the server', () => {
-  let stage: RedisStage;
+describe('redis: waiters are cut off from the server', () => {
+  let fixture: RedisStage;
 
   beforeEach(async () => {
-    stage = await RedisStage.start();
+    fixture = await RedisStage.start();
   }, 120_000);
 
-  afterEach(() => stage.stop());
+  afterEach(() => fixture.stop());
 
-  it('R09: whoever stands behind them all is served within one waiter lease', async () => {
-    const holder = await stage.locker().acquire('order', { ...OPTIONS, lease: 60_000 });
-    const proxy = await stage.proxy();
-    for (let i = 0; i < DEAD; i++) {
-      const cutOff = stage.locker(proxy.url).acquire('order', OPTIONS);
+  it('R09: serves the waiter behind them within one waiter TTL', async () => {
+    const holder = await fixture.locker().acquire('order', { ...OPTIONS, lease: 60_000 });
+    const proxy = await fixture.proxy();
+    for (let i = 0; i < CUT_OFF_WAITERS; i++) {
+      const cutOff = fixture.locker(proxy.url).acquire('order', OPTIONS);
       cutOff.catch(() => undefined);
     }
-    await stage.untilQueued('order', DEAD);
-    const waiting = stage.locker().acquire('order', OPTIONS);
-    await stage.untilQueued('order', DEAD + 1);
+    await fixture.untilQueued('order', CUT_OFF_WAITERS);
+    const waiting = fixture.locker().acquire('order', OPTIONS);
+    await fixture.untilQueued('order', CUT_OFF_WAITERS + 1);
     proxy.blackhole('both');
     const { result: waitedMs, delayMs } = await withSchedulerDelay(async () => {
-      const freedAt = performance.now();
+      const releasedAt = performance.now();
       await holder.release();
       const next = await waiting;
       next.assertHeld();
-      return performance.now() - freedAt;
+      return performance.now() - releasedAt;
     });
     await proxy.heal();
     expect(waitedMs).toBeLessThan(OPTIONS.lease + 50 + 10 * delayMs);

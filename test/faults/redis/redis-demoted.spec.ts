@@ -1,36 +1,36 @@
 import { askUntil } from '../../support/timing/ask-until.js';
 import { RedisStage } from '../../support/stages/redis.stage.js';
 
-/** F43, behind one address: the socket stays, and whoever answers on it has become a replica. */
+/** F43 behind a single address: the connection stays open, but the server has become a replica. */
 describe('redis: the server is demoted', () => {
-  let stage: RedisStage;
+  let fixture: RedisStage;
 
   beforeEach(async () => {
-    stage = await RedisStage.start();
+    fixture = await RedisStage.start();
   }, 120_000);
 
-  afterEach(() => stage.stop());
+  afterEach(() => fixture.stop());
 
-  /** How often somebody has connected so far. */
-  async function connections(): Promise<number> {
-    return Number(/total_connections_received:(\d+)/.exec(await stage.admin.info('stats'))?.[1]);
+  /** Returns the number of connections that the server has accepted so far. */
+  async function countConnections(): Promise<number> {
+    return Number(/total_connections_received:(\d+)/.exec(await fixture.admin.info('stats'))?.[1]);
   }
 
-  it('the connection is made anew, where another may answer, and locks go on', async () => {
-    const locker = stage.locker();
+  it('reconnects, in case the address now leads to another server, and keeps locks working', async () => {
+    const locker = fixture.locker();
     await locker.using('order', () => undefined);
     const held = await locker.acquire('held');
-    const before = await connections();
-    // Of nobody: it keeps its data.
-    await stage.admin.replicaof('127.0.0.1', '1');
+    const before = await countConnections();
+    // The master does not exist, so the server keeps its data.
+    await fixture.admin.replicaof('127.0.0.1', '1');
     await expect(locker.tryAcquire('order')).rejects.toMatchObject({ code: 'LOCK_BACKEND', transient: true });
-    await askUntil('another connection', async () => (await connections()) > before);
-    await stage.admin.replicaof('NO', 'ONE');
+    await askUntil('the client has reconnected', async () => (await countConnections()) > before);
+    await fixture.admin.replicaof('NO', 'ONE');
     const lease = await locker.acquire('order');
-    for (const one of [held, lease]) {
-      one.assertHeld();
-      expect(await one.release()).toEqual({ released: true });
+    for (const heldLease of [held, lease]) {
+      heldLease.assertHeld();
+      expect(await heldLease.release()).toEqual({ released: true });
     }
-    expect(await stage.leftovers()).toEqual([]);
+    expect(await fixture.leftovers()).toEqual([]);
   });
 });

@@ -5,7 +5,7 @@ import { askUntil } from '../../support/timing/ask-until.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 
-describe('keys that are left free for clients that poll', () => {
+describe('gaps that leave a key free for other libraries that poll', () => {
   let server: Server;
   let admin: Redis;
   let locks: Locker;
@@ -23,7 +23,7 @@ describe('keys that are left free for clients that poll', () => {
   afterEach(() => locks.close());
 
   it.each<Partial<RedisLockOptions>>([{}, { compat: 'redlock' }])(
-    'a key is free at once that nobody has had for long: %j',
+    'opens no gap for a key that has been idle: %j',
     async (mode) => {
       locks = new Locker(redis({ ...mode, url: server.url, foreignRetry: '10ms' }));
       for (let i = 0; i < 3; i++) expect(await locks.using('quiet', { wait: 0 }, () => i)).toBe(i);
@@ -38,46 +38,49 @@ describe('keys that are left free for clients that poll', () => {
       locks = new Locker(redis({ ...options, url: server.url }));
     });
 
-    it('a key in demand is free for so long within a second', async () => {
-      const { result: free, delayMs } = await withSchedulerDelay(() => freeTimes(1_500));
-      // Otherwise it is free for round trips only.
+    it('leaves a contended key free for the length of the gap, once per second', async () => {
+      const { result: free, delayMs } = await withSchedulerDelay(() => measureFreePeriods(1_500));
+      // Without a gap, the key is only free for one round trip at a time.
       expect(Math.max(...free)).toBeGreaterThanOrEqual(gapMs - delayMs);
     });
 
-    it('leaves nothing behind but the floor', async () => {
-      await freeTimes(600);
-      await askUntil('one key', async () => (await admin.keys('*')).join() === 'nestjs-locked:floor{lock:wanted}');
+    it('leaves only the token floor behind', async () => {
+      await measureFreePeriods(600);
+      await askUntil(
+        'only the token floor is left',
+        async () => (await admin.keys('*')).join() === 'nestjs-locked:floor{lock:wanted}',
+      );
     });
   });
 
-  it("with compat: 'redlock', every release deletes the key, with callers waiting in the same process", async () => {
+  it("with compat: 'redlock', every release deletes the key, even if local callers are waiting", async () => {
     locks = new Locker(redis({ url: server.url, compat: 'redlock' }));
-    const changes = await changesOf('lock:k', async () => {
+    const changes = await recordChanges('lock:k', async () => {
       await Promise.all(Array.from({ length: 10 }, () => locks.using('k', () => Promise.resolve())));
     });
-    // As many grants as callers: none was handed over.
-    expect(changes.map(({ what }) => what)).toEqual(Array.from({ length: 10 }, () => ['set', 'del']).flat());
+    // One grant per caller, so there was no local handover.
+    expect(changes.map(({ event }) => event)).toEqual(Array.from({ length: 10 }, () => ['set', 'del']).flat());
   });
 
-  /** Who asks again and again for so long; how long the key was free each time, in ms. */
-  async function freeTimes(ms: number): Promise<number[]> {
-    const changes = await changesOf('lock:wanted', async () => {
+  /** Acquires the key in a loop for `ms`. Returns the length of each period in which the key was free, in ms. */
+  async function measureFreePeriods(ms: number): Promise<number[]> {
+    const changes = await recordChanges('lock:wanted', async () => {
       for (const end = performance.now() + ms; performance.now() < end;)
         await locks.using('wanted', () => Promise.resolve());
     });
-    return changes.flatMap(({ what, at }, i) => (what === 'set' && i > 0 ? [at - changes[i - 1]!.at] : []));
+    return changes.flatMap(({ event, at }, i) => (event === 'set' && i > 0 ? [at - changes[i - 1]!.at] : []));
   }
 
-  /** When a key is set and deleted while `work` goes on. */
-  async function changesOf(name: string, work: () => Promise<void>): Promise<{ what: string; at: number }[]> {
+  /** Records when the Redis key is set and deleted while `work` runs. */
+  async function recordChanges(name: string, work: () => Promise<void>): Promise<{ event: string; at: number }[]> {
     const listener = admin.duplicate();
-    const changes: { what: string; at: number }[] = [];
+    const changes: { event: string; at: number }[] = [];
     await listener.subscribe(`__keyspace@0__:${name}`);
-    listener.on('message', (_channel: string, what: string) => {
-      if (what === 'set' || what === 'del') changes.push({ what, at: performance.now() });
+    listener.on('message', (_channel: string, event: string) => {
+      if (event === 'set' || event === 'del') changes.push({ event, at: performance.now() });
     });
     await work();
-    // What was said before this is heard before its answer.
+    // All earlier events arrive before the reply to this command.
     await listener.unsubscribe();
     listener.disconnect();
     return changes;

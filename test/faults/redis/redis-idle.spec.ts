@@ -3,103 +3,103 @@ import type { Locker } from '../../../lib/core/index.js';
 import { RedisStage } from '../../support/stages/redis.stage.js';
 
 const OPTIONS = { lease: 10_000, wait: 60_000 };
-/** Two windows, each longer than the pause between two looks. */
+/** The measurement window. It is longer than two poll intervals. */
 const WINDOW_MS = 5_000;
-const ONES = 5;
+const SINGLE_TURNS = 5;
 
-/** FAULTS: what queueing costs while nothing happens, and who gets what when it does. */
-describe('redis: queues at rest and at work', () => {
-  let stage: RedisStage;
+/** The cost of an idle queue, and the order of grants in a busy one. */
+describe('redis: idle and busy queues', () => {
+  let fixture: RedisStage;
 
   beforeEach(async () => {
-    stage = await RedisStage.start();
+    fixture = await RedisStage.start();
   }, 120_000);
 
-  afterEach(() => stage.stop());
+  afterEach(() => fixture.stop());
 
-  /** Commands of clients so far; those that scripts call, and the questions of this spec, are not among them. */
-  async function commands(): Promise<number> {
-    const stats = await stage.admin.info('commandstats');
+  /** Counts the clients' commands so far, excluding those that scripts run and this spec's own queries. */
+  async function countCommands(): Promise<number> {
+    const stats = await fixture.admin.info('commandstats');
     return ['evalsha', 'eval', 'ping', 'subscribe', 'client', 'hello', 'auth']
       .map((name) => Number(new RegExp(`cmdstat_${name}:calls=(\\d+)`).exec(stats)?.[1] ?? 0))
       .reduce((sum, calls) => sum + calls);
   }
 
-  it('100 waiters in each of two processes cost each at most one command a second', async () => {
-    const lease = await stage.locker().acquire('order', OPTIONS);
-    const processes = [await stage.contender(), await stage.contender()];
+  it('sends at most one command per second and process, with 100 waiters in each of two processes', async () => {
+    const lease = await fixture.locker().acquire('order', OPTIONS);
+    const processes = [await fixture.contender(), await fixture.contender()];
     for (const process of processes) await process.waitInLine('order', 100, OPTIONS);
-    await stage.untilQueued('order', processes.length);
-    await stage.untilHeard('order');
-    const before = await commands();
+    await fixture.untilQueued('order', processes.length);
+    await fixture.untilHeard('order');
+    const before = await countCommands();
     await pause(WINDOW_MS);
-    // The holder renews as well: three times per lease.
+    // The holder also renews, about three times per lease.
     const renewals = Math.ceil((3.4 * WINDOW_MS) / OPTIONS.lease);
-    expect((await commands()) - before).toBeLessThanOrEqual((processes.length * WINDOW_MS) / 1_000 + renewals);
+    expect((await countCommands()) - before).toBeLessThanOrEqual((processes.length * WINDOW_MS) / 1_000 + renewals);
     await lease.release();
   });
 
-  it('one waiter beside a hundred has its turn when the other process has had one of its own', async () => {
-    const [many, one] = [stage.locker(), stage.locker()];
+  it('serves a single waiter after each hold of a process with 100 waiters', async () => {
+    const [many, single] = [fixture.locker(), fixture.locker()];
     const turns: string[] = [];
     const options = { ...OPTIONS, handOver: { turns: 8, time: '1s' } } as const;
-    const work = (who: Locker, name: string): Promise<unknown> =>
-      who.using('order', options, async () => {
+    const work = (locker: Locker, name: string): Promise<unknown> =>
+      locker.using('order', options, async () => {
         turns.push(name);
         await pause(1);
       });
     const crowd = Promise.all(Array.from({ length: 100 }, () => work(many, 'many')));
-    for (let turn = 0; turn < ONES; turn++) await work(one, 'one');
+    for (let turn = 0; turn < SINGLE_TURNS; turn++) await work(single, 'one');
     const last = turns.lastIndexOf('one');
     await crowd;
-    // Round robin over processes: between two turns of the one, a grant's worth of the many.
-    const others = last + 1 - ONES;
-    expect(others).toBeLessThanOrEqual(8 * (ONES + 1));
-    expect(turns).toHaveLength(100 + ONES);
+    // Processes are served round robin, so at most one hold (8 turns) passes between two turns of the single waiter.
+    const others = last + 1 - SINGLE_TURNS;
+    expect(others).toBeLessThanOrEqual(8 * (SINGLE_TURNS + 1));
+    expect(turns).toHaveLength(100 + SINGLE_TURNS);
   });
 
-  it('the first waiter of a line gives up: its process keeps its place', async () => {
-    const lease = await stage.locker().acquire('order', OPTIONS);
-    const [early, late] = [stage.locker(), stage.locker()];
+  it('keeps the queue entry of a process when its first local waiter gives up', async () => {
+    const lease = await fixture.locker().acquire('order', OPTIONS);
+    const [early, late] = [fixture.locker(), fixture.locker()];
     const served: string[] = [];
-    const leaving = new AbortController();
-    const first = early.acquire('order', { ...OPTIONS, signal: leaving.signal });
-    await stage.untilQueued('order', 1);
+    const controller = new AbortController();
+    const first = early.acquire('order', { ...OPTIONS, signal: controller.signal });
+    await fixture.untilQueued('order', 1);
     const second = early.using('order', OPTIONS, () => served.push('early'));
     const other = late.using('order', OPTIONS, () => served.push('late'));
-    await stage.untilQueued('order', 2);
-    leaving.abort();
+    await fixture.untilQueued('order', 2);
+    controller.abort();
     await expect(first).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
-    expect(await stage.queued('order')).toBe(2);
+    expect(await fixture.queued('order')).toBe(2);
     await lease.release();
     await Promise.all([second, other]);
     expect(served).toEqual(['early', 'late']);
   });
 
-  it('a second, late release of an earlier turn reaches nobody', async () => {
-    const locker = stage.locker();
+  it('ignores a repeated release of an earlier turn', async () => {
+    const locker = fixture.locker();
     const first = await locker.acquire('order', OPTIONS);
     const following = locker.acquire('order', OPTIONS);
     await first.release();
     const second = await following;
-    // By hand-over: both turns are of one hold in the store.
+    // After a local handover, both turns belong to the same hold in the backend.
     expect(second.token).toBe(first.token + 1n);
     expect(await first.release()).toEqual({ released: true });
-    expect(await stage.tokenOf('order')).toBe(first.token);
+    expect(await fixture.tokenOf('order')).toBe(first.token);
     second.assertHeld();
-    expect(await stage.locker().tryAcquire('order')).toBeUndefined();
+    expect(await fixture.locker().tryAcquire('order')).toBeUndefined();
     expect(await second.release()).toEqual({ released: true });
   });
 
-  it('tokens do not outrun the clock, however fast they are handed over', async () => {
-    const lockers = [stage.locker(), stage.locker()];
-    // Each grant carries 10 ms' worth of tokens, and gives most of them back within one.
+  it('keeps tokens from running ahead of the clock, however fast the local handovers are', async () => {
+    const lockers = [fixture.locker(), fixture.locker()];
+    // Each grant reserves 10 ms worth of tokens, and returns most of them within 1 ms.
     const options = { ...OPTIONS, handOver: { turns: 10_000, time: '1ms' } } as const;
     const start = performance.now();
     let count = 0;
     let token = 0n;
     const work = async (locker: Locker): Promise<void> => {
-      // For a while, and until there were many, however slow this machine is.
+      // Runs for at least 3 s and at least 10,000 turns, even on a slow machine.
       while (performance.now() < start + 3_000 || count < 10_000) {
         await locker.using('order', options, (lease) => {
           expect(lease.token).toBeGreaterThan(token);
@@ -109,9 +109,9 @@ describe('redis: queues at rest and at work', () => {
       }
     };
     await Promise.all(lockers.flatMap((locker) => Array.from({ length: 50 }, () => work(locker))));
-    const [seconds, micros] = await stage.admin.time();
+    const [seconds, micros] = await fixture.admin.time();
     const aheadMs = (Number(token) - (Number(seconds) * 1e6 + Number(micros))) / 1e3;
-    // 10 minutes may end a second ahead.
+    // Tokens may gain at most one second on the clock in 10 minutes.
     expect(aheadMs).toBeLessThan((performance.now() - start) / 600);
   });
 });

@@ -10,7 +10,7 @@ const TIMES = 20;
 const RETRY_MS = 10;
 const FLEET = ['nestjs-locked', 'nestjs-locked', 'redlock', 'redis-semaphore', 'redis-py', 'redis-py'] as const;
 
-describe('one key for clients of several kinds', () => {
+describe('one key shared with other lock libraries', () => {
   let server: Server;
   let folder: string;
   let processes: LockProcesses;
@@ -31,32 +31,29 @@ describe('one key for clients of several kinds', () => {
     await rm(folder, { recursive: true });
   });
 
-  /** Who has signed, in order. */
-  async function signaturesOf(fleet: readonly Omit<ClientSettings, 'url'>[]): Promise<string[]> {
+  /** Lets every client append its name to a file under the lock. Returns the names in order. */
+  async function appendNames(fleet: readonly Omit<ClientSettings, 'url'>[]): Promise<string[]> {
     const file = join(folder, 'signed');
     await writeFile(file, '');
     const work = { key: 'shared', file, workers: WORKERS, times: TIMES };
-    await Promise.all((await processes.borrow(...fleet)).map((one) => one.sign(work)));
+    await Promise.all((await processes.borrow(...fleet)).map((client) => client.sign(work)));
     return (await readFile(file, 'utf8')).split('\n').slice(0, -1);
   }
 
-  it.each([{}, { foreignRetry: RETRY_MS }, { compat: 'redlock' as const }])(
-    'every update is there: %j',
-    async (mode) => {
-      const signatures = await signaturesOf(
-        FLEET.map((client) => (client === 'nestjs-locked' ? { client, ...mode } : { client, retryMs: RETRY_MS })),
-      );
-      const complete = FLEET.flatMap((client) => Array.from({ length: WORKERS * TIMES }, () => client));
-      expect(signatures.toSorted()).toEqual(complete.toSorted());
-      // Who is alone for a while shows nothing about the others.
-      const handedOn = signatures.filter((client, i) => i > 0 && client !== signatures[i - 1]);
-      expect(handedOn.length).toBeGreaterThan(WORKERS * TIMES);
-      expect(new Set(handedOn).size).toBe(new Set(FLEET).size);
-    },
-  );
+  it.each([{}, { foreignRetry: RETRY_MS }, { compat: 'redlock' as const }])('loses no update: %j', async (mode) => {
+    const names = await appendNames(
+      FLEET.map((client) => (client === 'nestjs-locked' ? { client, ...mode } : { client, retryMs: RETRY_MS })),
+    );
+    const expected = FLEET.flatMap((client) => Array.from({ length: WORKERS * TIMES }, () => client));
+    expect(names.toSorted()).toEqual(expected.toSorted());
+    // The result only proves something if the clients took turns.
+    const handoffs = names.filter((client, i) => i > 0 && client !== names[i - 1]);
+    expect(handoffs.length).toBeGreaterThan(WORKERS * TIMES);
+    expect(new Set(handoffs).size).toBe(new Set(FLEET).size);
+  });
 
-  it('updates are lost where nobody locks', async () => {
-    const signatures = await signaturesOf(FLEET.map(() => ({ client: 'none' })));
-    expect(signatures.length).toBeLessThan(FLEET.length * WORKERS * TIMES);
+  it('loses updates without a lock', async () => {
+    const names = await appendNames(FLEET.map(() => ({ client: 'none' })));
+    expect(names.length).toBeLessThan(FLEET.length * WORKERS * TIMES);
   });
 });

@@ -4,8 +4,8 @@ import { askUntil } from '../../support/timing/ask-until.js';
 import { ADMIN, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
-/** The master's last writes have not reached the replica that takes its place. */
-describe('redis: fail-over to a replica that lags', () => {
+/** The master's last writes have not reached the replica that replaces it. */
+describe('redis: failover to a lagging replica', () => {
   let master: RedisServer;
   let replica: RedisServer;
   let link: TcpProxy;
@@ -27,10 +27,10 @@ describe('redis: fail-over to a replica that lags', () => {
     await master.stop();
   });
 
-  it('R05, F43: two may hold the key for a moment, and the token of the later one is larger', async () => {
+  it('R05, F43: two holders can overlap briefly, and the later one has the larger token', async () => {
     const [before, after] = lockers as [Locker, Locker];
-    const known = await before.using('order', { handOver: false }, ({ token }) => token);
-    await askUntil('the replica knows of the first grant, and of its end', () =>
+    const replicatedToken = await before.using('order', { handOver: false }, ({ token }) => token);
+    await askUntil('the replica has received the first grant and its release', () =>
       replica.administer(async (admin) => {
         const [floor, lock] = [await admin.exists('nestjs-locked:floor{lock:order}'), await admin.exists('lock:order')];
         return floor === 1 && lock === 0;
@@ -38,10 +38,10 @@ describe('redis: fail-over to a replica that lags', () => {
     );
     link.blackhole('toClient');
     const lagged = await before.acquire('order');
-    expect(lagged.token).toBeGreaterThan(known);
+    expect(lagged.token).toBeGreaterThan(replicatedToken);
     await replica.administer((admin) => admin.replicaof('NO', 'ONE'));
     const next = await after.acquire('order', { wait: 0 });
-    // Teeth: nobody has told the replica, and a counter of its own would begin where that of the master did.
+    // The replica never saw the lagged grant, so a plain counter would issue the same token again.
     lagged.assertHeld();
     expect(next.token).toBeGreaterThan(lagged.token);
   });

@@ -3,56 +3,56 @@ import { RedisStage } from '../../support/stages/redis.stage.js';
 
 const OPTIONS = { lease: 10_000, wait: 20_000, handOver: false } as const;
 
-/** Hears by another way than it speaks. */
+/** A client whose subscriber connection uses a different address from its command connection. */
 class SplitClient extends Redis {
-  hearsAt = '';
+  subscriberUrl = '';
 
   override duplicate(override?: Partial<RedisOptions>): Redis {
-    return super.duplicate({ ...override, port: Number(new URL(this.hearsAt).port) });
+    return super.duplicate({ ...override, port: Number(new URL(this.subscriberUrl).port) });
   }
 }
 
-/** A grant that was given back before its message arrived is not granted again by the message. */
-describe('redis: the message of a grant is late', () => {
-  let stage: RedisStage;
+/** If a grant is released before its notification arrives, the notification must not revive the grant. */
+describe('redis: a grant notification arrives late', () => {
+  let fixture: RedisStage;
 
   beforeEach(async () => {
-    stage = await RedisStage.start();
+    fixture = await RedisStage.start();
   }, 120_000);
 
-  afterEach(() => stage.stop());
+  afterEach(() => fixture.stop());
 
-  it('its waiter gave up, the same line queues again: only a later grant is one', async () => {
-    const proxy = await stage.proxy();
-    const client = new SplitClient(stage.server.url);
-    client.hearsAt = proxy.url;
-    const [holder, late, next] = [stage.locker(), stage.locker({ client }), stage.locker()];
+  it('ignores the notification if its waiter gave up and the same process has queued again', async () => {
+    const proxy = await fixture.proxy();
+    const client = new SplitClient(fixture.server.url);
+    client.subscriberUrl = proxy.url;
+    const [holder, late, next] = [fixture.locker(), fixture.locker({ client }), fixture.locker()];
     const held = await holder.acquire('order', OPTIONS);
-    const leaving = new AbortController();
-    const first = late.acquire('order', { ...OPTIONS, signal: leaving.signal });
-    await stage.untilQueued('order', 1);
-    const following = next.acquire('order', OPTIONS);
-    await stage.untilQueued('order', 2);
-    await stage.untilHeard('order');
+    const controller = new AbortController();
+    const first = late.acquire('order', { ...OPTIONS, signal: controller.signal });
+    await fixture.untilQueued('order', 1);
+    const nextWaiting = next.acquire('order', OPTIONS);
+    await fixture.untilQueued('order', 2);
+    await fixture.untilHeard('order');
 
     proxy.blackhole('toClient');
     await held.release();
-    const stale = await stage.tokenOf('order');
-    expect(stale).toBeGreaterThan(held.token);
-    leaving.abort();
-    // Before the place is left: it is the same line, and has the same name in Redis.
+    const staleToken = await fixture.tokenOf('order');
+    expect(staleToken).toBeGreaterThan(held.token);
+    controller.abort();
+    // The queue entry has not been removed yet, so this call uses the same local queue and the same owner in Redis.
     const again = late.acquire('order', OPTIONS);
     await expect(first).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
-    const followed = await following;
-    await stage.untilQueued('order', 1);
-    // The old message is heard before the one about this release.
+    const nextLease = await nextWaiting;
+    await fixture.untilQueued('order', 1);
+    // The stale notification arrives before the notification of this release.
     await proxy.heal();
-    await followed.release();
+    await nextLease.release();
     const served = await again;
 
-    expect(served.token).toBeGreaterThan(followed.token);
+    expect(served.token).toBeGreaterThan(nextLease.token);
     served.assertHeld();
-    expect(await stage.tokenOf('order')).toBe(served.token);
+    expect(await fixture.tokenOf('order')).toBe(served.token);
     await served.release();
     client.disconnect();
   });

@@ -5,91 +5,93 @@ import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { RedisStage } from '../../support/stages/redis.stage.js';
 
 const LEASE_MS = 1_500;
-/** A waiter looks every third of its lease, whatever it hears. */
-const LOOK_MS = LEASE_MS / 3;
+/** A waiter polls every third of its lease, even if it receives notifications. */
+const POLL_MS = LEASE_MS / 3;
 const WAITERS = 4;
 const OPTIONS = { lease: LEASE_MS, wait: 20_000 };
 
-/** A message that never arrives costs time, never a turn. */
-describe('F28, R08: redis: messages are lost', () => {
-  let stage: RedisStage;
+/** A lost notification delays a waiter, but never costs it the grant. */
+describe('F28, R08: redis: lost notifications', () => {
+  let fixture: RedisStage;
   let proxy: TcpProxy;
   let lockers: Locker[];
   let holder: Locker;
 
   beforeEach(async () => {
-    stage = await RedisStage.start();
-    proxy = await stage.proxy();
-    holder = stage.locker();
-    lockers = Array.from({ length: WAITERS }, () => stage.locker(proxy.url));
+    fixture = await RedisStage.start();
+    proxy = await fixture.proxy();
+    holder = fixture.locker();
+    lockers = Array.from({ length: WAITERS }, () => fixture.locker(proxy.url));
   }, 120_000);
 
-  afterEach(() => stage.stop());
+  afterEach(() => fixture.stop());
 
-  /** Holds the key until all wait for it, then lets it go: how long each waited from the release before it, in ms. */
+  /**
+   * Holds the key until all waiters are queued, then releases it. Returns the ms from each release to the next grant.
+   */
   async function serveAll(beforeRelease?: () => Promise<unknown>): Promise<number[]> {
     const waits: number[] = [];
     const lease = await holder.acquire('order', OPTIONS);
-    let freedAt = 0;
+    let releasedAt = 0;
     const served = Promise.all(
       lockers.map(async (locker) => {
         const lease = await locker.acquire('order', OPTIONS);
-        waits.push(performance.now() - freedAt);
+        waits.push(performance.now() - releasedAt);
         await beforeRelease?.();
-        freedAt = performance.now();
+        releasedAt = performance.now();
         await lease.release();
       }),
     );
-    await stage.untilQueued('order', WAITERS);
+    await fixture.untilQueued('order', WAITERS);
     await beforeRelease?.();
-    freedAt = performance.now();
+    releasedAt = performance.now();
     await lease.release();
     await served;
     return waits;
   }
 
-  it('all of them: every waiter is served within its look interval', async () => {
-    let swallowed = 0;
-    let heard: Promise<void> | undefined;
+  it('serves every waiter within its poll interval if all notifications are lost', async () => {
+    let dropped = 0;
+    let subscribed: Promise<void> | undefined;
     proxy.filter((direction, chunk) => {
       if (direction === 'toServer' || !chunk.includes('\r\nmessage\r\n')) return chunk;
-      swallowed++;
+      dropped++;
       return undefined;
     });
     const { result: waits, delayMs } = await withSchedulerDelay(() =>
-      serveAll(() => (heard ??= stage.untilHeard('order'))),
+      serveAll(() => (subscribed ??= fixture.untilHeard('order'))),
     );
-    expect(swallowed).toBeGreaterThanOrEqual(WAITERS);
+    expect(dropped).toBeGreaterThanOrEqual(WAITERS);
     expect(waits).toHaveLength(WAITERS);
-    expect(Math.max(...waits)).toBeLessThan(LOOK_MS + 25 + 5 * delayMs);
+    expect(Math.max(...waits)).toBeLessThan(POLL_MS + 25 + 5 * delayMs);
   });
 
-  it('subscriptions are cut again and again: every waiter is served within its look interval', async () => {
+  it('serves every waiter within its poll interval if subscriptions are killed repeatedly', async () => {
     let kills = 0;
     const kill = async (): Promise<void> => {
-      kills += Number(await stage.admin.client('KILL', 'TYPE', 'pubsub'));
+      kills += Number(await fixture.admin.client('KILL', 'TYPE', 'pubsub'));
     };
-    const killing = setInterval(() => void kill(), 20);
-    const untilCutAgain = (): Promise<void> => {
+    const killTimer = setInterval(() => void kill(), 20);
+    const untilNextKill = (): Promise<void> => {
       const before = kills;
-      return askUntil('cut again', () => Promise.resolve(kills > before));
+      return askUntil('another subscription was killed', () => Promise.resolve(kills > before));
     };
     try {
-      const { result: waits, delayMs } = await withSchedulerDelay(() => serveAll(untilCutAgain));
+      const { result: waits, delayMs } = await withSchedulerDelay(() => serveAll(untilNextKill));
       expect(waits).toHaveLength(WAITERS);
-      expect(Math.max(...waits)).toBeLessThan(LOOK_MS + 25 + 5 * delayMs);
+      expect(Math.max(...waits)).toBeLessThan(POLL_MS + 25 + 5 * delayMs);
       expect(kills).toBeGreaterThan(WAITERS);
     } finally {
-      clearInterval(killing);
+      clearInterval(killTimer);
     }
   });
 
-  it('the subscription is cut between enqueue and release: whoever is back looks at once', async () => {
+  it('polls immediately after resubscribing if the subscription is killed between enqueue and release', async () => {
     const { result: waits, delayMs } = await withSchedulerDelay(() =>
-      serveAll(() => stage.admin.client('KILL', 'TYPE', 'pubsub')),
+      serveAll(() => fixture.admin.client('KILL', 'TYPE', 'pubsub')),
     );
     expect(waits).toHaveLength(WAITERS);
-    // The first pause of the driver before it connects again, and no look was due so soon.
+    // Allows for the driver's first reconnect delay. No regular poll is due this early.
     expect(Math.max(...waits)).toBeLessThan(50 + 50 + 10 * delayMs);
   });
 });

@@ -1,51 +1,51 @@
 import type { Locker } from '../../../lib/core/index.js';
 import { RedisStage } from '../../support/stages/redis.stage.js';
 
-const WAITERS = 'nestjs-locked:waiters{lock:order}';
-/** Of the waiters: so long each is taken for alive after it has looked. */
+const WAITERS_KEY = 'nestjs-locked:waiters{lock:order}';
+/** The waiters' options. A waiter counts as alive for one lease after its last poll. */
 const OPTIONS = { lease: 300, wait: 10_000 };
 
-/** Where gaps for clients that poll are opened, what is known of waiters outlives their queue. */
-describe('redis: places in the queue of a key that is left free now and then', () => {
-  let stage: RedisStage;
+/** With gaps for polling clients, the `waiters` hash outlives the queue. */
+describe('redis: queue entries of a key with gaps for polling clients', () => {
+  let fixture: RedisStage;
   let holder: Locker;
   let lockers: [Locker, Locker];
 
   beforeEach(async () => {
-    stage = await RedisStage.start();
-    const options = { url: stage.server.url, foreignRetry: 1_000 };
-    holder = stage.locker(options);
-    lockers = [stage.locker(options), stage.locker(options)];
+    fixture = await RedisStage.start();
+    const options = { url: fixture.server.url, foreignRetry: 1_000 };
+    holder = fixture.locker(options);
+    lockers = [fixture.locker(options), fixture.locker(options)];
   }, 120_000);
 
-  afterEach(() => stage.stop());
+  afterEach(() => fixture.stop());
 
-  it('a process that stood still for longer than its place lasts takes another', async () => {
+  it('queues a process again after a pause that outlasted its queue entry', async () => {
     const lease = await holder.acquire('order', { lease: 60_000 });
     const waiting = lockers[0].acquire('order', OPTIONS);
-    await stage.untilQueued('order', 1);
+    await fixture.untilQueued('order', 1);
     for (const end = performance.now() + 1.5 * OPTIONS.lease; performance.now() < end;);
-    expect(await stage.admin.hexists(WAITERS, '')).toBe(1);
-    await stage.untilQueued('order', 1);
+    expect(await fixture.admin.hexists(WAITERS_KEY, '')).toBe(1);
+    await fixture.untilQueued('order', 1);
     await lease.release();
     const next = await waiting;
     expect(next.token).toBeGreaterThan(lease.token);
   });
 
-  it('the first in line is still the first when the key has been left free', async () => {
+  it('keeps the order of the queue across a gap', async () => {
     const lease = await holder.acquire('order', { lease: 60_000 });
     const served: string[] = [];
     const [first, second] = lockers;
-    // Shorter than the gap: who waits has to look within it to keep its place.
+    // The lease is shorter than the gap, so waiters must poll during the gap to keep their entries.
     const options = { ...OPTIONS, lease: 900 };
     const waiting = [first.using('order', options, () => served.push('first'))];
-    await stage.untilQueued('order', 1);
+    await fixture.untilQueued('order', 1);
     waiting.push(second.using('order', options, () => served.push('second')));
-    await stage.untilQueued('order', 2);
-    // The last time was long ago.
-    await stage.admin.hset(WAITERS, '', 0);
+    await fixture.untilQueued('order', 2);
+    // Backdates the last gap, so that the next one is due.
+    await fixture.admin.hset(WAITERS_KEY, '', 0);
     await lease.release();
-    expect(Number(await stage.admin.hget(WAITERS, ''))).toBeGreaterThan(0);
+    expect(Number(await fixture.admin.hget(WAITERS_KEY, ''))).toBeGreaterThan(0);
     await Promise.all(waiting);
     expect(served).toEqual(['first', 'second']);
   });

@@ -10,126 +10,127 @@ import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
 type ServerNumber = 1 | 2 | 3;
 
-describe('a quorum whose replies come late or never', () => {
-  let stage: QuorumStage;
+describe('a quorum with late or lost replies', () => {
+  let fixture: QuorumStage;
   let proxies: readonly TcpProxy[];
   /** Reaches the servers through the proxies. */
   let client: LockBackend;
 
   beforeEach(async () => {
-    stage = await QuorumStage.open();
-    proxies = await Promise.all(stage.servers.map(({ url }) => TcpProxy.start(url)));
+    fixture = await QuorumStage.open();
+    proxies = await Promise.all(fixture.servers.map(({ url }) => TcpProxy.start(url)));
     client = redisQuorum(proxies.map(({ url }) => ({ url })));
     await client.ping();
-    await stage.granted(client, { key: 'warm-up' }).then((hold) => hold.release({ used: 1 }));
+    await fixture.granted(client, { key: 'warm-up' }).then((hold) => hold.release({ used: 1 }));
   }, 300_000);
 
   afterEach(async () => {
     await client.close?.();
     await Promise.all(proxies.map((proxy) => proxy.close()));
-    await stage.close();
+    await fixture.close();
   });
 
-  function proxyOf(number: ServerNumber): TcpProxy {
+  function getProxy(number: ServerNumber): TcpProxy {
     const proxy = proxies[number - 1];
-    if (!proxy) throw new Error('there are three servers');
+    if (!proxy) throw new Error('The quorum has only three servers.');
     return proxy;
   }
 
-  async function occupy(...numbers: readonly ServerNumber[]): Promise<void> {
+  async function setForeignLock(...numbers: readonly ServerNumber[]): Promise<void> {
     for (const number of numbers) {
-      await stage.server(number).administer((admin) => admin.set(`lock:${stage.key}`, 'foreign', 'PX', 60_000));
+      await fixture.server(number).administer((admin) => admin.set(`lock:${fixture.key}`, 'foreign', 'PX', 60_000));
     }
   }
 
-  async function vacate(number: ServerNumber): Promise<void> {
-    await stage.server(number).administer((admin) => admin.del(`lock:${stage.key}`));
+  async function deleteLock(number: ServerNumber): Promise<void> {
+    await fixture.server(number).administer((admin) => admin.del(`lock:${fixture.key}`));
   }
 
-  /** How often the script was called by its digest, in vain or not. */
-  function callsOn(number: ServerNumber): Promise<number> {
-    return stage.server(number).administer(async (admin) => {
+  /** Counts the EVALSHA calls on the server, including failed ones. */
+  function countCalls(number: ServerNumber): Promise<number> {
+    return fixture.server(number).administer(async (admin) => {
       const [, calls = '0'] = /cmdstat_evalsha:calls=(\d+)/.exec(await admin.info('commandstats')) ?? [];
       return Number(calls);
     });
   }
 
   async function untilCalled(number: ServerNumber, times: number): Promise<void> {
-    await askUntil(`${String(times)} calls`, async () => (await callsOn(number)) >= times);
+    await askUntil(`the server has received ${String(times)} calls`, async () => (await countCalls(number)) >= times);
   }
 
-  it('gives a repeated request the same block though a slow server has granted a larger one meanwhile', async () => {
-    await stage.setClockAhead(3, 60_000);
-    proxyOf(3).blackhole('toClient');
-    const [before, owner] = [await callsOn(3), randomUUID()];
-    const first = await stage.granted(client, { owner });
+  it('returns the same token block for a retry, even if a slow server has since granted a higher one', async () => {
+    await fixture.setClockAhead(3, 60_000);
+    getProxy(3).blackhole('toClient');
+    const [before, owner] = [await countCalls(3), randomUUID()];
+    const first = await fixture.granted(client, { owner });
     await untilCalled(3, before + 1);
-    proxyOf(1).blackhole('toClient');
-    const again = stage.granted(client, { owner });
-    await proxyOf(3).heal();
+    getProxy(1).blackhole('toClient');
+    const again = fixture.granted(client, { owner });
+    await getProxy(3).heal();
     expect((await again).first).toBe(first.first);
-    await proxyOf(1).heal();
+    await getProxy(1).heal();
   });
 
-  it('keeps what a second attempt of the same owner wins from what the first one takes back late', async () => {
+  it('keeps the grant of a second attempt when the rollback of the same owner’s first attempt arrives late', async () => {
     const owner = randomUUID();
-    await occupy(2, 3);
-    await stage.server(1).administer((admin) => admin.script('FLUSH'));
-    await stage.server(1).administer((admin) => admin.config('RESETSTAT'));
-    proxyOf(1).blackhole('toClient');
-    proxyOf(2).blackhole('toClient');
-    proxyOf(3).blackhole('toClient');
-    const first = stage.ask(client, { owner }).catch((error: unknown) => error);
+    await setForeignLock(2, 3);
+    await fixture.server(1).administer((admin) => admin.script('FLUSH'));
+    await fixture.server(1).administer((admin) => admin.config('RESETSTAT'));
+    getProxy(1).blackhole('toClient');
+    getProxy(2).blackhole('toClient');
+    getProxy(3).blackhole('toClient');
+    const first = fixture.ask(client, { owner }).catch((error: unknown) => error);
     await untilCalled(1, 1);
-    // Somebody else brings the script: now what is sent next is done before what has to be sent again.
-    const other = redis({ url: stage.server(1).url });
-    await stage.granted(other, { key: 'other' });
+    // Another client loads the script, so new commands now overtake the command that must be resent after NOSCRIPT.
+    const other = redis({ url: fixture.server(1).url });
+    await fixture.granted(other, { key: 'other' });
     await other.close?.();
-    const before = await callsOn(1);
-    await Promise.all([proxyOf(2).heal(), proxyOf(3).heal()]);
+    const before = await countCalls(1);
+    await Promise.all([getProxy(2).heal(), getProxy(3).heal()]);
     expect(await first).toMatchObject({ busy: true });
     await untilCalled(1, before + 1);
-    await vacate(2);
-    // Its refusal would have the other two decide in a hurry.
-    proxyOf(3).blackhole('toClient');
-    const second = stage.granted(client, { owner });
-    await askUntil('server 2 grants', async () => (await stage.lockOn(2))?.endsWith(owner) === true);
-    await proxyOf(1).heal();
+    await deleteLock(2);
+    // A refusal from server 3 would shorten the time that the other two have to reply.
+    getProxy(3).blackhole('toClient');
+    const second = fixture.granted(client, { owner });
+    await askUntil('server 2 has granted the key', async () => (await fixture.lockOn(2))?.endsWith(owner) === true);
+    await getProxy(1).heal();
     const hold = await second;
-    await proxyOf(3).heal();
-    await vacate(3);
-    expect(await stage.ask(stage.client())).toMatchObject({ busy: true });
-    expect(await stage.lockOn(1)).toBe(await stage.lockOn(2));
+    await getProxy(3).heal();
+    await deleteLock(3);
+    expect(await fixture.ask(fixture.client())).toMatchObject({ busy: true });
+    expect(await fixture.lockOn(1)).toBe(await fixture.lockOn(2));
     expect(await hold.release({ used: 1 })).toBe(true);
   });
 
-  it('takes back what was granted before the repeated request was refused', async () => {
-    const lost = proxyOf(3).dropNextReply((request) => request.includes('acquire'));
-    const granting = stage.granted(client, { leaseMs: 60_000 });
+  it('releases a grant whose reply was lost, even if the server rejected the retry', async () => {
+    const lost = getProxy(3).dropNextReply((request) => request.includes('acquire'));
+    const granting = fixture.granted(client, { leaseMs: 60_000 });
     await lost;
-    proxyOf(3).blackhole('both');
+    getProxy(3).blackhole('both');
     const hold = await granting;
-    const grant = await stage.lockOn(3);
+    const grant = await fixture.lockOn(3);
     expect(grant).not.toBeNull();
-    const allow = (rule: string) => stage.server(3).administer((admin) => admin.acl('SETUSER', LOCKER.username, rule));
-    await allow('-evalsha');
-    await proxyOf(3).heal();
+    const setAclRule = (rule: string) =>
+      fixture.server(3).administer((admin) => admin.acl('SETUSER', LOCKER.username, rule));
+    await setAclRule('-evalsha');
+    await getProxy(3).heal();
     await new Promise<void>((resolve) => {
-      proxyOf(3).filter((direction, chunk) => {
+      getProxy(3).filter((direction, chunk) => {
         if (direction === 'toClient' && chunk.includes('NOPERM')) resolve();
         return chunk;
       });
     });
-    await allow('+evalsha');
+    await setAclRule('+evalsha');
     expect(await hold.release({ used: 1 })).toBe(true);
-    await askUntil('nothing is left', async () => (await stage.lockOn(3)) === null);
+    await askUntil('server 3 is free', async () => (await fixture.lockOn(3)) === null);
   });
 
-  /** A server that answers after the others have decided is not among those that hold the key: then once more. */
-  async function heldOn(numbers: readonly ServerNumber[], acquire: () => Promise<Lease>): Promise<Lease> {
+  /** Retries until all given servers hold the key. A server that replies after the majority is not part of the hold. */
+  async function acquireOnAll(numbers: readonly ServerNumber[], acquire: () => Promise<Lease>): Promise<Lease> {
     for (let attempt = 0; attempt < 50; attempt++) {
       const lease = await acquire();
-      const locks = await Promise.all(numbers.map((number) => stage.lockOn(number)));
+      const locks = await Promise.all(numbers.map((number) => fixture.lockOn(number)));
       if (locks.every((lock) => lock?.startsWith(`${String(lease.token)}.`))) return lease;
       await lease.release();
     }
@@ -137,17 +138,20 @@ describe('a quorum whose replies come late or never', () => {
   }
 
   it.each([
-    ['of two servers', [1, 2], []],
-    ['of one server, where another never granted the key', [1], [3]],
-  ] as const)('counts a release as one although the replies were lost: %s', async (_which, lossy, foreign) => {
-    await occupy(...foreign);
-    const locker = new Locker(client);
-    const lease = await heldOn(lossy, () => locker.acquire(stage.key, { lease: 10_000 }));
-    const isRelease = (request: Buffer): boolean => request.includes('release');
-    const lost = Promise.all(lossy.map((number) => proxyOf(number).dropNextReply(isRelease)));
-    const released = lease.release();
-    await lost;
-    expect(await released).toEqual({ released: true });
-    for (const number of lossy) expect(await leftovers(stage.server(number))).toEqual([]);
-  });
+    ['from two servers', [1, 2], []],
+    ['from one server, while another never granted the key', [1], [3]],
+  ] as const)(
+    'reports a release as successful although replies were lost: %s',
+    async (_description, lossy, foreign) => {
+      await setForeignLock(...foreign);
+      const locker = new Locker(client);
+      const lease = await acquireOnAll(lossy, () => locker.acquire(fixture.key, { lease: 10_000 }));
+      const isRelease = (request: Buffer): boolean => request.includes('release');
+      const lost = Promise.all(lossy.map((number) => getProxy(number).dropNextReply(isRelease)));
+      const released = lease.release();
+      await lost;
+      expect(await released).toEqual({ released: true });
+      for (const number of lossy) expect(await leftovers(fixture.server(number))).toEqual([]);
+    },
+  );
 });

@@ -8,8 +8,8 @@ import { runNode } from '../../support/processes/run-node.js';
 
 const PROCESSES = 4;
 
-/** How many processes have a connection that has introduced itself. */
-function connectedTo(server: RedisServer): Promise<number> {
+/** Counts the connections that have authenticated as the locker user. */
+function countClients(server: RedisServer): Promise<number> {
   return server.administer(async (admin) => {
     const clients = String(await admin.client('LIST'));
     return clients.split(`user=${LOCKER.username}`).length - 1;
@@ -17,43 +17,47 @@ function connectedTo(server: RedisServer): Promise<number> {
 }
 
 describe('a quorum of three Redis servers, used by several processes', () => {
-  it('loses no increment of an unguarded counter while servers come and go', async () => {
-    const stage = await QuorumStage.open();
+  it('loses no increment of a counter that only the lock protects, while servers are killed and restarted', async () => {
+    const fixture = await QuorumStage.open();
     const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-quorum-'));
     const counter = join(folder, 'counter');
     const stop = join(folder, 'stop');
     const count = async (): Promise<number> => Number(await readFile(counter, 'utf8'));
     try {
       await writeFile(counter, '0');
-      const args = [counter, stop, ...stage.servers.map(({ url }) => url)];
-      let failed: string | undefined;
+      const args = [counter, stop, ...fixture.servers.map(({ url }) => url)];
+      let failure: string | undefined;
       const children = Array.from({ length: PROCESSES }, async () => {
-        const ended = await runNode([join(process.cwd(), 'test/faults/redis/redis-quorum.child.mjs'), ...args]);
-        if (ended.code !== 0) failed ??= `A process ended with code ${String(ended.code)} and said: ${ended.output}`;
-        return ended.output;
+        const result = await runNode([join(process.cwd(), 'test/faults/redis/redis-quorum.child.mjs'), ...args]);
+        if (result.code !== 0)
+          failure ??= `A process exited with code ${String(result.code)} and this output: ${result.output}`;
+        return result.output;
       });
-      const until = async (what: string, ask: () => Promise<boolean>): Promise<void> => {
-        await askUntil(what, async () => failed !== undefined || (await ask()), 60_000);
-        if (failed !== undefined) throw new Error(failed);
+      const until = async (description: string, condition: () => Promise<boolean>): Promise<void> => {
+        await askUntil(description, async () => failure !== undefined || (await condition()), 60_000);
+        if (failure !== undefined) throw new Error(failure);
       };
       for (const number of [1, 2, 3] as const) {
         const before = await count();
-        await until('work goes on', async () => (await count()) > before + 20);
-        await stage.server(number).kill();
-        await until('work goes on without a server', async () => (await count()) > before + 40);
-        await stage.server(number).restart('kept');
-        // Or the next one to go would be the second that is away, for a process that has not noticed.
-        await until('all are back', async () => (await connectedTo(stage.server(number))) >= PROCESSES);
+        await until('the counter grows', async () => (await count()) > before + 20);
+        await fixture.server(number).kill();
+        await until('the counter grows while a server is down', async () => (await count()) > before + 40);
+        await fixture.server(number).restart('kept');
+        // Otherwise, a process that has not reconnected yet would see two servers down after the next kill.
+        await until(
+          'all processes have reconnected',
+          async () => (await countClients(fixture.server(number))) >= PROCESSES,
+        );
       }
       await writeFile(stop, '');
       const outputs = await Promise.all(children);
-      expect(failed).toBeUndefined();
+      expect(failure).toBeUndefined();
       const tokens = outputs.flatMap((output) => JSON.parse(output) as string[]);
       expect(await count()).toBe(tokens.length);
       expect(new Set(tokens).size).toBe(tokens.length);
     } finally {
       await writeFile(stop, '');
-      await stage.close();
+      await fixture.close();
       await rm(folder, { recursive: true, force: true });
     }
   }, 180_000);

@@ -1,4 +1,4 @@
-// A process that adds to a counter in a file, which nothing but the lock guards. Started by redis-quorum-processes.spec.ts.
+// Increments a counter in a file that only the lock protects. Started by redis-quorum-processes.spec.ts.
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { Locker } from 'nestjs-locked/core';
@@ -8,14 +8,14 @@ const [counter, stop, ...urls] = process.argv.slice(2);
 const locks = new Locker(redisQuorum(urls.map((url) => ({ url }))), { lease: '3s', wait: '60s' });
 const tokens = [];
 
-async function add(lease) {
+async function increment(lease) {
   tokens.push(String(lease.token));
   const count = Number(await readFile(counter, 'utf8'));
   await writeFile(counter, String(count + 1));
 }
 
 async function work() {
-  while (!existsSync(stop)) await locks.using('counter', add);
+  while (!existsSync(stop)) await locks.using('counter', increment);
 }
 
 try {

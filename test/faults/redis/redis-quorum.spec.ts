@@ -12,7 +12,7 @@ import { ADMIN, LOCKER, type RedisServer } from '../../support/servers/redis-ser
 const OUTAGES: readonly [string, (server: RedisServer) => Promise<void>][] = [
   ['is down', (server) => server.kill()],
   [
-    'is silent',
+    'is unresponsive',
     (server) => {
       server.signal('SIGSTOP');
       return Promise.resolve();
@@ -21,15 +21,15 @@ const OUTAGES: readonly [string, (server: RedisServer) => Promise<void>][] = [
 ];
 
 describe('a quorum of three Redis servers', () => {
-  let stage: QuorumStage;
+  let fixture: QuorumStage;
 
   beforeEach(async () => {
-    stage = await QuorumStage.open();
+    fixture = await QuorumStage.open();
   }, 300_000);
 
-  afterEach(() => stage.close());
+  afterEach(() => fixture.close());
 
-  async function failureOf(attempt: Promise<unknown>): Promise<LockBackendError> {
+  async function expectBackendError(attempt: Promise<unknown>): Promise<LockBackendError> {
     const error: unknown = await attempt.then(
       () => 'no error',
       (reason: unknown) => reason,
@@ -38,121 +38,125 @@ describe('a quorum of three Redis servers', () => {
     return error as LockBackendError;
   }
 
-  it.each(OUTAGES)('works, and promptly, when one server %s', async (_what, outage) => {
-    const [one, two] = [stage.client(), stage.client()];
-    await Promise.all([one.ping(), two.ping()]);
-    await outage(stage.server(3));
+  it.each(OUTAGES)('works without delay when one server %s', async (_description, outage) => {
+    const [first, second] = [fixture.client(), fixture.client()];
+    await Promise.all([first.ping(), second.ping()]);
+    await outage(fixture.server(3));
     const { result: elapsedMs, delayMs } = await withSchedulerDelay(async () => {
-      const began = performance.now();
+      const start = performance.now();
       for (let round = 0; round < 3; round++) {
-        const hold = await stage.granted(one);
-        expect(await stage.ask(two)).toMatchObject({ busy: true });
+        const hold = await fixture.granted(first);
+        expect(await fixture.ask(second)).toMatchObject({ busy: true });
         expect(await hold.renew?.(10_000)).toBeGreaterThan(hold.deadline - 10_000);
         expect(await hold.release({ used: 1 })).toBe(true);
       }
-      return performance.now() - began;
+      return performance.now() - start;
     });
-    // A silent server's own bound is 1.6 s.
+    // Waiting for the unresponsive server would take 1.6 s, its per-server timeout.
     expect(elapsedMs).toBeLessThan(300 + 12 * delayMs);
   });
 
-  it.each(OUTAGES)('says which servers failed when one is down and another %s; not busy', async (_what, outage) => {
-    const client = stage.client();
-    await client.ping();
-    const held = await stage.granted(client);
-    await stage.server(2).kill();
-    await outage(stage.server(3));
-    const error = await failureOf(stage.ask(client, { key: 'other', leaseMs: 1_000 }));
-    expect(error.transient).toBe(true);
-    const { errors } = error.cause as AggregateError;
-    expect(errors.map(String).sort()).toEqual([
-      expect.stringContaining(`node 2 (127.0.0.1:${String(stage.server(2).port)}): Redis could not be reached`),
-      expect.stringContaining(`node 3 (127.0.0.1:${String(stage.server(3).port)}):`),
-    ]);
-    await failureOf(held.renew?.(10_000) ?? Promise.resolve());
-    await askUntil('server 1 has nothing of the other key', async () => {
-      const left = await stage.server(1).administer((redis) => redis.exists('lock:other'));
-      return left === 0;
-    });
-  });
+  it.each(OUTAGES)(
+    'throws an error that names the failed servers when one is down and another %s',
+    async (_description, outage) => {
+      const client = fixture.client();
+      await client.ping();
+      const held = await fixture.granted(client);
+      await fixture.server(2).kill();
+      await outage(fixture.server(3));
+      const error = await expectBackendError(fixture.ask(client, { key: 'other', leaseMs: 1_000 }));
+      expect(error.transient).toBe(true);
+      const { errors } = error.cause as AggregateError;
+      expect(errors.map(String).sort()).toEqual([
+        expect.stringContaining(`node 2 (127.0.0.1:${String(fixture.server(2).port)}): Redis could not be reached`),
+        expect.stringContaining(`node 3 (127.0.0.1:${String(fixture.server(3).port)}):`),
+      ]);
+      await expectBackendError(held.renew?.(10_000) ?? Promise.resolve());
+      await askUntil('the other key is deleted from server 1', async () => {
+        const count = await fixture.server(1).administer((redis) => redis.exists('lock:other'));
+        return count === 0;
+      });
+    },
+  );
 
-  it('knows which servers are down: refuses at once, and says how they are', async () => {
-    const client = stage.client();
+  it('fails immediately when a majority is known to be down, and reports the connection errors', async () => {
+    const client = fixture.client();
     await client.ping();
-    await stage.server(1).kill();
-    await stage.server(3).kill();
-    await askUntil('both are known to be down', async () => {
-      const { errors } = (await failureOf(stage.ask(client))).cause as AggregateError;
+    await fixture.server(1).kill();
+    await fixture.server(3).kill();
+    await askUntil('both servers are known to be down', async () => {
+      const { errors } = (await expectBackendError(fixture.ask(client))).cause as AggregateError;
       return errors.length === 2 && errors.every((error) => String(error).includes('ECONNREFUSED'));
     });
     const { result: elapsedMs, delayMs } = await withSchedulerDelay(async () => {
-      const began = performance.now();
-      for (let attempt = 0; attempt < 10; attempt++) await failureOf(stage.ask(client));
-      return performance.now() - began;
+      const start = performance.now();
+      for (let attempt = 0; attempt < 10; attempt++) await expectBackendError(fixture.ask(client));
+      return performance.now() - start;
     });
-    // A command waits for three attempts to connect, 50 ms and more apart.
+    // Otherwise each command would wait for three connection attempts, at least 50 ms apart.
     expect(elapsedMs).toBeLessThan(500 + 10 * delayMs);
   });
 
-  it('keeps a hold of two servers while the third has come back empty, and takes that one in again', async () => {
-    const [holder, rival] = [stage.client(), stage.client()];
-    await Promise.all([holder.ping(), rival.ping()]);
-    const hold = await stage.granted(holder);
-    const values = await Promise.all([stage.lockOn(1), stage.lockOn(2)]);
+  it('keeps a hold when one server restarts empty, and restores the hold on that server', async () => {
+    const [holder, contender] = [fixture.client(), fixture.client()];
+    await Promise.all([holder.ping(), contender.ping()]);
+    const hold = await fixture.granted(holder);
+    const values = await Promise.all([fixture.lockOn(1), fixture.lockOn(2)]);
     expect(values[0]).toBe(values[1]);
     for (const lost of [1, 2, 3, 1] as const) {
-      await stage.server(lost).restart('lost');
-      expect(await rival.acquire(rivalRequest())).toMatchObject({ busy: true });
-      await askUntil('the server holds it again', async () => {
+      await fixture.server(lost).restart('lost');
+      expect(await contender.acquire(createContenderRequest())).toMatchObject({ busy: true });
+      await askUntil('the hold is restored on the server', async () => {
         expect(await hold.renew?.(10_000)).not.toBe(false);
-        expect(isBusy(await rival.acquire(rivalRequest()))).toBe(true);
-        return (await stage.lockOn(lost)) === values[0];
+        expect(isBusy(await contender.acquire(createContenderRequest()))).toBe(true);
+        return (await fixture.lockOn(lost)) === values[0];
       });
     }
     expect(await hold.release({ used: 1 })).toBe(true);
-    await stage.granted(rival);
+    await fixture.granted(contender);
 
-    function rivalRequest() {
+    function createContenderRequest() {
       const { signal } = new AbortController();
       return {
-        ...{ key: stage.key, owner: 'rival', leaseMs: 1_000, turns: 1, mode: 'exclusive' as const },
+        ...{ key: fixture.key, owner: 'rival', leaseMs: 1_000, turns: 1, mode: 'exclusive' as const },
         ...{ mayWait: false, signal },
       };
     }
   });
 
-  it('takes back what a slow server grants late, after a release as after a refusal', async () => {
-    const client = stage.client();
+  it('rolls back a late grant from a slow server, after a release and after a refusal', async () => {
+    const client = fixture.client();
     await client.ping();
-    await stage.granted(client).then((hold) => hold.release({ used: 1 }));
-    stage.server(3).signal('SIGSTOP');
-    const hold = await stage.granted(client, { leaseMs: 60_000 });
+    await fixture.granted(client).then((hold) => hold.release({ used: 1 }));
+    fixture.server(3).signal('SIGSTOP');
+    const hold = await fixture.granted(client, { leaseMs: 60_000 });
     await hold.release({ used: 1 });
-    const foreign = (redis: { set(key: string, value: string): Promise<unknown> }) => redis.set('lock:refused', 'x');
-    await stage.server(1).administer(foreign);
-    await stage.server(2).administer(foreign);
-    expect(await stage.ask(client, { key: 'refused', leaseMs: 60_000 })).toEqual({ busy: true });
-    stage.server(3).signal('SIGCONT');
-    // What is sent on the same connection comes after all that.
-    const again = await stage.granted(client, { leaseMs: 60_000 });
+    const setForeignLock = (redis: { set(key: string, value: string): Promise<unknown> }) =>
+      redis.set('lock:refused', 'x');
+    await fixture.server(1).administer(setForeignLock);
+    await fixture.server(2).administer(setForeignLock);
+    expect(await fixture.ask(client, { key: 'refused', leaseMs: 60_000 })).toEqual({ busy: true });
+    fixture.server(3).signal('SIGCONT');
+    // These commands use the same connection, so they run after the delayed ones.
+    const again = await fixture.granted(client, { leaseMs: 60_000 });
     await again.release({ used: 1 });
-    await askUntil('nothing is left', () =>
-      stage.server(3).administer(async (redis) => (await redis.exists(`lock:${stage.key}`, 'lock:refused')) === 0),
+    await askUntil('both keys are deleted from server 3', () =>
+      fixture.server(3).administer(async (redis) => (await redis.exists(`lock:${fixture.key}`, 'lock:refused')) === 0),
     );
   });
 
-  it('gives back and is busy for a moment when nobody has a majority', async () => {
-    const client = stage.client();
+  it('rolls back and reports a short busy period when no owner has a majority', async () => {
+    const client = fixture.client();
     await client.ping();
-    await stage.server(1).administer((redis) => redis.set(`lock:${stage.key}`, 'foreign', 'PX', 60_000));
-    await stage.server(2).kill();
-    const answer = await stage.ask(client);
-    expect(isBusy(answer) && answer.remainingMs).toBeLessThan(2_000);
-    await askUntil('server 3 is free', async () => (await stage.lockOn(3)) === null);
+    await fixture.server(1).administer((redis) => redis.set(`lock:${fixture.key}`, 'foreign', 'PX', 60_000));
+    await fixture.server(2).kill();
+    const result = await fixture.ask(client);
+    expect(isBusy(result) && result.remainingMs).toBeLessThan(2_000);
+    await askUntil('server 3 is free', async () => (await fixture.lockOn(3)) === null);
   });
 
-  it('serves contenders that split the votes', async () => {
-    const lockers = Array.from({ length: 6 }, () => new Locker(stage.client(), { handOver: false }));
+  it('serves all contenders even if they split the votes', async () => {
+    const lockers = Array.from({ length: 6 }, () => new Locker(fixture.client(), { handOver: false }));
     let holders = 0;
     let served = 0;
     const contend = async (locker: Locker): Promise<void> => {
@@ -170,18 +174,18 @@ describe('a quorum of three Redis servers', () => {
     expect(served).toBe(30);
   });
 
-  it('shows no credential, whatever fails', async () => {
+  it('never exposes credentials in errors', async () => {
     const url = (server: RedisServer): string => server.url.replace(LOCKER.password, 'canary-of-locker');
-    const quorum = redisQuorum(stage.servers.map((server) => ({ url: url(server) })));
-    const refused = await failureOf(stage.ask(quorum));
+    const quorum = redisQuorum(fixture.servers.map((server) => ({ url: url(server) })));
+    const refused = await expectBackendError(fixture.ask(quorum));
     await quorum.close?.();
-    await stage.server(2).kill();
-    await stage.server(3).kill();
-    const down = await failureOf(stage.ask(stage.client()));
+    await fixture.server(2).kill();
+    await fixture.server(3).kill();
+    const down = await expectBackendError(fixture.ask(fixture.client()));
     for (const error of [refused, down]) {
-      const shown = [inspect(error, { depth: 20, showHidden: true }), JSON.stringify(error), String(error)].join('\n');
-      expect(shown).toContain('127.0.0.1:');
-      for (const secret of ['canary-of-locker', LOCKER.password, ADMIN.password]) expect(shown).not.toContain(secret);
+      const output = [inspect(error, { depth: 20, showHidden: true }), JSON.stringify(error), String(error)].join('\n');
+      expect(output).toContain('127.0.0.1:');
+      for (const secret of ['canary-of-locker', LOCKER.password, ADMIN.password]) expect(output).not.toContain(secret);
     }
     expect(inspect(refused, { depth: 20 })).toContain('WRONGPASS');
   });

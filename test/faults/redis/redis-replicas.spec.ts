@@ -7,25 +7,28 @@ import { askUntil } from '../../support/timing/ask-until.js';
 describe('redis with minReplicas', () => {
   let master: RedisServer;
   let replica: RedisServer;
-  let one: Locker;
-  let two: Locker;
+  let locker: Locker;
+  let otherLocker: Locker;
 
   beforeAll(async () => {
     const config = { masterauth: ADMIN.password, 'repl-diskless-sync-delay': '0' };
     master = await startRedis({ config });
     replica = await startRedis({ config: { ...config, replicaof: `${master.host} ${String(master.port)}` } });
-    await askUntil('the replica follows', () =>
+    await askUntil('the replica is online', () =>
       master.administer(async (admin) => (await admin.info('replication')).includes('state=online')),
     );
   }, 120_000);
 
   beforeEach(() => {
-    [one, two] = [1, 2].map(() => new Locker(redis({ url: master.url, minReplicas: 1 }))) as [Locker, Locker];
+    [locker, otherLocker] = [1, 2].map(() => new Locker(redis({ url: master.url, minReplicas: 1 }))) as [
+      Locker,
+      Locker,
+    ];
   });
 
   afterEach(async () => {
     replica.signal('SIGCONT');
-    await Promise.all([one.close({ drain: 0 }), two.close({ drain: 0 })]);
+    await Promise.all([locker.close({ drain: 0 }), otherLocker.close({ drain: 0 })]);
   });
 
   afterAll(async () => {
@@ -33,43 +36,43 @@ describe('redis with minReplicas', () => {
     await master.stop();
   });
 
-  it('what is granted stands on the replica when the caller gets it, also after waiting', async () => {
-    const valueOn = (server: RedisServer): Promise<string | null> => server.administer((admin) => admin.get('lock:k'));
-    const first = await one.acquire('k');
-    expect(await valueOn(replica)).toContain(String(first.token));
-    const waiting = two.acquire('k');
-    await askUntil('the other is queued', () =>
+  it('replicates a grant before the caller receives it, also after waiting', async () => {
+    const readLock = (server: RedisServer): Promise<string | null> => server.administer((admin) => admin.get('lock:k'));
+    const first = await locker.acquire('k');
+    expect(await readLock(replica)).toContain(String(first.token));
+    const waiting = otherLocker.acquire('k');
+    await askUntil('the waiter is queued', () =>
       master.administer(async (admin) => (await admin.zcard('nestjs-locked:queue{lock:k}')) === 1),
     );
     await first.release();
     const second = await waiting;
     expect(second.token > first.token).toBe(true);
-    expect(await valueOn(replica)).toContain(String(second.token));
+    expect(await readLock(replica)).toContain(String(second.token));
   });
 
-  it('nothing is granted that no replica has confirmed, and the error says so', async () => {
+  it('grants nothing without a replica’s acknowledgement, and names the option in the error', async () => {
     replica.signal('SIGSTOP');
-    await expect(one.acquire('silent', { wait: '5s' })).rejects.toMatchObject({
+    await expect(locker.acquire('silent', { wait: '5s' })).rejects.toMatchObject({
       code: 'LOCK_BACKEND',
       message: expect.stringContaining('minReplicas') as string,
     });
-    await askUntil('what the master had granted is given back', () =>
+    await askUntil('the grant on the master is released', () =>
       master.administer(async (admin) => (await admin.exists('lock:silent')) === 0),
     );
   });
 
-  it('a mark counts when it stands on the replica, also one that was put before', async () => {
+  it('confirms a mark only once it is replicated, even if an earlier call wrote it', async () => {
     const [first, second] = [1, 2].map(() => redis({ url: master.url, minReplicas: 1 })) as [LockBackend, LockBackend];
-    const put = (through: LockBackend): Promise<boolean> => through.marks!.replace('marked', undefined, 'done');
+    const writeMark = (backend: LockBackend): Promise<boolean> => backend.marks!.replace('marked', undefined, 'done');
     try {
       await Promise.all([first.ping(), second.ping()]);
       replica.signal('SIGSTOP');
       const unconfirmed = { code: 'LOCK_BACKEND', message: expect.stringContaining('minReplicas') as string };
-      await expect(put(first)).rejects.toMatchObject(unconfirmed);
-      // It stands there. This connection has written nothing yet, and would not wait for what others have.
-      await expect(put(second)).rejects.toMatchObject(unconfirmed);
+      await expect(writeMark(first)).rejects.toMatchObject(unconfirmed);
+      // The mark exists on the master. A plain WAIT would ignore it, because this connection has not written anything.
+      await expect(writeMark(second)).rejects.toMatchObject(unconfirmed);
       replica.signal('SIGCONT');
-      expect(await put(second)).toBe(true);
+      expect(await writeMark(second)).toBe(true);
       const copy = await replica.administer((admin) => admin.get('nestjs-locked:mark{lock:marked}'));
       expect(copy).toBe('done');
     } finally {
@@ -77,15 +80,15 @@ describe('redis with minReplicas', () => {
     }
   });
 
-  it('a lease whose renewals no replica confirms is lost in time; others are released meanwhile', async () => {
-    const lease = await one.acquire('fading', { lease: '1s' });
-    const other = await one.acquire('other');
+  it('loses a lease in time if no replica acknowledges its renewals, without delaying other releases', async () => {
+    const lease = await locker.acquire('fading', { lease: '1s' });
+    const other = await locker.acquire('other');
     replica.signal('SIGSTOP');
     const lost = once(lease.signal, 'abort');
-    // Not held up behind those who wait for replicas.
-    const asked = performance.now();
+    // The release must not queue behind commands that wait for replicas.
+    const start = performance.now();
     expect(await other.release()).toEqual({ released: true });
-    expect(performance.now() - asked).toBeLessThan(500);
+    expect(performance.now() - start).toBeLessThan(500);
     await lost;
     expect(lease.signal.reason).toMatchObject({ code: 'LOCK_LOST', reason: 'expired' });
   });

@@ -12,8 +12,8 @@ import { everyThird } from '../../support/rounds.js';
 import { SentinelServer } from '../../support/servers/sentinel-server.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
-/** What LockModule is told at boot: an error, or nothing. */
-async function bootOf(options: Parameters<typeof redis>[0], warnings: string[] = []): Promise<unknown> {
+/** Runs the startup check that LockModule runs. Returns its error, if any. */
+async function getStartupError(options: Parameters<typeof redis>[0], warnings: string[] = []): Promise<unknown> {
   const backend = redis({ ...options, onWarning: (warning) => warnings.push(warning) });
   try {
     await backend.ping();
@@ -27,7 +27,7 @@ async function bootOf(options: Parameters<typeof redis>[0], warnings: string[] =
 
 const withPassword = (url: string, password: string): string => url.replace(LOCKER.password, password);
 
-describe('one address that enforces slots, as a cluster of one node and several services do', () => {
+describe('a single address that enforces slots, like a one-node cluster and several hosted services', () => {
   let cluster: RedisCluster;
   let server: RedisServer;
   beforeAll(async () => {
@@ -36,7 +36,7 @@ describe('one address that enforces slots, as a cluster of one node and several 
   }, 300_000);
   afterAll(() => cluster.stop());
 
-  it('takes, renews and gives back many keys of one tick', async () => {
+  it('acquires, renews and releases many keys in the same event loop tick', async () => {
     const locks = new Locker(redis({ url: server.url }));
     const keys = Array.from({ length: 40 }, (_, i) => `order:${String(i)}`);
     for (let round = 0; round < 2; round++) {
@@ -68,39 +68,39 @@ describe('a cluster', () => {
   }, 300_000);
   afterAll(() => cluster.stop());
 
-  it('is looked at as a single server is, each master of it', async () => {
+  it('runs the startup checks of a single server on every master', async () => {
     const [, , last] = cluster.nodes as [RedisServer, RedisServer, RedisServer];
-    expect(await bootOf({ url: cluster.url, strict: true })).toBeUndefined();
+    expect(await getStartupError({ url: cluster.url, strict: true })).toBeUndefined();
     await last.administer((admin) => admin.config('SET', 'maxmemory-policy', 'allkeys-lru'));
     await last.administer((admin) => admin.config('SET', 'maxmemory', '100mb'));
     const warnings: string[] = [];
-    expect(await bootOf({ url: cluster.url }, warnings)).toBeUndefined();
+    expect(await getStartupError({ url: cluster.url }, warnings)).toBeUndefined();
     expect(warnings).toEqual([expect.stringContaining('allkeys-lru')]);
-    expect(await bootOf({ url: cluster.url, strict: true })).toMatchObject({ outcome: 'not-applied' });
+    expect(await getStartupError({ url: cluster.url, strict: true })).toMatchObject({ outcome: 'not-applied' });
   });
 
-  it('says that it refuses the credentials', async () => {
-    const error = await bootOf({ url: withPassword(cluster.url, 'canary-secret') });
-    expect(error).toMatchObject({ message: expect.stringContaining('refused the credentials'), transient: false });
+  it('reports rejected credentials', async () => {
+    const error = await getStartupError({ url: withPassword(cluster.url, 'canary-secret') });
+    expect(error).toMatchObject({ message: expect.stringContaining('rejected the credentials'), transient: false });
     expect(`${String((error as Error).stack)} ${String((error as Error).cause)}`).not.toContain('canary-secret');
   });
 
-  it('is refused where the URL is that of a single server', async () => {
-    const [one] = cluster.nodes as [RedisServer];
-    const error = await bootOf({ url: one.url });
+  it('is rejected if the URL is for a single server', async () => {
+    const [node] = cluster.nodes as [RedisServer];
+    const error = await getStartupError({ url: node.url });
     expect(error).toMatchObject({ message: expect.stringContaining('redis+cluster://'), transient: false });
   });
 
-  it('that was away is not sent what was asked for meanwhile', async () => {
+  it('does not receive the requests that failed during its outage', async () => {
     const locks = new Locker(redis({ url: cluster.url }));
     await locks.using('before', () => undefined);
     await Promise.all(cluster.nodes.map((node) => node.kill()));
     for (let i = 0; i < 3; i++) {
-      const tries = Array.from({ length: 50 }, (_, k) => locks.tryAcquire(`k${String(k)}`));
-      for (const { status } of await Promise.allSettled(tries)) expect(status).toBe('rejected');
+      const attempts = Array.from({ length: 50 }, (_, k) => locks.tryAcquire(`k${String(k)}`));
+      for (const { status } of await Promise.allSettled(attempts)) expect(status).toBe('rejected');
     }
     await Promise.all(cluster.nodes.map((node) => node.restart('kept')));
-    await askUntil('the cluster is of use again', () => locks.using('after', () => true));
+    await askUntil('the cluster is available again', () => locks.using('after', () => true));
     const keys = await Promise.all(cluster.nodes.map((node) => node.administer((admin) => admin.keys('*lock:k*'))));
     expect(keys.flat()).toEqual([]);
     await locks.close();
@@ -126,39 +126,39 @@ describe('Sentinels', () => {
     return { ...LOCKER, sentinels: [{ host, port }], name: 'locks', sentinelPassword: password };
   };
 
-  it('may have a password of their own, and the error says so', async () => {
-    expect(await bootOf({ connection: connection() })).toBeUndefined();
-    const error = await bootOf({
+  it('can have their own password, and the error names the option', async () => {
+    expect(await getStartupError({ connection: connection() })).toBeUndefined();
+    const error = await getStartupError({
       url: `redis+sentinel://locker:canary-secret@${sentinel.host}:${sentinel.port}/locks`,
     });
     expect(error).toMatchObject({ message: expect.stringContaining('sentinelPassword'), transient: false });
     expect(`${String((error as Error).stack)} ${String((error as Error).cause)}`).not.toContain('canary-secret');
   });
 
-  it('that were away: the server is not sent what was asked for meanwhile', async () => {
+  it('after their outage, the server does not receive the requests that failed in the meantime', async () => {
     const locks = new Locker(redis({ connection: connection() }));
     await locks.using('before', () => undefined);
     await sentinel.kill();
     await server.restart('kept');
     for (let i = 0; i < 3; i++) {
-      const tries = Array.from({ length: 50 }, (_, k) => locks.tryAcquire(`k${String(k)}`));
-      for (const { status } of await Promise.allSettled(tries)) expect(status).toBe('rejected');
+      const attempts = Array.from({ length: 50 }, (_, k) => locks.tryAcquire(`k${String(k)}`));
+      for (const { status } of await Promise.allSettled(attempts)) expect(status).toBe('rejected');
     }
     await sentinel.restart('kept');
-    await askUntil('the locks are of use again', () => locks.using('after', () => true));
+    await askUntil('locks are available again', () => locks.using('after', () => true));
     expect(await server.administer((admin) => admin.keys('*lock:k*'))).toEqual([]);
     await locks.close();
   });
 });
 
-describe('a server or a network that is a little different', () => {
+describe('differences between servers and networks', () => {
   let cluster: RedisCluster;
   let proxy: TcpProxy;
   beforeAll(async () => {
     cluster = await RedisCluster.start(1);
     const [server] = cluster.nodes as [RedisServer];
     proxy = await TcpProxy.start(server.url);
-    // So that clients of the cluster come through it, too.
+    // Routes cluster clients through the proxy too.
     await server.administer((admin) => admin.config('SET', 'cluster-announce-port', new URL(proxy.url).port));
   }, 300_000);
   afterEach(() => proxy.heal());
@@ -167,44 +167,46 @@ describe('a server or a network that is a little different', () => {
     await cluster.stop();
   });
 
-  /** Has the server say something else, of the same length. */
-  const say = (theirs: RegExp, ours: string): void => {
+  /** Replaces text in the server's replies, padded to the same length. */
+  const rewriteReplies = (pattern: RegExp, replacement: string): void => {
     proxy.filter((direction, chunk) => {
       if (direction === 'toServer') return chunk;
       return Buffer.from(
-        chunk.toString('latin1').replace(theirs, (text) => ours.padEnd(text.length)),
+        chunk.toString('latin1').replace(pattern, (text) => replacement.padEnd(text.length)),
         'latin1',
       );
     });
   };
 
-  it('Dragonfly does not tell its time in INFO: no warning of clocks', async () => {
+  it('does not warn about clocks if INFO has no server time, as on Dragonfly', async () => {
     const warnings: string[] = [];
-    say(/server_time_usec/, 'something_else__');
-    expect(await bootOf({ url: proxy.url }, warnings)).toBeUndefined();
+    rewriteReplies(/server_time_usec/, 'something_else__');
+    expect(await getStartupError({ url: proxy.url }, warnings)).toBeUndefined();
     expect(warnings).toEqual([]);
   });
 
-  it('Redis 7.2 names a missing right in other words than 7.0', async () => {
+  it('recognises the Redis 7.2 wording of a missing privilege', async () => {
     const [server] = cluster.nodes as [RedisServer];
     await server.administer((admin) => admin.call('ACL', 'SETUSER', 'locker', '-zadd'));
-    say(
+    rewriteReplies(
       /ERR The user executing the script can't run this command or subcommand[^\r]*/,
       "ERR ACL failure in script: User locker has no permissions to run the 'zadd' command",
     );
-    const error = await bootOf({ url: proxy.url });
+    const error = await getStartupError({ url: proxy.url });
     await server.administer((admin) => admin.call('ACL', 'SETUSER', 'locker', '+zadd'));
-    expect(error).toMatchObject({ message: expect.stringContaining('may not run zadd') });
+    expect(error).toMatchObject({ message: expect.stringContaining('not allowed to run zadd') });
   });
 
-  it('a cluster client finds out that the connection on which it listens has died in silence', async () => {
+  it('detects that the subscriber connection of a cluster client has died silently', async () => {
     const url = new URL(proxy.url);
     const client = new Cluster([{ host: url.hostname, port: Number(url.port) }], { redisOptions: LOCKER });
-    let live = 0;
+    let subscriptions = 0;
     const listener = { onWake: () => undefined, onSubscribeDenied: () => undefined };
-    const channel = new WakeChannel(client, { ...listener, onSubscribed: () => live++ }, () => Promise.resolve(0));
-    await askUntil('it listens', () => Promise.resolve(live === 1));
-    // Everything else arrives: only what is said of channels gets lost.
+    const channel = new WakeChannel(client, { ...listener, onSubscribed: () => subscriptions++ }, () =>
+      Promise.resolve(0),
+    );
+    await askUntil('the channel is subscribed', () => Promise.resolve(subscriptions === 1));
+    // Drops only the traffic about subscriptions.
     const lost = new Promise<void>((resolve) => {
       proxy.filter((_direction, chunk) => {
         if (!chunk.includes('subscribe')) return chunk;
@@ -215,11 +217,11 @@ describe('a server or a network that is a little different', () => {
     channel.verify(performance.now() + 60_000);
     await lost;
     await proxy.heal();
-    await askUntil('it listens again', () => Promise.resolve(live === 2));
+    await askUntil('the channel is subscribed again', () => Promise.resolve(subscriptions === 2));
     client.disconnect();
   });
 
-  it('a cut costs one connection, and not the next one as well', async () => {
+  it('does not apply the socket timeout of a broken connection to the next connection', async () => {
     const url = new URL(proxy.url);
     const socketTimeout = 300;
     const locks = new Locker(
@@ -231,7 +233,7 @@ describe('a server or a network that is a little different', () => {
     await reply;
     await during;
     const { accepted } = proxy;
-    // As long as the time-out of the first socket would have run.
+    // Outlasts the timeout of the first socket.
     await pause(2 * socketTimeout);
     await locks.using('k', () => undefined);
     expect(proxy.accepted).toBe(accepted);

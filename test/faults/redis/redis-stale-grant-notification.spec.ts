@@ -4,50 +4,50 @@ import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall
 import { boundOfRounds, rounds } from '../../support/rounds.js';
 
 const ROUNDS = rounds('stalePushes');
-/** Those who wait keep their places as long as a lease, also on a machine that stands still for a moment. */
+/** Waiters keep their queue entries for one lease, which must outlast a short stall of the machine. */
 const OPTIONS = { lease: 600, wait: 10_000 };
 
-/** A grant that lay in the socket of a stopped process is not worth the moment it is read. */
-describe('redis: SIGSTOP of a waiter to whom the key is then granted', () => {
-  let stage: RedisStage;
+/** A grant notification that waited in the socket of a paused process may have expired by the time it is read. */
+describe('redis: SIGSTOP of a waiter that is then granted the key', () => {
+  let fixture: RedisStage;
   let contenders: [Contender, Contender, Contender];
 
   beforeAll(async () => {
-    stage = await RedisStage.start();
-    contenders = await Promise.all([stage.contender(), stage.contender(), stage.contender()]);
+    fixture = await RedisStage.start();
+    contenders = await Promise.all([fixture.contender(), fixture.contender(), fixture.contender()]);
   }, 120_000);
 
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
   it(
-    `never runs on it once it has gone on to the next, ${String(ROUNDS)} times`,
+    `never uses the grant after the key has passed to the next waiter, ${String(ROUNDS)} times`,
     async () => {
       const round = async (): Promise<void> => {
         const [holder, head, next] = contenders;
         await holder.acquire('order', { ...OPTIONS, lease: 5_000 });
-        const awaited = head.acquire('order', OPTIONS);
-        await stage.untilQueued('order', 1);
-        const following = next.acquire('order', { ...OPTIONS, lease: 2_000 });
-        await stage.untilQueued('order', 2);
+        const headWaiting = head.acquire('order', OPTIONS);
+        await fixture.untilQueued('order', 1);
+        const nextWaiting = next.acquire('order', { ...OPTIONS, lease: 2_000 });
+        await fixture.untilQueued('order', 2);
         head.signal('SIGSTOP');
         await holder.release();
-        const stale = await stage.tokenOf('order');
-        const followed = await following;
+        const staleToken = await fixture.tokenOf('order');
+        const nextGrant = await nextWaiting;
         head.signal('SIGCONT');
-        // It has read what lay in its socket when it asks for the key again, or believes to have it.
-        const first = await Promise.race([awaited, stage.untilQueued('order', 1)]);
+        // The process has read the stale notification once it queues again, or wrongly reports a grant.
+        const first = await Promise.race([headWaiting, fixture.untilQueued('order', 1)]);
         const releasedAt = process.hrtime.bigint();
         await next.release();
-        const served = await awaited;
+        const served = await headWaiting;
         await head.release();
 
         expect(first).toBeUndefined();
-        expect(BigInt(served.token)).toBeGreaterThan(BigInt(followed.token));
+        expect(BigInt(served.token)).toBeGreaterThan(BigInt(nextGrant.token));
         expect(BigInt(served.at)).toBeGreaterThan(releasedAt);
-        if (BigInt(followed.token) === stale) {
+        if (BigInt(nextGrant.token) === staleToken) {
           throw new TimingFailure('The first queue entry expired before the release', { delayMs: OPTIONS.lease / 2 });
         }
-        expect(BigInt(followed.token)).toBeGreaterThan(stale);
+        expect(BigInt(nextGrant.token)).toBeGreaterThan(staleToken);
       };
       for (let i = 0; i < ROUNDS; i++) await retryOnStall(round);
     },

@@ -4,8 +4,11 @@ import { LockBackendError, Locker } from '../../../lib/core/index.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 
-/** Puts something under the name that is no string. Redisson's locks are hashes: client and thread, how often it holds. */
-const KINDS: Readonly<Record<string, (admin: Redis, name: string) => Promise<unknown>>> = {
+/**
+ * Each function stores a non-string value in the key. A Redisson lock is a hash from client and thread ID to hold
+ * count.
+ */
+const WRITERS_BY_TYPE: Readonly<Record<string, (admin: Redis, name: string) => Promise<unknown>>> = {
   hash: (admin, name) => admin.hset(name, '5e2a4f0c-0f3e-4f43-9f4c-7d4c2c8f0a11:1', 1),
   list: (admin, name) => admin.rpush(name, 'first', 'second'),
   set: (admin, name) => admin.sadd(name, 'member'),
@@ -15,10 +18,13 @@ const KINDS: Readonly<Record<string, (admin: Redis, name: string) => Promise<unk
 
 const MODES: readonly Partial<RedisLockOptions>[] = [{}, { foreignRetry: '100ms' }, { compat: 'redlock' }];
 
-/** What an answer may take beside the scheduler's delay; far below the wait, which would show a retry. */
+/**
+ * The time allowed for a reply, excluding scheduler delay. It is far below the wait timeout, so a retry would exceed
+ * it.
+ */
 const ROUND_TRIPS_MS = 500;
 
-describe.each(MODES)('what is no lock under the name of one, %j', (mode) => {
+describe.each(MODES)('a value of another type in the Redis key of a lock, %j', (mode) => {
   let server: RedisServer;
   let admin: Redis;
   let locks: Locker;
@@ -34,14 +40,14 @@ describe.each(MODES)('what is no lock under the name of one, %j', (mode) => {
     await server.stop();
   });
 
-  describe.each(Object.keys(KINDS))('a %s', (kind) => {
+  describe.each(Object.keys(WRITERS_BY_TYPE))('a %s', (type) => {
     beforeEach(async () => {
       await admin.del('lock:k');
-      await KINDS[kind]!(admin, 'lock:k');
+      await WRITERS_BY_TYPE[type]!(admin, 'lock:k');
       await admin.pexpire('lock:k', 60_000);
     });
 
-    it.each([0, 10_000])('is an error at once, with a wait of %d ms', async (wait) => {
+    it.each([0, 10_000])('fails the acquisition immediately, with a wait of %d ms', async (wait) => {
       const { result, delayMs } = await withSchedulerDelay(async () => {
         const since = performance.now();
         const error: unknown = await locks.acquire('k', { wait }).catch((thrown: unknown) => thrown);
@@ -50,25 +56,25 @@ describe.each(MODES)('what is no lock under the name of one, %j', (mode) => {
       expect(result.error).toBeInstanceOf(LockBackendError);
       expect(result.error).toMatchObject({ key: 'k', backend: 'redis', outcome: 'not-applied', transient: false });
       const { message } = result.error as LockBackendError;
-      expect(message).toContain(`name of this lock a ${kind} stands`);
+      expect(message).toContain(`key of this lock holds a ${type},`);
       expect(message).toMatch(/`prefix` or `keyOf`/);
       expect(result.tookMs).toBeLessThan(ROUND_TRIPS_MS + delayMs);
     });
 
-    it('is not taken for a lock that somebody holds', async () => {
+    it('is not mistaken for a held lock', async () => {
       await expect(locks.tryAcquire('k')).rejects.toThrow(LockBackendError);
     });
 
-    it('stays as it is', async () => {
+    it('is left unchanged', async () => {
       const before = await admin.dumpBuffer('lock:k');
       await Promise.allSettled([locks.acquire('k', { wait: 1_000 }), locks.tryAcquire('k')]);
       expect(await admin.dumpBuffer('lock:k')).toEqual(before);
       expect(await admin.pttl('lock:k')).toBeGreaterThan(0);
     });
 
-    it('is nothing to the locks asked for in the same moment', async () => {
-      const asked = ['a', 'k', 'b'].map((key) => locks.using(key, () => Promise.resolve(key)));
-      const [a, k, b] = await Promise.allSettled(asked);
+    it('does not affect other locks in the same batch', async () => {
+      const calls = ['a', 'k', 'b'].map((key) => locks.using(key, () => Promise.resolve(key)));
+      const [a, k, b] = await Promise.allSettled(calls);
       expect([a, b]).toMatchObject([{ value: 'a' }, { value: 'b' }]);
       expect(k).toMatchObject({ status: 'rejected' });
     });

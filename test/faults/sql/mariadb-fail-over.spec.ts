@@ -8,8 +8,8 @@ import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 const WITHIN_MS = 5_000;
 const KEYS = ['a', 'b', 'c', 'd'];
 
-/** As a cluster fails over whose old writer goes on as a reader, and leaves its clients their connections (Aurora). */
-describe('mariadb: a fail-over', () => {
+/** Simulates an Aurora failover: the old writer becomes a reader, and keeps its client connections open. */
+describe('mariadb: failover', () => {
   let old: SqlStage;
   let next: SqlStage;
 
@@ -17,22 +17,22 @@ describe('mariadb: a fail-over', () => {
     [old, next] = await Promise.all([SqlStage.start('mariadb'), SqlStage.start('mariadb')]);
   }, 120_000);
 
-  afterAll(() => Promise.all([old, next].map((stage) => stage.stop())));
+  afterAll(() => Promise.all([old, next].map((fixture) => fixture.stop())));
 
-  it('locks are granted again, although the old writer keeps its connections', async () => {
+  it('grants locks again although the old writer keeps its connections open', async () => {
     const proxy = await old.proxy();
     const locker = old.locker(proxy.url);
-    const ask = (n: number) => locker.using(`order:${n}`, { wait: WITHIN_MS }, ({ token }) => token);
-    // One connection each.
-    await Promise.all([1, 2, 3, 4].map(ask));
+    const acquireToken = (n: number) => locker.using(`order:${n}`, { wait: WITHIN_MS }, ({ token }) => token);
+    // Opens one connection per call.
+    await Promise.all([1, 2, 3, 4].map(acquireToken));
     await old.sql('SET GLOBAL read_only = 1');
     proxy.retarget(next.server.url);
-    const tokens = await Promise.all([1, 2, 3, 4].map(ask));
+    const tokens = await Promise.all([1, 2, 3, 4].map(acquireToken));
     expect(await next.tokenOf('order:4')).toBe(tokens[3]);
   });
 
   it(
-    `${String(rounds('failOvers'))} times under load: locks are granted again, and none is held twice`,
+    `grants locks again and never to two holders, ${String(rounds('failOvers'))} times under load`,
     async () => {
       const proxy = await old.proxy();
       const clients = [1, 2].map(() => old.locker(proxy.url));
@@ -51,9 +51,9 @@ describe('mariadb: a fail-over', () => {
             await copyLocks(from, to);
             await to.sql('SET GLOBAL read_only = 0');
             proxy.retarget(to.server.url);
-            const switched = performance.now();
+            const switchedAt = performance.now();
             await load.untilAllHeld();
-            return performance.now() - switched;
+            return performance.now() - switchedAt;
           });
           expect(result).toBeLessThan(WITHIN_MS + delayMs);
           servers = [to, from];
@@ -69,7 +69,7 @@ describe('mariadb: a fail-over', () => {
   );
 });
 
-/** As a replica has them that has missed nothing. */
+/** Copies the lock rows, like a replica that is fully up to date. */
 async function copyLocks(from: SqlStage, to: SqlStage): Promise<void> {
   const columns = ['name', 'owner', 'first_token', 'last_token', 'expires_at', 'wanted_until'];
   const rows = await from.sql('SELECT * FROM nestjs_locked');
@@ -80,13 +80,13 @@ async function copyLocks(from: SqlStage, to: SqlStage): Promise<void> {
   }
 }
 
-/** Callers that want a few keys all the time, and a look at who holds them. */
+/** Workers that acquire a few keys in a loop, and record any key that has two holders. */
 class Load {
   readonly heldTwice: string[] = [];
   readonly errors: unknown[] = [];
   readonly #holders = new Map<string, number>();
   readonly #grants: number[] = [];
-  #isOver = false;
+  #isStopped = false;
 
   async work(key: string, using: (hold: () => Promise<void>) => Promise<void>): Promise<void> {
     const worker = this.#grants.push(0) - 1;
@@ -98,17 +98,17 @@ class Load {
       await sleep(5);
       this.#holders.set(key, this.#holders.get(key)! - 1);
     };
-    while (!this.#isOver) await using(hold).catch((error: unknown) => this.errors.push(error));
+    while (!this.#isStopped) await using(hold).catch((error: unknown) => this.errors.push(error));
   }
 
-  /** Settles when each caller was granted its key once more. */
+  /** Resolves when every worker has been granted its key again. */
   async untilAllHeld(): Promise<void> {
     const before = [...this.#grants];
-    const all = () => Promise.resolve(this.#grants.every((grants, worker) => grants > before[worker]!));
-    await askUntil('everybody has its turn', all);
+    const haveAllHeld = () => Promise.resolve(this.#grants.every((grants, worker) => grants > before[worker]!));
+    await askUntil('every worker was granted its key again', haveAllHeld);
   }
 
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
   }
 }

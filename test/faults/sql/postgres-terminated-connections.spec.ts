@@ -4,32 +4,32 @@ import { fatalError } from '../../support/proxy/postgres-error.js';
 /** ReadyForQuery, idle. */
 const READY = Buffer.from('5a0000000549', 'hex');
 
-/** As a server says it that shuts down. */
-const FAREWELL = fatalError('57P01', 'terminating connection due to administrator command');
+/** The error that a server sends when it shuts down. */
+const SHUTDOWN_ERROR = fatalError('57P01', 'terminating connection due to administrator command');
 
-describe('postgres: farewells', () => {
-  let stage: SqlStage;
+describe('postgres: the server terminates connections', () => {
+  let fixture: SqlStage;
 
   beforeAll(async () => {
-    stage = await SqlStage.start('postgres');
+    fixture = await SqlStage.start('postgres');
   }, 120_000);
 
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  it('F40: a connection that is ended in the breath in which it is ready costs an attempt, not the process', async () => {
-    const proxy = await stage.proxy();
-    const locker = stage.locker(proxy.url);
+  it('F40: retries without crashing when a connection is terminated in the packet that reports it ready', async () => {
+    const proxy = await fixture.proxy();
+    const locker = fixture.locker(proxy.url);
     await locker.using('warm', () => undefined);
-    let farewells = 0;
+    let terminations = 0;
     proxy.filter((direction, chunk) => {
-      // The end of a handshake, which knows its server's version; answers to statements end so, too.
-      const isNew = chunk.includes('server_version') && chunk.subarray(-READY.length).equals(READY);
-      if (direction === 'toServer' || !isNew || farewells === 2) return chunk;
-      farewells++;
-      return Buffer.concat([chunk, FAREWELL]);
+      // Replies to statements also end with ReadyForQuery, but only a handshake contains the server version.
+      const isHandshake = chunk.includes('server_version') && chunk.subarray(-READY.length).equals(READY);
+      if (direction === 'toServer' || !isHandshake || terminations === 2) return chunk;
+      terminations++;
+      return Buffer.concat([chunk, SHUTDOWN_ERROR]);
     });
     const leases = await Promise.all([1, 2, 3, 4].map((n) => locker.acquire(`order:${n}`)));
-    expect(farewells).toBe(2);
+    expect(terminations).toBe(2);
     for (const lease of leases) expect(await lease.release()).toEqual({ released: true });
   });
 });

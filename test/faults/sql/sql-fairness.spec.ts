@@ -7,20 +7,20 @@ import { latency } from '../../support/proxy/toxics.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { storeOf } from '../../support/clients/store-of.js';
 
-/** Waiters that fit into the row of a key, beside its holder. */
+/** The number of waiters that fit into a key's row, in addition to the holder. */
 const CAPACITY = { postgres: 54, mariadb: 4 };
 /** Waits per test. Each begins at another phase of the competing loop. */
 const WAITS = 6;
 
-/** Takes a key in a loop from each locker, for 1 ms at a time. */
+/** Acquires a key in a loop from each locker, for 1 ms at a time. */
 class HotKey {
   grants = 0;
-  #isOver = false;
+  #isStopped = false;
   readonly #loops: Promise<unknown>;
 
   constructor(key: string, lockers: readonly Locker[]) {
     const loop = async (locker: Locker): Promise<void> => {
-      while (!this.#isOver) await locker.using(key, { wait: '60s' }, () => pause(1, this.grants++));
+      while (!this.#isStopped) await locker.using(key, { wait: '60s' }, () => pause(1, this.grants++));
     };
     this.#loops = Promise.all(lockers.map(loop));
   }
@@ -31,21 +31,21 @@ class HotKey {
   }
 
   async stop(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     await this.#loops;
   }
 }
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (engine) => {
-  let stage: SqlStage;
+  let fixture: SqlStage;
   beforeEach(async () => {
-    stage = await SqlStage.start(engine);
+    fixture = await SqlStage.start(engine);
   }, 120_000);
-  afterEach(() => stage.stop());
+  afterEach(() => fixture.stop());
 
   /** Lockers wait independently of each other, as processes do. These share one connection pool. */
   async function withLockers(count: number, test: (lockers: Locker[]) => Promise<void>): Promise<void> {
-    const backend = await storeOf(stage.server.url);
+    const backend = await storeOf(fixture.server.url);
     const lockers = Array.from({ length: count }, () => new Locker(backend));
     try {
       await connected(lockers[0]!);
@@ -58,9 +58,9 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
   it.each([20, 100])(
     'grants a looping process at most 3 times during one wait, with a round trip of %d ms',
     async (roundTripMs) => {
-      const proxy = await stage.proxy();
-      const looping = await connected(stage.locker(proxy.url));
-      const waiter = await connected(stage.locker(proxy.url));
+      const proxy = await fixture.proxy();
+      const looping = await connected(fixture.locker(proxy.url));
+      const waiter = await connected(fixture.locker(proxy.url));
       proxy.add(latency({ latencyMs: roundTripMs / 2 }));
       let keys = 0;
       const waitOnce = async (phaseMs: number): Promise<void> => {
@@ -88,9 +88,9 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
     ['a reader', { mode: 'shared' }],
     ['a permit holder', { permits: 2 }],
     ['a lease too short for the queue', { lease: '2s' }],
-  ])('gives %s its turns beside a queue that never empties', async (_, options) => {
+  ])('serves %s although the queue never empties', async (_, options) => {
     await withLockers(3, async (lockers) => {
-      const outsider = await connected(stage.locker());
+      const outsider = await connected(fixture.locker());
       const hot = new HotKey('hot', lockers);
       try {
         for (let round = 0; round < WAITS; round++) {
@@ -105,13 +105,13 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
 
   it(`queues ${CAPACITY[engine]} waiters, and serves everyone when there are more`, async () => {
     await withLockers(CAPACITY[engine] + 3, async (lockers) => {
-      const held = await stage.locker().acquire('full', { lease: '60s' });
+      const held = await fixture.locker().acquire('full', { lease: '60s' });
       const served = new Set<Locker>();
       const loops = lockers.map(async (locker) => {
         while (served.size < lockers.length) await locker.using('full', { wait: '60s' }, () => served.add(locker));
       });
-      await askUntil('the overflow has left a wait marker', async () => (await stage.count('wanted_until > 0')) > 0);
-      expect(await stage.names('full')).toHaveLength(1 + CAPACITY[engine]);
+      await askUntil('the overflow has left a wait marker', async () => (await fixture.count('wanted_until > 0')) > 0);
+      expect(await fixture.names('full')).toHaveLength(1 + CAPACITY[engine]);
       await held.release();
       await Promise.all(loops);
     });

@@ -1,4 +1,4 @@
-// A process whose connections to the lock store fall silent, and that closes its locks then. Started by the spec of this name.
+// Closes its locker after its connections to the backend have stopped responding. Started by sql-frozen.spec.ts.
 import { createServer, connect } from 'node:net';
 import { Locker } from 'nestjs-locked/core';
 import { typeorm } from 'nestjs-locked/typeorm';
@@ -20,9 +20,9 @@ const locks = new Locker(typeorm({ url: url.href }));
 await Promise.all([1, 2, 3, 4, 5].map((n) => locks.using(`warm ${n}`, () => undefined)));
 isFrozen = true;
 locks.tryAcquire('frozen').catch(() => undefined);
-// Of this process' own: what stands in for the network keeps nothing alive, so something has to until it has closed.
-const alive = setInterval(() => undefined, 1_000);
+// The proxy's sockets are unreferenced, so this timer keeps the process alive until the locker has closed.
+const keepAlive = setInterval(() => undefined, 1_000);
 await locks.close({ drain: 0 }).catch(() => undefined);
-clearInterval(alive);
+clearInterval(keepAlive);
 process.stdout.write('closed');
-// Whatever is left would keep it: the spec waits for the end.
+// The spec waits for this process to exit, which any leaked handle would prevent.

@@ -7,43 +7,43 @@ import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
 const OPTIONS = { lease: 10_000, wait: 0 };
 
-/** F21: the connections that there are fall silent for good, while the server is well and new ones work. */
+/** F21: the existing connections stop responding permanently, while the server is healthy and new connections work. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: frozen connections', (engine) => {
-  let stage: SqlStage;
+  let fixture: SqlStage;
 
   beforeAll(async () => {
-    stage = await SqlStage.start(engine);
+    fixture = await SqlStage.start(engine);
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  /** What is frozen are connections through a proxy of the test's own. */
+  /** Each test has its own proxy, so it freezes only its own connections. */
   async function connect(): Promise<{ proxy: TcpProxy; locker: Locker }> {
-    const proxy = await stage.proxy();
-    return { proxy, locker: stage.locker(proxy.url) };
+    const proxy = await fixture.proxy();
+    return { proxy, locker: fixture.locker(proxy.url) };
   }
 
   it.concurrent.each([
-    ['that have prepared nothing yet', (locker: Locker) => locker.ping()],
-    ['that know every statement', (locker: Locker) => locker.using('warm', () => undefined)],
-  ])('%s: calls end within their bound, and the next ones find new connections', async (what, warm) => {
+    ['without prepared statements', (locker: Locker) => locker.ping()],
+    ['with prepared statements', (locker: Locker) => locker.using('warm', () => undefined)],
+  ])('%s: calls time out, and later calls use new connections', async (label, warmUp) => {
     const { proxy, locker } = await connect();
-    // On a busy machine they can take longer to open than one call may take.
-    await askUntil('eight connections', async () => {
-      await Promise.all(Array.from({ length: 8 }, () => warm(locker)));
+    // On a busy machine, opening the connections can take longer than the operation timeout.
+    await askUntil('eight connections are open', async () => {
+      await Promise.all(Array.from({ length: 8 }, () => warmUp(locker)));
       return true;
     });
     proxy.freeze();
-    const asked = Array.from({ length: 8 }, (_, i) =>
-      locker.tryAcquire(`frozen ${what} ${i}`, OPTIONS).catch(() => undefined),
+    const attempts = Array.from({ length: 8 }, (_, i) =>
+      locker.tryAcquire(`frozen ${label} ${i}`, OPTIONS).catch(() => undefined),
     );
-    await Promise.all(asked);
-    const lease = await locker.acquire(`thawed ${what}`, { ...OPTIONS, wait: 5_000 });
+    await Promise.all(attempts);
+    const lease = await locker.acquire(`thawed ${label}`, { ...OPTIONS, wait: 5_000 });
     expect(await lease.release()).toEqual({ released: true });
   });
 
-  it.concurrent('while it is opened: the next call opens it again', async () => {
+  it.concurrent('during initialisation: the next call initialises the backend again', async () => {
     const { proxy, locker } = await connect();
-    // The server is asked for its version first; the answer never comes.
+    // The backend first queries the server version. This query gets no reply.
     proxy.filter((direction, chunk) => {
       if (direction === 'toServer' && /select version/i.test(chunk.toString('latin1'))) {
         proxy.freeze();
@@ -57,7 +57,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: frozen connections', (engine
     expect(await lease.release()).toEqual({ released: true });
   });
 
-  it.concurrent('close() gives up a connection that is being opened, and that is no failure', async () => {
+  it.concurrent('close() cancels a connection that is being opened, and does not fail', async () => {
     const { proxy, locker } = await connect();
     await locker.ping();
     let opened = 0;
@@ -67,17 +67,17 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: frozen connections', (engine
       opened++;
       return undefined;
     });
-    const asked = [1, 2, 3].map((n) => locker.tryAcquire(`opening ${n}`, OPTIONS));
-    const refused = Promise.allSettled(asked);
+    const attempts = [1, 2, 3].map((n) => locker.tryAcquire(`opening ${n}`, OPTIONS));
+    const results = Promise.allSettled(attempts);
     await askUntil('connections are being opened', () => Promise.resolve(opened > 0));
     await locker.close({ drain: 0 });
-    expect(new Set((await refused).map(({ status }) => status))).toEqual(new Set(['rejected']));
+    expect(new Set((await results).map(({ status }) => status))).toEqual(new Set(['rejected']));
   });
 
-  it.concurrent('a process that has closed its locks ends by itself', async () => {
+  it.concurrent('lets the process exit after the locker is closed', async () => {
     const { code, output } = await runNode([
       join(process.cwd(), 'test/faults/sql/sql-frozen.child.mjs'),
-      stage.server.url,
+      fixture.server.url,
     ]);
     expect({ code, output }).toEqual({ code: 0, output: 'closed' });
   });

@@ -4,28 +4,28 @@ import { boundOfRounds, oneEach, rounds } from '../../support/rounds.js';
 
 const PROCESSES = 4;
 
-/** A default that servers are given by their administrators, and one that fails statements of neighbours. */
+/** A common default isolation level, and one under which concurrent statements can fail. */
 const ISOLATIONS = ['READ COMMITTED', 'SERIALIZABLE'] as const;
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s, used by several processes', (engine) => {
-  let stage: SqlStage;
+  let fixture: SqlStage;
 
   beforeAll(async () => {
-    stage = await SqlStage.start(engine);
+    fixture = await SqlStage.start(engine);
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
   it.each(oneEach(engine === 'postgres' ? 0 : 1, ISOLATIONS))(
-    'no increment of an unguarded counter is lost, every process has its share, and each ends by itself: %s',
+    'loses no increment of a counter that only the lock protects, starves no process, and lets each exit: %s',
     async (isolation) => {
-      await stage.sql(
+      await fixture.sql(
         engine === 'postgres'
           ? `ALTER ROLE locker SET default_transaction_isolation = '${isolation.toLowerCase()}'`
           : `SET GLOBAL TRANSACTION ISOLATION LEVEL ${isolation}`,
       );
       const children = Array.from({ length: PROCESSES }, () => COUNTER);
-      expectTurnsForAll(await countTogether(stage.server.url, children, rounds('countingSeconds')));
-      expect(await stage.held()).toBe(0);
+      expectTurnsForAll(await countTogether(fixture.server.url, children, rounds('countingSeconds')));
+      expect(await fixture.held()).toBe(0);
     },
     boundOfRounds(60_000),
   );

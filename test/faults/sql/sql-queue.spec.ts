@@ -7,175 +7,175 @@ import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
 
 const LEASE_MS = 20_000;
 const SHORT_MS = 1_000;
-/** More than the rows of MySQL have names for. */
-const CROWD = 8;
+/** More waiters than fit into a row on MySQL. */
+const WAITER_COUNT = 8;
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine) => {
-  let stage: SqlStage;
+  let fixture: SqlStage;
 
   beforeAll(async () => {
-    stage = await SqlStage.start(engine);
+    fixture = await SqlStage.start(engine);
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
   const wait = (locker: Locker, key: string): Promise<Lease> => locker.acquire(key, { lease: LEASE_MS, wait: 20_000 });
 
-  it('passes the key on in the order of asking, and tokens grow', async () => {
-    const lease = await stage.locker().acquire('order', { lease: LEASE_MS });
+  it('grants the key in request order, with growing tokens', async () => {
+    const lease = await fixture.locker().acquire('order', { lease: LEASE_MS });
     const tokens = [lease.token];
     const turns: number[] = [];
     const waiting: Promise<unknown>[] = [];
     for (const turn of [0, 1, 2, 3]) {
       const takeTurn = async (): Promise<void> => {
-        const next = await wait(stage.locker(), 'order');
+        const next = await wait(fixture.locker(), 'order');
         turns.push(turn);
         tokens.push(next.token);
         await next.release();
       };
       waiting.push(takeTurn());
-      await stage.untilQueued('order', turn + 1);
+      await fixture.untilQueued('order', turn + 1);
     }
     await lease.release();
     await Promise.all(waiting);
     expect(turns).toEqual([0, 1, 2, 3]);
     expect(tokens).toEqual([...tokens].sort((a, b) => Number(a - b)));
     expect(new Set(tokens).size).toBe(tokens.length);
-    expect(await stage.row('order')).toMatchObject({ owner: null });
+    expect(await fixture.row('order')).toMatchObject({ owner: null });
   });
 
-  it('who gives up leaves no name behind', async () => {
-    const lease = await stage.locker().acquire('left', { lease: LEASE_MS });
-    const waiter = stage.locker();
+  it('removes the queue entry of a waiter that gives up', async () => {
+    const lease = await fixture.locker().acquire('left', { lease: LEASE_MS });
+    const waiter = fixture.locker();
     await connected(waiter);
     for (const wait of [20, 50, 100]) {
-      // On a busy machine the store may not have answered by then, which is another error.
+      // On a busy machine, the backend may not have replied yet, which causes a different LockError.
       await expect(waiter.acquire('left', { wait })).rejects.toBeInstanceOf(LockError);
     }
-    await stage.untilQueued('left', 0);
+    await fixture.untilQueued('left', 0);
     await lease.release();
     await (await waiter.acquire('left', { wait: 0 })).release();
   });
 
-  it('a waiter that has died holds the next one up for a moment only', async () => {
-    const lease = await stage.locker().acquire('dead', { lease: LEASE_MS });
-    const table = await stage.table();
+  it('delays the next waiter only by one provisional grant if a waiter has died', async () => {
+    const lease = await fixture.locker().acquire('dead', { lease: LEASE_MS });
+    const table = await fixture.table();
     await table.acquire('dead', 'killed', 1, LEASE_MS, true);
     await table.close();
-    const waiting = wait(stage.locker(), 'dead');
-    await stage.untilQueued('dead', 2);
+    const waiting = wait(fixture.locker(), 'dead');
+    await fixture.untilQueued('dead', 2);
     await lease.release();
-    const released = performance.now();
+    const releasedAt = performance.now();
     const next = await waiting;
-    expect(performance.now() - released).toBeGreaterThan(PROVISIONAL_GRANT_MS / 2);
-    expect(performance.now() - released).toBeLessThan(4 * PROVISIONAL_GRANT_MS);
+    expect(performance.now() - releasedAt).toBeGreaterThan(PROVISIONAL_GRANT_MS / 2);
+    expect(performance.now() - releasedAt).toBeLessThan(4 * PROVISIONAL_GRANT_MS);
     await next.release();
   });
 
-  describe('a lease that is shorter than a grant from the queue ends in time', () => {
+  describe('a lease that is shorter than a provisional grant expires on time', () => {
     const short = { lease: SHORT_MS, wait: 20_000 };
 
     async function expectShort(waiting: Promise<Lease>): Promise<void> {
       const lease = await waiting;
-      const { expires_at: expiresAt } = await stage.row(lease.key);
+      const { expires_at: expiresAt } = await fixture.row(lease.key);
       // PostgreSQL rounds to the nearest ms.
       expect(Number(expiresAt) - Date.now()).toBeLessThanOrEqual(SHORT_MS + 1);
       await lease.release();
     }
 
     it('when its caller has waited', async () => {
-      const lease = await wait(stage.locker(), 'short');
-      const waiting = stage.locker().acquire('short', short);
-      await stage.untilAwaited('short');
+      const lease = await wait(fixture.locker(), 'short');
+      const waiting = fixture.locker().acquire('short', short);
+      await fixture.untilAwaited('short');
       await lease.release();
       await expectShort(waiting);
     });
 
-    it('when the caller before it has released a long lease', async () => {
-      const locker = stage.locker();
+    it('when the previous local caller has released a long lease', async () => {
+      const locker = fixture.locker();
       const lease = await wait(locker, 'behind');
       const waiting = locker.acquire('behind', short);
-      const other = wait(stage.locker(), 'behind');
-      await stage.untilQueued('behind', 1);
+      const other = wait(fixture.locker(), 'behind');
+      await fixture.untilQueued('behind', 1);
       await lease.release();
-      expect(await stage.names('behind')).toHaveLength(1);
+      expect(await fixture.names('behind')).toHaveLength(1);
       await (await other).release();
       await expectShort(waiting);
     });
 
-    it('when the caller before it has given up its place', async () => {
-      const lease = await wait(stage.locker(), 'given up');
-      const [locker, patience] = [stage.locker(), new AbortController()];
-      const first = locker.acquire('given up', { lease: LEASE_MS, signal: patience.signal });
+    it('when the previous local caller has given up its queue entry', async () => {
+      const lease = await wait(fixture.locker(), 'given up');
+      const [locker, controller] = [fixture.locker(), new AbortController()];
+      const first = locker.acquire('given up', { lease: LEASE_MS, signal: controller.signal });
       const waiting = locker.acquire('given up', short);
-      await stage.untilQueued('given up', 1);
-      patience.abort();
+      await fixture.untilQueued('given up', 1);
+      controller.abort();
       await expect(first).rejects.toBeInstanceOf(LockError);
-      await stage.untilQueued('given up', 0);
+      await fixture.untilQueued('given up', 0);
       await lease.release();
       await expectShort(waiting);
     });
   });
 
   it('adds a refused owner to the queue once, without changing the current grant', async () => {
-    const lease = await wait(stage.locker(), 'join');
-    const before = await stage.row('join');
-    const table = await stage.table();
-    for (const [joinsQueue, names] of [
+    const lease = await wait(fixture.locker(), 'join');
+    const before = await fixture.row('join');
+    const table = await fixture.table();
+    for (const [joinsQueue, entryCount] of [
       [false, 1],
       [true, 2],
       [true, 2],
     ] as const) {
       expect(await table.acquire('join', 'waiter', 1, 2 * LEASE_MS, joinsQueue)).not.toHaveProperty('first');
-      expect(await stage.names('join')).toHaveLength(names);
+      expect(await fixture.names('join')).toHaveLength(entryCount);
     }
-    expect({ ...(await stage.row('join')), owner: before['owner'] }).toEqual(before);
+    expect({ ...(await fixture.row('join')), owner: before['owner'] }).toEqual(before);
     await table.dequeue?.('join', 'waiter');
     await table.close();
     await lease.release();
   });
 
   it('queues a waiter whose request has passed a wrapper that does not know `joinsQueue`', async () => {
-    const lease = await wait(stage.locker(), 'wrapped');
-    const locker = stage.locker();
+    const lease = await wait(fixture.locker(), 'wrapped');
+    const locker = fixture.locker();
     const acquire = locker.backend.acquire.bind(locker.backend);
     locker.backend.acquire = ({ key, owner, leaseMs, turns, mode, mayWait, signal }) =>
       acquire({ key, owner, leaseMs, turns, mode, mayWait, signal });
     const waiting = wait(locker, 'wrapped');
-    await stage.untilQueued('wrapped', 1);
+    await fixture.untilQueued('wrapped', 1);
     await lease.release();
     expect(await (await waiting).release()).toEqual({ released: true });
   });
 
   it('removes a waiter that gives up before the reply to its first attempt', async () => {
-    const lease = await wait(stage.locker(), 'early');
-    const proxy = await stage.proxy();
-    const waiter = await connected(stage.locker(proxy.url));
+    const lease = await wait(fixture.locker(), 'early');
+    const proxy = await fixture.proxy();
+    const waiter = await connected(fixture.locker(proxy.url));
     proxy.add(latency({ latencyMs: 300 }), 'toClient');
-    const caller = new AbortController();
-    const waiting = waiter.acquire('early', { signal: caller.signal });
-    await stage.untilQueued('early', 1);
-    caller.abort();
+    const controller = new AbortController();
+    const waiting = waiter.acquire('early', { signal: controller.signal });
+    await fixture.untilQueued('early', 1);
+    controller.abort();
     await expect(waiting).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
-    await stage.untilQueued('early', 0);
+    await fixture.untilQueued('early', 0);
     await lease.release();
   });
 
-  it('everybody gets the key, however many wait, and whatever kind of word others leave', async () => {
-    const lockers = Array.from({ length: CROWD }, () => stage.locker());
-    let inside = 0;
+  it('serves every waiter when the queue overflows and an old version writes wait markers', async () => {
+    const lockers = Array.from({ length: WAITER_COUNT }, () => fixture.locker());
+    let holders = 0;
     const turns = lockers.map(async (locker) => {
       for (let turn = 0; turn < 10; turn++) {
         await locker.using('crowd', { wait: 20_000 }, async () => {
-          expect(++inside).toBe(1);
+          expect(++holders).toBe(1);
           await pause(1);
-          inside--;
+          holders--;
         });
       }
     });
-    const isOver = Promise.all(turns).then(() => true);
-    // As version 0.1.0 does.
-    while (!(await Promise.race([isOver, pause(5)]))) {
-      await stage.sql(
+    const finished = Promise.all(turns).then(() => true);
+    // Writes wait markers as version 0.1.0 does.
+    while (!(await Promise.race([finished, pause(5)]))) {
+      await fixture.sql(
         `UPDATE nestjs_locked SET wanted_until = expires_at + 1000 WHERE name = 'crowd' AND expires_at > 0`,
       );
     }

@@ -14,140 +14,140 @@ import { granted, request } from '../../support/stages/sqlite.lock-file.js';
 const LEASE_MS = 60_000;
 const SHARED = { mode: 'shared' } as const;
 
-describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
-  let store: SharedStore;
+describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
+  let fixture: SharedStore;
   let table: LockTable;
-  let [one, two]: LockBackend[] = [];
+  let [backend, otherBackend]: LockBackend[] = [];
   let key: string;
 
   beforeAll(async () => {
-    store = await SHARED_STORES[name]();
-    table = await store.table();
-    [one, two] = [store.open(), store.open()];
+    fixture = await SHARED_STORES[name]();
+    table = await fixture.table();
+    [backend, otherBackend] = [fixture.open(), fixture.open()];
   }, 120_000);
   beforeEach(() => {
     key = randomUUID();
   });
   afterAll(async () => {
-    for (const client of [one, two, table]) await client?.close?.();
-    await store.stop();
+    for (const client of [backend, otherBackend, table]) await client?.close?.();
+    await fixture.stop();
   });
 
-  it('has room for 1,000 permits, and for no more', async () => {
+  it('grants exactly 1,000 of 1,000 permits', async () => {
     const first = await table.acquireShared(key, encodeFirstHolder(randomUUID(), 1_000), 1, LEASE_MS, false);
     expect(first && isGrant(first)).toBe(true);
     const seen = await table.readSnapshot(key, 'acquirer');
-    if (!seen) throw new Error('nothing stands there');
-    let all = SharedHolderList.fromRow(seen);
-    for (let i = 2; i < 1_000; i++) all = all.withHolder(randomUUID(), 1_000, LEASE_MS);
-    const next = { ...all.columns, turns: 1, isDurable: true, shouldNotify: false };
+    if (!seen) throw new Error('The key has no row.');
+    let holders = SharedHolderList.fromRow(seen);
+    for (let i = 2; i < 1_000; i++) holders = holders.withHolder(randomUUID(), 1_000, LEASE_MS);
+    const next = { ...holders.columns, turns: 1, isDurable: true, shouldNotify: false };
     expect(await table.swapHolders(key, seen, next, 'acquirer')).toBe(true);
 
-    const wish = { key, ...SHARED, permits: 1_000 };
-    const last = await granted(one!, wish);
-    expect(isBusy(await two!.acquire(request(wish)))).toBe(true);
+    const overrides = { key, ...SHARED, permits: 1_000 };
+    const last = await granted(backend!, overrides);
+    expect(isBusy(await otherBackend!.acquire(request(overrides)))).toBe(true);
     expect(await last.renew?.(LEASE_MS)).not.toBe(false);
     expect(await last.release({ used: 1 })).toBe(true);
-    await granted(two!, wish);
+    await granted(otherBackend!, overrides);
   });
 
-  describe('tells of a change', () => {
-    /** Who is not told looks by itself after a second, no sooner than 750 ms. */
-    const TOLD_MS = 600;
+  describe('notifies', () => {
+    /** Without a notification, a waiter polls after about a second, and never before 750 ms. */
+    const NOTIFIED_WITHIN_MS = 600;
 
-    const expectNotified = (round: () => Promise<[served: Promise<unknown>, begins: () => Promise<unknown>]>) =>
+    const expectNotified = (round: () => Promise<[served: Promise<unknown>, trigger: () => Promise<unknown>]>) =>
       retryOnStall(async () => {
         key = randomUUID();
-        const [served, begins] = await round();
+        const [served, trigger] = await round();
         const since = performance.now();
-        await begins();
+        await trigger();
         await served;
-        assertInTime('Waking the waiter', performance.now() - since, TOLD_MS);
+        assertInTime('Waking the waiter', performance.now() - since, NOTIFIED_WITHIN_MS);
       });
 
-    it('who waits for the key alone', async () => {
+    it('a waiting writer', async () => {
       await expectNotified(async () => {
-        const reader = await granted(one!, { key, ...SHARED });
-        const { served } = waitFor(two!, { key });
-        await untilClosed(one!, key);
+        const reader = await granted(backend!, { key, ...SHARED });
+        const { served } = waitFor(otherBackend!, { key });
+        await untilReadersBlocked(backend!, key);
         return [served, () => reader.release({ used: 1 })];
       });
     });
 
-    it('who waits for a place', async () => {
+    it('a waiter for a permit', async () => {
       await expectNotified(async () => {
-        const permit = await granted(one!, { key, ...SHARED, permits: 1 });
-        const { served } = waitFor(two!, { key, ...SHARED, permits: 1 });
-        await untilAwaited(table, key);
+        const permit = await granted(backend!, { key, ...SHARED, permits: 1 });
+        const { served } = waitFor(otherBackend!, { key, ...SHARED, permits: 1 });
+        await untilHasWaiter(table, key);
         return [served, () => permit.release({ used: 1 })];
       });
     });
 
-    it('who waits behind one who gives up', async () => {
+    it('a reader that waits behind a writer that gives up', async () => {
       await expectNotified(async () => {
-        await granted(one!, { key, ...SHARED });
-        const impatient = waitFor(two!, { key });
-        await untilClosed(one!, key);
-        return [waitFor(one!, { key, ...SHARED }).served, () => impatient.giveUp()];
+        await granted(backend!, { key, ...SHARED });
+        const writer = waitFor(otherBackend!, { key });
+        await untilReadersBlocked(backend!, key);
+        return [waitFor(backend!, { key, ...SHARED }).served, () => writer.giveUp()];
       });
     });
   });
 
-  it('is changed only as it was seen, also when the same one has it again', async () => {
+  it('rejects a swap based on a stale snapshot, even if the same owner holds the key again', async () => {
     const owner = encodeFirstHolder(randomUUID(), undefined);
     await table.acquireShared(key, owner, 1, 20, false);
     const seen = await table.readSnapshot(key, 'acquirer');
-    if (!seen) throw new Error('nothing stands there');
+    if (!seen) throw new Error('The key has no row.');
     await sleep(30);
     await table.acquireShared(key, owner, 1, LEASE_MS, false);
     const { columns: holders } = SharedHolderList.fromRow(seen).withHolder('other', 2, 50);
     const next = { ...holders, turns: 1, isDurable: true, shouldNotify: false };
     expect(await table.swapHolders(key, seen, next, 'acquirer')).toBe(false);
-    expect(isBusy(await one!.acquire(request({ key })))).toBe(true);
+    expect(isBusy(await backend!.acquire(request({ key })))).toBe(true);
   });
 
-  it('is not won back for ever by who gives a permit back and asks again', async () => {
-    let handed = 0;
+  it('stops a holder that releases a permit and requests it again from always winning', async () => {
+    let handoffs = 0;
     for (let round = 0; round < 20; round++) {
       key = randomUUID();
-      const wish = { key, ...SHARED, permits: 1 };
-      const permit = await granted(one!, wish);
-      const told = two!.freed?.(key, new AbortController().signal, undefined, wish);
-      const next = told?.then(() => two!.acquire(request(wish)));
-      await untilAwaited(table, key);
+      const overrides = { key, ...SHARED, permits: 1 };
+      const permit = await granted(backend!, overrides);
+      const freed = otherBackend!.freed?.(key, new AbortController().signal, undefined, overrides);
+      const next = freed?.then(() => otherBackend!.acquire(request(overrides)));
+      await untilHasWaiter(table, key);
       await permit.release({ used: 1 });
-      const answers = [await one!.acquire(request(wish)), await next];
-      if (answers[0] && isBusy(answers[0])) handed++;
-      for (const answer of answers) if (answer && !isBusy(answer)) await answer.release({ used: 1 });
+      const results = [await backend!.acquire(request(overrides)), await next];
+      if (results[0] && isBusy(results[0])) handoffs++;
+      for (const result of results) if (result && !isBusy(result)) await result.release({ used: 1 });
     }
-    // Who is there already would win every time.
-    expect(handed).toBeGreaterThan(10);
+    // Without the fairness delay, the releasing process would win every time.
+    expect(handoffs).toBeGreaterThan(10);
   });
 
-  it('goes from writer to writer before readers have it who came at the same time', async () => {
+  it('passes from writer to writer before a reader that arrived at the same time', async () => {
     /** Readers yield to writers for this long. After that, a reader may go first. */
-    const GIVES_WAY_MS = 100;
+    const YIELD_MS = 100;
     const round = async (): Promise<void> => {
       key = randomUUID();
-      const held = await granted(one!, { key });
+      const held = await granted(backend!, { key });
       const served: { role: string; afterMs: number }[] = [];
       const since = performance.now();
-      const waiting = [{ key, ...SHARED }, { key }].map(async (wish) => {
-        await waitFor(two!, wish).served;
-        served.push({ role: 'mode' in wish ? 'reader' : 'writer', afterMs: performance.now() - since });
+      const waiting = [{ key, ...SHARED }, { key }].map(async (overrides) => {
+        await waitFor(otherBackend!, overrides).served;
+        served.push({ role: 'mode' in overrides ? 'reader' : 'writer', afterMs: performance.now() - since });
       });
-      await askUntil('a writer waits', async () => (await table.readStatus(key))?.isWriterWaiting === true);
+      await askUntil('a writer is waiting', async () => (await table.readStatus(key))?.isWriterWaiting === true);
       await held.release({ used: 1 });
       await Promise.all(waiting);
       const { role, afterMs } = served[0]!;
-      if (role === 'reader') assertInTime('A handoff that went to the reader', afterMs, GIVES_WAY_MS);
+      if (role === 'reader') assertInTime('A handoff that went to the reader', afterMs, YIELD_MS);
       expect(role).toBe('writer');
     };
     for (let i = 0; i < 10; i++) await retryOnStall(round);
   });
 
-  it('keeps the word of who wants it alone, although somebody leaves another one who had not seen it', async () => {
-    const held = await granted(one!, { key });
+  it('keeps a writer’s wait marker when a reader with a stale snapshot writes its own', async () => {
+    const held = await granted(backend!, { key });
     const seen = await table.readSnapshot(key, 'acquirer');
     await table.waitExclusive(key, { ttlMs: 5_000, refreshBelowMs: 2_500 });
     expect(await table.waitShared(key, seen!, 5_100)).toBe(true);
@@ -155,103 +155,105 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
     await held.release({ used: 1 });
   });
 
-  it('keeps the word of who waits for a place, when somebody gives up who wanted it alone and left none', async () => {
-    const holder = await granted(one!, { key, ...SHARED, permits: 1 });
+  it('keeps a permit waiter’s wait marker when a writer without a marker gives up', async () => {
+    const holder = await granted(backend!, { key, ...SHARED, permits: 1 });
     const seen = await table.readSnapshot(key, 'acquirer');
     expect(await table.waitShared(key, seen!, 1_000)).toBe(true);
-    await two!.abandon(key, randomUUID());
+    await otherBackend!.abandon(key, randomUUID());
     const after = await table.readStatus(key);
     expect(after).toMatchObject({ isWriterWaiting: false });
     expect(after?.wantedMs).toBeGreaterThan(250);
     await holder.release({ used: 1 });
   });
 
-  it('is written once more for who asks again, because a crash of the server may lose what was only seen', async () => {
-    await granted(one!, { key, ...SHARED });
-    const wish = { key, ...SHARED, owner: randomUUID() };
-    await granted(two!, wish);
+  it('writes the row again on a retry, because a server crash can lose a grant that was only read', async () => {
+    await granted(backend!, { key, ...SHARED });
+    const overrides = { key, ...SHARED, owner: randomUUID() };
+    await granted(otherBackend!, overrides);
     const before = await table.readSnapshot(key, 'acquirer');
     await sleep(5);
-    await granted(two!, wish);
+    await granted(otherBackend!, overrides);
     const after = await table.readSnapshot(key, 'acquirer');
     expect(after?.expiresAt).toBeGreaterThan(before!.expiresAt);
     expect(SharedHolderList.fromRow(after!).size).toBe(2);
   });
 
-  it('is kept from readers by the word of version 0.1.0, which may be an even number', async () => {
-    const reader = await granted(one!, { key, ...SHARED });
+  it('treats a wait marker of version 0.1.0 as a writer’s, even if its value is even', async () => {
+    const reader = await granted(backend!, { key, ...SHARED });
     const seen = await table.readSnapshot(key, 'acquirer');
-    const word = async (ms: number) => [
+    const writeMarker = async (ms: number) => [
       await table.waitShared(key, seen!, ms),
       (await table.readStatus(key))?.isWriterWaiting,
     ];
-    // As somebody leaves it who waits for a permit, and as that version does.
-    expect([await word(1_000), await word(5_000)]).toEqual([
+    // The first TTL is that of a permit waiter, and the second is that of version 0.1.0.
+    expect([await writeMarker(1_000), await writeMarker(5_000)]).toEqual([
       [true, false],
       [true, true],
     ]);
     await reader.release({ used: 1 });
   });
 
-  it('is kept from readers for 2 s at most by a writer that died while it waited', async () => {
-    const reader = await granted(one!, { key, ...SHARED });
-    // However long it has waited.
+  it('blocks readers for at most 2 s after a waiting writer has died', async () => {
+    const reader = await granted(backend!, { key, ...SHARED });
+    // The limit applies even to the long TTL of a writer that has waited for a long time.
     expect(await table.waitExclusive(key, { ttlMs: 3_600_000, refreshBelowMs: 1_000_000 })).toMatchObject({
       isShared: true,
     });
-    await untilClosed(two!, key);
+    await untilReadersBlocked(otherBackend!, key);
     expect(await reader.admits?.()).toBe(false);
     await reader.release({ used: 1 });
     const since = performance.now();
     const { delayMs } = await withSchedulerDelay(async () => {
-      const locks = new Locker(two!);
+      const locks = new Locker(otherBackend!);
       await locks.using(key, { ...SHARED, wait: '10s' }, () => undefined);
     });
     expect(performance.now() - since).toBeLessThan(2_500 + 3 * delayMs);
   });
 
-  it('is free for readers at once when a writer that waits shuts down', async () => {
-    const reader = await granted(one!, { key, ...SHARED });
-    const writer = new Locker(store.open());
+  it('admits readers immediately when a waiting writer shuts down', async () => {
+    const reader = await granted(backend!, { key, ...SHARED });
+    const writer = new Locker(fixture.open());
     const waiting = writer.acquire(key, { wait: '1m' });
-    await untilClosed(two!, key);
+    await untilReadersBlocked(otherBackend!, key);
     await Promise.all([expect(waiting).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' }), writer.close()]);
-    // Its word would last for a second and more.
+    // Otherwise the writer's marker would last for more than a second.
     expect((await table.readStatus(key))?.wantedMs).toBeLessThanOrEqual(250);
     await reader.release({ used: 1 });
   });
 
-  it('is free for readers at once when a writer gives up that was just told to look', async () => {
-    const reader = await granted(one!, { key, ...SHARED });
+  it('admits readers immediately when a writer gives up just after it was woken', async () => {
+    const reader = await granted(backend!, { key, ...SHARED });
     await table.waitExclusive(key, { ttlMs: 2_000, refreshBelowMs: 1_500 });
-    await two!.abandon(key, randomUUID());
+    await otherBackend!.abandon(key, randomUUID());
     expect((await table.readStatus(key))?.wantedMs).toBeLessThanOrEqual(250);
     await reader.release({ used: 1 });
   });
 
-  it('is not kept from readers by those who waited for one who died', async () => {
-    await granted(one!, { key, leaseMs: 200 });
-    const patience = new AbortController();
-    const wait = [one!, two!].map(async (client) => client.freed?.(key, patience.signal, undefined, SHARED));
+  it('does not block readers with the wait markers of readers that waited for a dead holder', async () => {
+    await granted(backend!, { key, leaseMs: 200 });
+    const controller = new AbortController();
+    const wait = [backend!, otherBackend!].map(async (client) =>
+      client.freed?.(key, controller.signal, undefined, SHARED),
+    );
     await Promise.all(wait);
-    await granted(one!, { key, ...SHARED });
-    // Who comes together with the first one is let in anyway.
+    await granted(backend!, { key, ...SHARED });
+    // A reader that arrives together with the first reader would be admitted in any case.
     await sleep(100);
-    await expect(granted(two!, { key, ...SHARED })).resolves.toBeDefined();
-    patience.abort();
+    await expect(granted(otherBackend!, { key, ...SHARED })).resolves.toBeDefined();
+    controller.abort();
   });
 
-  const CROWDS = [
+  const WORKLOADS = [
     ['readers among writers', 3, 1],
     ['writers among readers', 1, 3],
   ] as const;
-  it.each(oneEach(SHARED_STORE_NAMES.indexOf(name), CROWDS))(
-    'starves nobody: %s who never rest',
+  it.each(oneEach(SHARED_STORE_NAMES.indexOf(name), WORKLOADS))(
+    'starves no process: %s in tight loops',
     async (_, writers, readers) => {
       const seconds = rounds('countingSeconds');
       const counters = Array.from({ length: writers }, () => COUNTER);
       const others = Array.from({ length: readers }, () => READER);
-      const { seen } = await countAndRead(store.url, counters, others, seconds);
+      const { seen } = await countAndRead(fixture.url, counters, others, seconds);
       for (const { reads, torn } of seen) {
         expect(torn).toBe(0);
         expect(reads).toBeGreaterThan(2.5 * seconds);
@@ -261,38 +263,38 @@ describe.each(SHARED_STORE_NAMES)('%s: a key that several share', (name) => {
   );
 });
 
-/** Settles when no reader is let in any more. Those who come together have the key together, whoever waits. */
-async function untilClosed(client: LockBackend, key: string): Promise<void> {
-  await askUntil('readers are kept out', async () => {
-    const answer = await client.acquire(request({ key, ...SHARED }));
-    return isBusy(answer) || !(await answer.release({ used: 1 }));
+/** Resolves when new readers are refused. Readers that arrive together are admitted even if a writer is waiting. */
+async function untilReadersBlocked(client: LockBackend, key: string): Promise<void> {
+  await askUntil('readers are refused', async () => {
+    const result = await client.acquire(request({ key, ...SHARED }));
+    return isBusy(result) || !(await result.release({ used: 1 }));
   });
 }
 
-/** Settles when somebody waits for a place. */
-async function untilAwaited(table: LockTable, key: string): Promise<void> {
-  await askUntil('somebody waits for a place', async () => {
+/** Resolves when the key has a wait marker. */
+async function untilHasWaiter(table: LockTable, key: string): Promise<void> {
+  await askUntil('a wait marker exists', async () => {
     return Number((await table.readStatus(key))?.wantedMs) > 0;
   });
 }
 
-/** Waits as core does it, and gives the key back at once. */
-function waitFor(client: LockBackend, wish: Partial<AcquireRequest>) {
-  const patience = new AbortController();
+/** Waits for the key like core's acquire loop, then releases it immediately. */
+function waitFor(client: LockBackend, overrides: Partial<AcquireRequest>) {
+  const controller = new AbortController();
   const since = performance.now();
   const wait = async (): Promise<void> => {
-    while (!patience.signal.aborted) {
-      const answer = await client.acquire(request({ ...wish, since, mayWait: true }));
-      if (!isBusy(answer)) {
-        await answer.release({ used: 1 });
+    while (!controller.signal.aborted) {
+      const result = await client.acquire(request({ ...overrides, since, mayWait: true }));
+      if (!isBusy(result)) {
+        await result.release({ used: 1 });
         return;
       }
-      await client.freed?.(wish.key ?? '', patience.signal, since, { mode: 'exclusive', ...wish });
+      await client.freed?.(overrides.key ?? '', controller.signal, since, { mode: 'exclusive', ...overrides });
     }
   };
   const served = wait();
   const giveUp = async (): Promise<void> => {
-    patience.abort();
+    controller.abort();
     await served;
   };
   return { served, giveUp };

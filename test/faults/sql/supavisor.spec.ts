@@ -2,35 +2,35 @@ import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { SqlStage } from '../../support/stages/sql.stage.js';
 import { SupavisorStandIn } from '../../support/servers/supavisor-stand-in.js';
 
-const PASSING = [
+const TRANSIENT_ERRORS = [
   '(EMAXCONN) max client connections reached, limit: 200',
   '(EMAXCONNSESSION) max clients reached in session mode - max clients are limited to pool_size: 15',
   '(ECIRCUITBREAKER) Unable to establish connection to upstream database',
   '(ECHECKOUTTIMEOUT) unable to check out connection from the pool after 60000ms in Transaction mode',
-  // As older versions say it.
+  // The wording of older versions.
   'Max client connections reached',
   'MaxClientsInSessionMode: max clients reached - in Session mode max clients are limited to pool_size',
   'Circuit breaker open: Too many authentication errors',
   'Unable to check out connection from the pool due to timeout',
 ];
 
-const ENOUGH = 1_000;
+const MANY_REFUSALS = 1_000;
 
-describe('postgres: behind the pooler of Supabase, as its stand-in refuses clients', () => {
-  let stage: SqlStage;
+describe('postgres: behind a fake Supavisor (the Supabase pooler) that refuses clients', () => {
+  let fixture: SqlStage;
   let pooler: SupavisorStandIn;
 
   beforeAll(async () => {
-    stage = await SqlStage.start('postgres');
-    pooler = await SupavisorStandIn.start(stage.server.url);
+    fixture = await SqlStage.start('postgres');
+    pooler = await SupavisorStandIn.start(fixture.server.url);
   }, 120_000);
 
   afterAll(async () => {
-    await stage.stop();
+    await fixture.stop();
     await pooler.close();
   });
 
-  /** As an application does it that starts. */
+  /** Runs the startup check, as a starting application does. */
   async function start(): Promise<unknown> {
     const backend = typeorm({ url: pooler.url });
     try {
@@ -43,23 +43,23 @@ describe('postgres: behind the pooler of Supabase, as its stand-in refuses clien
     }
   }
 
-  it.each(PASSING)('%s: it is asked again', async (message) => {
+  it.each(TRANSIENT_ERRORS)('retries after: %s', async (message) => {
     pooler.refuse(message, 2);
     expect(await start()).toBe('started');
   });
 
-  it('who is refused for longer is told that it may pass: no reason not to start', async () => {
-    pooler.refuse(PASSING[0]!, ENOUGH);
-    const reason = { code: 'LOCK_BACKEND', outcome: 'not-applied', transient: true };
+  it('reports a lasting refusal as transient, so that the application can still start', async () => {
+    pooler.refuse(TRANSIENT_ERRORS[0]!, MANY_REFUSALS);
+    const expected = { code: 'LOCK_BACKEND', outcome: 'not-applied', transient: true };
     expect(await start()).toMatchObject({
-      ...reason,
-      message: expect.stringMatching(/accepts no connection just now/),
+      ...expected,
+      message: expect.stringMatching(/is not accepting connections/),
     });
   });
 
-  it('what does not pass is told at once', async () => {
+  it('reports a permanent error without retrying', async () => {
     const before = pooler.refused;
-    pooler.refuse('(ENOTFOUND) tenant/user postgres.canary not found', ENOUGH);
+    pooler.refuse('(ENOTFOUND) tenant/user postgres.canary not found', MANY_REFUSALS);
     expect(await start()).toMatchObject({ code: 'LOCK_BACKEND', transient: false });
     expect(pooler.refused - before).toBe(1);
   });

@@ -1,8 +1,8 @@
 import { LockFile } from '../../support/stages/sqlite.lock-file.js';
 import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 
-describe.each(SQLITE_ENGINES)('sqlite on %s: what found the file busy', (engine) => {
-  it('leaves nothing behind: what is granted after it is in the file', async () => {
+describe.each(SQLITE_ENGINES)('sqlite on %s: an operation that found the file busy', (engine) => {
+  it('leaves no transaction open, so that later grants are committed', async () => {
     const file = await LockFile.make({ engine });
     const [table, other] = [await file.table(), file.connect()];
     const operations = [

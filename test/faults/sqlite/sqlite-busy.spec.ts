@@ -8,7 +8,7 @@ import { DEFAULT_SQLITE_DRIVER, SQLITE_ENGINES } from '../../support/clients/sql
 
 const HOLD_MS = 300;
 
-/** A writer of another program: takes SQLite's only write lock, says so, and gives it back when told. */
+/** Another program, which takes SQLite's only write lock, reports that, and commits when it receives a message. */
 const WRITER = `
   const database = new (require('${DEFAULT_SQLITE_DRIVER}'))(process.argv[1], { timeout: 0 });
   database.exec('BEGIN IMMEDIATE');
@@ -16,7 +16,9 @@ const WRITER = `
   process.once('message', () => { database.exec('COMMIT'); process.disconnect(); });
 `;
 
-/** A driver that waits synchronously: while others write, we wait without stopping the event loop. */
+/**
+ * The drivers wait synchronously, so the backend must wait for other writers itself, without blocking the event loop.
+ */
 describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the file locked', (engine) => {
   let file: LockFile;
   let writer: ChildProcess | undefined;
@@ -36,19 +38,19 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
     await once(writer, 'message');
   }
 
-  it('every operation waits for it, and nothing else stands still', async () => {
+  it('every operation waits for the write lock without blocking the event loop', async () => {
     await retryOnStall(async () => {
       // A retry needs a file without the locks of the previous attempt.
       await file.remove();
       file = await LockFile.make({ engine });
       await file.open().ping();
-      const { delayMs, boundMs } = await stoodStill();
-      assertInTime('The longest turn of the event loop', delayMs, boundMs);
+      const { delayMs, limitMs } = await measureEventLoopDelay();
+      assertInTime('The longest turn of the event loop', delayMs, limitMs);
     });
   });
 
-  /** For how long the event loop did while every operation waited; and what it may at most. */
-  async function stoodStill(): Promise<{ delayMs: number; boundMs: number }> {
+  /** Returns the longest event loop delay while every kind of operation waits, and the limit for that delay. */
+  async function measureEventLoopDelay(): Promise<{ delayMs: number; limitMs: number }> {
     const backend = file.open();
     const [renewed, released, abandoned] = [
       await granted(backend, { key: 'renewed' }),
@@ -56,20 +58,20 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
       await granted(backend, { key: 'abandoned', owner: 'lost' }),
     ];
     expect(abandoned.count).toBe(1);
-    const { delayMs: usualMs } = await withSchedulerDelay(() => sleep(HOLD_MS));
+    const { delayMs: baselineMs } = await withSchedulerDelay(() => sleep(HOLD_MS));
     await startWriting();
     const settled: string[] = [];
-    const note = <T>(name: string, work: Promise<T>): Promise<T> => work.finally(() => settled.push(name));
+    const track = <T>(name: string, work: Promise<T>): Promise<T> => work.finally(() => settled.push(name));
     const { result, delayMs } = await withSchedulerDelay(async () => {
       const operations = Promise.all([
-        note('acquire', granted(backend)),
-        note('renew', renewed.renew!(60_000)),
-        note('release', released.release({ used: 1 })),
-        note('abandon', backend.abandon('abandoned', 'lost')),
-        note('open', file.open().ping()),
+        track('acquire', granted(backend)),
+        track('renew', renewed.renew!(60_000)),
+        track('release', released.release({ used: 1 })),
+        track('abandon', backend.abandon('abandoned', 'lost')),
+        track('open', file.open().ping()),
       ]);
       await sleep(HOLD_MS);
-      // Reading goes on beside a writer.
+      // A writer does not block reads.
       expect(settled).toEqual(['open']);
       writer?.send('commit');
       return await operations;
@@ -78,11 +80,11 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
     expect(result[1]).toBeGreaterThan(performance.now());
     expect(result[2]).toBe(true);
     expect(file.count("name = 'abandoned' AND owner IS NULL")).toBe(1);
-    // SQLite's own way of waiting would have stopped the event loop for all of HOLD_MS.
-    return { delayMs, boundMs: 5 + 5 * usualMs };
+    // SQLite's own busy timeout would have blocked the event loop for all of HOLD_MS.
+    return { delayMs, limitMs: 5 + 5 * baselineMs };
   }
 
-  it('for too long: certainly not applied, and worth another try', async () => {
+  it('fails with a transient, not-applied error if the file stays locked for too long', async () => {
     const backend = file.open();
     const hold = await granted(backend, { key: 'held' });
     await startWriting();
@@ -96,16 +98,16 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
     expect(file.count("name = 'order'")).toBe(0);
   });
 
-  it('while a process opens a new file', async () => {
+  it('waits for the write lock while initialising a new file', async () => {
     const fresh = await LockFile.make({ engine });
     fresh.execute('CREATE TABLE theirs (x)');
-    const [ours, path] = [fresh.open(), fresh.path];
+    const [backend, path] = [fresh.open(), fresh.path];
     writer = spawn(process.execPath, ['-e', WRITER, path], { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
     await once(writer, 'message');
-    const opened = ours.ping();
+    const opened = backend.ping();
     setTimeout(() => writer?.send('commit'), HOLD_MS);
     await expect(opened).resolves.toBeUndefined();
-    await granted(ours);
+    await granted(backend);
     await fresh.remove();
   });
 });

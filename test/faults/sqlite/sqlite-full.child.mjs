@@ -1,4 +1,5 @@
-// Takes new keys until the store refuses, and says how many were granted. Its files may not grow: the disk is full for it.
+// Acquires new keys until the backend fails, then prints the granted keys and the error. A file size limit simulates a
+// full disk.
 import { openStore } from '../../support/processes/open-store.mjs';
 
 const backend = await openStore(process.argv[2]);

@@ -5,9 +5,9 @@ import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 
 const execute = promisify(execFile);
 
-/** The write that fails is the COMMIT, after the row was seen: a grant counts only when the COMMIT has answered. */
-describe.each(SQLITE_ENGINES)('F48: sqlite on %s: nothing can be written any more', (engine) => {
-  it('is trouble, not a grant: every grant that was told is in the file', async () => {
+/** The COMMIT fails after the statement has returned its row, so a grant must only count once the COMMIT succeeds. */
+describe.each(SQLITE_ENGINES)('F48: sqlite on %s: the disk is full', (engine) => {
+  it('throws a backend error, and every reported grant is in the file', async () => {
     const file = await LockFile.make({ engine });
     const limited = `trap '' XFSZ; ulimit -f 200; exec "$0" "$@"`;
     const child = ['test/faults/sqlite/sqlite-full.child.mjs', file.url];
@@ -16,8 +16,8 @@ describe.each(SQLITE_ENGINES)('F48: sqlite on %s: nothing can be written any mor
 
     expect(error).toMatchObject({ code: 'LOCK_BACKEND', transient: false });
     expect(granted.length).toBeGreaterThan(10);
-    const kept = new Set(file.rows('SELECT name FROM nestjs_locked').flat());
-    expect(granted.filter((key) => !kept.has(key))).toEqual([]);
+    const stored = new Set(file.rows('SELECT name FROM nestjs_locked').flat());
+    expect(granted.filter((key) => !stored.has(key))).toEqual([]);
     await file.remove();
   }, 30_000);
 });

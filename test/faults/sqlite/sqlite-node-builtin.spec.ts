@@ -3,20 +3,20 @@ import { nodeSqlite } from '../../../lib/backends/sql/sqlite/engines/node-sqlite
 import { runNode } from '../../support/processes/run-node.js';
 import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 
-/** What a lock file must do, whoever opens it. */
+/** The specs that every SQLite engine must pass. */
 const SPECS = [
   ...['sqlite.spec', 'sqlite-close', 'sqlite-keys', 'sqlite-options', 'sqlite-purge'].map(
     (name) => `test/integration/backends/sqlite/${name}`,
   ),
-  ...['sqlite/sqlite-waiting', 'sqlite/sqlite-aftermath', 'sqlite/sqlite-full', 'threads'].map(
+  ...['sqlite/sqlite-waiting', 'sqlite/sqlite-after-busy', 'sqlite/sqlite-full', 'threads'].map(
     (name) => `test/faults/${name}`,
   ),
 ];
 
-describe('the SQLite in Node itself', () => {
-  it('keeps every rule of a lock file', async () => {
+describe('the built-in SQLite of Node.js', () => {
+  it('passes the specs of the other SQLite engines', async () => {
     if (nodeSqlite()) {
-      // The specs themselves run on it, as on the other engines.
+      // This Node.js version has the engine, so the specs already run on it.
       expect(SQLITE_ENGINES).toContain('node:sqlite');
       return;
     }

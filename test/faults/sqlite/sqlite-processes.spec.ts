@@ -15,12 +15,12 @@ describe('sqlite, used by several processes', () => {
   afterEach(() => file.remove());
 
   const DRIVERS = [
-    ['one driver here and the other there', ['sqlite', 'libsql']],
+    ['both drivers', ['sqlite', 'libsql']],
     ['better-sqlite3', ['sqlite']],
     ['libsql', ['libsql']],
   ] as const;
   it.each(HAS_BETTER_SQLITE3 ? some(DRIVERS) : DRIVERS.slice(-1))(
-    'no increment of an unguarded counter is lost, every process has its share, and each ends by itself: %s',
+    'loses no increment of a counter that only the lock protects, starves no process, and lets each exit: %s',
     async (_drivers, schemes) => {
       const urls = schemes.map((scheme) => `${scheme}:${file.path}`);
       expectTurnsForAll(await countTogether(urls, PROCESSES, rounds('countingSeconds')));

@@ -11,7 +11,7 @@ const PROCESSES = 3;
 const CALLERS = { aborted: 50, served: 25, killed: 25 };
 const OPTIONS = { lease: 10_000, wait: 120_000 };
 
-/** After a collection, which V8 does on demand only when told by a flag. */
+/** Returns the heap size after a garbage collection. V8 only exposes `gc` if the flag is set. */
 function heapUsed(): number {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
@@ -19,57 +19,62 @@ function heapUsed(): number {
   return process.memoryUsage().heapUsed;
 }
 
-/** Half of those who wait give up, half of the rest die. */
+/** Half of the waiters give up, and half of the rest are killed. */
 describe(`F60: zookeeper: 100 waiters on each of ${KEYS.length} keys`, () => {
-  let stage: ZookeeperStage;
+  let fixture: ZookeeperStage;
 
   beforeAll(async () => {
-    stage = await ZookeeperStage.start(SESSION_MS);
+    fixture = await ZookeeperStage.start(SESSION_MS);
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  async function crowd(): Promise<{ served: number; aborted: number; watches: number }> {
-    const [holder, survivor] = [stage.locker(), stage.locker()];
+  async function runWaiters(): Promise<{ served: number; aborted: number; watches: number }> {
+    const [holder, survivor] = [fixture.locker(), fixture.locker()];
     const held = await Promise.all(KEYS.map((key) => holder.acquire(key, OPTIONS)));
-    const dying = await stage.contender();
-    await Promise.all(KEYS.map((key) => dying.waitInLine(key, CALLERS.killed, OPTIONS)));
+    const victim = await fixture.contender();
+    await Promise.all(KEYS.map((key) => victim.waitInLine(key, CALLERS.killed, OPTIONS)));
     let [served, aborted] = [0, 0];
     const waiting = KEYS.flatMap((key) => {
-      const leaving = new AbortController();
-      const crew = (size: number, signal?: AbortSignal) =>
+      const controller = new AbortController();
+      const startWaiters = (size: number, signal?: AbortSignal) =>
         Array.from({ length: size }, () =>
           survivor.using(key, { ...OPTIONS, ...(signal && { signal }) }, () => Promise.resolve(served++)),
         );
-      return [{ leaving, all: [...crew(CALLERS.aborted, leaving.signal), ...crew(CALLERS.served)] }];
+      return [
+        { controller, all: [...startWaiters(CALLERS.aborted, controller.signal), ...startWaiters(CALLERS.served)] },
+      ];
     });
-    const all = waiting.flatMap((one) =>
-      one.all.map((asked) =>
-        asked.catch((error: unknown) => {
+    const all = waiting.flatMap((group) =>
+      group.all.map((call) =>
+        call.catch((error: unknown) => {
           if (!isLockError(error) || error.code !== 'LOCK_ABORTED') throw error;
           aborted++;
         }),
       ),
     );
-    await askUntil('all of them wait', async () => (await stage.lockNodes()).length === PROCESSES * KEYS.length);
-    const watches = await stage.watches();
-    for (const { leaving } of waiting) leaving.abort();
-    await dying.kill();
+    await askUntil(
+      'all processes are queued',
+      async () => (await fixture.lockNodes()).length === PROCESSES * KEYS.length,
+    );
+    const watches = await fixture.watches();
+    for (const { controller } of waiting) controller.abort();
+    await victim.kill();
     await Promise.all(held.map((lease) => lease.release()));
     await Promise.all(all);
     return { served, aborted, watches };
   }
 
   it(
-    'the rest are served, with watches by the key, and nothing is left of all',
+    'serves the remaining waiters, sets watches per key instead of per waiter, and leaks nothing',
     async () => {
-      await crowd();
+      await runWaiters();
       const before = heapUsed();
-      const { served, aborted, watches } = await crowd();
+      const { served, aborted, watches } = await runWaiters();
       expect(served).toBe(KEYS.length * CALLERS.served);
       expect(aborted).toBe(KEYS.length * CALLERS.aborted);
       expect(watches).toBeLessThanOrEqual(PROCESSES * KEYS.length + PROCESSES);
-      expect(await stage.lockNodes()).toEqual([]);
-      await askUntil('memory is back', () => Promise.resolve(heapUsed() < 1.1 * before));
+      expect(await fixture.lockNodes()).toEqual([]);
+      await askUntil('the memory is freed', () => Promise.resolve(heapUsed() < 1.1 * before));
     },
     boundOfRounds(180_000),
   );

@@ -13,37 +13,37 @@ const PROCESSES = 3;
 const TURNS = 10;
 const OPTIONS = { lease: 10_000, wait: 30_000 };
 
-/** F40, F44: servers are killed, and the locks are none the worse for it. */
+/** F40, F44: locks keep working while servers are killed. */
 describe('zookeeper: an ensemble', () => {
-  let stage: EnsembleStage;
+  let fixture: EnsembleStage;
   let key: string;
 
   beforeAll(async () => {
-    stage = await EnsembleStage.start(SESSION_MS);
+    fixture = await EnsembleStage.start(SESSION_MS);
   }, 120_000);
   beforeEach(() => {
     key = randomUUID();
   });
-  afterEach(() => stage.restore(), 60_000);
-  afterAll(() => stage.stop());
+  afterEach(() => fixture.restore(), 60_000);
+  afterAll(() => fixture.stop());
 
-  it('the leader is killed: locks are granted again within a second, leases and places are kept, tokens grow', async () => {
-    const client = (): Promise<Locker> => connected(stage.locker());
-    const [holder, waiter, other] = await Promise.all([client(), client(), client()]);
+  it('grants locks again within a second after the leader is killed, and keeps leases, queue entries and token order', async () => {
+    const createLocker = (): Promise<Locker> => connected(fixture.locker());
+    const [holder, waiter, other] = await Promise.all([createLocker(), createLocker(), createLocker()]);
     const lease = await holder.acquire(key);
     const waiting = waiter.acquire(key, OPTIONS);
     await other.using(`${key}-other`, () => Promise.resolve());
-    await askUntil('it waits', async () => (await stage.queued(key)) === 2);
+    await askUntil('the waiter is queued', async () => (await fixture.queued(key)) === 2);
     let killed: ZookeeperServer | undefined;
     await retryOnStall(async (resetStall) => {
       await killed?.restart('kept');
-      if (killed) await stage.ensemble.complete();
-      const leader = (killed = await stage.ensemble.leader());
+      if (killed) await fixture.ensemble.complete();
+      const leader = (killed = await fixture.ensemble.leader());
       await resetStall();
       const { result: tookMs, delayMs } = await withSchedulerDelay(async () => {
         const since = performance.now();
         await leader.kill();
-        await askUntil('it is granted', () => other.using(`${key}-other`, OPTIONS, () => Promise.resolve(true)));
+        await askUntil('a lock is granted', () => other.using(`${key}-other`, OPTIONS, () => Promise.resolve(true)));
         return performance.now() - since;
       });
       assertInTime('The first grant after the kill', tookMs, 1_000 + 10 * delayMs);
@@ -53,54 +53,57 @@ describe('zookeeper: an ensemble', () => {
     const next = await waiting;
     expect(next.token).toBeGreaterThan(lease.token);
     expect(await next.release()).toEqual({ released: true });
-    expect(await stage.queued(key)).toBe(0);
+    expect(await fixture.queued(key)).toBe(0);
     await killed?.restart('kept');
   }, 60_000);
 
-  it('all servers are killed and started again: leases are kept', async () => {
-    const locker = await connected(stage.locker({ sessionMs: 30_000 }));
+  it('keeps leases when all servers are killed and restarted', async () => {
+    const locker = await connected(fixture.locker({ sessionMs: 30_000 }));
     const lease = await locker.acquire(key);
-    const { servers } = stage.ensemble;
+    const { servers } = fixture.ensemble;
     await Promise.all(servers.map((server) => server.kill()));
-    await askUntil('it is suspect', () => Promise.resolve(lease.state === 'suspect'));
+    await askUntil('the lease is suspect', () => Promise.resolve(lease.state === 'suspect'));
     await Promise.all(servers.map((server) => server.restart('kept')));
-    await askUntil('it is held again', () => Promise.resolve(lease.state === 'held'));
+    await askUntil('the lease is held again', () => Promise.resolve(lease.state === 'held'));
     expect(lease.signal.aborted).toBe(false);
-    expect(await stage.queued(key)).toBe(1);
+    expect(await fixture.queued(key)).toBe(1);
     expect(await lease.release()).toEqual({ released: true });
   }, 60_000);
 
-  it('processes take turns while one server after another is killed: no two at once, tokens grow, nothing is left', async () => {
-    const contenders = await Promise.all(Array.from({ length: PROCESSES }, () => stage.contender()));
+  it('keeps the lock exclusive, with growing tokens and no leftover nodes, while each server in turn is killed', async () => {
+    const contenders = await Promise.all(Array.from({ length: PROCESSES }, () => fixture.contender()));
     const tokens: bigint[] = [];
-    let isOver = false;
-    let inside = 0;
-    const turn = async (contender: Contender): Promise<void> => {
+    let isStopped = false;
+    let holders = 0;
+    const takeTurn = async (contender: Contender): Promise<void> => {
       const { token } = await contender.acquire(key, OPTIONS);
-      expect(++inside).toBe(1);
+      expect(++holders).toBe(1);
       tokens.push(BigInt(token));
-      inside--;
+      holders--;
       await contender.release();
     };
     const work = async (contender: Contender): Promise<void> => {
-      // Where an election takes longer than a call may, the caller is told, and asks again.
-      while (!isOver) await turn(contender).catch(ifUnreachable);
+      // If an election outlasts the operation timeout, the caller gets an error and retries.
+      while (!isStopped) await takeTurn(contender).catch(ignoreBackendError);
     };
     const all = Promise.all(contenders.map(work));
-    for (const server of stage.ensemble.servers) {
+    for (const server of fixture.ensemble.servers) {
       await server.kill();
       const before = tokens.length;
-      await Promise.race([all, askUntil('turns go on', () => Promise.resolve(tokens.length > before + TURNS))]);
+      await Promise.race([
+        all,
+        askUntil('the processes keep taking turns', () => Promise.resolve(tokens.length > before + TURNS)),
+      ]);
       await server.restart('kept');
-      await stage.ensemble.complete();
+      await fixture.ensemble.complete();
     }
-    isOver = true;
+    isStopped = true;
     await all;
     expect(tokens).toEqual(tokens.toSorted((a, b) => (a < b ? -1 : 1)));
-    expect(await stage.queued(key)).toBe(0);
+    expect(await fixture.queued(key)).toBe(0);
   }, 120_000);
 });
 
-function ifUnreachable(error: unknown): void {
+function ignoreBackendError(error: unknown): void {
   if (!String(error).includes('LockBackendError')) throw error;
 }

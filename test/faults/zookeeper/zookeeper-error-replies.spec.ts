@@ -16,26 +16,26 @@ const SESSION_MOVED = -118;
 const EPHEMERAL_ON_LOCAL_SESSION = -120;
 const REQUEST_TIMEOUT = -122;
 const THROTTLED = -127;
-const UNHEARD_OF = -999;
+const UNKNOWN_CODE = -999;
 
-describe('zookeeper: answers with an error', () => {
-  let stage: ZookeeperStage;
+describe('zookeeper: error replies', () => {
+  let fixture: ZookeeperStage;
   let proxy: TcpProxy;
   let locker: Locker;
   let key: string;
 
   beforeAll(async () => {
-    stage = await ZookeeperStage.start(SESSION_MS);
+    fixture = await ZookeeperStage.start(SESSION_MS);
   }, 120_000);
   beforeEach(async () => {
     key = randomUUID();
-    proxy = await stage.proxy();
-    locker = stage.locker(proxy.url);
+    proxy = await fixture.proxy();
+    locker = fixture.locker(proxy.url);
   });
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  it.each([SESSION_MOVED, EPHEMERAL_ON_LOCAL_SESSION, REQUEST_TIMEOUT, NEW_CONFIG_NO_QUORUM, THROTTLED, UNHEARD_OF])(
-    '%i, which the client does not know, is an error like any other',
+  it.each([SESSION_MOVED, EPHEMERAL_ON_LOCAL_SESSION, REQUEST_TIMEOUT, NEW_CONFIG_NO_QUORUM, THROTTLED, UNKNOWN_CODE])(
+    'handles error %i, which the driver does not know, like any other error',
     async (code) => {
       const lease = await locker.acquire(`${key}-other`);
       answerWith(proxy, 'create', code, { times: code === SESSION_MOVED ? 1 : Infinity });
@@ -44,109 +44,112 @@ describe('zookeeper: answers with an error', () => {
         (error: unknown) => ({ outcome: (error as { code: string }).code }),
       );
       await proxy.heal();
-      // One that moved goes on over another connection.
+      // A session that has moved continues on a new connection.
       expect(outcome).toBe(code === SESSION_MOVED ? 'granted' : 'LOCK_BACKEND');
       expect(await lease.release()).toEqual({ released: true });
-      await askUntil('nothing is left', async () => (await stage.queue(key)).length <= (outcome === 'granted' ? 1 : 0));
+      await askUntil(
+        'no stray node is left',
+        async () => (await fixture.queue(key)).length <= (outcome === 'granted' ? 1 : 0),
+      );
     },
   );
 
   it.each(['getChildren', 'setData', 'remove'] as const)(
-    'to %s, with one that the client does not know, ends nothing but that',
+    'fails only the %s request that gets an unknown error code',
     async (operation) => {
       const other = await locker.acquire(`${key}-other`);
-      const asked = answerWith(proxy, operation, UNHEARD_OF, { times: 1, isDone: false });
+      const countRejected = answerWith(proxy, operation, UNKNOWN_CODE, { times: 1, isDone: false });
       await locker.using(key, () => Promise.resolve()).catch(() => undefined);
-      await askUntil('it was refused', () => Promise.resolve(asked() > 0));
-      await askUntil('nothing is left', async () => (await stage.queue(key)).length === 0);
+      await askUntil('the request was rejected', () => Promise.resolve(countRejected() > 0));
+      await askUntil('no node is left', async () => (await fixture.queue(key)).length === 0);
       other.assertHeld();
       expect(await other.release()).toEqual({ released: true });
     },
   );
 
   it.each([THROTTLED, REQUEST_TIMEOUT, SYSTEM_ERROR])(
-    'a deletion that is refused with %i for the moment is repeated until it is done',
+    'retries a deletion that fails with the transient error %i until it succeeds',
     async (code) => {
       const lease = await locker.acquire(key);
-      const asked = answerWith(proxy, 'remove', code, { times: 3, isDone: false });
+      const countRejected = answerWith(proxy, 'remove', code, { times: 3, isDone: false });
       expect(await lease.release()).toEqual({ released: true });
-      expect(asked()).toBe(3);
-      expect(await stage.queue(key)).toEqual([]);
+      expect(countRejected()).toBe(3);
+      expect(await fixture.queue(key)).toEqual([]);
     },
   );
 
-  it('a heartbeat that is refused on a new connection does not end the deletion that waits for one', async () => {
+  it('keeps retrying a deletion when the first heartbeat on a new connection is rejected', async () => {
     const lease = await locker.acquire(key);
     const lostReply = proxy.dropNextReply((request) => asksFor(request, 'remove'));
-    const asked = answerWith(proxy, 'setData', THROTTLED, { times: 1, isDone: false });
+    const countRejected = answerWith(proxy, 'setData', THROTTLED, { times: 1, isDone: false });
     const released = lease.release();
     await lostReply;
     expect(await released).toEqual({ released: true });
-    expect(asked()).toBe(1);
+    expect(countRejected()).toBe(1);
   });
 
-  it('a refusal that a follower can make up itself is no sign of life', async () => {
+  it('does not treat an error that a follower can produce alone as proof that the session is alive', async () => {
     const lease = await locker.acquire(key);
     answerWith(proxy, 'setData', THROTTLED, { isDone: false });
     expect(await lost(lease)).toMatchObject({ code: 'LOCK_LOST' });
   });
 
-  it('that the session has expired ends it: who asked goes on in the next one', async () => {
+  it('ends the session on a session-expired error, and continues the acquisition in a new session', async () => {
     const other = await locker.acquire(`${key}-other`);
     answerWith(proxy, 'create', SESSION_EXPIRED, { times: 1, isDone: false });
     const lease = await locker.acquire(key, { wait: '10s' });
     expect(other.signal.aborted).toBe(true);
-    expect(await stage.queue(key)).toHaveLength(1);
+    expect(await fixture.queue(key)).toHaveLength(1);
     expect(await lease.release()).toEqual({ released: true });
   });
 
-  it('the node of a key that vanishes as soon as it is made is made again, so many times', async () => {
+  it('recreates a parent node that disappears right after its creation, up to a limit', async () => {
     await locker.using(`${key}-other`, () => Promise.resolve());
-    const asked = answerWith(proxy, 'create', NO_NODE, { about: '-lock-', times: 5, isDone: false });
+    const countRejected = answerWith(proxy, 'create', NO_NODE, { about: '-lock-', times: 5, isDone: false });
     const lease = await locker.acquire(key);
-    expect(asked()).toBe(5);
-    expect(await stage.queue(key)).toHaveLength(1);
+    expect(countRejected()).toBe(5);
+    expect(await fixture.queue(key)).toHaveLength(1);
     await lease.release();
     answerWith(proxy, 'create', NO_NODE, { about: '-lock-', isDone: false });
     await expect(locker.tryAcquire(`${key}-2`)).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied' });
   });
 
-  describe('who lacks a right', () => {
-    it('to read a queue leaves no node in it', async () => {
+  describe('with a missing permission', () => {
+    it('leaves no node in a queue that it cannot read', async () => {
       await locker.using(key, () => Promise.resolve());
-      await stage.admin.make(`/locks/${key}`);
-      await stage.admin.allow(`/locks/${key}`, 'cda');
+      await fixture.admin.make(`/locks/${key}`);
+      await fixture.admin.allow(`/locks/${key}`, 'cda');
       for (let i = 0; i < 2; i++)
         await expect(locker.tryAcquire(key)).rejects.toMatchObject({ code: 'LOCK_BACKEND', transient: false });
-      await askUntil('nothing is left', async () => (await stage.admin.childCount(`/locks/${key}`)) === 0);
+      await askUntil('no node is left', async () => (await fixture.admin.childCount(`/locks/${key}`)) === 0);
     });
 
-    it('to delete is told, and its node goes as soon as it has the right again', async () => {
+    it('reports a denied deletion, and deletes the node once the permission is restored', async () => {
       const { signal } = new AbortController();
       const owner = { owner: randomUUID(), leaseMs: 10_000, turns: 1, mode: 'exclusive' as const };
-      const hold = await stage.open(proxy.url).acquire({ ...owner, key, signal, mayWait: false });
-      if (isBusy(hold)) throw new Error('nobody else is there');
-      await stage.admin.allow(`/locks/${key}`, 'rwca');
+      const hold = await fixture.open(proxy.url).acquire({ ...owner, key, signal, mayWait: false });
+      if (isBusy(hold)) throw new Error('Expected a grant, but the key is busy.');
+      await fixture.admin.allow(`/locks/${key}`, 'rwca');
       await expect(hold.release({ used: 1 })).rejects.toMatchObject({
         code: 'LOCK_BACKEND',
-        message: expect.stringContaining('refuses this user what locks need'),
-        cause: { message: 'ZooKeeper answered with error noAuth (-102).' },
+        message: expect.stringContaining('ZooKeeper denied access to a znode'),
+        cause: { message: 'ZooKeeper returned error noAuth (-102).' },
       });
-      expect(await stage.queue(key)).toHaveLength(1);
-      await stage.admin.allow(`/locks/${key}`, 'rwcda');
-      await askUntil('it is gone', async () => (await stage.queue(key)).length === 0);
+      expect(await fixture.queue(key)).toHaveLength(1);
+      await fixture.admin.allow(`/locks/${key}`, 'rwcda');
+      await askUntil('the node is deleted', async () => (await fixture.queue(key)).length === 0);
     });
   });
 
-  it('a node whose deletion was refused for the moment is not taken for the next request of its owner', async () => {
-    const asked = { ...{ key, owner: randomUUID(), leaseMs: 10_000, turns: 1 }, mode: 'exclusive' as const };
+  it('does not reuse a node that is still being deleted for the next request of the same owner', async () => {
+    const request = { ...{ key, owner: randomUUID(), leaseMs: 10_000, turns: 1 }, mode: 'exclusive' as const };
     const { signal } = new AbortController();
-    const backend = stage.open(proxy.url);
-    const holder = await stage.locker().acquire(key);
+    const backend = fixture.open(proxy.url);
+    const holder = await fixture.locker().acquire(key);
     const refusal = refusing('remove', THROTTLED, { times: 6, isDone: false });
     proxy.filter(refusal.filter);
-    expect(isBusy(await backend.acquire({ ...asked, signal, mayWait: false }))).toBe(true);
-    const [, old] = await stage.queue(key);
+    expect(isBusy(await backend.acquire({ ...request, signal, mayWait: false }))).toBe(true);
+    const [, oldNode] = await fixture.queue(key);
     const cut = new Promise<void>((resolve) => {
       proxy.filter((direction, chunk) => {
         if (direction === 'toClient' || !asksFor(chunk, 'create', '-lock-')) return refusal.filter(direction, chunk);
@@ -158,11 +161,11 @@ describe('zookeeper: answers with an error', () => {
         return undefined;
       });
     });
-    const waiting = backend.acquire({ ...asked, signal, mayWait: true });
+    const waiting = backend.acquire({ ...request, signal, mayWait: true });
     await cut;
     await holder.release();
     expect(isBusy(await waiting)).toBe(false);
-    await askUntil('the deletion was done', async () => !(await stage.queue(key)).includes(old as string));
-    expect(await stage.queue(key)).toHaveLength(1);
+    await askUntil('the old node is deleted', async () => !(await fixture.queue(key)).includes(oldNode as string));
+    expect(await fixture.queue(key)).toHaveLength(1);
   });
 });

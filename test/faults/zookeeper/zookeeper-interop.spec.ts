@@ -9,7 +9,7 @@ import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 import { boundOfRounds, rounds } from '../../support/rounds.js';
 
 const RUNS = rounds('foreignRounds');
-const MOST_RUNS = 10;
+const MAX_RUNS = 10;
 const WORKERS = 2;
 const TIMES = 10;
 const FLEET: readonly Omit<ClientSettings, 'url'>[] = [
@@ -18,14 +18,14 @@ const FLEET: readonly Omit<ClientSettings, 'url'>[] = [
   { client: 'curator' },
   { client: 'kazoo' },
 ];
-const COMPLETE = FLEET.flatMap(({ client }) => Array.from({ length: WORKERS * TIMES }, () => client));
+const EXPECTED_NAMES = FLEET.flatMap(({ client }) => Array.from({ length: WORKERS * TIMES }, () => client));
 
-describe('one path of ZooKeeper for Node, Java and Python', () => {
+describe('one ZooKeeper path shared by Node.js, Java and Python', () => {
   let server: ZookeeperServer;
   let admin: ZookeeperAdmin;
   let folder: string;
   let processes: LockProcesses;
-  let lent: readonly LockProcess[];
+  let clients: readonly LockProcess[];
 
   beforeAll(async () => {
     server = await ZookeeperServer.start();
@@ -42,51 +42,54 @@ describe('one path of ZooKeeper for Node, Java and Python', () => {
   });
 
   async function start(fleet: readonly Omit<ClientSettings, 'url'>[]): Promise<void> {
-    lent = await processes.borrow(...fleet);
+    clients = await processes.borrow(...fleet);
   }
 
-  /** Servers remove an empty container node, and kazoo fails if that comes between two of its steps: this one stays. */
-  const make = (key: string): Promise<void> => admin.make(`/shared/${key}`);
+  /**
+   * Creates a persistent parent. The server deletes an empty container node, and kazoo fails if that happens between
+   * two of its steps.
+   */
+  const createParent = (key: string): Promise<void> => admin.make(`/shared/${key}`);
 
-  /** Who has signed, in order. */
-  async function signatures(key: string): Promise<string[]> {
+  /** Lets every client append its name to a file under the lock. Returns the names in order. */
+  async function appendNames(key: string): Promise<string[]> {
     const file = join(folder, key);
     await writeFile(file, '');
-    await make(key);
-    await Promise.all(lent.map((one) => one.sign({ key, file, workers: WORKERS, times: TIMES })));
+    await createParent(key);
+    await Promise.all(clients.map((member) => member.sign({ key, file, workers: WORKERS, times: TIMES })));
     return (await readFile(file, 'utf8')).split('\n').slice(0, -1);
   }
 
   function untilQueued(key: string, length: number): Promise<void> {
     return askUntil(
-      `${String(length)} stand in the queue of ${key}`,
+      `${String(length)} nodes are queued for ${key}`,
       async () => (await admin.children(`/shared/${key}`)).length === length,
     );
   }
 
   it(
-    `every update is there, ${String(RUNS)} times of ${String(RUNS)}`,
+    `loses no update in ${String(RUNS)} runs`,
     async () => {
       await start(FLEET);
       for (let run = 0; run < RUNS; run++) {
-        const signed = await signatures(`run-${String(run)}`);
-        expect(signed.toSorted()).toEqual(COMPLETE.toSorted());
-        // Who is alone for a while shows nothing about the others.
-        const handedOn = signed.filter((client, i) => i > 0 && client !== signed[i - 1]);
-        expect(new Set(handedOn).size).toBe(new Set(COMPLETE).size);
+        const names = await appendNames(`run-${String(run)}`);
+        expect(names.toSorted()).toEqual(EXPECTED_NAMES.toSorted());
+        // The result only proves something if the clients took turns.
+        const handoffs = names.filter((client, i) => i > 0 && client !== names[i - 1]);
+        expect(new Set(handoffs).size).toBe(new Set(EXPECTED_NAMES).size);
       }
     },
     boundOfRounds(120_000),
   );
 
   it(
-    'updates are lost where a client has names of its own, which Curator cannot order',
+    'loses updates if kazoo uses its default node names, which Curator cannot order',
     async () => {
-      await start(FLEET.map((one) => (one.client === 'kazoo' ? { ...one, stock: true } : one)));
+      await start(FLEET.map((member) => (member.client === 'kazoo' ? { ...member, stock: true } : member)));
       let missing = 0;
-      // Not every run loses one.
-      for (let run = 0; run < MOST_RUNS && missing === 0; run++) {
-        missing = COMPLETE.length - (await signatures(`stock-${run}`)).length;
+      // Not every run loses an update.
+      for (let run = 0; run < MAX_RUNS && missing === 0; run++) {
+        missing = EXPECTED_NAMES.length - (await appendNames(`stock-${run}`)).length;
       }
       expect(missing).toBeGreaterThan(0);
     },
@@ -94,11 +97,11 @@ describe('one path of ZooKeeper for Node, Java and Python', () => {
   );
 
   it.each(['curator', 'kazoo'] as const)(
-    'ours and %s take turns in the order in which they came',
+    'serves this library and %s in order of arrival',
     async (client) => {
       await start([{ client: 'nestjs-locked' }, { client }, { client: 'nestjs-locked' }]);
-      await make('turns');
-      const [first, foreign, last] = lent as [LockProcess, LockProcess, LockProcess];
+      await createParent('turns');
+      const [first, foreign, last] = clients as [LockProcess, LockProcess, LockProcess];
       expect(await first.take('turns', 0)).toBe(true);
       expect(await foreign.take('turns', 0)).toBe(false);
       const granted: string[] = [];
@@ -118,12 +121,12 @@ describe('one path of ZooKeeper for Node, Java and Python', () => {
   );
 
   it.each(['curator', 'kazoo'] as const)(
-    '%s, which knows nothing of shared keys, waits until all of ours have given one back',
+    'makes %s, which only knows exclusive locks, wait until all shared holders have released',
     async (client) => {
       await start([{ client: 'nestjs-locked' }, { client }, { client: 'nestjs-locked' }]);
       const key = `shared-with-${client}`;
-      await make(key);
-      const [first, foreign, last] = lent as [LockProcess, LockProcess, LockProcess];
+      await createParent(key);
+      const [first, foreign, last] = clients as [LockProcess, LockProcess, LockProcess];
       expect(await first.take(key, 0, 'shared')).toBe(true);
       expect(await last.take(key, 0, 'shared')).toBe(true);
       expect(await foreign.take(key, 0)).toBe(false);

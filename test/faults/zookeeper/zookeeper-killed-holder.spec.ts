@@ -12,27 +12,27 @@ const FATAL_PAUSE_MS = SESSION_MS / 3;
 const ROUNDS = rounds('killedSessions');
 const OPTIONS = { lease: 10_000, wait: 30_000 };
 
-/** F01: the lock of a process that was killed is the next one's when its session has ended. */
+/** F01: the lock of a killed process passes to the next waiter when the session expires. */
 describe('zookeeper: kill -9 of the holder', () => {
-  let stage: ZookeeperStage;
+  let fixture: ZookeeperStage;
 
   beforeAll(async () => {
-    stage = await ZookeeperStage.start(SESSION_MS);
+    fixture = await ZookeeperStage.start(SESSION_MS);
   }, 120_000);
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
   async function killHolder(
     waiters: readonly [Contender, Contender],
     resetStall: () => Promise<unknown>,
   ): Promise<void> {
     const key = randomUUID();
-    const holder = await stage.contender();
+    const holder = await fixture.contender();
     await resetStall();
     const held = await holder.acquire(key, OPTIONS);
     const deadlines = [await holder.heldUntil()];
     const first = waiters[0].acquire(key, OPTIONS);
     const isQueuedBeforeGrant = (length: number): Promise<boolean> =>
-      Promise.race([stage.untilQueued(key, length).then(() => true), first.then(() => false)]);
+      Promise.race([fixture.untilQueued(key, length).then(() => true), first.then(() => false)]);
     const isFirstQueued = await isQueuedBeforeGrant(2);
     let isSecondGranted = false;
     const second = waiters[1].acquire(key, OPTIONS).finally(() => (isSecondGranted = true));
@@ -51,7 +51,7 @@ describe('zookeeper: kill -9 of the holder', () => {
     await waiters[0].release();
     expect(BigInt((await second).token)).toBeGreaterThan(BigInt(result.next.token));
     await waiters[1].release();
-    expect(await stage.queue(key)).toEqual([]);
+    expect(await fixture.queue(key)).toEqual([]);
     if (!areBothQueued || deadlines.includes(0n))
       throw new TimingFailure('The holder lost its lock before it was killed', { pauseMs: FATAL_PAUSE_MS });
     // The server rounds the expiry of a session up to its next tick.
@@ -62,8 +62,8 @@ describe('zookeeper: kill -9 of the holder', () => {
     `passes to the first waiter after the session ends, and wakes no other, ${String(ROUNDS)} times`,
     async () => {
       // A long session keeps the waiters in the queue if the machine stalls.
-      const patient = `${stage.server.url}?session=30s`;
-      const waiters = [await stage.contender(patient), await stage.contender(patient)] as const;
+      const longSessionUrl = `${fixture.server.url}?session=30s`;
+      const waiters = [await fixture.contender(longSessionUrl), await fixture.contender(longSessionUrl)] as const;
       for (let round = 0; round < ROUNDS; round++) await retryOnStall((resetStall) => killHolder(waiters, resetStall));
     },
     boundOfRounds(120_000),

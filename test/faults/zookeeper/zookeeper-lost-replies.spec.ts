@@ -11,28 +11,28 @@ import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
 
 const BYTES_APART = rounds('bytesBetweenCuts');
 
-/** F22-F24: the server has done its part, and its answer is lost with the connection; or it never heard all of it. */
+/** F22-F24: the connection breaks before the reply arrives, or before the server has received the whole request. */
 describe('zookeeper: a connection is cut', () => {
-  let stage: ZookeeperStage;
+  let fixture: ZookeeperStage;
   let proxy: TcpProxy;
   let locker: Locker;
   let key: string;
 
   beforeAll(async () => {
-    stage = await ZookeeperStage.start(4_000);
+    fixture = await ZookeeperStage.start(4_000);
   }, 120_000);
   beforeEach(async () => {
     key = randomUUID();
-    proxy = await stage.proxy();
-    locker = await connected(stage.locker(proxy.url));
+    proxy = await fixture.proxy();
+    locker = await connected(fixture.locker(proxy.url));
   });
   afterEach(() => locker.close());
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
   /**
-   * Cuts the connection after so many bytes that pass in one direction since a lock's node was asked for.
+   * Cuts the connection after `bytes` have passed in one direction, counted from the request to create a lock node.
    *
-   * @returns ends it, and tells whether there were so many
+   * @returns a function that removes the fault and reports whether the connection was cut
    */
   function cutAfter(bytes: number, direction: Direction): () => boolean {
     let isCut = false;
@@ -46,7 +46,7 @@ describe('zookeeper: a connection is cut', () => {
   }
 
   it.each(['toClient', 'toServer'] as const)(
-    'at any byte of what passes %s while a place is taken: one node, which is held, and nothing of it afterwards',
+    'at any byte sent %s during an acquisition: creates exactly one node, holds it, and deletes it on release',
     async (direction) => {
       let [bytes, isCut] = [0, true];
       for (; isCut; bytes += BYTES_APART) {
@@ -54,46 +54,46 @@ describe('zookeeper: a connection is cut', () => {
         const wasCut = cutAfter(bytes, direction);
         const lease = await locker.acquire(name, { wait: '10s' });
         isCut = wasCut();
-        const [own, ...more] = await stage.queue(name);
-        expect(more).toEqual([]);
-        expect(lease.token).toBe((await stage.admin.czxidOf(own as string)) << 12n);
+        const [ownNode, ...otherNodes] = await fixture.queue(name);
+        expect(otherNodes).toEqual([]);
+        expect(lease.token).toBe((await fixture.admin.czxidOf(ownNode as string)) << 12n);
         expect(await lease.release()).toEqual({ released: true });
-        expect(await stage.queue(name)).toEqual([]);
+        expect(await fixture.queue(name)).toEqual([]);
       }
       expect(bytes).toBeGreaterThan(100);
     },
     boundOfRounds(120_000),
   );
 
-  it('the reply to a release is lost: it was one, and whoever holds the key next keeps it', async () => {
+  it('before the reply to a release: reports success, and does not affect the next holder', async () => {
     const lease = await locker.acquire(key);
-    const next = stage.locker().acquire(key, { wait: '10s' });
-    await stage.untilQueued(key, 2);
+    const next = fixture.locker().acquire(key, { wait: '10s' });
+    await fixture.untilQueued(key, 2);
     const lost = proxy.dropNextReply((request) => asksFor(request, 'remove'));
     const released = lease.release();
     await lost;
     const held = await next;
     expect(await released).toEqual({ released: true });
     held.assertHeld();
-    expect(await stage.queue(key)).toHaveLength(1);
+    expect(await fixture.queue(key)).toHaveLength(1);
     expect(await held.release()).toEqual({ released: true });
   });
 
-  it('the reply is lost, and the way is closed until the caller has gone: nobody has the key soon after', async () => {
-    // Its parent is there.
+  it('before the reply to an acquisition, until the caller gives up: frees the key soon after reconnecting', async () => {
+    // Creates the parent node.
     await locker.using(key, () => Promise.resolve());
     proxy.refuse();
     const lost = proxy.dropNextReply((request) => asksFor(request, 'create'));
     await expect(locker.acquire(key, { wait: 0 })).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown' });
     await lost;
-    expect(await stage.queue(key)).toHaveLength(1);
+    expect(await fixture.queue(key)).toHaveLength(1);
     await proxy.heal();
-    await askUntil('nobody has it', async () => (await stage.queue(key)).length === 0);
+    await askUntil('the key is free', async () => (await fixture.queue(key)).length === 0);
     const next = await locker.acquire(key, { wait: 0 });
     expect(await next.release()).toEqual({ released: true });
   });
 
-  it('what was asked for while there was no connection is not done later, when nobody wants it any more', async () => {
+  it('before an acquisition: does not send the failed request after reconnecting', async () => {
     proxy.refuse();
     proxy.cut();
     await expect(locker.acquire(key, { wait: 0 })).rejects.toMatchObject({ code: 'LOCK_BACKEND' });
@@ -105,37 +105,37 @@ describe('zookeeper: a connection is cut', () => {
     });
     await locker.using('another', () => Promise.resolve());
     expect(created).toBe(0);
-    expect(await stage.queue(key)).toEqual([]);
+    expect(await fixture.queue(key)).toEqual([]);
   });
 
-  it('while a caller leaves the queue: nobody stands there in its place', async () => {
-    const lease = await stage.locker().acquire(key);
-    const leaving = new AbortController();
-    const waiting = locker.acquire(key, { wait: '10s', signal: leaving.signal });
-    await stage.untilQueued(key, 2);
+  it('while a caller leaves the queue: leaves no node behind', async () => {
+    const lease = await fixture.locker().acquire(key);
+    const controller = new AbortController();
+    const waiting = locker.acquire(key, { wait: '10s', signal: controller.signal });
+    await fixture.untilQueued(key, 2);
     const lost = proxy.dropNextReply((request) => asksFor(request, 'remove'));
-    leaving.abort();
+    controller.abort();
     await expect(waiting).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
     await lost;
-    await stage.untilQueued(key, 1);
+    await fixture.untilQueued(key, 1);
     expect(await lease.release()).toEqual({ released: true });
-    expect(await stage.queue(key)).toEqual([]);
+    expect(await fixture.queue(key)).toEqual([]);
   });
 
-  it('while it waits: it keeps its place, and hears of what happened in between', async () => {
-    const [first, second, third] = [stage.locker(), locker, stage.locker()];
+  it('while a caller waits: keeps its position, and notices a release during the outage', async () => {
+    const [first, second, third] = [fixture.locker(), locker, fixture.locker()];
     const lease = await first.acquire(key);
     const turns: string[] = [];
     const waiting = second.using(key, { wait: '10s' }, () => Promise.resolve(turns.push('second')));
-    await stage.untilQueued(key, 2);
+    await fixture.untilQueued(key, 2);
     const last = third.using(key, { wait: '10s' }, () => Promise.resolve(turns.push('third')));
-    await stage.untilQueued(key, 3);
+    await fixture.untilQueued(key, 3);
     proxy.refuse();
     proxy.cut();
     await lease.release();
     await proxy.heal();
     await Promise.all([waiting, last]);
     expect(turns).toEqual(['second', 'third']);
-    expect(await stage.queue(key)).toEqual([]);
+    expect(await fixture.queue(key)).toEqual([]);
   });
 });

@@ -5,26 +5,26 @@ import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { answerWith, asksFor, confirms } from '../../support/proxy/zookeeper-messages.js';
 import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
 
-describe('zookeeper: the mark of a key', () => {
-  let stage: ZookeeperStage;
+describe('zookeeper: marks', () => {
+  let fixture: ZookeeperStage;
   let proxy: TcpProxy;
   let backend: LockBackend;
   let key: string;
 
   beforeAll(async () => {
-    stage = await ZookeeperStage.start(4_000);
+    fixture = await ZookeeperStage.start(4_000);
   }, 120_000);
   beforeEach(async () => {
     key = randomUUID();
-    proxy = await stage.proxy();
-    backend = stage.open(proxy.url);
+    proxy = await fixture.proxy();
+    backend = fixture.open(proxy.url);
     await backend.ping();
-    // The folder of the marks is there.
+    // Creates the parent node of the marks.
     await backend.marks!.read(key);
   });
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  it('a reply is lost with the connection: what was put is not taken for that of somebody else', async () => {
+  it('recognises its own write after the reply is lost with the connection', async () => {
     const { marks } = backend;
     const first = proxy.dropNextReply((request) => asksFor(request, 'create', key), { isReply: confirms });
     expect(await marks!.replace(key, undefined, 'begun')).toBe(true);
@@ -35,44 +35,44 @@ describe('zookeeper: the mark of a key', () => {
     expect((await marks!.read(key)).text).toBe('done');
   });
 
-  it('the session ends before the reply comes: the next one finds what was put', async () => {
+  it('finds its own write in the next session if the session expires before the reply', async () => {
     const count = answerWith(proxy, 'create', CODES.sessionExpired, { times: 1, about: key });
     expect(await backend.marks!.replace(key, undefined, 'done')).toBe(true);
     expect(count()).toBe(1);
     expect((await backend.marks!.read(key)).text).toBe('done');
   });
 
-  it('a reply is lost, and the way is closed: nobody knows whether it was put, and the next call tells', async () => {
+  it('reports an unknown outcome if the reply is lost and reconnecting fails, and a retry resolves it', async () => {
     const lost = proxy.dropNextReply((request) => asksFor(request, 'create', key), { isReply: confirms });
     proxy.refuse();
-    const put = backend.marks!.replace(key, undefined, 'done');
-    await expect(put).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown', transient: true });
+    const replacing = backend.marks!.replace(key, undefined, 'done');
+    await expect(replacing).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown', transient: true });
     await lost;
     await proxy.heal();
     expect(await backend.marks!.replace(key, undefined, 'done')).toBe(true);
     expect(await backend.marks!.replace(key, undefined, 'other')).toBe(false);
   });
 
-  it('stands beside the lock: nobody waits for it, and it stays when the node of the lock is removed', async () => {
-    const { marks } = stage.open({ url: stage.url, containers: false });
-    const locks = stage.locker({ url: stage.url, containers: false });
+  it('stores a mark outside the lock queue, and keeps it when the lock’s node is deleted', async () => {
+    const { marks } = fixture.open({ url: fixture.url, containers: false });
+    const locks = fixture.locker({ url: fixture.url, containers: false });
     expect(await marks!.replace(key, undefined, 'done')).toBe(true);
     await locks.using(key, { wait: 0 }, async () => {
-      expect(await stage.queue(key)).toHaveLength(1);
+      expect(await fixture.queue(key)).toHaveLength(1);
     });
-    // It removes the node of the lock, and ends the session.
+    // Deletes the lock's node, and ends the session.
     await locks.close();
     expect((await marks!.read(key)).text).toBe('done');
   });
 
-  it('that has ended keeps its node: who has read the old one does not replace the next', async () => {
+  it('reuses the node of an expired mark, so that a client that read the old mark cannot replace the new one', async () => {
     const { marks } = backend;
     expect(await marks!.replace(key, undefined, 'old', 1)).toBe(true);
     const path = `/locks/%marks/${key}`;
-    const made = await stage.admin.czxidOf(path);
-    expect(made).toBeGreaterThan(0n);
+    const czxid = await fixture.admin.czxidOf(path);
+    expect(czxid).toBeGreaterThan(0n);
     while ((await marks!.read(key)).text !== undefined);
     expect(await marks!.replace(key, undefined, 'new')).toBe(true);
-    expect(await stage.admin.czxidOf(path)).toBe(made);
+    expect(await fixture.admin.czxidOf(path)).toBe(czxid);
   });
 });

@@ -6,10 +6,10 @@ import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
 import { ZookeeperEnsemble } from '../../support/servers/zookeeper-ensemble.js';
 import type { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 
-/** By how much a server is behind the others. */
+/** How far one server lags behind the others. */
 const LAG_MS = 400;
 
-describe('zookeeper: whether further readers of a process may join', () => {
+describe('zookeeper: admitting more local readers to a shared hold', () => {
   let ensemble: ZookeeperEnsemble;
   let leader: ZookeeperServer;
   let admin: ZookeeperAdmin;
@@ -33,61 +33,61 @@ describe('zookeeper: whether further readers of a process may join', () => {
     await ensemble.stop();
   });
 
-  function open(server: ZookeeperServer, highestSequence?: number): LockBackend {
+  function open(server: ZookeeperServer, maxSequence?: number): LockBackend {
     const options = { url: `${server.url}?session=30s` };
-    const backend = openZookeeper(options, client.createClient, highestSequence);
+    const backend = openZookeeper(options, client.createClient, maxSequence);
     opened.push(backend);
     return backend;
   }
 
-  function ask(backend: LockBackend, mode: LockMode, onQueued = (): void => undefined): Promise<Hold | Busy> {
+  function acquire(backend: LockBackend, mode: LockMode, onQueued = (): void => undefined): Promise<Hold | Busy> {
     const { signal } = new AbortController();
     const owner = randomUUID();
     return backend.acquire({ key, owner, leaseMs: 10_000, turns: 1, mode, mayWait: true, signal, onQueued });
   }
 
-  async function share(backend: LockBackend): Promise<Hold> {
-    return holdOf(await ask(backend, 'shared'));
+  async function acquireShared(backend: LockBackend): Promise<Hold> {
+    return expectHold(await acquire(backend, 'shared'));
   }
 
-  /** Settles when it waits. */
-  function queue(backend: LockBackend, mode: LockMode): Promise<{ readonly answer: Promise<Hold | Busy> }> {
+  /** Resolves once the request is queued. */
+  function enqueue(backend: LockBackend, mode: LockMode): Promise<{ readonly result: Promise<Hold | Busy> }> {
     return new Promise((resolve) => {
-      const answer = ask(backend, mode, () => {
-        resolve({ answer });
+      const result = acquire(backend, mode, () => {
+        resolve({ result });
       });
     });
   }
 
-  it('none may as soon as somebody waits for the key alone, though the reader’s server has not heard of him', async () => {
-    const behind = await ensemble.follower();
-    const reader = await share(open(behind));
+  it('admits none once a writer waits, even if the reader’s server has not seen the writer yet', async () => {
+    const lagging = await ensemble.follower();
+    const reader = await acquireShared(open(lagging));
     expect(await reader.admits?.()).toBe(true);
-    ensemble.delay(behind, LAG_MS);
-    const writer = await queue(open(leader), 'exclusive');
+    ensemble.delay(lagging, LAG_MS);
+    const writer = await enqueue(open(leader), 'exclusive');
     expect(await reader.admits?.()).toBe(false);
     await reader.release({ used: 1 });
-    expect(await holdOf(await writer.answer).release({ used: 1 })).toBe(true);
+    expect(await expectHold(await writer.result).release({ used: 1 })).toBe(true);
   }, 30_000);
 
-  it('none may when the queue has to begin anew: others wait for that, and share the key then', async () => {
-    const reader = await share(open(leader, 0));
+  it('admits none when the queue must be reset, and other readers get the key after the reset', async () => {
+    const reader = await acquireShared(open(leader, 0));
     expect(await reader.admits?.()).toBe(true);
-    const other = await queue(open(leader, 0), 'shared');
+    const other = await enqueue(open(leader, 0), 'shared');
     expect(await reader.admits?.()).toBe(false);
     await reader.release({ used: 1 });
-    expect(await holdOf(await other.answer).release({ used: 1 })).toBe(true);
+    expect(await expectHold(await other.result).release({ used: 1 })).toBe(true);
   }, 30_000);
 
-  it('none may when somebody has deleted the reader’s node', async () => {
-    const reader = await share(open(leader));
+  it('admits none after the reader’s node was deleted', async () => {
+    const reader = await acquireShared(open(leader));
     const [name] = await admin.children(`/locks/${key}`);
     await admin.remove(`/locks/${key}/${name as string}`);
     expect(await reader.admits?.()).toBe(false);
   });
 });
 
-function holdOf(answer: Hold | Busy): Hold {
-  if (isBusy(answer)) throw new Error('The key is busy.');
-  return answer;
+function expectHold(result: Hold | Busy): Hold {
+  if (isBusy(result)) throw new Error('The key is busy.');
+  return result;
 }

@@ -19,90 +19,92 @@ import {
 import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
 
 const SESSION_MS = 3_000;
-/** Of the server. */
+/** The server's tick time. */
 const TICK_MS = 200;
 const SESSION_EXPIRED = -112;
 
-function block(ms: number): void {
+function blockEventLoop(ms: number): void {
   const end = performance.now() + ms;
   while (performance.now() < end);
 }
 
-describe('zookeeper: what proves that a session lives', () => {
-  let stage: ZookeeperStage;
+describe('zookeeper: proof that a session is alive', () => {
+  let fixture: ZookeeperStage;
   let proxy: TcpProxy;
   let key: string;
 
-  const request = (over: Partial<AcquireRequest> = {}): AcquireRequest => ({
+  const request = (overrides: Partial<AcquireRequest> = {}): AcquireRequest => ({
     ...{ key, owner: randomUUID(), leaseMs: 10_000, turns: 1, mode: 'exclusive', mayWait: false },
     signal: new AbortController().signal,
-    ...over,
+    ...overrides,
   });
 
   beforeAll(async () => {
-    stage = await ZookeeperStage.start(SESSION_MS);
+    fixture = await ZookeeperStage.start(SESSION_MS);
   }, 120_000);
   beforeEach(async () => {
     key = randomUUID();
-    proxy = await stage.proxy();
+    proxy = await fixture.proxy();
   });
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  it('a lease that was lost although its session lives on is given back: others get the key', async () => {
-    const locker = stage.locker(proxy.url);
+  it('releases a lost lease whose session is still alive, so that others get the key', async () => {
+    const locker = fixture.locker(proxy.url);
     await retryOnStall(async () => {
       const lease = await locker.acquire(key, { wait: '20s' });
       const handshakes = handshakesOf(proxy);
-      // Longer than it may be relied on, and shorter than the session.
-      block(lease.remainingMs + 1);
+      // Blocks for longer than the lease is valid, but for less than the session timeout.
+      blockEventLoop(lease.remainingMs + 1);
       expect(await lost(lease)).toMatchObject({ code: 'LOCK_LOST' });
-      const next = await stage.locker().acquire(key, { wait: '20s' });
+      const next = await fixture.locker().acquire(key, { wait: '20s' });
       expect(next.token).toBeGreaterThan(lease.token);
       expect(await next.release()).toEqual({ released: true });
-      // The client gives the session up unless a heartbeat is answered within the safety margin, a fifteenth of the session.
-      // The client and the server can each use half of that.
+      // The client gives the session up unless a heartbeat is answered within the safety margin, a fifteenth of the
+      // session. The client and the server can each use half of that.
       if (handshakes() > 0) throw new TimingFailure('The session ended with the lease', { delayMs: SESSION_MS / 30 });
     });
   }, 120_000);
 
-  it('a ping is a write that was sent after the question: one that is under way answers an older one', async () => {
-    const backend = stage.open(proxy.url);
+  it('answers a ping with a new write, not with one that was already in flight', async () => {
+    const backend = fixture.open(proxy.url);
     await backend.acquire(request());
     await backend.ping();
-    const asked = countOf(proxy, 'setData');
+    const requested = countOf(proxy, 'setData');
     proxy.blackhole('toClient');
     const older = backend.ping();
-    await askUntil('it is under way', () => Promise.resolve(asked() > 0));
+    await askUntil('the write is in flight', () => Promise.resolve(requested() > 0));
     const newer = backend.ping();
     const healed = proxy.heal();
-    const askedAfterwards = countOf(proxy, 'setData');
+    const requestedAfterwards = countOf(proxy, 'setData');
     await Promise.all([healed, older, newer]);
-    expect(askedAfterwards()).toBeGreaterThan(0);
+    expect(requestedAfterwards()).toBeGreaterThan(0);
   });
 
-  it('a server that shortens a session when it takes it up is taken at its word, and that is told', async () => {
+  it('adopts a shorter session timeout that the server sets on reconnect, and warns about it', async () => {
     const warnings: string[] = [];
-    const backend = stage.open({ url: proxy.url, onWarning: (warning) => warnings.push(warning) });
+    const backend = fixture.open({ url: proxy.url, onWarning: (warning) => warnings.push(warning) });
     const lease = await new Locker(backend).acquire(key);
-    const shorter = SESSION_MS / 3;
-    welcomeWith(proxy, shorter);
+    const shorterMs = SESSION_MS / 3;
+    welcomeWith(proxy, shorterMs);
     proxy.cut();
-    await askUntil('it is held again', () => Promise.resolve(warnings.length > 0 && lease.state === 'held'));
-    expect(warnings).toEqual([expect.stringContaining(`a session of ${shorter} ms instead of ${SESSION_MS} ms`)]);
-    expect(lease.remainingMs).toBeLessThanOrEqual((shorter * 2) / 3);
+    await askUntil('the lease is held again', () => Promise.resolve(warnings.length > 0 && lease.state === 'held'));
+    expect(warnings).toEqual([
+      expect.stringContaining(`a session timeout of ${shorterMs} ms instead of ${SESSION_MS} ms`),
+    ]);
+    expect(lease.remainingMs).toBeLessThanOrEqual((shorterMs * 2) / 3);
     const { result, delayMs } = await withSchedulerDelay(async () => {
       const since = performance.now();
       proxy.blackhole('both');
       await lost(lease);
       return performance.now() - since;
     });
-    expect(result).toBeLessThan((shorter * 2) / 3 + delayMs);
+    expect(result).toBeLessThan((shorterMs * 2) / 3 + delayMs);
   });
 
-  it('a node that an ended session of ours has made is not taken for one of this session', async () => {
-    const asked = request();
-    const backend = stage.open(proxy.url);
-    await stage.locker().using(key, () => Promise.resolve());
+  it('does not mistake a node of an earlier session for one of the current session', async () => {
+    const requested = request();
+    const backend = fixture.open(proxy.url);
+    await fixture.locker().using(key, () => Promise.resolve());
     proxy.filter((direction, chunk) => {
       if (direction === 'toClient' || !asksFor(chunk, 'create', '-lock-')) return chunk;
       setImmediate(() => {
@@ -111,20 +113,20 @@ describe('zookeeper: what proves that a session lives', () => {
       });
       return undefined;
     });
-    const foreign = await stage.admin.stand(`/locks/${key}/_c_${asked.owner}-lock-`);
-    const hold = await backend.acquire(asked);
+    const foreign = await fixture.admin.stand(`/locks/${key}/_c_${requested.owner}-lock-`);
+    const hold = await backend.acquire(requested);
     expect(isBusy(hold)).toBe(false);
-    const [own, ...more] = await stage.queue(key);
-    expect(own).not.toBe(foreign);
-    expect(more).toEqual([]);
+    const [ownNode, ...otherNodes] = await fixture.queue(key);
+    expect(ownNode).not.toBe(foreign);
+    expect(otherNodes).toEqual([]);
   });
 
-  it('a session that cannot be ended at the servers is left to them, and not kept alive by the attempts', async () => {
-    const lease = await stage.locker(proxy.url).acquire(key);
-    const [own] = await stage.queue(key);
+  it('lets a session expire if it cannot be closed, without keeping it alive through the attempts', async () => {
+    const lease = await fixture.locker(proxy.url).acquire(key);
+    const [ownNode] = await fixture.queue(key);
     proxy.blackhole('toClient');
     await lost(lease);
-    // As long as the session may be relied on.
+    // Waits until the client has given up the session.
     await pause(SESSION_MS / 10);
     await proxy.heal();
     let attempts = 0;
@@ -135,72 +137,72 @@ describe('zookeeper: what proves that a session lives', () => {
     });
     const { result, delayMs } = await withSchedulerDelay(async () => {
       const since = performance.now();
-      await askUntil('its node is gone', async () => !(await stage.queue(key)).includes(own as string));
+      await askUntil('the node is deleted', async () => !(await fixture.queue(key)).includes(ownNode as string));
       return performance.now() - since;
     });
     expect(attempts).toBeGreaterThan(0);
     expect(result).toBeLessThan(SESSION_MS * (1 / 3 + 1) + 2 * TICK_MS + 5 * delayMs);
   }, 30_000);
 
-  it('a session that ends in the same breath as a grant grants nothing: the next one does', async () => {
-    const backend = stage.open(proxy.url);
+  it('discards a grant that arrives together with a session expiry, and acquires in the next session', async () => {
+    const backend = fixture.open(proxy.url);
     await backend.ping();
-    await stage.locker().using(key, () => Promise.resolve());
-    const heartbeat = await new Promise<number>((resolve) => {
+    await fixture.locker().using(key, () => Promise.resolve());
+    const heartbeatId = await new Promise<number>((resolve) => {
       proxy.filter((direction, chunk) => {
         if (direction === 'toClient' || !asksFor(chunk, 'setData')) return chunk;
         resolve(chunk.readInt32BE(4));
         return undefined;
       });
     });
-    let isAsked = false;
-    let askedAgain = 0;
-    const answers: Buffer[] = [];
+    let isRequested = false;
+    let retries = 0;
+    const replies: Buffer[] = [];
     proxy.filter((direction, chunk) => {
-      isAsked ||= direction === 'toServer' && asksFor(chunk, 'create', '-lock-');
-      if (direction === 'toServer' || !isAsked) return chunk;
-      answers.push(...messagesOf(chunk));
-      // Of the node and the list.
-      if (answers.length < 2) return undefined;
-      proxy.filter((way, later) => {
-        if (way === 'toServer' && asksFor(later, 'create', '-lock-')) askedAgain++;
+      isRequested ||= direction === 'toServer' && asksFor(chunk, 'create', '-lock-');
+      if (direction === 'toServer' || !isRequested) return chunk;
+      replies.push(...messagesOf(chunk));
+      // Waits for both replies: to `create` and to `getChildren`.
+      if (replies.length < 2) return undefined;
+      proxy.filter((laterDirection, later) => {
+        if (laterDirection === 'toServer' && asksFor(later, 'create', '-lock-')) retries++;
         return later;
       });
-      return Buffer.concat([...answers, answerTo(heartbeat, { error: SESSION_EXPIRED })]);
+      return Buffer.concat([...replies, answerTo(heartbeatId, { error: SESSION_EXPIRED })]);
     });
     const hold = await backend.acquire(request({ mayWait: true }));
-    expect(answers).toHaveLength(2);
-    // A machine that is slow to answer may need one more.
-    expect(askedAgain).toBeGreaterThan(0);
-    if (isBusy(hold)) throw new Error('nobody else is there');
+    expect(replies).toHaveLength(2);
+    // A slow machine may need more than one retry.
+    expect(retries).toBeGreaterThan(0);
+    if (isBusy(hold)) throw new Error('Expected a grant, but the key is busy.');
     expect(hold.isLost).toBe(false);
-    await stage.untilQueued(key, 1);
-    const [own] = await stage.queue(key);
-    expect(hold.first).toBe((await stage.admin.czxidOf(own as string)) << 12n);
+    await fixture.untilQueued(key, 1);
+    const [ownNode] = await fixture.queue(key);
+    expect(hold.first).toBe((await fixture.admin.czxidOf(ownNode as string)) << 12n);
   });
 
-  it('what is told to all holders is told in no request’s async context', async () => {
+  it('notifies holders outside the async context of any request', async () => {
     const requests = new AsyncLocalStorage<string>();
-    const backend = stage.open(proxy.url);
+    const backend = fixture.open(proxy.url);
     await requests.run('the first', () => backend.ping());
     const hold = await backend.acquire(request());
-    if (isBusy(hold)) throw new Error('nobody else is there');
-    const told = new Promise((resolve) => {
+    if (isBusy(hold)) throw new Error('Expected a grant, but the key is busy.');
+    const notified = new Promise((resolve) => {
       hold.watch?.({ suspected: () => resolve([requests.getStore()]), ended: () => undefined });
     });
     proxy.cut();
-    expect(await told).toEqual([undefined]);
+    expect(await notified).toEqual([undefined]);
   });
 
-  it('a listener for warnings that throws does not leave the session without a heartbeat', async () => {
+  it('keeps sending heartbeats after a warning listener throws', async () => {
     welcomeWith(proxy, SESSION_MS / 2);
     const onWarning = (): void => {
       throw new Error('a bug of the listener');
     };
-    const backend = stage.open({ url: proxy.url, onWarning });
+    const backend = fixture.open({ url: proxy.url, onWarning });
     await expect(backend.acquire(request())).rejects.toMatchObject({ cause: { message: 'a bug of the listener' } });
-    const beats = countOf(proxy, 'setData');
-    await askUntil('it beats', () => Promise.resolve(beats() > 2));
+    const heartbeats = countOf(proxy, 'setData');
+    await askUntil('several heartbeats were sent', () => Promise.resolve(heartbeats() > 2));
     expect(isBusy(await backend.acquire(request()))).toBe(false);
   });
 });

@@ -16,133 +16,136 @@ import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
 const SESSION_MS = 1_500;
 
 describe('zookeeper: the session', () => {
-  let stage: ZookeeperStage;
+  let fixture: ZookeeperStage;
   let proxy: TcpProxy;
   let locker: Locker;
   let key: string;
 
   beforeAll(async () => {
-    stage = await ZookeeperStage.start(SESSION_MS);
+    fixture = await ZookeeperStage.start(SESSION_MS);
   }, 120_000);
   beforeEach(async () => {
     key = randomUUID();
-    proxy = await stage.proxy();
-    locker = stage.locker(proxy.url);
+    proxy = await fixture.proxy();
+    locker = fixture.locker(proxy.url);
   });
-  afterAll(() => stage.stop());
+  afterAll(() => fixture.stop());
 
-  it('F20: a cut makes a lease suspect at once, and held again after an answer in the same session', async () => {
+  it('F20: marks a lease suspect as soon as the connection is cut, and held again after a reply in the same session', async () => {
     const lease = await locker.acquire(key);
     const suspected = new Promise((resolve) => hear(lockChannels.suspect, resolve));
     proxy.cut();
     await suspected;
-    await askUntil('it is held again', () => Promise.resolve(lease.state === 'held'));
+    await askUntil('the lease is held again', () => Promise.resolve(lease.state === 'held'));
     expect(lease.signal.aborted).toBe(false);
-    expect(await stage.queue(key)).toHaveLength(1);
+    expect(await fixture.queue(key)).toHaveLength(1);
     expect(await lease.release()).toEqual({ released: true });
   });
 
-  it('R04: it is suspect as long as no server answers, and lost before the session can end', async () => {
+  it('R04: keeps a lease suspect while no server replies, and loses it before the session can expire', async () => {
     const lease = await locker.acquire(key);
     const since = performance.now();
     proxy.refuse();
     proxy.cut();
-    await askUntil('it is suspect', () => Promise.resolve(lease.state === 'suspect'));
+    await askUntil('the lease is suspect', () => Promise.resolve(lease.state === 'suspect'));
     expect(await lost(lease)).toMatchObject({ code: 'LOCK_LOST' });
     expect(performance.now() - since).toBeLessThan(SESSION_MS);
-    expect(await stage.queue(key)).toHaveLength(1);
+    expect(await fixture.queue(key)).toHaveLength(1);
     await proxy.heal();
     const [next] = await Promise.all([locker.acquire(key, { wait: '10s' })]);
     expect(next.token).toBeGreaterThan(lease.token);
     await next.release();
   });
 
-  it('a lease that was lost with its session is deleted by whoever comes after it, before the server does it', async () => {
+  it('deletes the node of a lease that was lost with its session, before the server expires the session', async () => {
     const lease = await locker.acquire(key);
-    const [own] = await stage.queue(key);
+    const [ownNode] = await fixture.queue(key);
     proxy.blackhole('toClient');
     await lost(lease);
     await proxy.heal();
     const { result, delayMs } = await withSchedulerDelay(async () => {
       const since = performance.now();
-      await askUntil('its node is gone', async () => !(await stage.queue(key)).includes(own as string));
+      await askUntil('the node is deleted', async () => !(await fixture.queue(key)).includes(ownNode as string));
       return performance.now() - since;
     });
-    // A third of the session was left, and a tick to see it.
+    // The server would need the remaining third of the session timeout, plus one tick.
     expect(result).toBeLessThan(SESSION_MS / 3 + 5 * delayMs);
   });
 
-  it('who waits when its session ends takes a new place, and is granted', async () => {
-    const holder = await stage.locker().acquire(key);
+  it('queues a waiter again when its session expires, and grants it the key', async () => {
+    const holder = await fixture.locker().acquire(key);
     const waiting = locker.acquire(key, { wait: '30s' });
-    await stage.untilQueued(key, 2);
-    const [, place] = await stage.queue(key);
+    await fixture.untilQueued(key, 2);
+    const [, waiterNode] = await fixture.queue(key);
     proxy.blackhole('both');
-    await askUntil('the server has ended its session', async () => !(await stage.queue(key)).includes(place as string));
+    await askUntil(
+      'the server has expired the session',
+      async () => !(await fixture.queue(key)).includes(waiterNode as string),
+    );
     await proxy.heal();
-    await stage.untilQueued(key, 2);
+    await fixture.untilQueued(key, 2);
     await holder.release();
     const lease = await waiting;
     expect(lease.token).toBeGreaterThan(holder.token);
     expect(await lease.release()).toEqual({ released: true });
-    expect(await stage.queue(key)).toEqual([]);
+    expect(await fixture.queue(key)).toEqual([]);
   }, 30_000);
 
-  it('F53: an administrator deletes the node of a holder, who is told at once; of a waiter, who makes another', async () => {
+  it('F53: when an administrator deletes their nodes, notifies the holder immediately and queues the waiter again', async () => {
     const lease = await locker.acquire(key);
-    const told = lost(lease);
-    // Its node is watched from the next sign of life on.
-    await askUntil('it is watched', async () => (await stage.watches()) > 0);
-    const waiting = stage.locker().acquire(key, { wait: '10s' });
-    await stage.untilQueued(key, 2);
-    const [held, waits] = await stage.queue(key);
-    // Longer than it relies on what it has seen in the queue.
+    const loss = lost(lease);
+    // The holder starts to watch its node at the next heartbeat.
+    await askUntil('the node is watched', async () => (await fixture.watches()) > 0);
+    const waiting = fixture.locker().acquire(key, { wait: '10s' });
+    await fixture.untilQueued(key, 2);
+    const [held, waiterNode] = await fixture.queue(key);
+    // Outlasts the time for which the waiter trusts its last listing of the queue.
     await pause(100);
-    await stage.admin.remove(waits as string);
-    await stage.admin.remove(held as string);
-    expect(await told).toMatchObject({ code: 'LOCK_LOST', reason: 'taken' });
+    await fixture.admin.remove(waiterNode as string);
+    await fixture.admin.remove(held as string);
+    expect(await loss).toMatchObject({ code: 'LOCK_LOST', reason: 'taken' });
     const next = await waiting;
     expect(next.token).toBeGreaterThan(lease.token);
     expect(await lease.release()).toMatchObject({ released: false });
     expect(await next.release()).toEqual({ released: true });
   });
 
-  it('who writes into the node of a holder, as Curator does to ask it to let go, wakes nobody into a grant', async () => {
+  it('does not grant the key to a waiter when the holder’s node is written to, as in a Curator revocation', async () => {
     const lease = await locker.acquire(key);
-    const waiting = stage.locker().acquire(key, { wait: '1s' });
-    await stage.untilQueued(key, 2);
-    const [held] = await stage.queue(key);
-    for (let i = 0; i < 5; i++) await stage.admin.write(held as string, '__REVOKE__');
+    const waiting = fixture.locker().acquire(key, { wait: '1s' });
+    await fixture.untilQueued(key, 2);
+    const [held] = await fixture.queue(key);
+    for (let i = 0; i < 5; i++) await fixture.admin.write(held as string, '__REVOKE__');
     await expect(waiting).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
     expect(lease.state).toBe('held');
     await lease.release();
   });
 
-  it('a heartbeat is a write: reads that are answered do not keep a lease', async () => {
+  it('requires a write as heartbeat: successful reads do not keep a lease alive', async () => {
     const lease = await locker.acquire(key);
     proxy.filter((direction, chunk) => (direction === 'toServer' && asksFor(chunk, 'setData') ? undefined : chunk));
     expect(await lost(lease)).toMatchObject({ code: 'LOCK_LOST' });
   });
 
-  it('a session with credentials is taken up with them', async () => {
-    const user = proxy.url.replace('//', '//shop:canary@').replace('?', `/secured-${key}?`);
-    const secured = stage.locker(user);
+  it('authenticates again when it resumes a session with credentials', async () => {
+    const urlWithCredentials = proxy.url.replace('//', '//shop:canary@').replace('?', `/secured-${key}?`);
+    const secured = fixture.locker(urlWithCredentials);
     const lease = await secured.acquire(key);
     proxy.cut();
     for (let i = 0; i < 3; i++) await secured.using(`${key}-${String(i)}`, { wait: '5s' }, () => Promise.resolve());
     expect(await lease.release()).toEqual({ released: true });
   });
 
-  it('a cut while it waits for many keys is one handshake, and all are granted afterwards', async () => {
-    // Sessions that outlast the queueing on a busy machine. The longer one is, the longer it waits for a busy server before it
-    // tries another handshake.
-    const patient = (url: string) => stage.locker(url.replace(`${SESSION_MS}ms`, '10s'));
-    const holder = patient(stage.url);
+  it('reconnects with one handshake while waiting for many keys, and then acquires them all', async () => {
+    // These sessions outlast the queueing on a busy machine. With a longer session, the client also waits longer for a
+    // busy server before it tries another handshake.
+    const createLongSessionLocker = (url: string) => fixture.locker(url.replace(`${SESSION_MS}ms`, '10s'));
+    const holder = createLongSessionLocker(fixture.url);
     const keys = Array.from({ length: 500 }, (_, i) => `${key}-${String(i)}`);
-    const held = await Promise.all(keys.map((one) => holder.acquire(one)));
-    const waiter = patient(proxy.url);
-    const waiting = Promise.all(keys.map((one) => waiter.acquire(one, { wait: '30s' })));
-    for (const one of keys) await stage.untilQueued(one, 2);
+    const held = await Promise.all(keys.map((name) => holder.acquire(name)));
+    const waiter = createLongSessionLocker(proxy.url);
+    const waiting = Promise.all(keys.map((name) => waiter.acquire(name, { wait: '30s' })));
+    for (const name of keys) await fixture.untilQueued(name, 2);
     const handshakes = handshakesOf(proxy);
     proxy.cut();
     await Promise.all(held.map((lease) => lease.release()));
@@ -150,15 +153,15 @@ describe('zookeeper: the session', () => {
     expect(handshakes()).toBe(1);
   }, 60_000);
 
-  it('a first handshake may take longer than one that takes a session up', async () => {
-    await stage.locker().using(key, () => Promise.resolve());
+  it('allows more time for the first handshake than for resuming a session', async () => {
+    await fixture.locker().using(key, () => Promise.resolve());
     const slow = proxy.add(latency({ latencyMs: 90 }));
     const lease = await locker.acquire(key, { wait: '5s' });
     slow.remove();
     expect(await lease.release()).toEqual({ released: true });
   });
 
-  describe('a server that accepts connections and never answers', () => {
+  describe('a server that accepts connections and never replies', () => {
     let silent: Server;
     let port: number;
 
@@ -169,18 +172,18 @@ describe('zookeeper: the session', () => {
     });
     afterEach(() => void silent.close());
 
-    it('is passed over for another one of the ensemble', async () => {
+    it('is skipped in favour of another server of the ensemble', async () => {
       for (let i = 0; i < 4; i++) {
-        const url = `zookeeper://127.0.0.1:${String(port)},${stage.server.address}?session=${String(SESSION_MS)}ms`;
-        const lease = await stage.locker(url).acquire(`${key}-${String(i)}`);
+        const url = `zookeeper://127.0.0.1:${String(port)},${fixture.server.address}?session=${String(SESSION_MS)}ms`;
+        const lease = await fixture.locker(url).acquire(`${key}-${String(i)}`);
         expect(await lease.release()).toEqual({ released: true });
       }
     });
 
-    it('a port where nobody listens is named, with the reason', async () => {
+    it('is reported with its address and the cause once its port is closed', async () => {
       silent.close();
       const url = `zookeeper://user:canary@127.0.0.1:${String(port)}`;
-      const error: unknown = await stage
+      const error: unknown = await fixture
         .locker(url)
         .tryAcquire(key)
         .catch((thrown: unknown) => thrown);
@@ -189,9 +192,9 @@ describe('zookeeper: the session', () => {
       expect(inspect(error, { depth: 9, showHidden: true })).not.toContain('canary');
     });
 
-    it('alone, is unreachable within the time of a call', async () => {
-      const alone = stage.locker(`zookeeper://user:canary@127.0.0.1:${String(port)}`);
-      const error: unknown = await alone.tryAcquire(key).catch((thrown: unknown) => thrown);
+    it('is reported as unreachable within the operation timeout if it is the only server', async () => {
+      const singleServerLocker = fixture.locker(`zookeeper://user:canary@127.0.0.1:${String(port)}`);
+      const error: unknown = await singleServerLocker.tryAcquire(key).catch((thrown: unknown) => thrown);
       expect(error).toMatchObject({ code: 'LOCK_BACKEND', transient: true });
       expect((error as Error).message).not.toContain('canary');
     });
