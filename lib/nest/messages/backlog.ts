@@ -30,7 +30,7 @@ import { describeSource, isPermanent, type LockAttempt } from './lock-attempt.js
 import { getMessageLog } from './message.log.js';
 
 /** The most events that can wait for one backend in one process, unless `quota.waiting` is set. */
-const MAX_BACKLOG = 100_000;
+const MAX_BACKLOG = 50_000;
 
 const FIRST_RETRY_MS = 50;
 const MAX_RETRY_MS = 1_000;

@@ -78,9 +78,9 @@ describe('an event in the backlog', () => {
     await expect(first).resolves.toBe('handled');
   });
 
-  it('is refused when 100,000 events are waiting, which leaves the quota of other callers unused', async () => {
+  it('is refused when 50,000 events are waiting, which leaves the quota of other callers unused', async () => {
     const lease = await locker.acquire('order');
-    const waiting = Array.from({ length: 100_000 }, () => deliver());
+    const waiting = Array.from({ length: 50_000 }, () => deliver());
     await expect(deliver()).rejects.toThrow(LockQuotaError);
     expect(locker.counts().waiting).toBe(1);
     await lease.release();
