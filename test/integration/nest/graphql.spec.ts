@@ -108,11 +108,17 @@ describe('GraphQL', () => {
     ['order', '{ order(id: "7") { id } }', 'order:7'],
     ['perRequest', '{ perRequest(id: "7") }', 'order:7'],
     ['payWithUseLock', 'mutation { payWithUseLock(id: "7") }', 'order:7'],
-    ['order.stock', '{ order(id: "7") { id stock } }', 'stock:7'],
   ])('reports a busy lock as a GraphQL error without the key: %s', async (path, query, key) => {
     const body = await app.get(LockService).using(key, () => execute(query));
     expect(body).toEqual({ data: null, errors: [busyError(path)] });
     expect(JSON.stringify(body)).not.toContain(key);
+  });
+
+  it('reports a busy field with the message for developers, because NestJS runs no filters for field resolvers', async () => {
+    const body = await app.get(LockService).using('stock:7', () => execute('{ order(id: "7") { id stock } }'));
+    const message = expect.stringContaining('The lock is held by another caller.');
+    expect(body).toEqual({ data: null, errors: [{ ...busyError('order.stock'), message }] });
+    expect(JSON.stringify(body)).not.toContain('stock:7');
   });
 
   it('reports a busy field in the same format when filters are enabled for field resolvers', async () => {
