@@ -31,7 +31,7 @@ function collectRules(fault: Fault): Map<string, () => Promise<void>> {
     const backend = new MemoryBackend();
     const open: () => LockBackend = fault(backend);
     const residue = () => Promise.resolve(backend.size);
-    return Promise.resolve({ open, close: () => Promise.resolve(), leaseMs: 200, residue });
+    return Promise.resolve({ open, close: () => Promise.resolve(), leaseMs: 200, timeoutMs: 2_000, residue });
   };
   describeLockBackend('under test', make, {
     describe: (_name, body) => {

@@ -12,6 +12,11 @@ export interface BackendFixture {
    */
   readonly leaseMs?: number | undefined;
   /**
+   * How long a test waits for a grant or a wake-up, in ms. Defaults to 15,000. If it is below the timeout of your test
+   * runner, a failure names what the test was waiting for.
+   */
+  readonly timeoutMs?: number | undefined;
+  /**
    * Counts the leftover entries of keys that are no longer held, excluding data that the backend keeps on purpose. The
    * suite expects 0.
    */

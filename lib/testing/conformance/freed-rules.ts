@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LockBackend } from '../../core/contract/backend.js';
-import { type Rules, type RuleContext, expectSoon } from './rule-context.js';
+import { type Rules, type RuleContext } from './rule-context.js';
 
 /** The rules for backends that implement `freed`, the wake-up notification. */
 export const freedRules: Rules = {
@@ -11,7 +11,7 @@ export const freedRules: Rules = {
     const woken = [context.clientA, context.clientB, context.clientB].map((client) => waitUntilFreed(context, client));
     await sleep(50);
     await hold.release({ used: 1 });
-    await expectSoon('a wake-up of every waiter', Promise.all(woken));
+    await context.expectSoon('a wake-up of every waiter', Promise.all(woken));
   },
 
   'a release immediately after the call to `freed` wakes the waiter': async (context) => {
@@ -19,7 +19,7 @@ export const freedRules: Rules = {
       const hold = await context.expectGrant(context.clientA);
       const woken = waitUntilFreed(context, context.clientB);
       await hold.release({ used: 1 });
-      await expectSoon('a wake-up after the release', woken);
+      await context.expectSoon('a wake-up after the release', woken);
     }
   },
 
@@ -27,18 +27,18 @@ export const freedRules: Rules = {
     const first = await context.expectGrant(context.clientA);
     const woken = waitUntilFreed(context, context.clientB);
     await first.release({ used: 1, keepMs: 30 });
-    await expectSoon('a wake-up after the release', woken);
+    await context.expectSoon('a wake-up after the release', woken);
     const { hold } = await context.pollUntilGranted(context.clientA);
     const wokenAgain = waitUntilFreed(context, context.clientB);
     await hold.release({ used: 1 });
-    await expectSoon('a wake-up after the second release', wokenAgain);
+    await context.expectSoon('a wake-up after the second release', wokenAgain);
   },
 
   'resolves immediately if the key is already free': async (context) => {
-    await expectSoon('a wake-up for an unused key', waitUntilFreed(context, context.clientB));
+    await context.expectSoon('a wake-up for an unused key', waitUntilFreed(context, context.clientB));
     const hold = await context.expectGrant(context.clientA);
     await hold.release({ used: 1 });
-    await expectSoon('a wake-up for a released key', waitUntilFreed(context, context.clientB));
+    await context.expectSoon('a wake-up for a released key', waitUntilFreed(context, context.clientB));
   },
 
   'does not keep waking a waiter while the key is held': async (context) => {
@@ -46,7 +46,7 @@ export const freedRules: Rules = {
     const cancellation = AbortSignal.timeout(200);
     let woken = 0;
     for (; woken < 20 && !cancellation.aborted && context.clientB.freed !== undefined; woken++) {
-      await expectSoon(
+      await context.expectSoon(
         'freed() to settle after its signal aborted',
         ignoreRejection(waitUntilFreed(context, context.clientB, cancellation)),
       );
@@ -62,9 +62,9 @@ export const freedRules: Rules = {
     );
     await sleep(20);
     cancellation.abort();
-    await expectSoon('freed() to settle after its signal aborted', Promise.all(waits));
+    await context.expectSoon('freed() to settle after its signal aborted', Promise.all(waits));
     assert.equal(getEventListeners(cancellation.signal, 'abort').length, 0);
-    await expectSoon(
+    await context.expectSoon(
       'freed() to settle with an already aborted signal',
       ignoreRejection(waitUntilFreed(context, context.clientB, cancellation.signal)),
     );
@@ -77,8 +77,8 @@ export const freedRules: Rules = {
     const hold = await context.expectGrant(context.clientA);
     const woken = waitUntilFreed(context, context.clientB, signal);
     await hold.release({ used: 1 });
-    await expectSoon('a wake-up after the release', woken);
-    await expectSoon('a wake-up for a free key', waitUntilFreed(context, context.clientB, signal));
+    await context.expectSoon('a wake-up after the release', woken);
+    await context.expectSoon('a wake-up for a free key', waitUntilFreed(context, context.clientB, signal));
     assert.equal(getEventListeners(signal, 'abort').length, 0);
   },
 };

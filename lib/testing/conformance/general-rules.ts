@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Hold } from '../../core/contract/backend.js';
 import { EDGE_CASE_KEYS } from './edge-case-keys.js';
-import { type Rules, type RuleContext, expectSoon } from './rule-context.js';
+import { type Rules, type RuleContext } from './rule-context.js';
 
 export const generalRules: Rules = {
   'responds to a ping': async (context) => {
@@ -45,7 +45,7 @@ export const generalRules: Rules = {
       const hold = await context.expectGrant(context.clientA, { key });
       const woken = context.clientB.freed?.(key, new AbortController().signal);
       await hold.release({ used: 1 });
-      if (woken !== undefined) await expectSoon(`a wake-up for the key ${JSON.stringify(key)}`, woken);
+      if (woken !== undefined) await context.expectSoon(`a wake-up for the key ${JSON.stringify(key)}`, woken);
     }
   },
 

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { getEventListeners } from 'node:events';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { isBusy, type LockBackend } from '../../core/contract/backend.js';
-import { ROUNDING_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './rule-context.js';
+import { ROUNDING_MS, type Rules, type RuleContext, tokenAfter } from './rule-context.js';
 
 export const grantRules: Rules = {
   'grants a free key': async (context) => {
@@ -49,11 +49,11 @@ export const grantRules: Rules = {
       assert.equal(early, undefined, 'acquire() returned without waiting although `waits` is true');
       cancellation.abort();
     }
-    assert.ok(isBusy(await expectSoon('acquire() to return', first)));
+    assert.ok(isBusy(await context.expectSoon('acquire() to return', first)));
     if (!context.clientB.waits) return;
     const queued = context.acquire(context.clientB, { mayWait: true });
     await holder.release({ used: 1 });
-    assert.ok(!isBusy(await expectSoon('the grant to a queued request', queued)));
+    assert.ok(!isBusy(await context.expectSoon('the grant to a queued request', queued)));
   },
 
   'makes one attempt even if the signal is already aborted': async (context) => {

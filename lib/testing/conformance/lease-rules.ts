@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { blockEventLoop, ROUNDING_MS, type Rules, expectSoon } from './rule-context.js';
+import { blockEventLoop, ROUNDING_MS, type Rules } from './rule-context.js';
 
 /** How long a reply is left unread: much longer than a round trip, but shorter than half a lease. */
 const REPLY_DELAY_MS = 60;
@@ -80,7 +80,7 @@ export const leaseRules: Rules = {
     if (hold.renew === undefined) return;
     for (let renewal = 0; renewal < 6; renewal++) {
       await sleep(context.leaseMs);
-      assert.notEqual(await expectSoon('a renewal', hold.renew(leaseMs)), false);
+      assert.notEqual(await context.expectSoon('a renewal', hold.renew(leaseMs)), false);
       await context.expectBusy(context.clientB);
     }
     assert.equal(await hold.release({ used: 1 }), true);

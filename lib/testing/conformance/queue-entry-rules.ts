@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type AcquireRequest, type Hold, isBusy } from '../../core/contract/backend.js';
-import { LONG_LEASE_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './rule-context.js';
+import { LONG_LEASE_MS, type Rules, type RuleContext, tokenAfter } from './rule-context.js';
 
 /** How long each attempt gives a waiter to join the queue. Later attempts wait longer, for busy machines. */
 const JOIN_DELAYS_MS = [20, 100, 500, 1_000];
@@ -68,7 +68,7 @@ async function setUpHandoff(context: RuleContext): Promise<{ readonly next: Hold
     await hold.release({ used: 1, again: last });
     const result = await context.acquire(context.clientA, { owner: last });
     if (isBusy(result)) {
-      await expectSoon('a wake-up of the waiter', woken);
+      await context.expectSoon('a wake-up of the waiter', woken);
       const next = await context.clientB.acquire(request);
       if (isBusy(next)) assert.fail('the backend returned busy to the first waiter in the queue');
       return { next, last };
@@ -76,7 +76,7 @@ async function setUpHandoff(context: RuleContext): Promise<{ readonly next: Hold
     // The waiter was not yet in the queue at the release. It may have joined since, so remove its entry before the next
     // attempt.
     cancellation.abort();
-    await expectSoon('freed() to settle after its signal aborted', woken);
+    await context.expectSoon('freed() to settle after its signal aborted', woken);
     await context.clientB.abandon(context.key, request.owner);
     await result.release({ used: 1 });
   }

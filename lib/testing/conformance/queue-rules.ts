@@ -3,14 +3,14 @@ import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../../core/contract/backend.js';
-import { LONG_LEASE_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './rule-context.js';
+import { LONG_LEASE_MS, type Rules, type RuleContext, tokenAfter } from './rule-context.js';
 
 const RULES: Rules = {
   'a release grants the key to a waiter': async (context) => {
     const hold = await context.expectGrant(context.clientA);
     const waiting = await enqueue(context, context.clientB);
     await hold.release({ used: 1 });
-    const next = await expectWaiterGrant(waiting);
+    const next = await expectWaiterGrant(context, waiting);
     assert.ok(next.first >= tokenAfter(hold, 1));
     await context.expectBusy(context.clientA);
     assert.equal(await next.release({ used: 1 }), true);
@@ -25,15 +25,15 @@ const RULES: Rules = {
     assert.equal(calls, 0, 'onQueued was called although the key was free');
     const joined = once(events, 'queued');
     const waiting = startAcquire(context, context.clientB, { leaseMs: 5 * context.leaseMs, onQueued });
-    await expectSoon('a call to onQueued', joined);
+    await context.expectSoon('a call to onQueued', joined);
     const behind = await enqueue(context, context.clientA);
     // Long enough for the backend to check the key again, which must not call `onQueued` a second time.
     await sleep(2 * context.leaseMs);
     await hold.release({ used: 1 });
-    const next = await expectWaiterGrant(waiting);
+    const next = await expectWaiterGrant(context, waiting);
     assert.equal(calls, 1, `onQueued was called ${String(calls)} times instead of once`);
     await next.release({ used: 1 });
-    await expectWaiterGrant(behind);
+    await expectWaiterGrant(context, behind);
   },
 
   'grants the key in request order across all clients': async (context) => {
@@ -43,14 +43,14 @@ const RULES: Rules = {
     for (let i = 0; i < 6; i++) {
       const pending = await enqueue(context, i % 3 === 0 ? context.clientA : context.clientB);
       const turn = async (): Promise<void> => {
-        const mine = await expectWaiterGrant(pending);
+        const mine = await expectWaiterGrant(context, pending);
         order.push(i);
         await mine.release({ used: 1 });
       };
       waiting.push(turn());
     }
     await hold.release({ used: 1 });
-    await expectSoon('every waiter to get the key', Promise.all(waiting));
+    await context.expectSoon('every waiter to get the key', Promise.all(waiting));
     assert.deepEqual(order, [0, 1, 2, 3, 4, 5]);
   },
 
@@ -62,8 +62,8 @@ const RULES: Rules = {
       const released = hold.release({ used: 1 });
       const again = startAcquire(context, mine);
       await released;
-      hold = await expectWaiterGrant(waiting);
-      await cancel(again);
+      hold = await expectWaiterGrant(context, waiting);
+      await cancel(context, again);
     }
     await hold.release({ used: 1 });
   },
@@ -72,11 +72,11 @@ const RULES: Rules = {
     const hold = await context.expectGrant(context.clientA);
     const cancelled = await enqueue(context, context.clientB);
     const successor = await enqueue(context, context.clientB);
-    await cancel(cancelled);
+    await cancel(context, cancelled);
     const early = await Promise.race([successor.result, sleep(50)]);
     assert.equal(early, undefined, 'a waiter got a held key when its predecessor was cancelled');
     await hold.release({ used: 1 });
-    await expectWaiterGrant(successor);
+    await expectWaiterGrant(context, successor);
   },
 
   'the next waiter gets the key when a grant races with a cancellation': async (context) => {
@@ -86,10 +86,10 @@ const RULES: Rules = {
       const successor = await enqueue(context, context.clientA);
       const released = hold.release({ used: 1 });
       cancelled.stop();
-      const result = await expectSoon('acquire() to return', cancelled.result);
+      const result = await context.expectSoon('acquire() to return', cancelled.result);
       if (!isBusy(result)) await result.release({ used: 0 });
       await released;
-      const next = await expectWaiterGrant(successor);
+      const next = await expectWaiterGrant(context, successor);
       await next.release({ used: 1 });
     }
   },
@@ -101,7 +101,7 @@ const RULES: Rules = {
     const successor = await enqueue(context, context.clientB);
     await context.clientA.abandon(context.key, owner);
     await hold.release({ used: 1 });
-    await expectWaiterGrant(successor);
+    await expectWaiterGrant(context, successor);
     abandoned.stop();
     await abandoned.result.catch(() => undefined);
   },
@@ -111,7 +111,7 @@ const RULES: Rules = {
     const hold = await context.expectGrant(context.clientA, { leaseMs: context.leaseMs });
     const waiting = await enqueue(context, context.clientB);
     context.silence(context.clientA);
-    const next = await expectWaiterGrant(waiting, context.leaseMs);
+    const next = await expectWaiterGrant(context, waiting, context.leaseMs);
     // A session-based backend has its own timeout, so compare with the hold's deadline there.
     const end = hold.renew ? sentAt + context.leaseMs - 5 : hold.deadline;
     assert.ok(performance.now() >= end, 'the key was granted before the previous lease had expired');
@@ -123,7 +123,7 @@ const RULES: Rules = {
     const waiting = await enqueue(context, context.clientB);
     const released = performance.now();
     await hold.release({ used: 1, keepMs: 100 });
-    await expectWaiterGrant(waiting);
+    await expectWaiterGrant(context, waiting);
     assert.ok(performance.now() >= released + 100 - 5, 'the key was granted before keepMs had elapsed');
   },
 
@@ -132,7 +132,7 @@ const RULES: Rules = {
     const waiting = await enqueue(context, context.clientB, { leaseMs: context.leaseMs });
     await sleep(context.leaseMs / 2);
     await hold.release({ used: 1 });
-    const { deadline } = await expectWaiterGrant(waiting);
+    const { deadline } = await expectWaiterGrant(context, waiting);
     context.silence(context.clientB);
     const { at } = await context.pollUntilGranted(context.clientA);
     assert.ok(deadline < at, `the deadline is ${(deadline - at).toFixed(1)} ms after the next grant`);
@@ -142,7 +142,7 @@ const RULES: Rules = {
     const hold = await context.expectGrant(context.clientA);
     const waiting = await enqueue(context, context.clientB, { leaseMs: context.leaseMs });
     await hold.release({ used: 1 });
-    const next = await expectWaiterGrant(waiting);
+    const next = await expectWaiterGrant(context, waiting);
     if (next.renew === undefined) return;
     assert.notEqual(await next.renew(LONG_LEASE_MS), false);
     await sleep(2 * context.leaseMs);
@@ -154,7 +154,7 @@ const RULES: Rules = {
     const waiting = await enqueue(context, context.clientB, { leaseMs: context.leaseMs });
     await sleep(3 * context.leaseMs);
     await hold.release({ used: 1 });
-    await expectWaiterGrant(waiting);
+    await expectWaiterGrant(context, waiting);
   },
 };
 
@@ -199,18 +199,18 @@ async function enqueue(
   let onQueued!: () => void;
   const joined = new Promise<void>((resolve) => (onQueued = resolve));
   const pending = startAcquire(context, client, { onQueued, ...overrides });
-  await expectSoon('a call to onQueued', Promise.race([joined, pending.result]));
+  await context.expectSoon('a call to onQueued', Promise.race([joined, pending.result]));
   return pending;
 }
 
-async function expectWaiterGrant({ result }: PendingAcquire, extraMs = 0): Promise<Hold> {
+async function expectWaiterGrant(context: RuleContext, { result }: PendingAcquire, extraMs = 0): Promise<Hold> {
   if (extraMs > 0) await Promise.race([result, sleep(extraMs)]);
-  const hold = await expectSoon('the grant to a waiter', result);
+  const hold = await context.expectSoon('the grant to a waiter', result);
   if (isBusy(hold)) assert.fail('the backend returned busy to a waiter instead of granting the key');
   return hold;
 }
 
-async function cancel(pending: PendingAcquire): Promise<void> {
+async function cancel(context: RuleContext, pending: PendingAcquire): Promise<void> {
   pending.stop();
-  assert.ok(isBusy(await expectSoon('acquire() to return after its signal aborted', pending.result)));
+  assert.ok(isBusy(await context.expectSoon('acquire() to return after its signal aborted', pending.result)));
 }

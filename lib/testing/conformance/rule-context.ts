@@ -13,8 +13,8 @@ type RequestOverrides = Partial<AcquireRequest>;
 /** A lease that outlasts every test. */
 export const LONG_LEASE_MS = 60_000;
 
-/** The timeout for anything that should happen promptly. */
-const TIMEOUT_MS = 2_000;
+/** Long enough that a busy machine does not fail a correct backend. */
+const DEFAULT_TIMEOUT_MS = 15_000;
 
 const CONNECT_ATTEMPTS = 3;
 
@@ -27,6 +27,7 @@ export class RuleContext {
   readonly clientB: LockBackend;
   readonly key = `suite:${randomUUID()}`;
   readonly leaseMs: number;
+  readonly #timeoutMs: number;
   readonly #partitions = new Set<() => Promise<void>>();
   readonly #endController = new AbortController();
 
@@ -34,6 +35,24 @@ export class RuleContext {
     this.clientA = fixture.open();
     this.clientB = fixture.open();
     this.leaseMs = fixture.leaseMs ?? 300;
+    this.#timeoutMs = fixture.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+  }
+
+  /**
+   * Awaits `promise`, and fails the test if that takes too long. `expectation` describes the awaited event in the failure
+   * message.
+   */
+  async expectSoon<T>(expectation: string, promise: Promise<T>): Promise<T> {
+    const done = new AbortController();
+    const timeout = sleep(this.#timeoutMs, undefined, { signal: done.signal }).then(
+      () => assert.fail(`timed out after ${String(this.#timeoutMs)} ms waiting for ${expectation}`),
+      () => promise,
+    );
+    try {
+      return await Promise.race([promise, timeout]);
+    } finally {
+      done.abort();
+    }
   }
 
   /** Aborts when the test ends, even if it fails, so that the remaining waiters stop. */
@@ -75,7 +94,7 @@ export class RuleContext {
 
   /** Polls until the key is granted. `at` is the monotonic time just after the grant. */
   async pollUntilGranted(client: LockBackend, expiresInMs = this.leaseMs): Promise<{ hold: Hold; at: number }> {
-    const timeoutMs = expiresInMs + TIMEOUT_MS;
+    const timeoutMs = expiresInMs + this.#timeoutMs;
     const until = performance.now() + timeoutMs;
     do {
       const result = await this.acquire(client);
@@ -112,23 +131,6 @@ export class RuleContext {
     await this.clientA.close?.();
     await this.clientB.close?.();
     await this.fixture.close();
-  }
-}
-
-/**
- * Awaits `promise`, and fails the test if that takes too long. `expectation` describes the awaited event in the failure
- * message.
- */
-export async function expectSoon<T>(expectation: string, promise: Promise<T>): Promise<T> {
-  const done = new AbortController();
-  const timeout = sleep(TIMEOUT_MS, undefined, { signal: done.signal }).then(
-    () => assert.fail(`timed out after ${String(TIMEOUT_MS)} ms waiting for ${expectation}`),
-    () => promise,
-  );
-  try {
-    return await Promise.race([promise, timeout]);
-  } finally {
-    done.abort();
   }
 }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../../core/contract/backend.js';
-import { LONG_LEASE_MS, ROUNDING_MS, type Rules, type RuleContext, expectSoon, tokenAfter } from './rule-context.js';
+import { LONG_LEASE_MS, ROUNDING_MS, type Rules, type RuleContext, tokenAfter } from './rule-context.js';
 
 const SHARED = { mode: 'shared' } as const;
 const POLL_INTERVAL_MS = 5;
@@ -36,7 +36,7 @@ class Waiter {
 
   async expectGrant(extraMs = 0): Promise<Hold> {
     if (extraMs > 0) await Promise.race([this.result, sleep(extraMs)]);
-    const hold = await expectSoon('the grant to a waiter', this.result);
+    const hold = await this.context.expectSoon('the grant to a waiter', this.result);
     if (isBusy(hold)) assert.fail('the backend returned busy to a waiter instead of granting the key');
     return hold;
   }
@@ -68,7 +68,7 @@ async function waitForExclusiveWaiter(context: RuleContext, client: LockBackend)
       await sleep(POLL_INTERVAL_MS);
     }
   };
-  await expectSoon('the backend to refuse shared requests because of an exclusive waiter', poll());
+  await context.expectSoon('the backend to refuse shared requests because of an exclusive waiter', poll());
 }
 
 const RULES: Rules = {
