@@ -2,8 +2,8 @@ import 'reflect-metadata';
 import { Injectable, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Locked, LockModule } from 'nestjs-locked';
-import type { Bench, Figures } from './support/bench.js';
-import { inChild } from './support/child.js';
+import type { Benchmark, Metrics } from './support/benchmark.js';
+import { runInChild } from './support/child.js';
 import { timePairs } from './support/pairs.js';
 
 @Injectable()
@@ -21,20 +21,20 @@ class Orders {
 @Module({ imports: [LockModule.forRoot({ backend: 'memory:' })], providers: [Orders] })
 class App {}
 
-export async function callLatency({ method, ms }: { method: keyof Orders; ms: number }): Promise<Figures> {
+export async function callLatency({ method, ms }: { method: keyof Orders; ms: number }): Promise<Metrics> {
   const app = await NestFactory.createApplicationContext(App, { logger: false });
   const orders = app.get(Orders);
   let call = 0;
-  const figures = await timePairs(ms, () => orders[method](String(call++ % 1000)));
+  const metrics = await timePairs(ms, () => orders[method](String(call++ % 1000)));
   await app.close();
-  return figures;
+  return metrics;
 }
 
-export const decorator: Bench = {
+export const decorator: Benchmark = {
   name: 'An uncontended call of a @Locked method, in memory',
-  settings: 'one call after another, 1,000 keys',
-  contestants: {
-    'plain async method': ({ ms }) => inChild('decorator.bench', callLatency, { method: 'plain', ms }),
-    '@Locked method': ({ ms }) => inChild('decorator.bench', callLatency, { method: 'locked', ms }),
+  settings: 'sequential calls, 1,000 keys',
+  cases: {
+    'plain async method': ({ ms }) => runInChild('decorator.bench', callLatency, { method: 'plain', ms }),
+    '@Locked method': ({ ms }) => runInChild('decorator.bench', callLatency, { method: 'locked', ms }),
   },
 };

@@ -2,8 +2,8 @@ import { subscribe } from 'node:diagnostics_channel';
 import { Mutex } from 'async-mutex';
 import { Locker } from 'nestjs-locked/core';
 import { memory } from 'nestjs-locked/memory';
-import type { Bench, Figures } from './support/bench.js';
-import { inChild } from './support/child.js';
+import type { Benchmark, Metrics } from './support/benchmark.js';
+import { runInChild } from './support/child.js';
 
 const WORKERS = 100;
 const TURNS = 3_000;
@@ -11,7 +11,7 @@ const TURNS = 3_000;
 type Lock = (work: () => Promise<void>) => Promise<void>;
 
 /** Each turn reads a counter, yields, and writes it back, so overlapping holders cause a lost update. */
-async function measureTurns(lock: Lock, turns: number): Promise<Figures> {
+async function measureTurns(lock: Lock, turns: number): Promise<Metrics> {
   let counter = 0;
   const work = async (): Promise<void> => {
     const seen = counter;
@@ -28,32 +28,32 @@ async function measureTurns(lock: Lock, turns: number): Promise<Figures> {
   return { 'turns/s': counter / seconds };
 }
 
-async function warmUpAndMeasure(lock: Lock): Promise<Figures> {
+async function warmUpAndMeasure(lock: Lock): Promise<Metrics> {
   await measureTurns(lock, TURNS / 10);
   return await measureTurns(lock, TURNS);
 }
 
-export async function asyncMutex(): Promise<Figures> {
+export async function asyncMutex(): Promise<Metrics> {
   const mutex = new Mutex();
   return await warmUpAndMeasure((work) => mutex.runExclusive(work));
 }
 
-export async function locked(): Promise<Figures> {
+export async function locked(): Promise<Metrics> {
   const events = { granted: 0, released: 0 };
   subscribe('nestjs-locked:granted', () => events.granted++);
   subscribe('nestjs-locked:released', () => events.released++);
   const locks = new Locker(memory());
-  const figures = await warmUpAndMeasure((work) => locks.using('key', work));
+  const metrics = await warmUpAndMeasure((work) => locks.using('key', work));
   await locks.close();
   if (events.granted !== events.released) throw new Error('The numbers of granted and released events differ.');
-  return figures;
+  return metrics;
 }
 
-export const handOver: Bench = {
+export const localHandover: Benchmark = {
   name: 'One key, 100 workers, one process, in memory',
   settings: 'tokens, deadlines and telemetry (two subscribers) enabled; default local handover: 64 turns, 25 ms',
-  contestants: {
-    'async-mutex runExclusive': () => inChild('hand-over.bench', asyncMutex, undefined),
-    'nestjs-locked using': () => inChild('hand-over.bench', locked, undefined),
+  cases: {
+    'async-mutex runExclusive': () => runInChild('handover.bench', asyncMutex, undefined),
+    'nestjs-locked using': () => runInChild('handover.bench', locked, undefined),
   },
 };

@@ -1,23 +1,22 @@
 import { lockKeys } from './keys.work.js';
-import { onSql } from './sql/on-sql.js';
-import type { Bench, Measure } from './support/bench.js';
-import { inChild } from './support/child.js';
-import { onFile, onServer, type OnStore } from './support/on-store.js';
+import { withSqlServer } from './sql/support/with-sql-server.js';
+import type { Benchmark, Measure } from './support/benchmark.js';
+import { runInChild } from './support/child.js';
+import { withSqliteFile, withServer, type WithBackend } from './support/with-backend.js';
 
-const on =
-  (onStore: OnStore): Measure =>
+const measureOn =
+  (withBackend: WithBackend): Measure =>
   ({ ms }) =>
-    onStore((url) => inChild('keys.work', lockKeys, { url, ms }));
+    withBackend((url) => runInChild('keys.work', lockKeys, { url, ms }));
 
-export const keysOnEachStore: Bench = {
-  name: 'Locks that nobody else wants, on each store',
-  settings:
-    'one process with as many workers as keys; a lock is one acquire and one release; servers on the same machine',
-  contestants: {
-    Redis: on(onServer('redis')),
-    SQLite: on(onFile),
-    PostgreSQL: on((work) => onSql('postgres', work)),
-    MariaDB: on((work) => onSql('mariadb', work)),
-    ZooKeeper: on(onServer('zookeeper')),
+export const keysOnEachBackend: Benchmark = {
+  name: 'Uncontended locks on each backend',
+  settings: 'one process, one worker per key; a lock is one acquire and one release; servers on the same machine',
+  cases: {
+    Redis: measureOn(withServer('redis')),
+    SQLite: measureOn(withSqliteFile),
+    PostgreSQL: measureOn((work) => withSqlServer('postgres', work)),
+    MariaDB: measureOn((work) => withSqlServer('mariadb', work)),
+    ZooKeeper: measureOn(withServer('zookeeper')),
   },
 };

@@ -1,28 +1,28 @@
 import { Locker } from 'nestjs-locked/core';
-import type { Figures } from './support/bench.js';
+import type { Metrics } from './support/benchmark.js';
 import { storeOf } from '../test/support/clients/store-of.js';
-import { countPairs, nameOf, timePairs } from './support/pairs.js';
+import { countPairs, keyName, timePairs } from './support/pairs.js';
 
-export interface Keys {
+export interface KeysOptions {
   readonly url: string;
   readonly ms: number;
 }
 
-/** One process takes locks that nobody else wants: one after another, and 64 and 1,000 at a time. */
-export async function lockKeys({ url, ms }: Keys): Promise<Figures> {
+/** Measures uncontended locks in one process, with 1, 64 and 1,000 concurrent keys. */
+export async function lockKeys({ url, ms }: KeysOptions): Promise<Metrics> {
   const locks = new Locker(await storeOf(url));
   const pair = async (key: string): Promise<void> => {
     const lease = await locks.acquire(key);
     await lease.release();
   };
-  // No key is new while it is measured.
-  for (let i = 0; i < 1_000; i += 50) await Promise.all(Array.from({ length: 50 }, (_, j) => pair(nameOf(i + j))));
-  const one = await timePairs(ms, () => pair(nameOf(0)));
+  // Use every key once, so that the measurement does not include the cost of a key's first use.
+  for (let i = 0; i < 1_000; i += 50) await Promise.all(Array.from({ length: 50 }, (_, j) => pair(keyName(i + j))));
+  const single = await timePairs(ms, () => pair(keyName(0)));
   const [few, many] = [await countPairs(ms, 64, pair), await countPairs(ms, 1_000, pair)];
   await locks.close();
   return {
-    '1 key, locks/s': one['pairs/s'] ?? NaN,
-    'p50 µs': one['p50 µs'] ?? NaN,
+    '1 key, locks/s': single['pairs/s'] ?? NaN,
+    'p50 µs': single['p50 µs'] ?? NaN,
     '64 keys, locks/s': few['pairs/s'] ?? NaN,
     '1,000 keys, locks/s': many['pairs/s'] ?? NaN,
   };

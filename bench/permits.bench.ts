@@ -1,153 +1,164 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type PermitUsers, type Said, usePermits } from './permits.work.js';
-import type { Bench, Figures, Measure } from './support/bench.js';
+import { type PermitOptions, type PermitEvent, usePermits } from './permits.work.js';
+import type { Benchmark, Metrics, Measure } from './support/benchmark.js';
 import { startChild } from './support/child.js';
 import { monotonicMs } from './support/monotonic.js';
-import { type OnStore, onFile, onServer } from './support/on-store.js';
+import { type WithBackend, withSqliteFile, withServer } from './support/with-backend.js';
 
 const PROCESSES = 4;
 const PERMITS = 5;
 const LEASE_MS = 1_000;
 const WORKERS = { permits: PERMITS, leaseMs: LEASE_MS, workers: 25 };
-/** How long a call with a permit takes. */
-const CALLS_MS = [100, 300];
-const BETWEEN_ACCIDENTS_MS = 1_500;
+/** How long a call holds its permit. */
+const CALL_DURATIONS_MS = [100, 300];
+const FAULT_INTERVAL_MS = 1_500;
 
-/** One call with a permit. */
-interface Use {
+/** One call that holds a permit. Times are in monotonic ms. */
+interface PermitUse {
   readonly from: number;
   readonly until: number;
-  /** Its process was killed or stopped then: the permit comes back when the lease is over, and that is at this time or later. */
+  /**
+   * Set if the process was killed or paused at `until`: the earliest time at which the lease expires and frees the
+   * permit.
+   */
   readonly endsAt?: number;
 }
 
-/** A process with workers, and what it says of their uses. */
+/** A child process with workers, and the events that it has reported. */
 class PermitProcess {
-  /** By use: what was said of it, in order. */
-  readonly #said = new Map<number, Said[]>();
-  /** When it was killed or stopped. */
-  readonly #accidents: number[] = [];
+  /** The events of each call in order, by call ID. */
+  readonly #events = new Map<number, PermitEvent[]>();
+  /** The times at which the process was killed or paused. */
+  readonly #faultTimes: number[] = [];
   readonly #child: ChildProcess;
   readonly #closed: Promise<unknown>;
 
-  constructor(input: PermitUsers) {
+  constructor(input: PermitOptions) {
     this.#child = startChild('permits.work', usePermits, input);
     this.#closed = once(this.#child, 'close');
-    this.#child.on('message', (said: Said) => {
-      const ofUse = this.#said.get(said.id);
-      if (ofUse) ofUse.push(said);
-      else this.#said.set(said.id, [said]);
+    this.#child.on('message', (event: PermitEvent) => {
+      const events = this.#events.get(event.id);
+      if (events) events.push(event);
+      else this.#events.set(event.id, [event]);
     });
   }
 
-  get hasBegun(): boolean {
-    return this.#said.size > 0;
+  get hasStarted(): boolean {
+    return this.#events.size > 0;
   }
 
-  suffer(signal: 'SIGKILL' | 'SIGSTOP'): void {
-    this.#accidents.push(monotonicMs());
+  injectFault(signal: 'SIGKILL' | 'SIGSTOP'): void {
+    this.#faultTimes.push(monotonicMs());
     this.#child.kill(signal);
   }
 
-  goOn(): void {
+  resume(): void {
     this.#child.kill('SIGCONT');
   }
 
-  /** @returns when everything is heard that it has said */
+  /** Kills the process, and resolves when all its messages have been received. */
   async end(): Promise<void> {
-    this.suffer('SIGKILL');
+    this.injectFault('SIGKILL');
     await this.#closed;
   }
 
-  uses(): Use[] {
-    return [...this.#said.values()].map((ofUse) => {
-      const from = ofUse[0]?.at ?? 0;
-      const cutOffAt = this.#accidents.find((at) => at >= from) ?? Infinity;
-      const before = ofUse.filter(({ at }) => at <= cutOffAt);
-      const endsAt = Math.max(from, ...before.filter(({ leftMs }) => leftMs > 0).map(({ at, leftMs }) => at + leftMs));
-      const leaves = before.find(({ what }) => what === 'leaves');
-      return leaves ? { from, until: Math.min(leaves.at, endsAt) } : { from, until: cutOffAt, endsAt };
+  uses(): PermitUse[] {
+    return [...this.#events.values()].map((events) => {
+      const from = events[0]?.at ?? 0;
+      const faultAt = this.#faultTimes.find((at) => at >= from) ?? Infinity;
+      const before = events.filter(({ at }) => at <= faultAt);
+      const endsAt = Math.max(
+        from,
+        ...before.filter(({ remainingMs }) => remainingMs > 0).map(({ at, remainingMs }) => at + remainingMs),
+      );
+      const exit = before.find(({ type }) => type === 'exit');
+      return exit ? { from, until: Math.min(exit.at, endsAt) } : { from, until: faultAt, endsAt };
     });
   }
 }
 
-const underAccidents =
-  (onStore: OnStore, workMs: number): Measure =>
+const measureUnderFaults =
+  (withBackend: WithBackend, workMs: number): Measure =>
   ({ ms }) =>
-    onStore(async (url): Promise<Figures> => {
+    withBackend(async (url): Promise<Metrics> => {
       const processes: PermitProcess[] = [];
-      const build = (): PermitProcess => {
-        const one = new PermitProcess({ url, workMs, ...WORKERS });
-        processes.push(one);
-        return one;
+      const startProcess = (): PermitProcess => {
+        const child = new PermitProcess({ url, workMs, ...WORKERS });
+        processes.push(child);
+        return child;
       };
-      const alive = Array.from({ length: PROCESSES }, build);
+      const alive = Array.from({ length: PROCESSES }, startProcess);
       try {
-        while (!processes.every(({ hasBegun }) => hasBegun)) await pause(10);
+        while (!processes.every(({ hasStarted }) => hasStarted)) await pause(10);
         const from = monotonicMs();
-        for (let kills = true; monotonicMs() < from + ms; kills = !kills) {
-          await pause(BETWEEN_ACCIDENTS_MS);
-          const one = alive.shift() ?? build();
-          one.suffer(kills ? 'SIGKILL' : 'SIGSTOP');
-          alive.push(kills ? build() : one);
-          if (kills) continue;
+        for (let shouldKill = true; monotonicMs() < from + ms; shouldKill = !shouldKill) {
+          await pause(FAULT_INTERVAL_MS);
+          const child = alive.shift() ?? startProcess();
+          child.injectFault(shouldKill ? 'SIGKILL' : 'SIGSTOP');
+          alive.push(shouldKill ? startProcess() : child);
+          if (shouldKill) continue;
           await pause(1.5 * LEASE_MS);
-          one.goOn();
+          child.resume();
         }
         const until = monotonicMs();
-        await Promise.all(processes.map((one) => one.end()));
-        const uses = processes.flatMap((one) => one.uses());
-        return figuresOf(uses, from, until);
+        await Promise.all(processes.map((child) => child.end()));
+        const uses = processes.flatMap((child) => child.uses());
+        return toMetrics(uses, from, until);
       } finally {
-        await Promise.all(processes.map((one) => one.end()));
+        await Promise.all(processes.map((child) => child.end()));
       }
     });
 
-function figuresOf(uses: readonly Use[], from: number, until: number): Figures {
+function toMetrics(uses: readonly PermitUse[], from: number, until: number): Metrics {
   const held = uses.map((use) => [use.from, use.endsAt ?? use.until] as const);
-  const most = Math.max(...meetings(held).map(({ count }) => count));
-  if (most > PERMITS) throw new Error(`${most} had one of ${PERMITS} permits at once`);
-  const taken = uses.map((use) => [use.from, use.endsAt === undefined ? use.until : use.until + LEASE_MS] as const);
+  const maxHolders = Math.max(...countOverlaps(held).map(({ count }) => count));
+  if (maxHolders > PERMITS)
+    throw new Error(`${maxHolders} callers held a permit concurrently, but there are only ${PERMITS} permits.`);
+  const occupied = uses.map((use) => [use.from, use.endsAt === undefined ? use.until : use.until + LEASE_MS] as const);
   let used = 0;
-  for (const { at, next, count } of meetings(taken)) {
+  for (const { at, next, count } of countOverlaps(occupied)) {
     used += Math.min(count, PERMITS) * Math.max(0, Math.min(next, until) - Math.max(at, from));
   }
   return {
     'in use, %': (100 * used) / (PERMITS * (until - from)),
-    'most at once': most,
+    'max holders': maxHolders,
     'calls/s': uses.filter((use) => use.from >= from && use.from < until).length / ((until - from) / 1_000),
   };
 }
 
-/** How many are there between one change and the next. */
-function meetings(
+/** Returns the number of overlapping intervals between each interval boundary and the next. */
+function countOverlaps(
   uses: readonly (readonly [number, number])[],
 ): { readonly at: number; readonly next: number; readonly count: number }[] {
   const changes = uses.flatMap(([from, until]) => [
     { at: from, by: 1 },
     { at: until, by: -1 },
   ]);
-  // Who leaves and who comes in the same instant have not met.
+  // Sort ends before starts: intervals that only touch do not overlap.
   changes.sort((a, b) => a.at - b.at || a.by - b.by);
   let count = 0;
   return changes.map(({ at, by }, i) => ({ at, next: changes[i + 1]?.at ?? at, count: (count += by) }));
 }
 
-const STORES = {
-  Redis: onServer('redis'),
-  SQLite: onFile,
-  PostgreSQL: onServer('postgres'),
-  MariaDB: onServer('mariadb'),
+const BACKENDS = {
+  Redis: withServer('redis'),
+  SQLite: withSqliteFile,
+  PostgreSQL: withServer('postgres'),
+  MariaDB: withServer('mariadb'),
 };
 
-export const permitsUnderAccidents: Bench = {
-  name: 'Five permits, 4 processes × 25 workers; one process after another is killed, or stopped for longer than its lease',
-  settings: 'lease 1 s; a permit of the dead counts as in use for one lease; no six may be inside; take --seconds 20',
-  contestants: Object.fromEntries(
-    Object.entries(STORES).flatMap(([name, onStore]) =>
-      CALLS_MS.map((workMs) => [`${name}, calls of ${String(workMs)} ms`, underAccidents(onStore, workMs)]),
+export const permitsUnderFaults: Benchmark = {
+  name: 'Five permits, 4 processes × 25 workers; the processes are killed in turn, or paused for longer than their lease',
+  settings:
+    'lease 1 s; the permit of a killed or paused process counts as in use for one lease; checks for at most 5 holders; use --seconds 20',
+  cases: Object.fromEntries(
+    Object.entries(BACKENDS).flatMap(([name, withBackend]) =>
+      CALL_DURATIONS_MS.map((workMs) => [
+        `${name}, calls of ${String(workMs)} ms`,
+        measureUnderFaults(withBackend, workMs),
+      ]),
     ),
   ),
 };

@@ -3,7 +3,7 @@ import { isLockError, Locker } from 'nestjs-locked/core';
 import { monotonicMs } from './support/monotonic.js';
 import { storeOf } from '../test/support/clients/store-of.js';
 
-export interface PermitUsers {
+export interface PermitOptions {
   readonly url: string;
   readonly permits: number;
   readonly leaseMs: number;
@@ -11,36 +11,36 @@ export interface PermitUsers {
   readonly workMs: number;
 }
 
-/** What somebody with a permit does, at that monotonic time. */
-export interface Said {
-  readonly what: 'enters' | 'holds' | 'leaves';
+/** An event that a permit holder reports to the parent process. `at` is in monotonic ms. */
+export interface PermitEvent {
+  readonly type: 'enter' | 'hold' | 'exit';
   readonly id: number;
   readonly at: number;
-  /** What is left of its lease. */
-  readonly leftMs: number;
+  /** The remaining time of the holder's lease. */
+  readonly remainingMs: number;
 }
 
-const LOOK_EVERY_MS = 20;
+const REPORT_INTERVAL_MS = 20;
 
-/** Workers who want one of the permits again and again, until their process is ended from outside. */
-export async function usePermits({ url, permits, leaseMs, workers, workMs }: PermitUsers): Promise<never> {
+/** Runs workers that acquire a permit in a loop, until the parent kills the process. */
+export async function usePermits({ url, permits, leaseMs, workers, workMs }: PermitOptions): Promise<never> {
   const locks = new Locker(await storeOf(url), { wait: '1m', lease: leaseMs });
-  let entered = 0;
+  let nextId = 0;
   const work = async (): Promise<never> => {
     for (;;) {
       const using = locks.using('partner', { permits }, async (lease) => {
-        const id = entered++;
-        const say = (what: Said['what']): void => {
-          process.send?.({ what, id, at: monotonicMs(), leftMs: lease.remainingMs } satisfies Said);
+        const id = nextId++;
+        const report = (type: PermitEvent['type']): void => {
+          process.send?.({ type, id, at: monotonicMs(), remainingMs: lease.remainingMs } satisfies PermitEvent);
         };
-        say('enters');
-        const looking = setInterval(say, LOOK_EVERY_MS, 'holds');
+        report('enter');
+        const timer = setInterval(report, REPORT_INTERVAL_MS, 'hold');
         await pause(workMs, undefined, { signal: lease.signal }).catch(() => undefined);
-        clearInterval(looking);
-        say('leaves');
+        clearInterval(timer);
+        report('exit');
       });
       await using.catch((error: unknown) => {
-        // Who was stopped for too long has lost its permit.
+        // Lock errors are expected: a process that was paused for longer than its lease has lost its permits.
         if (!isLockError(error)) throw error;
       });
     }

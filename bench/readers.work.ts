@@ -2,57 +2,57 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type CallOptions, Locker } from 'nestjs-locked/core';
 import { monotonicMs } from './support/monotonic.js';
 import { storeOf } from '../test/support/clients/store-of.js';
-import { started } from './support/starting-line.js';
+import { waitForStart } from './support/start-barrier.js';
 
-export interface Library {
+export interface ReadersOptions {
   readonly url: string;
-  /** Whether readers share the key; otherwise each has it alone. */
+  /** Whether readers take a shared lock instead of an exclusive one. */
   readonly isShared: boolean;
   readonly readers: number;
   readonly ms: number;
 }
 
-/** In monotonic ms. */
+/** The times of one write, in monotonic ms. */
 export interface Write {
-  readonly asked: number;
+  readonly requested: number;
   readonly began: number;
   readonly ended: number;
 }
 
-export interface LibraryLog {
-  /** How often each reader has read. */
+export interface ReadersLog {
+  /** The number of reads by each reader. */
   readonly reads: readonly number[];
   readonly writes: readonly Write[];
-  /** Reads that saw the text half written. */
+  /** The number of reads that overlapped a write. */
   readonly torn: number;
 }
 
 export const READ_MS = 20;
 const WRITE_MS = 5;
-const WRITE_EVERY_MS = 200;
+const WRITE_INTERVAL_MS = 200;
 
-/** Long enough that all connections are open and the code is compiled when the measurement begins. */
-const REHEARSAL_MS = 500;
+/** Long enough to open all connections and let Node compile the code before the measurement. */
+const WARM_UP_MS = 500;
 
-/** Readers of one process who want the key again and again, and a writer who wants it now and then. */
-export async function read({ url, isShared, readers, ms }: Library): Promise<LibraryLog> {
+/** Runs the workers of one process: readers that lock the key in a loop, and one writer that locks it periodically. */
+export async function runReadersAndWriter({ url, isShared, readers, ms }: ReadersOptions): Promise<ReadersLog> {
   const locks = new Locker(await storeOf(url), { wait: '1m' });
   const options: CallOptions = isShared ? { mode: 'shared' } : {};
-  await play(locks, 'rehearsal', options, readers, REHEARSAL_MS);
-  await started();
-  const log = await play(locks, 'text', options, readers, ms);
+  await runPhase(locks, 'warm-up', options, readers, WARM_UP_MS);
+  await waitForStart();
+  const log = await runPhase(locks, 'text', options, readers, ms);
   await locks.close();
   return log;
 }
 
-async function play(
+async function runPhase(
   locks: Locker,
   key: string,
   options: CallOptions,
   readers: number,
   ms: number,
-): Promise<LibraryLog> {
-  const text = { begun: 0, ended: 0 };
+): Promise<ReadersLog> {
+  const writeCounts = { begun: 0, ended: 0 };
   const reads = Array.from({ length: readers }, () => 0);
   const writes: Write[] = [];
   let torn = 0;
@@ -61,23 +61,23 @@ async function play(
     while (performance.now() < end) {
       await locks.using(key, options, async () => {
         if (performance.now() >= end) return;
-        const { begun } = text;
+        const { begun } = writeCounts;
         await pause(READ_MS);
-        if (text.ended !== begun) torn++;
+        if (writeCounts.ended !== begun) torn++;
         reads[i] = (reads[i] ?? 0) + 1;
       });
     }
   };
   const writer = async (): Promise<void> => {
     while (performance.now() < end) {
-      await pause(WRITE_EVERY_MS);
-      const asked = monotonicMs();
+      await pause(WRITE_INTERVAL_MS);
+      const requested = monotonicMs();
       await locks.using(key, async () => {
         const began = monotonicMs();
-        text.begun++;
+        writeCounts.begun++;
         await pause(WRITE_MS);
-        text.ended++;
-        writes.push({ asked, began, ended: monotonicMs() });
+        writeCounts.ended++;
+        writes.push({ requested, began, ended: monotonicMs() });
       });
     }
   };

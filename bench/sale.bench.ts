@@ -1,37 +1,38 @@
 import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
-import type { Bench, Figures } from './support/bench.js';
+import type { Benchmark, Metrics } from './support/benchmark.js';
 
 const MAIN = resolve('dist/sample-app/main.js');
 
-interface Run extends Record<'sold' | 'oversold' | 'duplicates' | 'errors' | 'elapsedMs' | 'p99Ms', number> {
+interface SaleRun extends Record<'sold' | 'oversold' | 'duplicates' | 'errors' | 'elapsedMs' | 'p99Ms', number> {
   readonly mode: 'locked' | 'unlocked' | 'unguarded';
 }
 
-/** The sale as `npm start` runs it. Ends with an error unless every promise of the sale held. */
-async function sale(...options: string[]): Promise<readonly Run[]> {
+/** Runs the flash sale as `npm start` does. Rejects if the sale violates one of its invariants. */
+async function runSale(...options: string[]): Promise<readonly SaleRun[]> {
   const { stdout } = await promisify(execFile)(process.execPath, [MAIN, '--json', ...options]);
-  return (JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as { runs: Run[] }).runs;
+  return (JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as { runs: SaleRun[] }).runs;
 }
 
-function figuresOf(run: Run | undefined): Figures {
-  if (!run) throw new Error('the sale has not run');
+function toMetrics(run: SaleRun | undefined): Metrics {
+  if (!run) throw new Error('The flash sale reported no run for this mode.');
   const { elapsedMs, p99Ms, sold, oversold, duplicates, errors } = run;
   return { 'elapsed ms': elapsedMs, 'p99 ms': p99Ms, sold, oversold, duplicates, errors };
 }
 
-let runs: readonly Run[] = [];
+let runs: readonly SaleRun[] = [];
 
-export const flashSale: Bench = {
-  name: 'The flash sale: 4 workers, 2,000 buyers with two orders each, stock 100, embedded stores',
-  settings: 'without and with the lock in one run; a run that breaks a promise of the sale ends the bench',
-  contestants: {
+export const flashSale: Benchmark = {
+  name: 'The flash sale: 4 workers, 2,000 buyers with two orders each, stock 100, embedded backends',
+  settings:
+    'one run measures the sale without and with the lock; the benchmark fails if a run violates an invariant of the sale',
+  cases: {
     'without the lock': async () => {
-      runs = await sale();
-      return figuresOf(runs.find(({ mode }) => mode === 'unlocked'));
+      runs = await runSale();
+      return toMetrics(runs.find(({ mode }) => mode === 'unlocked'));
     },
-    'with @Locked': () => Promise.resolve(figuresOf(runs.find(({ mode }) => mode === 'locked'))),
-    'with @Locked, a worker killed': async () => figuresOf((await sale('--once', 'locked', '--kill'))[0]),
+    'with @Locked': () => Promise.resolve(toMetrics(runs.find(({ mode }) => mode === 'locked'))),
+    'with @Locked, a worker killed': async () => toMetrics((await runSale('--once', 'locked', '--kill'))[0]),
   },
 };

@@ -3,22 +3,22 @@ import { createRequire } from 'node:module';
 import type BetterSqlite3 from 'better-sqlite3';
 import { Locker } from 'nestjs-locked/core';
 import { lockTableDdl, sqlite } from 'nestjs-locked/typeorm';
-import type { Figures } from './support/bench.js';
-import { type Crowd, type CrowdLog, runCrowd } from './support/crowd.js';
-import { asContestant } from './support/locker.contestant.js';
+import type { Metrics } from './support/benchmark.js';
+import { type Workload, type GrantLog, runWorkload } from './support/workload.js';
+import { createLockerAdapter } from './support/locker.adapter.js';
 import { timePairs } from './support/pairs.js';
 
 // `npm run bench` provides it through NODE_PATH, which `import` ignores.
 const Database = createRequire(import.meta.url)('better-sqlite3') as typeof BetterSqlite3;
 
-export interface Place {
+export interface SqliteOptions {
   readonly file: string;
   /** How long to measure, in ms. */
   readonly ms: number;
 }
 
-/** The least that a lock in a table can cost: a row goes in, the row goes out, on one connection of one process. */
-export async function barePairs({ file, ms }: Place): Promise<Figures> {
+/** Baseline for a lock in a table: inserts and deletes a row, on a single connection. */
+export async function barePairs({ file, ms }: SqliteOptions): Promise<Metrics> {
   const database = new Database(file);
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = NORMAL');
@@ -27,7 +27,7 @@ export async function barePairs({ file, ms }: Place): Promise<Figures> {
     'INSERT INTO bare (name, owner, first_token, last_token, expires_at) VALUES (?, ?, ?, ?, ?)',
   );
   const remove = database.prepare('DELETE FROM bare WHERE name = ? AND owner = ?');
-  const figures = await timePairs(ms, () => {
+  const metrics = await timePairs(ms, () => {
     const owner = randomUUID();
     const now = Date.now();
     insert.run('key', owner, now * 1000, now * 1000 + 63, now + 10_000);
@@ -35,41 +35,41 @@ export async function barePairs({ file, ms }: Place): Promise<Figures> {
     return Promise.resolve();
   });
   database.close();
-  return figures;
+  return metrics;
 }
 
-export async function lockedPairs({ file, ms }: Place): Promise<Figures> {
+export async function lockedPairs({ file, ms }: SqliteOptions): Promise<Metrics> {
   const locks = new Locker(sqlite({ file }));
-  const figures = await timePairs(ms, async () => {
+  const metrics = await timePairs(ms, async () => {
     const lease = await locks.acquire('key');
     await lease.release();
   });
   await locks.close();
-  return figures;
+  return metrics;
 }
 
-export interface SqliteCrowd extends Crowd, Place {
+export interface SqliteWorkload extends Workload, SqliteOptions {
   readonly ms: number;
 }
 
-export interface SqliteCrowdResult {
-  readonly log: CrowdLog;
+export interface SqliteWorkloadResult {
+  readonly log: GrantLog;
   readonly statements: number;
 }
 
-/** Workers of one process that all want one key, with nothing to do once they have it. */
-export async function crowd({ file, ...crowd }: SqliteCrowd): Promise<SqliteCrowdResult> {
+/** Runs the workers of one process. They contend for one key, with an empty critical section. */
+export async function runWorkers({ file, ...workload }: SqliteWorkload): Promise<SqliteWorkloadResult> {
   const statements = countStatements();
   const locks = new Locker(sqlite({ file }), { wait: '60s' });
   await locks.using(`warm-up ${String(process.pid)}`, () => undefined);
   const before = statements();
-  const log = await runCrowd(asContestant(locks), crowd);
+  const log = await runWorkload(createLockerAdapter(locks), workload);
   const used = statements() - before;
   await locks.close();
   return { log, statements: used };
 }
 
-/** Counts what reaches SQLite in this process, beneath every library. */
+/** Patches better-sqlite3 to count the statements that this process runs. Returns a function that reads the count. */
 function countStatements(): () => number {
   let count = 0;
   const database = new Database(':memory:');

@@ -1,9 +1,9 @@
 import { Redis } from 'ioredis';
 import { createLock, LockAcquisitionError, LockReleaseError } from 'ioredis-lock';
-import { heldUntil } from '../support/contestant.js';
-import type { Contestant, ContestantSettings } from '../support/contestant.js';
+import { wasStillHeld } from '../support/adapter.js';
+import type { LockAdapter, AdapterSettings } from '../support/adapter.js';
 
-export function open({ url, leaseMs, waitMs, retryMs }: ContestantSettings): Contestant {
+export function open({ url, leaseMs, waitMs, retryMs }: AdapterSettings): LockAdapter {
   const client = new Redis(url);
   const options = { timeout: leaseMs, retries: Math.ceil(waitMs / retryMs), delay: retryMs };
   return {
@@ -15,7 +15,7 @@ export function open({ url, leaseMs, waitMs, retryMs }: ContestantSettings): Con
         if (error instanceof LockAcquisitionError) return undefined;
         throw error;
       }
-      return () => heldUntil(lock.release(), LockReleaseError);
+      return () => wasStillHeld(lock.release(), LockReleaseError);
     },
     close: async () => {
       await client.quit();

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { Redis } from 'ioredis';
-import type { Contestant, ContestantSettings } from '../support/contestant.js';
+import type { LockAdapter, AdapterSettings } from '../support/adapter.js';
 
 const ACQUIRE = `local time = redis.call('TIME')
 local token = string.format('%.0f', math.max(time[1] * 1000000 + time[2], (redis.call('GET', KEYS[2]) or 0) + 1))
@@ -15,7 +15,7 @@ const RELEASE = "return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DE
  * Baseline for a lock with a fencing token: two scripts that write the same keys as nestjs-locked. It has no waiting,
  * renewal or timeouts.
  */
-export async function open({ url, leaseMs }: ContestantSettings): Promise<Contestant> {
+export async function open({ url, leaseMs }: AdapterSettings): Promise<LockAdapter> {
   const client = new Redis(url);
   const acquireSha = String(await client.script('LOAD', ACQUIRE));
   const releaseSha = String(await client.script('LOAD', RELEASE));

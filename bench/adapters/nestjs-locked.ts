@@ -1,8 +1,8 @@
 import { Locker } from 'nestjs-locked/core';
 import { redis } from 'nestjs-locked/redis';
-import type { Contestant, ContestantSettings } from '../support/contestant.js';
-import { asContestant } from '../support/locker.contestant.js';
+import type { LockAdapter, AdapterSettings } from '../support/adapter.js';
+import { createLockerAdapter } from '../support/locker.adapter.js';
 
-export function open({ url, leaseMs, waitMs, handOver, permits }: ContestantSettings): Contestant {
-  return asContestant(new Locker(redis({ url }), { lease: leaseMs, wait: waitMs, handOver }), { permits });
+export function open({ url, leaseMs, waitMs, handOver, permits }: AdapterSettings): LockAdapter {
+  return createLockerAdapter(new Locker(redis({ url }), { lease: leaseMs, wait: waitMs, handOver }), { permits });
 }

@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
-import type { Contestant } from '../support/contestant.js';
+import type { LockAdapter } from '../support/adapter.js';
 
 /**
  * The negative control, which must fail every mutual-exclusion check. All callers in one event-loop iteration enter the
  * critical section together.
  */
-export function open(): Contestant {
+export function open(): LockAdapter {
   let nextIteration: Promise<unknown> | undefined;
   return {
     acquire: async () => {

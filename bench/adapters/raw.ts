@@ -1,15 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import type { Contestant, ContestantSettings } from '../support/contestant.js';
+import type { LockAdapter, AdapterSettings } from '../support/adapter.js';
 
 const COMPARE_AND_DELETE = "return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1]) or 0";
 
 /** Baseline for a Redis lock: retries `SET NX PX` to acquire, and releases with a compare-and-delete script. */
-export function open({ url, leaseMs, waitMs, retryMs }: ContestantSettings): Contestant {
-  const client = new Redis(url, { scripts: { giveBack: { lua: COMPARE_AND_DELETE, numberOfKeys: 1 } } });
+export function open({ url, leaseMs, waitMs, retryMs }: AdapterSettings): LockAdapter {
+  const client = new Redis(url, { scripts: { release: { lua: COMPARE_AND_DELETE, numberOfKeys: 1 } } });
   // The types of ioredis do not include the methods that it creates for scripts.
-  const scripts = client as Redis & { giveBack(key: string, owner: string): Promise<number> };
+  const scripts = client as Redis & { release(key: string, owner: string): Promise<number> };
   return {
     acquire: async (key) => {
       const owner = randomUUID();
@@ -18,7 +18,7 @@ export function open({ url, leaseMs, waitMs, retryMs }: ContestantSettings): Con
         if (performance.now() > deadline) return undefined;
         await pause(retryMs);
       }
-      return async () => (await scripts.giveBack(key, owner)) === 1;
+      return async () => (await scripts.release(key, owner)) === 1;
     },
     close: async () => {
       await client.quit();

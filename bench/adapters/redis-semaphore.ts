@@ -1,8 +1,8 @@
 import { Redis } from 'ioredis';
 import { Mutex, Semaphore, TimeoutError } from 'redis-semaphore';
-import type { Contestant, ContestantSettings } from '../support/contestant.js';
+import type { LockAdapter, AdapterSettings } from '../support/adapter.js';
 
-export function open({ url, leaseMs, waitMs, retryMs, permits }: ContestantSettings): Contestant {
+export function open({ url, leaseMs, waitMs, retryMs, permits }: AdapterSettings): LockAdapter {
   const client = new Redis(url);
   const options = { lockTimeout: leaseMs, acquireTimeout: waitMs, retryInterval: retryMs };
   return {

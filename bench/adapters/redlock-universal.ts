@@ -1,9 +1,9 @@
 import { Redis } from 'ioredis';
 import { createLock, IoredisAdapter, LockAcquisitionError, type LockHandle } from 'redlock-universal';
-import type { Contestant, ContestantSettings } from '../support/contestant.js';
+import type { LockAdapter, AdapterSettings } from '../support/adapter.js';
 
 /** Uses the `lean` mode, which is the fastest according to the library's documentation. */
-export function open({ url, leaseMs, waitMs, retryMs }: ContestantSettings): Contestant {
+export function open({ url, leaseMs, waitMs, retryMs }: AdapterSettings): LockAdapter {
   const client = new Redis(url);
   const options = {
     adapter: new IoredisAdapter(client),

@@ -1,9 +1,9 @@
 import { Redis } from 'ioredis';
 import Redlock, { ExecutionError, type Lock } from 'redlock';
-import { heldUntil } from '../support/contestant.js';
-import type { Contestant, ContestantSettings } from '../support/contestant.js';
+import { wasStillHeld } from '../support/adapter.js';
+import type { LockAdapter, AdapterSettings } from '../support/adapter.js';
 
-export function open({ url, leaseMs, waitMs, retryMs }: ContestantSettings): Contestant {
+export function open({ url, leaseMs, waitMs, retryMs }: AdapterSettings): LockAdapter {
   const client = new Redis(url);
   const retryCount = Math.ceil(waitMs / retryMs);
   const redlock = new Redlock([client], { retryCount, retryDelay: retryMs, retryJitter: retryMs / 2 });
@@ -17,7 +17,7 @@ export function open({ url, leaseMs, waitMs, retryMs }: ContestantSettings): Con
         throw error;
       }
       // No retries: by default, Redlock keeps retrying the release of a lock that has expired.
-      return () => heldUntil(redlock.release(lock, { retryCount: 0 }), ExecutionError);
+      return () => wasStillHeld(redlock.release(lock, { retryCount: 0 }), ExecutionError);
     },
     close: () => redlock.quit(),
   };

@@ -1,12 +1,12 @@
 import { createClient } from 'redis';
 import { lock } from 'simple-redis-mutex';
-import type { Contestant, ContestantSettings } from '../support/contestant.js';
+import type { LockAdapter, AdapterSettings } from '../support/adapter.js';
 
 /**
  * This library wakes waiters with pub/sub. `retryMs` only sets how often it polls for locks that expire without a
  * release.
  */
-export async function open({ url, leaseMs, waitMs, retryMs }: ContestantSettings): Promise<Contestant> {
+export async function open({ url, leaseMs, waitMs, retryMs }: AdapterSettings): Promise<LockAdapter> {
   const client = createClient({ url });
   await client.connect();
   return {

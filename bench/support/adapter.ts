@@ -9,14 +9,14 @@ export interface Release {
 }
 
 /** The common interface through which the benchmarks use each lock library. */
-export interface Contestant {
+export interface LockAdapter {
   /** Resolves to a release function, or to `undefined` if the wait timed out. */
   acquire(key: string): Promise<Release | undefined>;
   close(): Promise<void>;
 }
 
 /** The settings that every adapter receives. Libraries that do not poll ignore `retryMs`. */
-export interface ContestantSettings {
+export interface AdapterSettings {
   readonly url: string;
   readonly leaseMs: number;
   readonly waitMs: number;
@@ -29,24 +29,24 @@ export interface ContestantSettings {
 }
 
 /** The exports of a module in `adapters/`. */
-export interface ContestantModule {
-  open(settings: ContestantSettings): Promise<Contestant> | Contestant;
+export interface AdapterModule {
+  open(settings: AdapterSettings): Promise<LockAdapter> | LockAdapter;
 }
 
 /** Imports an adapter by name, so that a process loads only the library that it measures. */
-export async function contestantModule(name: string): Promise<ContestantModule> {
-  return (await import(`../contestants/${name}.js`)) as ContestantModule;
+export async function loadAdapter(name: string): Promise<AdapterModule> {
+  return (await import(`../adapters/${name}.js`)) as AdapterModule;
 }
 
 /** Acquires a key, and throws on a timeout. Use it where a timeout would invalidate the results. */
-export async function acquireFor(contestant: Contestant, key: string): Promise<Release> {
-  const release = await contestant.acquire(key);
+export async function acquireOrThrow(adapter: LockAdapter, key: string): Promise<Release> {
+  const release = await adapter.acquire(key);
   if (!release) throw new Error('Timed out waiting for a key that should have become available.');
   return release;
 }
 
 /** Returns whether a release succeeded, for libraries that report an expired lease by throwing. */
-export async function heldUntil(
+export async function wasStillHeld(
   release: Promise<unknown>,
   ExpiredError: abstract new (...args: never[]) => Error,
 ): Promise<boolean> {

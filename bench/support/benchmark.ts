@@ -1,5 +1,5 @@
 /** The results of one case in one round, by column name. Cases are compared by the first metric. */
-export type Figures = Readonly<Record<string, number>>;
+export type Metrics = Readonly<Record<string, number>>;
 
 /** The size of a measurement, from the command-line options. */
 export interface Scale {
@@ -11,18 +11,18 @@ export interface Scale {
   readonly grants: number;
 }
 
-export type Measure = (scale: Scale) => Promise<Figures>;
+export type Measure = (scale: Scale) => Promise<Metrics>;
 
 /** One case with several settings. The variant with the best median represents the case. */
 export type Variants = Readonly<Record<string, Measure>>;
 
 /** Cases that are measured in interleaved rounds, so that changes in the machine's speed affect all of them. */
-export interface Bench {
+export interface Benchmark {
   readonly name: string;
   /** Describes what is measured and with which settings. Printed above the table. */
   readonly settings: string;
   /** Whether a higher or a lower first metric is better. Selects the best variant of a case. */
   readonly better?: 'more' | 'less';
   /** The cases by row label. The first is the baseline with which the others are compared. */
-  readonly contestants: Readonly<Record<string, Measure | Variants>>;
+  readonly cases: Readonly<Record<string, Measure | Variants>>;
 }

@@ -1,55 +1,55 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { StartingLine } from './starting-line.js';
+import type { StartBarrier } from './start-barrier.js';
 
 type Work<Input, Output> = (input: Input) => Promise<Output>;
 
-/** What a child says: that it waits at the starting line, or what its work came to. */
+/** A message from the child: it has reached the start barrier, or it has a result. */
 type Message<Output> = { readonly ready: true } | { readonly output: Output };
 
 /**
- * Runs an exported function of a module in a process of its own, so that no contestant inherits another's heap,
- * compiled code or async hooks.
+ * Runs an exported function in a new process, so that no case inherits the heap, compiled code or async hooks of
+ * another case.
  *
- * @param module path from the benches, without extension
- * @param line where the work waits for that of other processes, by `started()`
+ * @param module the path of the module that exports `work`, relative to `bench/` and without an extension
+ * @param barrier the barrier at which `work` waits for other processes when it calls `waitForStart()`
  */
-export async function inChild<Input, Output>(
+export async function runInChild<Input, Output>(
   module: string,
   work: Work<Input, Output>,
   input: Input,
-  line?: StartingLine,
+  barrier?: StartBarrier,
 ): Promise<Output> {
   const child = startChild(module, work, input);
-  const answer = new Promise<Output>((resolve, reject) => {
+  const result = new Promise<Output>((resolve, reject) => {
     child.on('message', (message: Message<Output>) => {
       if ('ready' in message) {
-        line?.arrived();
-        void line?.startAt.then((startAt) => child.send(startAt));
+        barrier?.arrive();
+        void barrier?.startAt.then((startAt) => child.send(startAt));
       } else {
         resolve(message.output);
         child.disconnect();
       }
     });
     child.once('exit', (code) => {
-      reject(new Error(`${module}.${work.name} ended with ${String(code)} before it answered`));
+      reject(new Error(`${module}.${work.name} exited with code ${String(code)} before it returned a result.`));
     });
   });
   try {
-    return await answer;
+    return await result;
   } finally {
-    await ended(child);
+    await waitForExit(child);
   }
 }
 
-/** The same for who looks after the process itself, and may kill it. */
+/** Like {@link runInChild}, but returns the process. The caller handles its messages and must end it. */
 export function startChild<Input>(module: string, work: Work<Input, unknown>, input: Input): ChildProcess {
   const entry = fileURLToPath(new URL('./child.entry.js', import.meta.url));
-  // Advanced: results may be typed arrays.
+  // Results can contain typed arrays, which need the advanced serialisation.
   return fork(entry, [module, work.name, JSON.stringify(input)], { serialization: 'advanced' });
 }
 
-function ended(child: ChildProcess): Promise<void> {
+function waitForExit(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve();
   return new Promise((resolve) =>
     child.once('exit', () => {

@@ -1,8 +1,8 @@
-import type { Figures } from './bench.js';
-import type { Crowd, CrowdLog } from './crowd.js';
+import type { Metrics } from './benchmark.js';
+import type { Workload, GrantLog } from './workload.js';
 import { jain, percentile } from './statistics.js';
 
-export interface Held {
+export interface Grant {
   readonly process: number;
   readonly worker: number;
   readonly granted: number;
@@ -11,8 +11,8 @@ export interface Held {
 }
 
 /** Merges the logs of all processes into one list, sorted by grant time. */
-export function holdsOf(logs: readonly CrowdLog[]): Held[] {
-  const holds = logs.flatMap(({ worker, granted, released, token }, process) =>
+export function listGrants(logs: readonly GrantLog[]): Grant[] {
+  const grants = logs.flatMap(({ worker, granted, released, token }, process) =>
     Array.from(granted, (at, i) => ({
       process,
       worker: worker[i] ?? NaN,
@@ -21,12 +21,12 @@ export function holdsOf(logs: readonly CrowdLog[]): Held[] {
       token: token[i] ?? NaN,
     })),
   );
-  return holds.sort((a, b) => a.granted - b.granted);
+  return grants.sort((a, b) => a.granted - b.granted);
 }
 
 /** Returns the highest number of concurrent holders. */
-export function mostInside(logs: readonly CrowdLog[]): number {
-  const events = holdsOf(logs).flatMap(({ granted, released }) => [
+export function getMaxHolders(logs: readonly GrantLog[]): number {
+  const events = listGrants(logs).flatMap(({ granted, released }) => [
     { at: granted, change: 1 },
     { at: released, change: -1 },
   ]);
@@ -37,26 +37,26 @@ export function mostInside(logs: readonly CrowdLog[]): number {
 }
 
 /** Counts violations of mutual exclusion: the number of overlapping grants or of lost updates, whichever is higher. */
-export function twoInside(logs: readonly CrowdLog[]): number {
+export function countExclusionViolations(logs: readonly GrantLog[]): number {
   let overlaps = 0;
   let freeAt = -Infinity;
-  for (const { granted, released } of holdsOf(logs)) {
+  for (const { granted, released } of listGrants(logs)) {
     if (granted < freeAt) overlaps++;
     freeAt = Math.max(freeAt, released);
   }
   return Math.max(
     overlaps,
-    logs.reduce((sum, { lost }) => sum + lost, 0),
+    logs.reduce((sum, { lostUpdates }) => sum + lostUpdates, 0),
   );
 }
 
 /** Counts the grants whose token is not greater than that of the previous grant. */
-export function backwardTokens(logs: readonly CrowdLog[]): number {
-  return holdsOf(logs).filter(({ token }, i, holds) => token <= (holds[i - 1]?.token ?? NaN)).length;
+export function countTokenViolations(logs: readonly GrantLog[]): number {
+  return listGrants(logs).filter(({ token }, i, grants) => token <= (grants[i - 1]?.token ?? NaN)).length;
 }
 
 /** Returns the number of grants of each worker, across all processes. */
-export function grantsOf(logs: readonly CrowdLog[], workers: number): number[] {
+export function countGrantsPerWorker(logs: readonly GrantLog[], workers: number): number[] {
   return logs.flatMap(({ worker }) => {
     const grants = Array.from({ length: workers }, () => 0);
     for (const index of worker) grants[index] = (grants[index] ?? 0) + 1;
@@ -64,17 +64,17 @@ export function grantsOf(logs: readonly CrowdLog[], workers: number): number[] {
   });
 }
 
-export function waitsOf(logs: readonly CrowdLog[]): number[] {
-  return logs.flatMap(({ asked, granted }) => Array.from(granted, (at, i) => at - (asked[i] ?? NaN)));
+export function listWaitTimes(logs: readonly GrantLog[]): number[] {
+  return logs.flatMap(({ requested, granted }) => Array.from(granted, (at, i) => at - (requested[i] ?? NaN)));
 }
 
 /** Returns the grants before the deadline. Pending requests are still granted after it, but under less contention. */
-function listGrantsBeforeDeadline(logs: readonly CrowdLog[], ms: number): Held[] {
+function listGrantsBeforeDeadline(logs: readonly GrantLog[], ms: number): Grant[] {
   const end = Math.min(...logs.map(({ startAt }) => startAt)) + ms;
-  return holdsOf(logs).filter(({ granted }) => granted < end);
+  return listGrants(logs).filter(({ granted }) => granted < end);
 }
 
-export function rateOf(logs: readonly CrowdLog[], ms: number): number {
+export function getGrantRate(logs: readonly GrantLog[], ms: number): number {
   return listGrantsBeforeDeadline(logs, ms).length / (ms / 1000);
 }
 
@@ -82,20 +82,20 @@ export function rateOf(logs: readonly CrowdLog[], ms: number): number {
  * Returns how often per second the key moved to a different worker. This excludes a worker that immediately reacquires
  * its own key.
  */
-function getHolderChangeRate(logs: readonly CrowdLog[], ms: number): number {
-  const changes = listGrantsBeforeDeadline(logs, ms).filter(({ process, worker }, i, holds) => {
-    const previous = holds[i - 1];
+function getHolderChangeRate(logs: readonly GrantLog[], ms: number): number {
+  const changes = listGrantsBeforeDeadline(logs, ms).filter(({ process, worker }, i, grants) => {
+    const previous = grants[i - 1];
     return previous && (previous.process !== process || previous.worker !== worker);
   });
   return changes.length / (ms / 1000);
 }
 
 /** Computes throughput, wait times and fairness for processes that all have the same number of workers. */
-export function crowdFigures(logs: readonly CrowdLog[], workload: Pick<Crowd, 'workers' | 'ms'>): Figures {
-  const grants = grantsOf(logs, workload.workers);
-  const waits = waitsOf(logs);
+export function summariseGrants(logs: readonly GrantLog[], workload: Pick<Workload, 'workers' | 'ms'>): Metrics {
+  const grants = countGrantsPerWorker(logs, workload.workers);
+  const waits = listWaitTimes(logs);
   return {
-    'grants/s': rateOf(logs, workload.ms),
+    'grants/s': getGrantRate(logs, workload.ms),
     'holder changes/s': getHolderChangeRate(logs, workload.ms),
     'wait p50 ms': percentile(waits, 50),
     'wait p99 ms': percentile(waits, 99),

@@ -1,8 +1,8 @@
 import { type CallOptions, type Locker, LockTimeoutError } from 'nestjs-locked/core';
-import type { Contestant } from './contestant.js';
+import type { LockAdapter } from './adapter.js';
 
 /** Wraps a `Locker` with any backend in the adapter interface. */
-export function asContestant(locks: Locker, options?: CallOptions): Contestant {
+export function createLockerAdapter(locks: Locker, options?: CallOptions): LockAdapter {
   return {
     acquire: async (key) => {
       try {

@@ -1,4 +1,4 @@
-import type { Figures } from './bench.js';
+import type { Metrics } from './benchmark.js';
 import { percentile } from './statistics.js';
 
 /** Acquires and releases a key. */
@@ -6,18 +6,18 @@ export type Pair = (key: string) => Promise<void>;
 
 /** Node optimizes a function after a few thousand calls, not after a fixed time. */
 const WARM_UP_PAIRS = 10_000;
-const LONGEST_WARM_UP_MS = 15_000;
+const MAX_WARM_UP_MS = 15_000;
 
-/** Runs for at least `ms`, and goes on if that gave too few pairs. */
+/** Runs for at least `ms`, then continues until it reaches `WARM_UP_PAIRS` or the time limit. */
 async function warmUp(ms: number, pair: () => Promise<unknown>): Promise<void> {
   const start = performance.now();
   let pairs = 0;
   for (; performance.now() < start + ms; pairs++) await pair();
-  for (; pairs < WARM_UP_PAIRS && performance.now() < start + LONGEST_WARM_UP_MS; pairs++) await pair();
+  for (; pairs < WARM_UP_PAIRS && performance.now() < start + MAX_WARM_UP_MS; pairs++) await pair();
 }
 
-/** Times one pair of acquire and release after another. A warm-up comes first. */
-export async function timePairs(ms: number, pair: () => Promise<unknown>): Promise<Figures> {
+/** Warms up, then measures the latency of sequential acquire-release pairs. */
+export async function timePairs(ms: number, pair: () => Promise<unknown>): Promise<Metrics> {
   await warmUp(ms, pair);
   const micros: number[] = [];
   const start = performance.now();
@@ -31,24 +31,24 @@ export async function timePairs(ms: number, pair: () => Promise<unknown>): Promi
   return { 'p50 µs': percentile(micros, 50), 'p99 µs': percentile(micros, 99), 'pairs/s': micros.length / seconds };
 }
 
-export function nameOf(i: number): string {
+export function keyName(i: number): string {
   return `key ${String(i)}`;
 }
 
-/** As many workers as keys, each with one pair after another on its own, once warm. */
-export async function countPairs(ms: number, keys: number, pair: Pair): Promise<Figures> {
-  const rate = async (forMs: number): Promise<number> => {
+/** Warms up, then measures the throughput of concurrent workers that each acquire and release their own key. */
+export async function countPairs(ms: number, keys: number, pair: Pair): Promise<Metrics> {
+  const measureRate = async (durationMs: number): Promise<number> => {
     const start = performance.now();
     let pairs = 0;
     const worker = async (key: string): Promise<void> => {
-      for (; performance.now() < start + forMs; pairs++) await pair(key);
+      for (; performance.now() < start + durationMs; pairs++) await pair(key);
     };
-    await Promise.all(Array.from({ length: keys }, (_, i) => worker(nameOf(i))));
+    await Promise.all(Array.from({ length: keys }, (_, i) => worker(keyName(i))));
     return pairs / ((performance.now() - start) / 1000);
   };
-  await rate(ms);
+  await measureRate(ms);
   const cpu = process.cpuUsage();
-  const pairsPerSecond = await rate(ms);
+  const pairsPerSecond = await measureRate(ms);
   const { user, system } = process.cpuUsage(cpu);
   return { 'pairs/s': pairsPerSecond, 'CPU µs/pair': (user + system) / (pairsPerSecond * (ms / 1000)) };
 }

@@ -1,30 +1,32 @@
 import Table from 'cli-table3';
-import type { Bench, Figures, Measure, Scale } from './bench.js';
+import type { Benchmark, Metrics, Measure, Scale } from './benchmark.js';
 import { median } from './statistics.js';
 
-export interface Extent {
+export interface ReportOptions {
   readonly rounds: number;
   readonly scale: Scale;
-  /** Show all variants of a contestant instead of its best. */
+  /** Show all variants of each case instead of only the best. */
   readonly all: boolean;
-  /** Besides the first only contestants with one of these texts in their names; commas separate them. */
+  /** Comma-separated strings. Only the first case and the cases whose names contain one of them are run. */
   readonly only: string;
 }
 
-/** One contestant under one setting, and what its rounds gave. */
+/** One variant of a case, and its results in each round. */
 interface Row {
-  readonly contestant: string;
+  readonly caseName: string;
   readonly label: string;
   readonly measure: Measure;
-  readonly rounds: Figures[];
+  readonly rounds: Metrics[];
 }
 
-/** Measures all contestants in turn for so many rounds and prints medians, with the ratio to the first of each round. */
-export async function report(bench: Bench, { rounds, scale, all, only }: Extent): Promise<void> {
+/**
+ * Measures all cases in interleaved rounds and prints the medians. The ratio to the first case is computed per round.
+ */
+export async function report(bench: Benchmark, { rounds, scale, all, only }: ReportOptions): Promise<void> {
   console.log(`\n${bench.name}\n  ${bench.settings}\n  ${String(rounds)} rounds, interleaved; medians`);
-  const rows = rowsOf(bench).filter(
-    ({ contestant }, _, [first]) =>
-      contestant === first?.contestant || only.split(',').some((text) => contestant.includes(text)),
+  const rows = createRows(bench).filter(
+    ({ caseName }, _, [first]) =>
+      caseName === first?.caseName || only.split(',').some((text) => caseName.includes(text)),
   );
   for (let round = 1; round <= rounds; round++) {
     for (const { label, measure, rounds: results } of rows) {
@@ -32,50 +34,51 @@ export async function report(bench: Bench, { rounds, scale, all, only }: Extent)
       results.push(await measure(scale));
     }
   }
-  const best = bestOf(rows, bench.better);
-  print(all ? rows : best, best[0]);
+  const best = selectBestVariants(rows, bench.better);
+  printTable(all ? rows : best, best[0]);
 }
 
-function rowsOf({ contestants }: Bench): Row[] {
-  return Object.entries(contestants).flatMap(([contestant, entry]) => {
-    if (typeof entry === 'function') return [{ contestant, label: contestant, measure: entry, rounds: [] }];
+function createRows({ cases }: Benchmark): Row[] {
+  return Object.entries(cases).flatMap(([caseName, entry]) => {
+    if (typeof entry === 'function') return [{ caseName, label: caseName, measure: entry, rounds: [] }];
     return Object.entries(entry).map(([variant, measure]) => ({
-      contestant,
-      label: `${contestant}, ${variant}`,
+      caseName,
+      label: `${caseName}, ${variant}`,
       measure,
       rounds: [],
     }));
   });
 }
 
-/** Of each contestant the variant with the best median, in the order in which they were given. */
-function bestOf(rows: readonly Row[], better: Bench['better']): Row[] {
+/** Selects the variant with the best median for each case, and keeps the order of the cases. */
+function selectBestVariants(rows: readonly Row[], better: Benchmark['better']): Row[] {
   const sign = better === 'less' ? -1 : 1;
   const best = new Map<string, Row>();
   for (const row of rows) {
-    const present = best.get(row.contestant);
-    if (!present || sign * compared(row) > sign * compared(present)) best.set(row.contestant, row);
+    const current = best.get(row.caseName);
+    if (!current || sign * getFirstMetricMedian(row) > sign * getFirstMetricMedian(current))
+      best.set(row.caseName, row);
   }
   return [...best.values()];
 }
 
-function compared({ rounds }: Row): number {
-  return median(rounds.flatMap((figures) => Object.values(figures)[0] ?? []));
+function getFirstMetricMedian({ rounds }: Row): number {
+  return median(rounds.flatMap((metrics) => Object.values(metrics)[0] ?? []));
 }
 
-function print(rows: readonly Row[], floor: Row | undefined): void {
-  const names = [...new Set(rows.flatMap(({ rounds }) => rounds).flatMap((figures) => Object.keys(figures)))];
+function printTable(rows: readonly Row[], baseline: Row | undefined): void {
+  const names = [...new Set(rows.flatMap(({ rounds }) => rounds).flatMap((metrics) => Object.keys(metrics)))];
   const [first = ''] = names;
   const table = new Table({ head: ['', ...names, `${first}, × first`], style: { head: [], border: [] } });
   for (const { label, rounds } of rows) {
-    const ratios = rounds.map((figures, i) => (figures[first] ?? NaN) / (floor?.rounds[i]?.[first] ?? NaN));
-    const cells = names.map((name) => shown(median(rounds.flatMap((figures) => figures[name] ?? []))));
-    table.push([label, ...cells, shown(median(ratios))]);
+    const ratios = rounds.map((metrics, i) => (metrics[first] ?? NaN) / (baseline?.rounds[i]?.[first] ?? NaN));
+    const cells = names.map((name) => formatNumber(median(rounds.flatMap((metrics) => metrics[name] ?? []))));
+    table.push([label, ...cells, formatNumber(median(ratios))]);
   }
   console.log(table.toString());
 }
 
-function shown(value: number): string {
+function formatNumber(value: number): string {
   if (Number.isNaN(value)) return '';
   return value >= 1000 ? Math.round(value).toLocaleString('en') : value.toPrecision(3);
 }

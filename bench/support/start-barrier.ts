@@ -5,19 +5,19 @@ import { monotonicMs, untilMonotonic } from './monotonic.js';
 const START_DELAY_MS = 100;
 
 /** Lets processes load and connect at their own pace, and then start measuring at the same instant. */
-export class StartingLine {
+export class StartBarrier {
   /** Resolves to the start time, in monotonic ms, when all processes have arrived. */
   readonly startAt: Promise<number>;
   #resolve: ((startAt: number) => void) | undefined;
 
-  constructor(private missing: number) {
+  constructor(private pending: number) {
     this.startAt = new Promise((resolve) => {
       this.#resolve = resolve;
     });
   }
 
-  arrived(): void {
-    if (--this.missing === 0) this.#resolve?.(monotonicMs() + START_DELAY_MS);
+  arrive(): void {
+    if (--this.pending === 0) this.#resolve?.(monotonicMs() + START_DELAY_MS);
   }
 }
 
@@ -26,7 +26,7 @@ export class StartingLine {
  *
  * @returns the start time, in monotonic ms
  */
-export async function started(): Promise<number> {
+export async function waitForStart(): Promise<number> {
   const startMessage = once(process, 'message');
   process.send?.({ ready: true });
   const [startAt] = (await startMessage) as [number];

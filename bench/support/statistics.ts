@@ -7,7 +7,7 @@ export function median(values: readonly number[]): number {
   return percentile(values, 50);
 }
 
-/** Jain's fairness index: 1 when everybody got the same, 1/n when one got everything. */
+/** Jain's fairness index: 1 if all shares are equal, and 1/n if a single share has everything. */
 export function jain(shares: readonly number[]): number {
   const sum = shares.reduce((a, b) => a + b, 0);
   const squares = shares.reduce((a, b) => a + b * b, 0);

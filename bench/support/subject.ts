@@ -1,5 +1,5 @@
 /** The lock under test: an adapter and its configuration. */
-export interface Entrant {
+export interface Subject {
   /** The path of the adapter, relative to `adapters/` and without an extension. */
   readonly module: string;
   readonly retryMs: number;
@@ -8,11 +8,11 @@ export interface Entrant {
   readonly poolSize?: number;
 }
 
-export const OURS = 'nestjs-locked';
+export const NESTJS_LOCKED = 'nestjs-locked';
 export const CONTROL = 'no-lock';
 
 /** Fails the benchmark if a lock has violations. For the negative control, fails if the check found none. */
-export function mustNotHappen(description: string, count: number, { module }: Entrant): void {
+export function assertNoViolations(description: string, count: number, { module }: Subject): void {
   if (module === CONTROL) {
     if (count === 0)
       throw new Error(`The check for "${description}" found no violation without a lock, so the check is broken.`);
@@ -21,7 +21,7 @@ export function mustNotHappen(description: string, count: number, { module }: En
   }
 }
 
-/** Like {@link mustNotHappen}, for guarantees that only nestjs-locked gives. Ignores all other subjects. */
-export function weMustNot(description: string, count: number, entrant: Entrant): void {
-  if (entrant.module.endsWith(OURS)) mustNotHappen(description, count, entrant);
+/** Like {@link assertNoViolations}, for guarantees that only nestjs-locked gives. Ignores all other subjects. */
+export function assertLibraryGuarantee(description: string, count: number, subject: Subject): void {
+  if (subject.module.endsWith(NESTJS_LOCKED)) assertNoViolations(description, count, subject);
 }

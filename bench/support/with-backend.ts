@@ -5,10 +5,10 @@ import type { KindName } from '../../test/support/servers/server-kinds.js';
 import { startServer } from '../../test/support/servers/start-server.js';
 
 /** Runs `work` with the URL of a temporary backend, and cleans up afterwards. */
-export type OnStore = <T>(work: (url: string) => Promise<T>) => Promise<T>;
+export type WithBackend = <T>(work: (url: string) => Promise<T>) => Promise<T>;
 
-export const onServer =
-  (kind: KindName): OnStore =>
+export const withServer =
+  (kind: KindName): WithBackend =>
   async (work) => {
     const server = await startServer(kind);
     try {
@@ -18,7 +18,7 @@ export const onServer =
     }
   };
 
-export const onFile: OnStore = async (work) => {
+export const withSqliteFile: WithBackend = async (work) => {
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-readers-'));
   try {
     return await work(`sqlite:${join(folder, 'locks.db')}`);

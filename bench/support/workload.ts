@@ -1,8 +1,8 @@
-import type { Contestant } from './contestant.js';
+import type { LockAdapter } from './adapter.js';
 import { monotonicMs } from './monotonic.js';
-import { started } from './starting-line.js';
+import { waitForStart } from './start-barrier.js';
 
-export interface Crowd {
+export interface Workload {
   readonly key: string;
   /** Gives each worker its own key, with `key` as the prefix. */
   readonly ownKeys?: boolean;
@@ -14,17 +14,17 @@ export interface Crowd {
 }
 
 /** The grants of one process. The arrays are columns with one element per grant, and times are in monotonic ms. */
-export interface CrowdLog {
+export interface GrantLog {
   readonly startAt: number;
   readonly worker: Float64Array;
-  readonly asked: Float64Array;
+  readonly requested: Float64Array;
   readonly granted: Float64Array;
   /** Recorded just before the release. */
   readonly released: Float64Array;
   /** The fencing tokens, or NaN if the library has none. */
   readonly token: Float64Array;
   /** Lost updates of a counter that the workers of this process increment under the lock. */
-  readonly lost: number;
+  readonly lostUpdates: number;
   readonly timedOut: number;
   /** The number of leases that expired before their release. */
   readonly expired: number;
@@ -34,11 +34,11 @@ export interface CrowdLog {
  * Waits at the start barrier, then runs the workers of one process. Each worker acquires and releases its key in a
  * loop.
  */
-export async function runCrowd(contestant: Contestant, workload: Crowd): Promise<CrowdLog> {
+export async function runWorkload(adapter: LockAdapter, workload: Workload): Promise<GrantLog> {
   const { key: shared, ownKeys = false, workers, ms, holdMs = 0 } = workload;
   const columns = {
     worker: [] as number[],
-    asked: [] as number[],
+    requested: [] as number[],
     granted: [] as number[],
     released: [] as number[],
     token: [] as number[],
@@ -49,11 +49,11 @@ export async function runCrowd(contestant: Contestant, workload: Crowd): Promise
   const hold = (): Promise<unknown> =>
     holdMs === 0 ? Promise.resolve() : new Promise((resolve) => setTimeout(resolve, holdMs));
 
-  const startAt = await started();
+  const startAt = await waitForStart();
   const work = async (worker: number): Promise<void> => {
     const key = ownKeys ? shared + String(worker) : shared;
-    for (let asked = monotonicMs(); asked < startAt + ms; asked = monotonicMs()) {
-      const release = await contestant.acquire(key);
+    for (let requested = monotonicMs(); requested < startAt + ms; requested = monotonicMs()) {
+      const release = await adapter.acquire(key);
       if (!release) {
         timedOut++;
         continue;
@@ -63,7 +63,7 @@ export async function runCrowd(contestant: Contestant, workload: Crowd): Promise
       await hold();
       counter = seen + 1;
       columns.worker.push(worker);
-      columns.asked.push(asked);
+      columns.requested.push(requested);
       columns.granted.push(granted);
       columns.released.push(monotonicMs());
       columns.token.push(Number(release.token ?? NaN));
@@ -75,11 +75,11 @@ export async function runCrowd(contestant: Contestant, workload: Crowd): Promise
   return {
     startAt,
     worker: Float64Array.from(columns.worker),
-    asked: Float64Array.from(columns.asked),
+    requested: Float64Array.from(columns.requested),
     granted: Float64Array.from(columns.granted),
     released: Float64Array.from(columns.released),
     token: Float64Array.from(columns.token),
-    lost: columns.worker.length - counter,
+    lostUpdates: columns.worker.length - counter,
     timedOut,
     expired,
   };

@@ -10,8 +10,8 @@ import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.retry.RetryOneTime;
 
-public class CuratorCrowd {
-    record Grant(int worker, double asked, double granted, double released) {}
+public class CuratorWorkers {
+    record Grant(int worker, double requested, double granted, double released) {}
 
     static CuratorFramework client;
 
@@ -30,14 +30,14 @@ public class CuratorCrowd {
         while (now() < startAt) Thread.sleep(1);
         List<Grant> grants = run(args[1], workers, ownKeys, heldMs, startAt + Double.parseDouble(args[4]));
         System.out.println(grants.stream()
-            .map((g) -> String.format(Locale.ROOT, "[%d,%.4f,%.4f,%.4f]", g.worker, g.asked, g.granted, g.released))
+            .map((g) -> String.format(Locale.ROOT, "[%d,%.4f,%.4f,%.4f]", g.worker, g.requested, g.granted, g.released))
             .collect(Collectors.joining(",", "[", "]")));
         client.close();
         System.exit(0);
     }
 
     static List<Grant> run(String key, int workers, boolean ownKeys, long heldMs, double until) throws Exception {
-        List<Thread> crew = new ArrayList<>();
+        List<Thread> threads = new ArrayList<>();
         List<List<Grant>> logs = new ArrayList<>();
         for (int i = 0; i < workers; i++) {
             int worker = i;
@@ -46,23 +46,23 @@ public class CuratorCrowd {
             InterProcessMutex mutex = new InterProcessMutex(client, "/bench/" + key + (ownKeys ? i : ""));
             Thread thread = new Thread(() -> {
                 try {
-                    for (double asked = now(); asked < until; asked = now()) {
+                    for (double requested = now(); requested < until; requested = now()) {
                         mutex.acquire();
                         double granted = now();
                         if (heldMs > 0) Thread.sleep(heldMs);
                         double released = now();
                         mutex.release();
-                        log.add(new Grant(worker, asked, granted, released));
+                        log.add(new Grant(worker, requested, granted, released));
                     }
                 } catch (Exception error) {
                     error.printStackTrace();
                     System.exit(1);
                 }
             });
-            crew.add(thread);
+            threads.add(thread);
             thread.start();
         }
-        for (Thread thread : crew) thread.join();
+        for (Thread thread : threads) thread.join();
         return logs.stream().flatMap(List::stream).collect(Collectors.toList());
     }
 

@@ -1,9 +1,9 @@
-import type { Bench, Figures, Scale } from '../support/bench.js';
-import { CONTROL, type Entrant, OURS } from '../support/entrant.js';
+import type { Benchmark, Metrics, Scale } from '../support/benchmark.js';
+import { CONTROL, type Subject, NESTJS_LOCKED } from '../support/subject.js';
 
-export type ZookeeperRun = (entrant: Entrant, scale: Scale) => Promise<Figures>;
+export type ZookeeperRun = (subject: Subject, scale: Scale) => Promise<Metrics>;
 
-const LOCKED = `zookeeper/${OURS}`;
+const LOCKED = `zookeeper/${NESTJS_LOCKED}`;
 /** ZooKeeper clients use watches, so the retry interval has no effect. */
 const NO_POLLING = { retryMs: 0 };
 const TURNS = 8;
@@ -13,11 +13,11 @@ export const SETTINGS =
   'each client and the server warm up for 6 s';
 
 /** Curator, kazoo and nestjs-locked with their default settings. */
-export function uncontendedField(run: ZookeeperRun): Bench['contestants'] {
+export function uncontendedCases(run: ZookeeperRun): Benchmark['cases'] {
   return {
     Curator: (scale) => run({ ...NO_POLLING, module: 'curator' }, scale),
     kazoo: (scale) => run({ ...NO_POLLING, module: 'kazoo' }, scale),
-    [OURS]: (scale) => run({ ...NO_POLLING, module: LOCKED }, scale),
+    [NESTJS_LOCKED]: (scale) => run({ ...NO_POLLING, module: LOCKED }, scale),
   };
 }
 
@@ -25,14 +25,14 @@ export function uncontendedField(run: ZookeeperRun): Bench['contestants'] {
  * The cases of contended benchmarks: Curator, kazoo, nestjs-locked with local handover off, limited and at its default,
  * and the negative control.
  */
-export function contendedField(run: ZookeeperRun): Bench['contestants'] {
-  const { [OURS]: withDefaults, ...peers } = uncontendedField(run);
+export function contendedCases(run: ZookeeperRun): Benchmark['cases'] {
+  const { [NESTJS_LOCKED]: withDefaults, ...peers } = uncontendedCases(run);
   return {
     ...peers,
-    [`${OURS}, handover off`]: (scale) => run({ ...NO_POLLING, module: LOCKED, handOver: false }, scale),
-    [`${OURS}, ${String(TURNS)} turns`]: (scale) =>
+    [`${NESTJS_LOCKED}, handover off`]: (scale) => run({ ...NO_POLLING, module: LOCKED, handOver: false }, scale),
+    [`${NESTJS_LOCKED}, ${String(TURNS)} turns`]: (scale) =>
       run({ ...NO_POLLING, module: LOCKED, handOver: { turns: TURNS } }, scale),
-    ...(withDefaults && { [OURS]: withDefaults }),
+    ...(withDefaults && { [NESTJS_LOCKED]: withDefaults }),
     'no lock': (scale) => run({ ...NO_POLLING, module: CONTROL }, scale),
   };
 }

@@ -22,21 +22,21 @@ def run(key, own_keys, until):
 
     def work(worker):
         lock = client.Lock("/bench/" + key + (str(worker) if own_keys else ""))
-        asked = now()
-        while asked < until:
+        requested = now()
+        while requested < until:
             lock.acquire()
             granted = now()
             if int(held_ms):
                 time.sleep(int(held_ms) / 1000)
             released = now()
             lock.release()
-            logs.append([worker, asked, granted, released])
-            asked = now()
+            logs.append([worker, requested, granted, released])
+            requested = now()
 
-    crew = [threading.Thread(target=work, args=(worker,)) for worker in range(int(workers))]
-    for thread in crew:
+    threads = [threading.Thread(target=work, args=(worker,)) for worker in range(int(workers))]
+    for thread in threads:
         thread.start()
-    for thread in crew:
+    for thread in threads:
         thread.join()
     return logs
 

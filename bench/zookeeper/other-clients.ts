@@ -2,25 +2,25 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { foreignPrograms } from '../../test/support/lock-clients/client-programs.js';
-import type { CrowdLog } from '../support/crowd.js';
-import type { StartingLine } from '../support/starting-line.js';
-import type { ZookeeperCrowd } from './crowd.work.js';
+import type { GrantLog } from '../support/workload.js';
+import type { StartBarrier } from '../support/start-barrier.js';
+import type { ZookeeperWorkload } from './workers.work.js';
 
 /** Lock clients in other languages. Each function returns the command that starts the client's process. */
-export const FOREIGN = {
-  curator: () => foreignPrograms.curator('bench/zookeeper/CuratorCrowd.java'),
-  kazoo: () => foreignPrograms.kazoo('bench/zookeeper/kazoo_crowd.py'),
+export const OTHER_CLIENTS = {
+  curator: () => foreignPrograms.curator('bench/zookeeper/CuratorWorkers.java'),
+  kazoo: () => foreignPrograms.kazoo('bench/zookeeper/kazoo_workers.py'),
 };
 
 /** A grant as the Java and Python programs print it. */
-type Grant = readonly [worker: number, asked: number, granted: number, released: number];
+type Grant = readonly [worker: number, requested: number, granted: number, released: number];
 
-export async function foreignCrowd(
-  client: keyof typeof FOREIGN,
-  { url, key, workers, ownKeys, ms, holdMs = 0, warmUpMs }: ZookeeperCrowd,
-  barrier: StartingLine,
-): Promise<CrowdLog> {
-  const [program = '', ...args] = await FOREIGN[client]();
+export async function runOtherClient(
+  client: keyof typeof OTHER_CLIENTS,
+  { url, key, workers, ownKeys, ms, holdMs = 0, warmUpMs }: ZookeeperWorkload,
+  barrier: StartBarrier,
+): Promise<GrantLog> {
+  const [program = '', ...args] = await OTHER_CLIENTS[client]();
   const settings = [new URL(url).host, key, workers, ownKeys, ms, holdMs, warmUpMs].map(String);
   const child = spawn(program, [...args, ...settings], { stdio: ['pipe', 'pipe', 'inherit'] });
   const exit = once(child, 'exit');
@@ -28,7 +28,7 @@ export async function foreignCrowd(
   const lines = createInterface({ input: child.stdout });
   lines.on('line', (text) => {
     if (text !== 'ready') output.push(text);
-    else barrier.arrived();
+    else barrier.arrive();
   });
   const startAt = await barrier.startAt;
   child.stdin.end(`${String(startAt)}\n`);
@@ -38,8 +38,8 @@ export async function foreignCrowd(
   const grants = JSON.parse(output[0]) as Grant[];
   const column = (at: 0 | 1 | 2 | 3): Float64Array => Float64Array.from(grants, (grant) => grant[at]);
   return {
-    ...{ startAt, worker: column(0), asked: column(1), granted: column(2), released: column(3) },
+    ...{ startAt, worker: column(0), requested: column(1), granted: column(2), released: column(3) },
     token: new Float64Array(grants.length).fill(NaN),
-    ...{ lost: 0, timedOut: 0, expired: 0 },
+    ...{ lostUpdates: 0, timedOut: 0, expired: 0 },
   };
 }

@@ -1,22 +1,22 @@
-import { acquireFor, contestantModule, type ContestantSettings } from '../support/contestant.js';
-import { type Crowd, type CrowdLog, runCrowd } from '../support/crowd.js';
-import type { Entrant } from '../support/entrant.js';
+import { acquireOrThrow, loadAdapter, type AdapterSettings } from '../support/adapter.js';
+import { type Workload, type GrantLog, runWorkload } from '../support/workload.js';
+import type { Subject } from '../support/subject.js';
 
-export interface ZookeeperCrowd extends Crowd, ContestantSettings {
+export interface ZookeeperWorkload extends Workload, AdapterSettings {
   readonly ownKeys: boolean;
   /** How long each process locks private keys before the measurement, so that JIT compilers can optimise the code. */
   readonly warmUpMs: number;
 }
 
-export async function crowd(input: Entrant & ZookeeperCrowd): Promise<CrowdLog> {
-  const contestant = await (await contestantModule(input.module)).open(input);
+export async function runWorkers(input: Subject & ZookeeperWorkload): Promise<GrantLog> {
+  const adapter = await (await loadAdapter(input.module)).open(input);
   const until = performance.now() + input.warmUpMs;
   const warmUp = async (_: unknown, worker: number): Promise<void> => {
     const key = `warm-up-${String(process.pid)}-${String(worker)}`;
-    while (performance.now() < until) await (await acquireFor(contestant, key))();
+    while (performance.now() < until) await (await acquireOrThrow(adapter, key))();
   };
   await Promise.all(Array.from({ length: input.workers }, warmUp));
-  const log = await runCrowd(contestant, input);
-  await contestant.close();
+  const log = await runWorkload(adapter, input);
+  await adapter.close();
   return log;
 }

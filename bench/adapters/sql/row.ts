@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { openDatabase } from '../../sql/database.js';
-import type { Contestant, ContestantSettings } from '../../support/contestant.js';
+import { openDatabase } from '../../sql/drivers/database.js';
+import type { LockAdapter, AdapterSettings } from '../../support/adapter.js';
 
 const INSERT = {
   name: 'insert',
@@ -11,7 +11,7 @@ export const DELETE = { name: 'delete', text: 'DELETE FROM bare WHERE name = ? A
 /**
  * Baseline for a lock in a table: inserts a row to acquire and deletes it to release. Only works for uncontended keys.
  */
-export async function open({ url, leaseMs, poolSize = 1 }: ContestantSettings, remove = DELETE): Promise<Contestant> {
+export async function open({ url, leaseMs, poolSize = 1 }: AdapterSettings, remove = DELETE): Promise<LockAdapter> {
   const database = await openDatabase({ url, connections: poolSize });
   return {
     acquire: async (key) => {

@@ -1,5 +1,5 @@
-import { engineOf, openDatabase } from '../../sql/database.js';
-import type { Contestant, ContestantSettings } from '../../support/contestant.js';
+import { detectEngine, openDatabase } from '../../sql/drivers/database.js';
+import type { LockAdapter, AdapterSettings } from '../../support/adapter.js';
 
 const STATEMENTS = {
   postgres: {
@@ -16,8 +16,8 @@ const STATEMENTS = {
  * The server's session-level advisory locks. They write nothing to disk, but each holder and waiter needs its own
  * connection.
  */
-export async function open({ url, waitMs, poolSize = 25 }: ContestantSettings): Promise<Contestant> {
-  const { lock, unlock } = STATEMENTS[engineOf(url)];
+export async function open({ url, waitMs, poolSize = 25 }: AdapterSettings): Promise<LockAdapter> {
+  const { lock, unlock } = STATEMENTS[detectEngine(url)];
   const database = await openDatabase({ url, connections: poolSize, lockWaitMs: waitMs });
   return {
     acquire: async (key) => {
@@ -25,7 +25,7 @@ export async function open({ url, waitMs, poolSize = 25 }: ContestantSettings): 
       await session.run(lock, [key]);
       return async () => {
         await session.run(unlock, [key]);
-        session.giveBack();
+        session.release();
         return true;
       };
     },

@@ -2,17 +2,17 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { E_LOCK_NOT_OWNED, Verrou } from '@verrou/core';
 import { knexStore } from '@verrou/core/drivers/knex';
 import knex from 'knex';
-import { engineOf } from '../../sql/database.js';
-import { heldUntil } from '../../support/contestant.js';
-import type { Contestant, ContestantSettings } from '../../support/contestant.js';
+import { detectEngine } from '../../sql/drivers/database.js';
+import { wasStillHeld } from '../../support/adapter.js';
+import type { LockAdapter, AdapterSettings } from '../../support/adapter.js';
 
 /** Knex's own default. */
 const DEFAULT_POOL_SIZE = 10;
 
-export function open({ url, leaseMs, waitMs, retryMs, poolSize = DEFAULT_POOL_SIZE }: ContestantSettings): Contestant {
+export function open({ url, leaseMs, waitMs, retryMs, poolSize = DEFAULT_POOL_SIZE }: AdapterSettings): LockAdapter {
   const { hostname: host, port, username: user, password, pathname } = new URL(url);
   const connection = knex({
-    client: engineOf(url) === 'postgres' ? 'pg' : 'mysql2',
+    client: detectEngine(url) === 'postgres' ? 'pg' : 'mysql2',
     connection: { host, port: Number(port), user, password, database: pathname.slice(1) },
     pool: { min: 0, max: poolSize },
   });
@@ -23,7 +23,7 @@ export function open({ url, leaseMs, waitMs, retryMs, poolSize = DEFAULT_POOL_SI
       const lock = verrou.createLock(key, leaseMs);
       const acquired = await retryOnDeadlock(retryMs, () => lock.acquire({ retry }));
       if (!acquired) return undefined;
-      return () => retryOnDeadlock(retryMs, () => heldUntil(lock.release(), E_LOCK_NOT_OWNED));
+      return () => retryOnDeadlock(retryMs, () => wasStillHeld(lock.release(), E_LOCK_NOT_OWNED));
     },
     close: () => connection.destroy(),
   };

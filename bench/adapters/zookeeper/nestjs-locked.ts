@@ -1,10 +1,10 @@
 import { Locker } from 'nestjs-locked/core';
 import { zookeeper } from 'nestjs-locked/zookeeper';
-import type { Contestant, ContestantSettings } from '../../support/contestant.js';
-import { asContestant } from '../../support/locker.contestant.js';
+import type { LockAdapter, AdapterSettings } from '../../support/adapter.js';
+import { createLockerAdapter } from '../../support/locker.adapter.js';
 
-export function open({ url, leaseMs, waitMs, handOver }: ContestantSettings): Contestant {
-  return asContestant(
+export function open({ url, leaseMs, waitMs, handOver }: AdapterSettings): LockAdapter {
+  return createLockerAdapter(
     new Locker(zookeeper({ url, root: '/bench' }), {
       lease: leaseMs,
       wait: waitMs,

@@ -1,17 +1,17 @@
 import { closeSync, openSync, readSync, writeSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { acquireFor, contestantModule, type ContestantSettings } from '../support/contestant.js';
-import { monotonicMs } from '../support/monotonic.js';
-import { started } from '../support/starting-line.js';
-import type { Entrant } from '../support/entrant.js';
+import { acquireOrThrow, loadAdapter, type AdapterSettings } from '../../support/adapter.js';
+import { monotonicMs } from '../../support/monotonic.js';
+import { waitForStart } from '../../support/start-barrier.js';
+import type { Subject } from '../../support/subject.js';
 
-export interface Buyers extends Entrant, ContestantSettings {
+export interface SaleOptions extends Subject, AdapterSettings {
   readonly buyers: number;
   /** A file that stores the stock as one 32-bit integer. */
   readonly file: string;
 }
 
-export interface Bought {
+export interface SaleResult {
   readonly sold: number;
   readonly timedOut: number;
   readonly expired: number;
@@ -22,16 +22,16 @@ export interface Bought {
  * Runs concurrent buyers. Each reads the stock, waits 1 ms and writes it back decremented. If the stock is 0, the buyer
  * releases the lock immediately.
  */
-export async function buy({ buyers, file, module, ...settings }: Buyers): Promise<Bought> {
-  const contestant = await (await contestantModule(module)).open(settings);
-  const release = await acquireFor(contestant, `warm-up ${String(process.pid)}`);
+export async function buy({ buyers, file, module, ...settings }: SaleOptions): Promise<SaleResult> {
+  const adapter = await (await loadAdapter(module)).open(settings);
+  const release = await acquireOrThrow(adapter, `warm-up ${String(process.pid)}`);
   await release();
   const fd = openSync(file, 'r+');
   let sold = 0;
   let timedOut = 0;
   let expired = 0;
   const buyer = async (): Promise<void> => {
-    const releaseSale = await contestant.acquire('sale');
+    const releaseSale = await adapter.acquire('sale');
     if (!releaseSale) {
       timedOut++;
       return;
@@ -47,10 +47,10 @@ export async function buy({ buyers, file, module, ...settings }: Buyers): Promis
     }
     if (!(await releaseSale())) expired++;
   };
-  const startAt = await started();
+  const startAt = await waitForStart();
   await Promise.all(Array.from({ length: buyers }, buyer));
   const elapsedMs = monotonicMs() - startAt;
   closeSync(fd);
-  await contestant.close();
+  await adapter.close();
   return { sold, timedOut, expired, elapsedMs };
 }

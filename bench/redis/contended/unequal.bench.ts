@@ -1,18 +1,18 @@
-import type { Bench } from '../support/bench.js';
-import { rateOf, waitsOf } from '../support/crowd.figures.js';
-import { percentile } from '../support/statistics.js';
-import { crowds } from './crowds.js';
-import { ourField } from './field.js';
+import type { Benchmark } from '../../support/benchmark.js';
+import { getGrantRate, listWaitTimes } from '../../support/grant-metrics.js';
+import { percentile } from '../../support/statistics.js';
+import { runProcesses } from '../support/run-processes.js';
+import { nestjsLockedCases } from '../support/cases.js';
 
 const BUSY_WORKERS = 100;
 
-export const redisUnequal: Bench = {
+export const redisUnequal: Benchmark = {
   name: `Redis, one key, ${String(BUSY_WORKERS)} workers in one process against 1 in another`,
   settings: `wait time of the single worker; its fair share is one turn in ${String(BUSY_WORKERS + 1)} at the total grant rate; nestjs-locked: 64 turns, 25 ms`,
-  contestants: ourField(async (entrant, { ms }) => {
-    const { logs } = await crowds(entrant, { processes: [BUSY_WORKERS, 1], ms });
-    const waits = waitsOf(logs.slice(1));
-    const rate = rateOf(logs, ms);
+  cases: nestjsLockedCases(async (subject, { ms }) => {
+    const { logs } = await runProcesses(subject, { processes: [BUSY_WORKERS, 1], ms });
+    const waits = listWaitTimes(logs.slice(1));
+    const rate = getGrantRate(logs, ms);
     const shareMs = ((BUSY_WORKERS + 1) / rate) * 1000;
     const meanMs = waits.reduce((sum, wait) => sum + wait, 0) / waits.length;
     return {

@@ -4,12 +4,12 @@ import { runInNewContext } from 'node:vm';
 import { Redis } from 'ioredis';
 import { Locker } from 'nestjs-locked/core';
 import { redis } from 'nestjs-locked/redis';
-import { monotonicMs } from '../support/monotonic.js';
-import { started } from '../support/starting-line.js';
+import { monotonicMs } from '../../support/monotonic.js';
+import { waitForStart } from '../../support/start-barrier.js';
 
 const SAMPLE_MS = 1_000;
 
-export interface Drift {
+export interface DriftOptions {
   readonly url: string;
   readonly workers: number;
   readonly ms: number;
@@ -25,13 +25,13 @@ export interface DriftResult {
  * Contends for one key continuously, and measures how far its tokens run ahead of the server's clock, from which they
  * are derived.
  */
-export async function drift({ url, workers, ms }: Drift): Promise<DriftResult> {
+export async function measureDrift({ url, workers, ms }: DriftOptions): Promise<DriftResult> {
   const locks = new Locker(redis({ url }), { wait: '60s' });
   const client = new Redis(url);
   await locks.using('warm-up', () => undefined);
   const leadsMs: number[] = [];
   let grants = 0;
-  let sampleAt = (await started()) + SAMPLE_MS;
+  let sampleAt = (await waitForStart()) + SAMPLE_MS;
   const until = sampleAt - SAMPLE_MS + ms;
   const worker = async (): Promise<void> => {
     while (monotonicMs() < until) {
@@ -55,19 +55,19 @@ async function getServerTimeMs(client: Redis): Promise<number> {
   return seconds * 1000 + micros / 1000;
 }
 
-export interface Leaks {
+export interface LeakOptions {
   readonly url: string;
   readonly grants: number;
   readonly keys: number;
 }
 
-export interface LeaksResult {
+export interface LeakResult {
   readonly heapBefore: number;
   readonly heapAfter: number;
   readonly serverBefore: number;
   readonly serverAfter: number;
   /** The number of keys that remain on the server, other than token floors. */
-  readonly left: number;
+  readonly remainingKeys: number;
 }
 
 const WORKERS = 500;
@@ -76,7 +76,7 @@ const FLOOR_PREFIX = 'nestjs-locked:floor';
 const SHRINK_MS = 5_000;
 
 /** Acquires and releases many keys, and reports the memory use of client and server before and after. */
-export async function leaks({ url, grants, keys }: Leaks): Promise<LeaksResult> {
+export async function measureLeaks({ url, grants, keys }: LeakOptions): Promise<LeakResult> {
   const locks = new Locker(redis({ url }));
   const client = new Redis(url);
   const grantMany = async (count: number): Promise<void> => {
@@ -91,11 +91,11 @@ export async function leaks({ url, grants, keys }: Leaks): Promise<LeaksResult> 
   await deleteFloorsAndCountKeys(client);
   const [heapBefore, serverBefore] = [getHeapUsed(), await getServerMemory(client)];
   await grantMany(grants);
-  const left = await deleteFloorsAndCountKeys(client);
+  const remainingKeys = await deleteFloorsAndCountKeys(client);
   const [heapAfter, serverAfter] = [getHeapUsed(), await getServerMemory(client)];
   client.disconnect();
   await locks.close();
-  return { heapBefore, heapAfter, serverBefore, serverAfter, left };
+  return { heapBefore, heapAfter, serverBefore, serverAfter, remainingKeys };
 }
 
 /**

@@ -1,7 +1,7 @@
-import type { Bench, Figures, Measure, Scale, Variants } from '../support/bench.js';
-import { CONTROL, type Entrant, OURS } from '../support/entrant.js';
+import type { Benchmark, Metrics, Measure, Scale, Variants } from '../../support/benchmark.js';
+import { CONTROL, type Subject, NESTJS_LOCKED } from '../../support/subject.js';
 
-export type Run = (entrant: Entrant, scale: Scale) => Promise<Figures>;
+export type Run = (subject: Subject, scale: Scale) => Promise<Metrics>;
 
 const RAW = { 'raw SET NX PX': 'raw' };
 const PEERS = {
@@ -18,11 +18,11 @@ export const PEER_SETTINGS =
   'ioredis 5, node-redis 5 for simple-redis-mutex; redlock-universal in its lean mode (it declares Node 22 but runs on 20)';
 
 /** The cases of uncontended benchmarks, where the retry interval has no effect. */
-export function uncontendedField(run: Run): Bench['contestants'] {
+export function uncontendedCases(run: Run): Benchmark['cases'] {
   return {
-    ...fieldAt(10, run),
+    ...pollingCases(10, run),
     'two minimal scripts': (scale) => run({ module: 'minimal-scripts', retryMs: 10 }, scale),
-    [OURS]: (scale) => run({ module: OURS, retryMs: 10 }, scale),
+    [NESTJS_LOCKED]: (scale) => run({ module: NESTJS_LOCKED, retryMs: 10 }, scale),
   };
 }
 
@@ -30,23 +30,23 @@ export function uncontendedField(run: Run): Bench['contestants'] {
  * The cases of contended benchmarks: the polling libraries at each retry interval, nestjs-locked with and without local
  * handover, and the negative control.
  */
-export function contendedField(run: Run): Bench['contestants'] {
+export function contendedCases(run: Run): Benchmark['cases'] {
   return {
     ...mapPollingLibraries((module) => createRetryVariants(module, run)),
-    ...ourField(run),
+    ...nestjsLockedCases(run),
     ...controlCases(run),
   };
 }
 
 /** The polling libraries at one retry interval. */
-export function fieldAt(retryMs: number, run: Run): Bench['contestants'] {
+export function pollingCases(retryMs: number, run: Run): Benchmark['cases'] {
   return mapPollingLibraries((module) => (scale) => run({ module, retryMs }, scale));
 }
 
-export function ourField(run: Run): Readonly<Record<string, Measure>> {
+export function nestjsLockedCases(run: Run): Readonly<Record<string, Measure>> {
   return {
-    [OURS]: (scale) => run({ module: OURS, retryMs: 10 }, scale),
-    [`${OURS}, handover off`]: (scale) => run({ module: OURS, retryMs: 10, handOver: false }, scale),
+    [NESTJS_LOCKED]: (scale) => run({ module: NESTJS_LOCKED, retryMs: 10 }, scale),
+    [`${NESTJS_LOCKED}, handover off`]: (scale) => run({ module: NESTJS_LOCKED, retryMs: 10, handOver: false }, scale),
   };
 }
 
@@ -54,7 +54,7 @@ function controlCases(run: Run): Readonly<Record<string, Measure>> {
   return { 'no lock': (scale) => run({ module: CONTROL, retryMs: 10 }, scale) };
 }
 
-function mapPollingLibraries(createCase: (module: string) => Measure | Variants): Bench['contestants'] {
+function mapPollingLibraries(createCase: (module: string) => Measure | Variants): Benchmark['cases'] {
   return Object.fromEntries(Object.entries({ ...RAW, ...PEERS }).map(([name, module]) => [name, createCase(module)]));
 }
 

@@ -9,7 +9,7 @@ const taskset = (...args: string[]): Promise<{ stdout: string }> => promisify(ex
  * If the benchmark is pinned to some cores (`taskset -c 1 npm run bench`), moves the Redis server to the other cores,
  * so that clients and server do not compete for CPU time. Child processes inherit the benchmark's cores.
  */
-export async function keepApart(client: Redis): Promise<void> {
+export async function pinServerToOtherCores(client: Redis): Promise<void> {
   const coreCount = cpus().length;
   if (process.platform !== 'linux' || availableParallelism() === coreCount) return;
   const { stdout } = await taskset('-p', String(process.pid));

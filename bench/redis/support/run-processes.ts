@@ -1,15 +1,15 @@
-import { inChild } from '../support/child.js';
-import type { CrowdLog } from '../support/crowd.js';
-import { mostInside, twoInside } from '../support/crowd.figures.js';
-import { type Entrant, mustNotHappen, weMustNot } from '../support/entrant.js';
-import { StartingLine } from '../support/starting-line.js';
-import { crowd } from './crowd.work.js';
-import { commandsSent, scriptCommandsOf } from './commands.js';
-import { onRedis } from './on-redis.js';
+import { runInChild } from '../../support/child.js';
+import type { GrantLog } from '../../support/workload.js';
+import { getMaxHolders, countExclusionViolations } from '../../support/grant-metrics.js';
+import { type Subject, assertNoViolations, assertLibraryGuarantee } from '../../support/subject.js';
+import { StartBarrier } from '../../support/start-barrier.js';
+import { runWorkers } from './workers.work.js';
+import { countCommands, listScriptCommands } from './command-count.js';
+import { withRedis } from './with-redis.js';
 
 export const WAIT_MS = 15_000;
 
-export interface Crowds {
+export interface RunOptions {
   /** The number of workers in each process. */
   readonly processes: readonly number[];
   readonly ms: number;
@@ -18,8 +18,8 @@ export interface Crowds {
   readonly permits?: number;
 }
 
-export interface CrowdsResult {
-  readonly logs: readonly CrowdLog[];
+export interface RunResult {
+  readonly logs: readonly GrantLog[];
   /** The commands that all processes sent to the server, divided by the number of grants. */
   readonly commandsPerGrant: number;
   readonly timedOut: number;
@@ -27,24 +27,28 @@ export interface CrowdsResult {
 }
 
 /** Starts a Redis server, and runs processes whose workers all contend for one key. */
-export async function crowds(entrant: Entrant, { processes, ...rest }: Crowds): Promise<CrowdsResult> {
-  return await onRedis(async ({ url, client }) => {
-    const inScripts = await scriptCommandsOf(entrant.module, url);
-    const line = new StartingLine(processes.length);
-    const input = { ...entrant, ...rest, url, key: 'key', leaseMs: 10_000, waitMs: WAIT_MS };
+export async function runProcesses(subject: Subject, { processes, ...rest }: RunOptions): Promise<RunResult> {
+  return await withRedis(async ({ url, client }) => {
+    const scriptCommands = await listScriptCommands(subject.module, url);
+    const barrier = new StartBarrier(processes.length);
+    const input = { ...subject, ...rest, url, key: 'key', leaseMs: 10_000, waitMs: WAIT_MS };
     const [before, logs] = await Promise.all([
-      line.startAt.then(() => commandsSent(client, inScripts)),
-      Promise.all(processes.map((workers) => inChild('redis/crowd.work', crowd, { ...input, workers }, line))),
+      barrier.startAt.then(() => countCommands(client, scriptCommands)),
+      Promise.all(
+        processes.map((workers) =>
+          runInChild('redis/support/workers.work', runWorkers, { ...input, workers }, barrier),
+        ),
+      ),
     ]);
-    const sent = (await commandsSent(client, inScripts)) - before;
+    const sent = (await countCommands(client, scriptCommands)) - before;
     const grants = logs.reduce((sum, { granted }) => sum + granted.length, 0);
     const timedOut = logs.reduce((sum, log) => sum + log.timedOut, 0);
     const expired = logs.reduce((sum, log) => sum + log.expired, 0);
     const { permits } = rest;
-    const tooMany = permits === undefined ? twoInside(logs) : Math.max(0, mostInside(logs) - permits);
-    mustNotHappen('too many concurrent holders', tooMany, entrant);
-    weMustNot('a worker timed out', timedOut, entrant);
-    weMustNot('a lease expired before its release', expired, entrant);
+    const tooMany = permits === undefined ? countExclusionViolations(logs) : Math.max(0, getMaxHolders(logs) - permits);
+    assertNoViolations('too many concurrent holders', tooMany, subject);
+    assertLibraryGuarantee('a worker timed out', timedOut, subject);
+    assertLibraryGuarantee('a lease expired before its release', expired, subject);
     return { logs, commandsPerGrant: sent / grants, timedOut, expired };
   });
 }

@@ -1,6 +1,6 @@
 import { Redis } from 'ioredis';
-import { startServer } from '../../test/support/servers/start-server.js';
-import { keepApart } from './keep-apart.js';
+import { startServer } from '../../../test/support/servers/start-server.js';
+import { pinServerToOtherCores } from './pin-server.js';
 
 export interface BenchServer {
   readonly url: string;
@@ -8,12 +8,12 @@ export interface BenchServer {
 }
 
 /** Runs `work` with a new, empty Redis server that has no persistence and no other clients. */
-export async function onRedis<T>(work: (server: BenchServer) => Promise<T>): Promise<T> {
+export async function withRedis<T>(work: (server: BenchServer) => Promise<T>): Promise<T> {
   const server = await startServer('redis', { ...process.env, LOCKED_REDIS_URL: '' });
   const client = new Redis(server.url);
   try {
     await client.ping();
-    await keepApart(client);
+    await pinServerToOtherCores(client);
     return await work({ url: server.url, client });
   } finally {
     client.disconnect();

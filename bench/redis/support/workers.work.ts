@@ -1,14 +1,14 @@
-import { acquireFor, contestantModule, type ContestantSettings } from '../support/contestant.js';
-import { type Crowd, type CrowdLog, runCrowd } from '../support/crowd.js';
-import type { Entrant } from '../support/entrant.js';
+import { acquireOrThrow, loadAdapter, type AdapterSettings } from '../../support/adapter.js';
+import { type Workload, type GrantLog, runWorkload } from '../../support/workload.js';
+import type { Subject } from '../../support/subject.js';
 
-export type RedisCrowd = Entrant & ContestantSettings & Crowd;
+export type RedisWorkload = Subject & AdapterSettings & Workload;
 
-export async function crowd(input: RedisCrowd): Promise<CrowdLog> {
-  const contestant = await (await contestantModule(input.module)).open(input);
-  const release = await acquireFor(contestant, `warm-up ${String(process.pid)}`);
+export async function runWorkers(input: RedisWorkload): Promise<GrantLog> {
+  const adapter = await (await loadAdapter(input.module)).open(input);
+  const release = await acquireOrThrow(adapter, `warm-up ${String(process.pid)}`);
   await release();
-  const log = await runCrowd(contestant, input);
-  await contestant.close();
+  const log = await runWorkload(adapter, input);
+  await adapter.close();
   return log;
 }

@@ -1,31 +1,31 @@
-import { latency } from '../../test/support/proxy/toxics.js';
-import { TcpProxy } from '../../test/support/proxy/tcp-proxy.js';
-import type { Bench, Measure } from '../support/bench.js';
-import { inChild } from '../support/child.js';
-import { calls, pings } from './far.work.js';
-import { onRedis } from './on-redis.js';
+import { latency } from '../../../test/support/proxy/toxics.js';
+import { TcpProxy } from '../../../test/support/proxy/tcp-proxy.js';
+import type { Benchmark, Measure } from '../../support/benchmark.js';
+import { runInChild } from '../../support/child.js';
+import { timeCalls, timePings } from './latency.work.js';
+import { withRedis } from '../support/with-redis.js';
 
 const LATENCY_MS = 1;
 
-function measureWithLatency(work: typeof calls, awaitRelease = true): Measure {
+function measureWithLatency(work: typeof timeCalls, awaitRelease = true): Measure {
   return ({ ms }) =>
-    onRedis(async ({ url }) => {
+    withRedis(async ({ url }) => {
       const proxy = await TcpProxy.start(url);
       proxy.add(latency({ latencyMs: LATENCY_MS }));
       try {
-        return await inChild('redis/far.work', work, { url: proxy.url, ms, awaitRelease });
+        return await runInChild('redis/uncontended/latency.work', work, { url: proxy.url, ms, awaitRelease });
       } finally {
         await proxy.close();
       }
     });
 }
 
-export const redisFar: Bench = {
+export const redisWithLatency: Benchmark = {
   name: 'Redis with network latency, sequential calls of using(), each on a new key',
   settings: `a proxy delays all data by ${String(LATENCY_MS)} ms in each direction; empty critical section`,
-  contestants: {
-    'one round trip (PING)': measureWithLatency(pings),
-    'nestjs-locked': measureWithLatency(calls),
-    'nestjs-locked, awaitRelease: false': measureWithLatency(calls, false),
+  cases: {
+    'one round trip (PING)': measureWithLatency(timePings),
+    'nestjs-locked': measureWithLatency(timeCalls),
+    'nestjs-locked, awaitRelease: false': measureWithLatency(timeCalls, false),
   },
 };

@@ -1,8 +1,8 @@
 import { Redis } from 'ioredis';
 import { Locker } from 'nestjs-locked/core';
 import { redis } from 'nestjs-locked/redis';
-import type { Figures } from '../support/bench.js';
-import { nameOf, timePairs } from '../support/pairs.js';
+import type { Metrics } from '../../support/benchmark.js';
+import { keyName, timePairs } from '../../support/pairs.js';
 
 interface LatencyOptions {
   readonly url: string;
@@ -10,19 +10,19 @@ interface LatencyOptions {
   readonly awaitRelease: boolean;
 }
 
-export async function pings({ url, ms }: LatencyOptions): Promise<Figures> {
+export async function timePings({ url, ms }: LatencyOptions): Promise<Metrics> {
   const client = new Redis(url);
-  const figures = await timePairs(ms, async () => {
+  const metrics = await timePairs(ms, async () => {
     await client.ping();
   });
   await client.quit();
-  return figures;
+  return metrics;
 }
 
-export async function calls({ url, ms, awaitRelease }: LatencyOptions): Promise<Figures> {
+export async function timeCalls({ url, ms, awaitRelease }: LatencyOptions): Promise<Metrics> {
   const locks = new Locker(redis({ url }));
   let call = 0;
-  const figures = await timePairs(ms, () => locks.using(nameOf(call++), { awaitRelease }, () => undefined));
+  const metrics = await timePairs(ms, () => locks.using(keyName(call++), { awaitRelease }, () => undefined));
   await locks.close();
-  return figures;
+  return metrics;
 }

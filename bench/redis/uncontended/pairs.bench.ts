@@ -1,31 +1,44 @@
-import type { Bench } from '../support/bench.js';
-import { inChild } from '../support/child.js';
-import { PEER_SETTINGS, uncontendedField } from './field.js';
-import { scriptCommandsOf } from './commands.js';
-import { onRedis } from './on-redis.js';
-import { manyPairs, onePair } from './pairs.work.js';
+import type { Benchmark } from '../../support/benchmark.js';
+import { runInChild } from '../../support/child.js';
+import { PEER_SETTINGS, uncontendedCases } from '../support/cases.js';
+import { listScriptCommands } from '../support/command-count.js';
+import { withRedis } from '../support/with-redis.js';
+import { measureManyKeys, measureOneKey } from './pairs.work.js';
 
 const KEYS = 64;
 const TIMES = { leaseMs: 10_000, waitMs: 15_000 };
 
-export const redisUncontended: Bench = {
+export const redisUncontended: Benchmark = {
   name: 'Redis, one process, one uncontended key',
   settings: `commands counted by the server; ${PEER_SETTINGS}`,
-  contestants: uncontendedField((entrant, { ms }) =>
-    onRedis(async ({ url }) => {
-      const inScripts = await scriptCommandsOf(entrant.module, url);
-      return await inChild('redis/pairs.work', onePair, { ...entrant, ...TIMES, url, inScripts, ms });
+  cases: uncontendedCases((subject, { ms }) =>
+    withRedis(async ({ url }) => {
+      const scriptCommands = await listScriptCommands(subject.module, url);
+      return await runInChild('redis/uncontended/pairs.work', measureOneKey, {
+        ...subject,
+        ...TIMES,
+        url,
+        scriptCommands,
+        ms,
+      });
     }),
   ),
 };
 
-export const redisDistinct: Bench = {
+export const redisDistinct: Benchmark = {
   name: `Redis, one process, ${String(KEYS)} workers, one key per worker`,
   settings: `commands counted by the server; ${PEER_SETTINGS}`,
-  contestants: uncontendedField((entrant, { ms }) =>
-    onRedis(async ({ url }) => {
-      const inScripts = await scriptCommandsOf(entrant.module, url);
-      return await inChild('redis/pairs.work', manyPairs, { ...entrant, ...TIMES, url, inScripts, ms, keys: KEYS });
+  cases: uncontendedCases((subject, { ms }) =>
+    withRedis(async ({ url }) => {
+      const scriptCommands = await listScriptCommands(subject.module, url);
+      return await runInChild('redis/uncontended/pairs.work', measureManyKeys, {
+        ...subject,
+        ...TIMES,
+        url,
+        scriptCommands,
+        ms,
+        keys: KEYS,
+      });
     }),
   ),
 };

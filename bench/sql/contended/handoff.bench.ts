@@ -1,62 +1,62 @@
-import type { SqlEngine } from '../../test/support/servers/sql-engines.js';
-import type { Bench, Figures, Measure } from '../support/bench.js';
-import { inChild } from '../support/child.js';
-import { holdsOf } from '../support/crowd.figures.js';
-import { StartingLine } from '../support/starting-line.js';
-import { percentile } from '../support/statistics.js';
-import { crowds } from './crowds.js';
-import { contendedField, type SqlRun, TITLES } from './field.js';
-import { askNothing, listen, notify } from './hand-off.work.js';
-import { onSql } from './on-sql.js';
+import type { SqlEngine } from '../../../test/support/servers/sql-engines.js';
+import type { Benchmark, Metrics, Measure } from '../../support/benchmark.js';
+import { runInChild } from '../../support/child.js';
+import { listGrants } from '../../support/grant-metrics.js';
+import { StartBarrier } from '../../support/start-barrier.js';
+import { percentile } from '../../support/statistics.js';
+import { runProcesses } from '../support/run-processes.js';
+import { contendedCases, type SqlRun, ENGINE_NAMES } from '../support/cases.js';
+import { timeRoundTrips, listen, notify } from './handoff.work.js';
+import { withSqlServer } from '../support/with-sql-server.js';
 
 /** Long enough for the other process to request the key again and start waiting. */
 const HOLD_MS = 2;
 
 const measureNotify: Measure = ({ ms }) =>
-  onSql('postgres', async (url) => {
-    const input = { url, ms, everyMs: HOLD_MS };
-    const line = new StartingLine(2);
+  withSqlServer('postgres', async (url) => {
+    const input = { url, ms, intervalMs: HOLD_MS };
+    const barrier = new StartBarrier(2);
     const [delays] = await Promise.all([
-      inChild('sql/hand-off.work', listen, input, line),
-      inChild('sql/hand-off.work', notify, input, line),
+      runInChild('sql/contended/handoff.work', listen, input, barrier),
+      runInChild('sql/contended/handoff.work', notify, input, barrier),
     ]);
     return toDelayMetrics(delays);
   });
 
 const measureRoundTrip: Measure = ({ ms }) =>
-  onSql('mariadb', async (url) =>
-    toDelayMetrics(await inChild('sql/hand-off.work', askNothing, { url, ms, everyMs: HOLD_MS })),
+  withSqlServer('mariadb', async (url) =>
+    toDelayMetrics(await runInChild('sql/contended/handoff.work', timeRoundTrips, { url, ms, intervalMs: HOLD_MS })),
   );
 
-const BASELINES: Readonly<Record<SqlEngine, Bench['contestants']>> = {
+const BASELINES: Readonly<Record<SqlEngine, Benchmark['cases']>> = {
   postgres: { 'a bare NOTIFY → notification': measureNotify },
   // MariaDB has no notifications, so its baseline is one round trip.
   mariadb: { 'a bare SELECT 1': measureRoundTrip },
 };
 
-const measureHandoff: SqlRun = async (engine, entrant, { ms }) => {
+const measureHandoff: SqlRun = async (engine, subject, { ms }) => {
   const size = { processes: 2, workers: 1, ms, holdMs: HOLD_MS };
-  const { logs, statementsPerGrant } = await crowds(engine, entrant, size);
-  const holds = holdsOf(logs);
-  const delays = holds.flatMap(({ process, granted }, i) => {
-    const previous = holds[i - 1];
+  const { logs, statementsPerGrant } = await runProcesses(engine, subject, size);
+  const grants = listGrants(logs);
+  const delays = grants.flatMap(({ process, granted }, i) => {
+    const previous = grants[i - 1];
     return previous && previous.process !== process ? granted - previous.released : [];
   });
   return { ...toDelayMetrics(delays), 'statements/grant': statementsPerGrant };
 };
 
-function toDelayMetrics(delaysMs: readonly number[]): Figures {
+function toDelayMetrics(delaysMs: readonly number[]): Metrics {
   const micros = delaysMs.map((delay) => delay * 1000);
   return { 'p50 µs': percentile(micros, 50), 'p99 µs': percentile(micros, 99), handoffs: micros.length };
 }
 
-export function sqlHandOff(engine: SqlEngine): Bench {
+export function sqlHandoff(engine: SqlEngine): Benchmark {
   return {
-    name: `${TITLES[engine]}, handoff of one key between processes, 2 processes × 1 worker`,
+    name: `${ENGINE_NAMES[engine]}, handoff of one key between processes, 2 processes × 1 worker`,
     settings:
       `held ${String(HOLD_MS)} ms; from just before the release to the grant in the other process; ` +
       'Verrou at the best of 1, 10 and 50 ms',
     better: 'less',
-    contestants: { ...BASELINES[engine], ...contendedField(engine, measureHandoff) },
+    cases: { ...BASELINES[engine], ...contendedCases(engine, measureHandoff) },
   };
 }

@@ -8,7 +8,7 @@ export interface Statement {
 /** A connection that is reserved for one caller until it is released. */
 export interface Session {
   run(statement: Statement, values?: readonly unknown[]): Promise<unknown>;
-  giveBack(): void;
+  release(): void;
 }
 
 /** A minimal driver wrapper. Each statement is prepared once per connection, and then takes one round trip. */

@@ -8,7 +8,7 @@ export async function openMariadb({ url, connections }: DatabaseSettings): Promi
     await run({ name: 'connect', text: 'SELECT 1' });
     return {
       run,
-      borrow: () => Promise.resolve({ run, giveBack: () => undefined }),
+      borrow: () => Promise.resolve({ run, release: () => undefined }),
       close: () => closeConnection(connection),
     };
   }
@@ -19,7 +19,7 @@ export async function openMariadb({ url, connections }: DatabaseSettings): Promi
       new Promise((resolve, reject) => {
         pool.getConnection((error, connection) => {
           if (error) reject(error);
-          else resolve({ run: createRunner(connection), giveBack: () => connection.release() });
+          else resolve({ run: createRunner(connection), release: () => connection.release() });
         });
       }),
     close: () => closeConnection(pool),

@@ -9,14 +9,14 @@ export async function openPostgres({ url, connections, lockWaitMs }: DatabaseSet
     const client = new pg.Client(config);
     await client.connect();
     const run = createRunner(client);
-    return { run, borrow: () => Promise.resolve({ run, giveBack: () => undefined }), close: () => client.end() };
+    return { run, borrow: () => Promise.resolve({ run, release: () => undefined }), close: () => client.end() };
   }
   const pool = new pg.Pool({ ...config, max: connections });
   return {
     run: createRunner(pool),
     borrow: async () => {
       const client = await pool.connect();
-      return { run: createRunner(client), giveBack: () => client.release() };
+      return { run: createRunner(client), release: () => client.release() };
     },
     close: () => pool.end(),
   };

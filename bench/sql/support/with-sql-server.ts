@@ -1,6 +1,6 @@
 import { lockTableDdl } from 'nestjs-locked/typeorm';
-import { SqlServer } from '../../test/support/servers/sql-server.js';
-import type { SqlEngine } from '../../test/support/servers/sql-engines.js';
+import { SqlServer } from '../../../test/support/servers/sql-server.js';
+import type { SqlEngine } from '../../../test/support/servers/sql-engines.js';
 
 /** Enough for a connection per waiter. */
 const MAX_CONNECTIONS = '200';
@@ -9,7 +9,7 @@ const MAX_CONNECTIONS = '200';
  * Runs `work` with a new database server that has the engine's defaults, so it flushes every commit to disk. The URL
  * has administrator privileges, because Verrou creates its own table.
  */
-export async function onSql<T>(engine: SqlEngine, work: (url: string) => Promise<T>): Promise<T> {
+export async function withSqlServer<T>(engine: SqlEngine, work: (url: string) => Promise<T>): Promise<T> {
   const server = await SqlServer.start(engine, { config: { max_connections: MAX_CONNECTIONS }, syncs: true });
   try {
     for (const table of ['nestjs_locked', 'bare']) await server.createTable(lockTableDdl(engine, table), table);

@@ -1,27 +1,27 @@
-import { acquireFor, contestantModule, type ContestantSettings } from '../support/contestant.js';
-import { type Crowd, type CrowdLog, runCrowd } from '../support/crowd.js';
-import type { Entrant } from '../support/entrant.js';
-import { countStatements } from './statements.js';
+import { acquireOrThrow, loadAdapter, type AdapterSettings } from '../../support/adapter.js';
+import { type Workload, type GrantLog, runWorkload } from '../../support/workload.js';
+import type { Subject } from '../../support/subject.js';
+import { countStatements } from './statement-count.js';
 
-export type SqlCrowd = Entrant & ContestantSettings & Crowd;
+export type SqlWorkload = Subject & AdapterSettings & Workload;
 
-export interface SqlCrowdResult {
-  readonly log: CrowdLog;
+export interface SqlWorkloadResult {
+  readonly log: GrantLog;
   readonly statements: number;
 }
 
-export async function crowd(input: SqlCrowd): Promise<SqlCrowdResult> {
+export async function runWorkers(input: SqlWorkload): Promise<SqlWorkloadResult> {
   const statements = countStatements();
-  const contestant = await (await contestantModule(input.module)).open(input);
+  const adapter = await (await loadAdapter(input.module)).open(input);
   // Warm up concurrently, so that adapters that need a connection per worker open them all before the start.
   const warmUp = async (_: unknown, worker: number): Promise<void> => {
-    const release = await acquireFor(contestant, `warm-up ${String(process.pid)} ${String(worker)}`);
+    const release = await acquireOrThrow(adapter, `warm-up ${String(process.pid)} ${String(worker)}`);
     await release();
   };
   await Promise.all(Array.from({ length: input.workers }, warmUp));
   const before = statements();
-  const log = await runCrowd(contestant, input);
+  const log = await runWorkload(adapter, input);
   const sent = statements() - before;
-  await contestant.close();
+  await adapter.close();
   return { log, statements: sent };
 }

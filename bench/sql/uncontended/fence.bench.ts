@@ -1,19 +1,19 @@
-import type { SqlEngine } from '../../test/support/servers/sql-engines.js';
-import type { Bench, Measure } from '../support/bench.js';
-import { inChild } from '../support/child.js';
-import { sell } from './fence.work.js';
-import { TITLES } from './field.js';
-import { onSql } from './on-sql.js';
+import type { SqlEngine } from '../../../test/support/servers/sql-engines.js';
+import type { Benchmark, Measure } from '../../support/benchmark.js';
+import { runInChild } from '../../support/child.js';
+import { timeTransactions } from './fence.work.js';
+import { ENGINE_NAMES } from '../support/cases.js';
+import { withSqlServer } from '../support/with-sql-server.js';
 
-export function sqlFence(engine: SqlEngine): Bench {
+export function sqlFence(engine: SqlEngine): Benchmark {
   const measure =
     (fenced: boolean): Measure =>
     ({ ms }) =>
-      onSql(engine, (url) => inChild('sql/fence.work', sell, { url, ms, fenced }));
+      withSqlServer(engine, (url) => runInChild('sql/uncontended/fence.work', timeTransactions, { url, ms, fenced }));
   return {
-    name: `${TITLES[engine]}, sequential transactions that each update one row`,
+    name: `${ENGINE_NAMES[engine]}, sequential transactions that each update one row`,
     settings:
       'through TypeORM, server defaults; statements counted in the driver, including START TRANSACTION and COMMIT',
-    contestants: { 'plain transaction': measure(false), fencedTransaction: measure(true) },
+    cases: { 'plain transaction': measure(false), fencedTransaction: measure(true) },
   };
 }

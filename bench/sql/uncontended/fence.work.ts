@@ -3,21 +3,21 @@ import { fenceTableDdl } from 'nestjs-locked/fencing';
 import { memory } from 'nestjs-locked/memory';
 import { fencedTransaction } from 'nestjs-locked/typeorm';
 import { DataSource, type EntityManager } from 'typeorm';
-import type { Figures } from '../support/bench.js';
-import { timePairs } from '../support/pairs.js';
-import { engineOf } from './database.js';
-import { countStatements } from './statements.js';
+import type { Metrics } from '../../support/benchmark.js';
+import { timePairs } from '../../support/pairs.js';
+import { detectEngine } from '../drivers/database.js';
+import { countStatements } from '../support/statement-count.js';
 
-export interface Transactions {
+export interface TransactionOptions {
   readonly url: string;
   readonly ms: number;
   readonly fenced: boolean;
 }
 
 /** Measures sequential transactions that each update one row and commit. */
-export async function sell({ url, ms, fenced }: Transactions): Promise<Figures> {
+export async function timeTransactions({ url, ms, fenced }: TransactionOptions): Promise<Metrics> {
   const statements = countStatements();
-  const engine = engineOf(url);
+  const engine = detectEngine(url);
   const dataSource = new DataSource({ type: engine, url });
   await dataSource.initialize();
   await dataSource.query(fenceTableDdl(engine));
