@@ -1,0 +1,4 @@
+// oxlint-disable-next-line typescript/no-explicit-any -- matches the declaration in BullMQ
+export declare class Job<T = any> {
+  data: T;
+}
