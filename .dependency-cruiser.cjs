@@ -1,18 +1,21 @@
-// Who may import whom: the table of docs/internals/architecture.md. Type imports count: they end up in the published types.
+// Enforces the import rules of docs/internals/architecture.md. Type imports count too, because they end up in the
+// published types.
 
 const CORE = '^lib/core/';
 const FENCING = '^lib/fencing/(?!typeorm/)';
-const FENCED = '^lib/fencing/typeorm/';
-const NEST_PART = ['^lib/nest/', '^lib/[^/]+$'];
-/** From the URL of a store to its code. */
+const FENCED_TRANSACTIONS = '^lib/fencing/typeorm/';
+const NEST_LAYER = ['^lib/nest/', '^lib/[^/]+$'];
+/** The module that loads a backend for a URL. */
 const LOADER = '^lib/backends/backend\\.loader\\.ts$';
 const NEST = ['(^|/)node_modules/@nestjs/(common|core)/', '(^|/)node_modules/rxjs/'];
-/** Nest's own lock module, which few applications have. */
+/** The lock module of NestJS itself, an optional peer that few applications install. */
 const NEST_LOCKS = '(^|/)@nestjs/locks(/|$)';
 const npm = (...names) => names.map((name) => `(^|/)node_modules/(@types/)?${name}/`);
 
-/** All that `from` may import is `to` (paths after resolution) and, unless it is `pure`, Node's own modules. */
-const only = (name, from, to, { pure = false } = {}) => ({
+/**
+ * Creates a rule that lets `from` import only `to` (resolved paths) and, unless `pure` is set, Node's built-in modules.
+ */
+const allowOnly = (name, from, to, { pure = false } = {}) => ({
   name,
   severity: 'error',
   from: { path: from },
@@ -21,70 +24,74 @@ const only = (name, from, to, { pure = false } = {}) => ({
 
 module.exports = {
   forbidden: [
-    only('core-stands-alone', CORE, [CORE, ...npm('ms')]),
-    only('keys-are-pure', '^lib/keys/', ['^lib/keys/', '^lib/core/(contract/errors|util/edit-distance)\\.ts$'], {
+    allowOnly('core-needs-only-ms', CORE, [CORE, ...npm('ms')]),
+    allowOnly('keys-are-pure', '^lib/keys/', ['^lib/keys/', '^lib/core/(contract/errors|util/edit-distance)\\.ts$'], {
       pure: true,
     }),
-    only('sql-needs-only-core', '^lib/sql-common/', ['^lib/sql-common/', CORE], { pure: true }),
-    only('fencing-needs-no-driver', FENCING, [FENCING, '^lib/sql-common/', CORE]),
-    only('fenced-transactions-need-no-backend', FENCED, ['^lib/(fencing|sql-common)/', CORE, ...npm('typeorm')]),
-    only('memory-needs-only-core', '^lib/backends/memory/', ['^lib/backends/memory/', CORE]),
-    only('redis-needs-only-core-and-ioredis', '^lib/backends/redis/', [
+    allowOnly('sql-needs-only-core', '^lib/sql-common/', ['^lib/sql-common/', CORE], { pure: true }),
+    allowOnly('fencing-needs-no-driver', FENCING, [FENCING, '^lib/sql-common/', CORE]),
+    allowOnly('fenced-transactions-need-no-backend', FENCED_TRANSACTIONS, [
+      '^lib/(fencing|sql-common)/',
+      CORE,
+      ...npm('typeorm'),
+    ]),
+    allowOnly('memory-needs-only-core', '^lib/backends/memory/', ['^lib/backends/memory/', CORE]),
+    allowOnly('redis-needs-only-core-and-ioredis', '^lib/backends/redis/', [
       '^lib/backends/redis/',
       CORE,
       ...npm('ioredis'),
     ]),
-    only('sql-stores-need-only-core-and-drivers', '^lib/backends/sql/', [
+    allowOnly('sql-backends-need-only-core-and-drivers', '^lib/backends/sql/', [
       '^lib/backends/sql/',
       '^lib/sql-common/',
       CORE,
       ...npm('pg', 'mysql2', 'better-sqlite3', 'libsql'),
     ]),
-    only('typeorm-needs-only-core-and-typeorm', '^lib/backends/typeorm/', [
+    allowOnly('typeorm-needs-only-core-and-typeorm', '^lib/backends/typeorm/', [
       '^lib/backends/(sql|typeorm)/',
       '^lib/(fencing|sql-common)/',
       CORE,
       ...npm('typeorm'),
     ]),
-    only('zookeeper-needs-only-core-and-its-client', '^lib/backends/zookeeper/', [
+    allowOnly('zookeeper-needs-only-core-and-its-client', '^lib/backends/zookeeper/', [
       '^lib/backends/zookeeper/',
       CORE,
       ...npm('node-zookeeper-client'),
     ]),
-    only('testing-needs-no-peer-but-nest', '^lib/testing/', [
+    allowOnly('testing-needs-only-nest-peers', '^lib/testing/', [
       '^lib/(?!backends/(?!memory/)|fencing/typeorm/)',
       ...NEST,
     ]),
-    only('nest-part-loads-no-store', NEST_PART, [
-      ...NEST_PART,
+    allowOnly('nest-layer-imports-no-driver', NEST_LAYER, [
+      ...NEST_LAYER,
       '^lib/(core|keys|backends/memory)/',
-      // A backend given as a URL is loaded by `import()`; the rule below refuses the static form.
+      // A backend that is configured by URL is loaded with `import()`. A rule below forbids static imports.
       '^lib/backends/',
-      FENCED,
+      FENCED_TRANSACTIONS,
       ...NEST,
       ...npm('croner'),
       NEST_LOCKS,
     ]),
     {
-      name: 'only-its-store-needs-nestjs-locks',
+      name: 'only-the-adapter-imports-nestjs-locks',
       severity: 'error',
       from: { pathNot: '^lib/nest/nestjs-locks/' },
       to: { path: NEST_LOCKS },
     },
     {
-      name: 'nothing-loads-the-store-of-nestjs-locks',
+      name: 'nothing-imports-the-nestjs-locks-adapter',
       severity: 'error',
       from: { pathNot: '^lib/nest/nestjs-locks/' },
       to: { path: '^lib/nest/nestjs-locks/' },
     },
     {
-      name: 'nest-part-loads-stores-by-import-call',
+      name: 'nest-layer-loads-backends-dynamically',
       severity: 'error',
-      from: { path: [...NEST_PART, LOADER] },
-      to: { path: ['^lib/backends/(?!memory/)', FENCED], pathNot: LOADER, dynamic: false },
+      from: { path: [...NEST_LAYER, LOADER] },
+      to: { path: ['^lib/backends/(?!memory/)', FENCED_TRANSACTIONS], pathNot: LOADER, dynamic: false },
     },
     {
-      name: 'sample-uses-the-package-by-its-name',
+      name: 'sample-imports-the-package-by-name',
       severity: 'error',
       from: { path: '^sample-app/' },
       to: { path: ['^lib/', '^dist/'], dependencyTypes: ['local'] },
@@ -96,14 +103,14 @@ module.exports = {
       to: { path: '^sample-app/(?!app/)' },
     },
     {
-      name: 'nothing-private-of-nest',
+      name: 'no-private-nest-imports',
       severity: 'error',
       from: { path: '^(lib|sample-app)/' },
       to: { path: '(^|/)@nestjs/[^/]+/(?!(dist/)?index\\.(js|d\\.ts)$)' },
     },
     {
-      // Decorator metadata reads its classes while modules load: in a circle one of them is not there yet.
-      name: 'no-circle',
+      // Decorator metadata references classes while modules load. In a cycle, one of the classes is still undefined.
+      name: 'no-circular',
       severity: 'error',
       from: {},
       to: { circular: true },

@@ -1,5 +1,6 @@
-# Stores to play with: `docker compose up --wait redis`. Nothing here is needed: tests start servers of their own.
-# A port of 0 lets Docker choose a free one; all listen on this machine only, and nothing outlives `down`.
+# Backends for local experiments: `docker compose up --wait redis`. The tests start their own servers, and only use
+# this file if a server program is not installed. Set a port variable to 0 to let Docker choose a free port. All
+# services listen on the loopback interface only, and `docker compose down` discards their data.
 services:
   redis:
     image: redis:7-alpine

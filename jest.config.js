@@ -4,11 +4,12 @@ export default {
   testEnvironment: './test/support/jest/environment.mjs',
   // Independent of the number of cores: specs start their own servers and processes, and mostly wait.
   maxWorkers: 4,
-  // A bound for what hangs, wide enough for a busy machine; no test measures time by it.
+  // Only detects hanging tests, and is generous enough for a busy machine. No test uses it to check timing.
   testTimeout: 30_000,
-  // A process that keeps the modules of every spec stands still for longer and longer to collect its garbage.
+  // Workers retain the modules of every spec, so their garbage collection pauses grow until they are restarted.
   workerIdleMemoryLimit: '512MB',
-  // Disconnecting a socket that is already closed leaves a two-second timer in ioredis. Longer-lived handles are still reported.
+  // Disconnecting a socket that is already closed leaves a two-second timer in ioredis. Longer-lived handles are still
+  // reported.
   workerGracefulExitTimeout: 5_000,
   testSequencer: './test/support/jest/sequencer.mjs',
   roots: ['<rootDir>/test'],
@@ -32,7 +33,7 @@ export default {
     '^nestjs-locked$': '<rootDir>/lib/index.ts',
     '^nestjs-locked/(core|fencing|testing)$': '<rootDir>/lib/$1/index.ts',
     '^nestjs-locked/nestjs-locks$': '<rootDir>/lib/nest/nestjs-locks/index.ts',
-    // A stand-in: the registry does not have the package yet.
+    // A stub, because the package is not in the npm registry yet.
     '^@nestjs/locks$': '<rootDir>/test/support/nestjs-locks/index.js',
     '^nestjs-locked/(memory|redis|typeorm|zookeeper)$': '<rootDir>/lib/backends/$1/index.ts',
     '^nestjs-locked/(postgres|mysql|sqlite)$': '<rootDir>/lib/backends/sql/$1/index.ts',

@@ -14,15 +14,15 @@ export default {
       testTimeout: 20_000,
       globalSetup: null,
     },
-    // Which tests reach a change is known from the first run, better than from the imports.
+    // The coverage of the initial run selects the tests for a mutant more precisely than the import graph.
     enableFindRelatedTests: false,
   },
   coverageAnalysis: 'perTest',
-  // Broken code mostly waits in vain, and takes no core for that.
+  // Most mutants make a test wait until it times out, which uses no CPU.
   concurrency: 3 * availableParallelism(),
-  // Every run loads modules, and Jest never lets go of all of them.
+  // Restart the runners regularly, because Jest leaks some modules on every run.
   maxTestRunnerReuse: 100,
-  // For code that runs in circles, not for a machine that is busy; what waits in vain fails its test before.
+  // Catches infinite loops, with headroom for a busy machine. A mutant that only waits hits the test timeout first.
   timeoutMS: 60_000,
   ignorePatterns: ['.nodes', '.tmp', 'bench', 'coverage', 'docs', 'sample-app', 'tools'],
   tempDirName: 'coverage/stryker/sandbox',
@@ -31,6 +31,6 @@ export default {
   htmlReporter: { fileName: 'coverage/stryker/report.html' },
   jsonReporter: { fileName: 'coverage/stryker/report.json' },
   thresholds: { high: 90, low: 80, break: 80 },
-  // The specs are transpiled, not checked.
+  // The specs are transpiled without type checks, so Stryker does not need to disable them.
   disableTypeChecks: false,
 };

@@ -4,7 +4,10 @@ import { pathToFileURL } from 'node:url';
 import { runNode } from '../support/processes/run-node.js';
 import { npmIn, pack, type Packed } from './packed.js';
 
-/** How an application of NestJS 11 is compiled; its types come from the tarball, Node's own from us. */
+/**
+ * The compiler options of a NestJS 11 application. The library's types come from the tarball, and those of Node and
+ * Jest from this repository.
+ */
 const TSC = [
   resolve('node_modules/typescript/bin/tsc'),
   ...['--module', 'nodenext', '--target', 'es2022', '--strict', '--skipLibCheck'],
@@ -12,7 +15,7 @@ const TSC = [
   ...['--types', 'node,jest', '--typeRoots', resolve('node_modules/@types')],
 ];
 
-describe('the packed tarball, installed beside NestJS 11', () => {
+describe('the packed tarball in a NestJS 11 application', () => {
   let packed: Packed;
   const run = (...args: string[]) => runNode(args, { cwd: packed.folder });
 
@@ -24,53 +27,53 @@ describe('the packed tarball, installed beside NestJS 11', () => {
 
   afterAll(() => packed.remove());
 
-  it('stands beside NestJS 11, one copy of each part, without optional peers', async () => {
+  it('installs with a single copy of NestJS 11 and without optional peers', async () => {
     const lock = await readFile(join(packed.folder, 'package-lock.json'), 'utf8');
     const { packages } = JSON.parse(lock) as { packages: Record<string, { version: string }> };
-    const versionOf = (name: string) => packages[`node_modules/${name}`]?.version;
-    expect(versionOf('@nestjs/core')).toMatch(/^11\./);
+    const getVersion = (name: string) => packages[`node_modules/${name}`]?.version;
+    expect(getVersion('@nestjs/core')).toMatch(/^11\./);
     expect(Object.keys(packages).filter((path) => path.endsWith('/@nestjs/core'))).toHaveLength(1);
-    expect(['typeorm', 'ioredis', 'better-sqlite3', 'node-zookeeper-client'].map(versionOf)).toEqual(
+    expect(['typeorm', 'ioredis', 'better-sqlite3', 'node-zookeeper-client'].map(getVersion)).toEqual(
       Array(4).fill(undefined),
     );
   });
 
-  it('is imported by an ESM application', async () => {
+  it('can be imported by an ESM application', async () => {
     expect(await run('esm-app.mjs')).toEqual({ code: 0, output: 'order:42 function\n' });
   }, 60_000);
 
-  it('is required by a CommonJS application', async () => {
+  it('can be required by a CommonJS application', async () => {
     const { code, output } = await run('--disable-warning=ExperimentalWarning', 'cjs-app.cjs');
     expect({ code, output }).toEqual({ code: 0, output: 'order:42 function\n' });
   }, 60_000);
 
-  it('can be bundled: what is loaded for a URL imports no driver by itself', async () => {
+  it('can be bundled, because its lazily loaded modules import no driver statically', async () => {
     const dist = join(packed.folder, 'node_modules/nestjs-locked/dist/lib');
-    const asked = await Promise.all(
+    const lazyModules = await Promise.all(
       ['backends/backend.loader.js', 'nest/module/lock.transactions.js'].map(async (file) => {
         const code = await readFile(join(dist, file), 'utf8');
         return [...code.matchAll(/import\('(\.[^']+)'\)/g)].map(([, path = '']) => join(dist, dirname(file), path));
       }),
     );
-    expect(asked.flat().length).toBeGreaterThan(4);
-    const script = asked.flat().map((path) => `await import(${JSON.stringify(pathToFileURL(path).href)});`);
-    const ended = await run('--input-type=module', '--eval', script.join('\n'));
-    expect(ended).toEqual({ code: 0, output: '' });
+    expect(lazyModules.flat().length).toBeGreaterThan(4);
+    const script = lazyModules.flat().map((path) => `await import(${JSON.stringify(pathToFileURL(path).href)});`);
+    const result = await run('--input-type=module', '--eval', script.join('\n'));
+    expect(result).toEqual({ code: 0, output: '' });
   }, 60_000);
 
-  it('compiles in a NestJS 11 application, and in its tests', async () => {
-    expect(await run(...TSC, 'nest-app.ts', 'till.test.ts')).toEqual({ code: 0, output: '' });
+  it('compiles in the application and in its tests', async () => {
+    expect(await run(...TSC, 'nest-app.ts', 'checkout.test.ts')).toEqual({ code: 0, output: '' });
   }, 60_000);
 
-  it('runs there', async () => {
+  it('serves a request through @Locked methods', async () => {
     const { code, output } = await run('--disable-warning=ExperimentalWarning', 'nest-app.js');
     expect({ code, output }).toEqual({ code: 0, output: '200 paid under order:42, audited under audit:42\n' });
   }, 60_000);
 
-  it("is loaded by the application's Jest, which knows CommonJS only", async () => {
-    // Without the flag for ES modules, which our own Jest has.
+  it("loads in the application's Jest, which only supports CommonJS", async () => {
+    // Remove the ES modules flag with which this repository runs Jest.
     const env = { ...process.env, NODE_OPTIONS: '' };
-    const jest = [resolve('node_modules/jest/bin/jest.js'), '--config', '{ "transform": {} }', 'till.test.js'];
+    const jest = [resolve('node_modules/jest/bin/jest.js'), '--config', '{ "transform": {} }', 'checkout.test.js'];
     const { code, output } = await runNode(jest, { cwd: packed.folder, env });
     expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('2 passed') });
   }, 60_000);

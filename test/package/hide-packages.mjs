@@ -1,32 +1,33 @@
-// Preloaded by `node --import`: packages that the environment names in HIDDEN are not installed, for `import` and `require`.
+// Preload with `node --import`. Makes the packages listed in the HIDDEN environment variable look uninstalled to
+// `import` and `require`.
 import Module from 'node:module';
 
 const hidden = (process.env.HIDDEN ?? '').split(' ');
 
-// A part of Node is not to be had, either.
+// Built-in modules can be hidden too.
 const { getBuiltinModule } = process;
 process.getBuiltinModule = (name) => (hidden.includes(name) ? undefined : getBuiltinModule(name));
 
-function refuse(specifier, code) {
-  // TypeORM also looks for drivers by their path.
+function throwIfHidden(specifier, code) {
+  // TypeORM also requires drivers by their full path.
   if (hidden.includes(specifier.split('/node_modules/').at(-1)))
     throw Object.assign(new Error(`Cannot find package '${specifier}'`), { code });
 }
 
-/** A hook of Node. Where hooks have a thread of their own, this file is loaded there for a second time. */
+/** A module resolution hook. If Node runs hooks in a separate thread, it loads this file a second time there. */
 export function resolve(specifier, context, next) {
-  refuse(specifier, context.conditions.includes('import') ? 'ERR_MODULE_NOT_FOUND' : 'MODULE_NOT_FOUND');
+  throwIfHidden(specifier, context.conditions.includes('import') ? 'ERR_MODULE_NOT_FOUND' : 'MODULE_NOT_FOUND');
   return next(specifier, context);
 }
 
 if (Module.registerHooks) {
   Module.registerHooks({ resolve });
 } else if (new URL(import.meta.url).searchParams.get('hook') === null) {
-  // Node 20 knows hooks for `import` only.
+  // In Node 20, hooks only apply to `import`, so `require` is patched.
   Module.register(`${import.meta.url}?hook`);
   const load = Module._load;
   Module._load = function (request, ...rest) {
-    refuse(request, 'MODULE_NOT_FOUND');
+    throwIfHidden(request, 'MODULE_NOT_FOUND');
     return load.call(this, request, ...rest);
   };
 }

@@ -16,18 +16,20 @@ function cruise(folder: string): Promise<Violation[]> {
   const args = [CRUISE, 'lib', 'sample-app', '--output-type', 'json'];
   return new Promise((done, fail) => {
     execFile(process.execPath, args, { cwd: folder, maxBuffer: 1 << 28 }, (error, stdout) => {
-      if (stdout === '') fail(error ?? new Error('dependency-cruiser said nothing'));
+      if (stdout === '') fail(error ?? new Error('dependency-cruiser produced no output.'));
       else done((JSON.parse(stdout) as { summary: { violations: Violation[] } }).summary.violations);
     });
   });
 }
 
-/** file, what it imports, and the rule that must refuse that; `undefined`: it is allowed. */
-const PLANTED: readonly [file: string, code: string, rule: string | undefined][] = [
-  ['lib/core/nest.ts', `import { Injectable } from '@nestjs/common';`, 'core-stands-alone'],
-  ['lib/core/rx.ts', `import { of } from 'rxjs';`, 'core-stands-alone'],
-  ['lib/core/peer.ts', `import type { Redis } from 'ioredis';`, 'core-stands-alone'],
-  ['lib/core/rest.ts', `import { x } from '../keys/fine.js';`, 'core-stands-alone'],
+/**
+ * The files of a test project, each with the rule that must reject its import, or `undefined` if the import is allowed.
+ */
+const TEST_FILES: readonly [file: string, code: string, rule: string | undefined][] = [
+  ['lib/core/nest.ts', `import { Injectable } from '@nestjs/common';`, 'core-needs-only-ms'],
+  ['lib/core/rx.ts', `import { of } from 'rxjs';`, 'core-needs-only-ms'],
+  ['lib/core/peer.ts', `import type { Redis } from 'ioredis';`, 'core-needs-only-ms'],
+  ['lib/core/rest.ts', `import { x } from '../keys/fine.js';`, 'core-needs-only-ms'],
   ['lib/core/fine.ts', `import ms from 'ms'; import 'node:fs'; import { x } from './leaf.js';`, undefined],
   ['lib/core/leaf.ts', `export const x = 1;`, undefined],
   ['lib/core/contract/errors.ts', `export const x = 1;`, undefined],
@@ -37,7 +39,7 @@ const PLANTED: readonly [file: string, code: string, rule: string | undefined][]
   ['lib/backends/memory/other.ts', `import { x } from '../typeorm/index.js';`, 'memory-needs-only-core'],
   ['lib/backends/memory/peer.ts', `import { Redis } from 'ioredis';`, 'memory-needs-only-core'],
   ['lib/backends/memory/index.ts', `import { x } from '../../core/leaf.js';`, undefined],
-  ['lib/backends/sql/orm.ts', `import type { DataSource } from 'typeorm';`, 'sql-stores-need-only-core-and-drivers'],
+  ['lib/backends/sql/orm.ts', `import type { DataSource } from 'typeorm';`, 'sql-backends-need-only-core-and-drivers'],
   ['lib/backends/sql/fine.ts', `export const load = () => import('pg');`, undefined],
   ['lib/backends/typeorm/nest.ts', `import { x } from '../../lock.module.js';`, 'typeorm-needs-only-core-and-typeorm'],
   ['lib/backends/typeorm/peer.ts', `import { Redis } from 'ioredis';`, 'typeorm-needs-only-core-and-typeorm'],
@@ -59,29 +61,29 @@ const PLANTED: readonly [file: string, code: string, rule: string | undefined][]
     'fenced-transactions-need-no-backend',
   ],
   ['lib/fencing/orm.ts', `import { x } from './typeorm/fine.js';`, 'fencing-needs-no-driver'],
-  ['lib/nest/orm.ts', `import { x } from '../fencing/typeorm/fine.js';`, 'nest-part-loads-stores-by-import-call'],
+  ['lib/nest/orm.ts', `import { x } from '../fencing/typeorm/fine.js';`, 'nest-layer-loads-backends-dynamically'],
   ['lib/sql-common/peer.ts', `import { Pool } from 'pg';`, 'sql-needs-only-core'],
   ['lib/sql-common/fine.ts', `export const x = 1;`, undefined],
-  ['lib/testing/peer.ts', `import { DataSource } from 'typeorm';`, 'testing-needs-no-peer-but-nest'],
+  ['lib/testing/peer.ts', `import { DataSource } from 'typeorm';`, 'testing-needs-only-nest-peers'],
   ['lib/testing/fine.ts', `import { x } from '../core/leaf.js';`, undefined],
   ['lib/nest/module/lock.module.ts', `import { Module } from '@nestjs/common'; export const x = 1;`, undefined],
-  ['lib/peer.ts', `import zookeeper from 'node-zookeeper-client';`, 'nest-part-loads-no-store'],
-  ['lib/static.ts', `import { x } from './backends/typeorm/index.js';`, 'nest-part-loads-stores-by-import-call'],
+  ['lib/peer.ts', `import zookeeper from 'node-zookeeper-client';`, 'nest-layer-imports-no-driver'],
+  ['lib/static.ts', `import { x } from './backends/typeorm/index.js';`, 'nest-layer-loads-backends-dynamically'],
   ['lib/dynamic.ts', `export const load = () => import('./backends/typeorm/index.js');`, undefined],
-  ['lib/locks.ts', `import { LocksStorage } from '@nestjs/locks';`, 'only-its-store-needs-nestjs-locks'],
-  ['lib/store.ts', `import { x } from './nest/nestjs-locks/index.js';`, 'nothing-loads-the-store-of-nestjs-locks'],
+  ['lib/locks.ts', `import { LocksStorage } from '@nestjs/locks';`, 'only-the-adapter-imports-nestjs-locks'],
+  ['lib/store.ts', `import { x } from './nest/nestjs-locks/index.js';`, 'nothing-imports-the-nestjs-locks-adapter'],
   ['lib/nest/nestjs-locks/index.ts', `import { LocksStorage } from '@nestjs/locks'; export const x = 1;`, undefined],
-  ['lib/private.ts', `import { x } from '@nestjs/core/injector/injector.js';`, 'nothing-private-of-nest'],
-  ['lib/here.ts', `import { x } from './there.js'; export const y = x;`, 'no-circle'],
-  ['lib/there.ts', `import { y } from './here.js'; export const x = y;`, 'no-circle'],
-  ['sample-app/lib.ts', `import { x } from '../lib/core/leaf.js';`, 'sample-uses-the-package-by-its-name'],
+  ['lib/private.ts', `import { x } from '@nestjs/core/injector/injector.js';`, 'no-private-nest-imports'],
+  ['lib/here.ts', `import { x } from './there.js'; export const y = x;`, 'no-circular'],
+  ['lib/there.ts', `import { y } from './here.js'; export const x = y;`, 'no-circular'],
+  ['sample-app/lib.ts', `import { x } from '../lib/core/leaf.js';`, 'sample-imports-the-package-by-name'],
   ['sample-app/fine.ts', `import { LockModule } from 'nestjs-locked'; import 'nestjs-locked/core';`, undefined],
   ['sample-app/app/fine.ts', `export const x = 1;`, undefined],
   ['sample-app/app/demo.ts', `import { x } from '../demos/fine.js';`, 'sample-app-does-not-import-demos'],
   ['sample-app/demos/fine.ts', `export { x } from '../app/fine.js';`, undefined],
 ];
 
-describe('who may import whom', () => {
+describe('the import rules', () => {
   let folder: string;
   let violations: Violation[];
 
@@ -91,7 +93,7 @@ describe('who may import whom', () => {
     for (const file of ['.dependency-cruiser.cjs', 'package.json', 'tsconfig.json']) {
       await cp(file, join(folder, file));
     }
-    for (const [file, code] of PLANTED) {
+    for (const [file, code] of TEST_FILES) {
       await mkdir(dirname(join(folder, file)), { recursive: true });
       await writeFile(join(folder, file), code);
     }
@@ -100,21 +102,21 @@ describe('who may import whom', () => {
 
   afterAll(() => rm(folder, { recursive: true, force: true }));
 
-  // A circle is reported once, on one of its members.
-  const rulesAgainst = (file: string): string[] =>
+  // A cycle is reported only once, for one of its members.
+  const listViolatedRules = (file: string): string[] =>
     violations
       .filter(({ from, cycle }) => from === file || cycle?.some(({ name }) => name === file))
       .map(({ rule }) => rule.name);
 
-  it.each(PLANTED.filter(([, , rule]) => rule !== undefined))('%s with %s is refused by %s', (file, _code, rule) => {
-    expect(rulesAgainst(file)).toEqual([rule]);
+  it.each(TEST_FILES.filter(([, , rule]) => rule !== undefined))('%s with %s violates %s', (file, _code, rule) => {
+    expect(listViolatedRules(file)).toEqual([rule]);
   });
 
-  it.each(PLANTED.filter(([, , rule]) => rule === undefined))('%s with %s is allowed', (file) => {
-    expect(rulesAgainst(file)).toEqual([]);
+  it.each(TEST_FILES.filter(([, , rule]) => rule === undefined))('%s with %s is allowed', (file) => {
+    expect(listViolatedRules(file)).toEqual([]);
   });
 
-  it('holds for this package', async () => {
+  it('report no violation in this package', async () => {
     expect(await cruise('.')).toEqual([]);
   }, 60_000);
 });

@@ -31,10 +31,14 @@ const withRequire = (main: string, locks: string) => `
 
 const COMMONJS = './node_modules/nestjs-locked/dist/commonjs';
 
-const APPLICATIONS: readonly [way: string, type: string, script: string][] = [
+const APPLICATIONS: readonly [description: string, type: string, script: string][] = [
   ['imports it', 'module', withImports],
   ['requires it', 'commonjs', withRequire('nestjs-locked', 'nestjs-locked/nestjs-locks')],
-  ['has its CommonJS form', 'commonjs', withRequire(`${COMMONJS}/index.js`, `${COMMONJS}/nest/nestjs-locks/index.js`)],
+  [
+    'loads its CommonJS build',
+    'commonjs',
+    withRequire(`${COMMONJS}/index.js`, `${COMMONJS}/nest/nestjs-locks/index.js`),
+  ],
 ];
 
 describe('nestjs-locked/nestjs-locks, installed in an application that', () => {
@@ -53,7 +57,7 @@ describe('nestjs-locked/nestjs-locks, installed in an application that', () => {
   afterAll(() => project.remove());
 
   it.each(APPLICATIONS)(
-    '%s: registers with the module of the application',
+    "%s: registers with the application's LocksModule",
     async (_, type, script) => {
       await cp('test/support/nestjs-locks', locks(), { recursive: true });
       expect(await run(type, script)).toEqual({
@@ -65,7 +69,7 @@ describe('nestjs-locked/nestjs-locks, installed in an application that', () => {
   );
 
   it.each(APPLICATIONS)(
-    '%s: names the package where it is missing',
+    '%s: names @nestjs/locks in the error if that package is missing',
     async (_, type, script) => {
       await rm(locks(), { recursive: true, force: true });
       const { code, output } = await run(type, script);

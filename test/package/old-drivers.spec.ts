@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { runNode } from '../support/processes/run-node.js';
 import { npmIn, pack, type Packed } from './packed.js';
 
-/** As applications of that time are compiled. */
+/** Compiler options that are typical for applications as old as these drivers. */
 const TSC = [
   resolve('node_modules/typescript/bin/tsc'),
   ...['--module', 'commonjs', '--moduleResolution', 'node10', '--ignoreDeprecations', '6.0'],
@@ -17,38 +17,54 @@ describe('the packed tarball, in an application with old drivers', () => {
   beforeAll(async () => {
     packed = await pack();
     await cp('test/package/old-drivers', packed.folder, { recursive: true });
-    // Refused by npm where a version does not fit, also that of a driver which the locks do not use.
+    // npm fails if a version conflicts with a peer range, even for a driver that the application does not use for
+    // locks.
     const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
     await npmIn(packed.folder, 'install', packed.tarball, ...quiet);
   }, 300_000);
 
   afterAll(() => packed.remove());
 
-  const REFUSED = [
-    ['redis://127.0.0.1:1', 'ioredis 5.2.4 is installed, but locks need 5.4.2 or newer.'],
-    ['postgres://u:p@127.0.0.1:1/shop', 'pg 8.6.0 is installed, but locks need 8.7.0 or newer.'],
-    ['mysql://u:p@localhost:1/shop?sslmode=verify-full', 'mysql2 2.2.5 is installed, but locks need 3.0.0 or newer.'],
-    ['sqlite:./locks.db', 'better-sqlite3 8.3.0 is installed, but locks need 8.4.0 or newer.'],
-    ['zookeeper://127.0.0.1:1', 'node-zookeeper-client 1.1.1 is installed, but locks need exactly 1.1.3.'],
+  const REJECTED = [
+    [
+      'redis://127.0.0.1:1',
+      'ioredis 5.2.4 is installed, but nestjs-locked requires 5.4.2 or newer. Install a supported version of ioredis.',
+    ],
+    [
+      'postgres://u:p@127.0.0.1:1/shop',
+      'pg 8.6.0 is installed, but nestjs-locked requires 8.7.0 or newer. Install a supported version of pg.',
+    ],
+    [
+      'mysql://u:p@localhost:1/shop?sslmode=verify-full',
+      'mysql2 2.2.5 is installed, but nestjs-locked requires 3.0.0 or newer. Install a supported version of mysql2.',
+    ],
+    [
+      'sqlite:./locks.db',
+      'better-sqlite3 8.3.0 is installed, but nestjs-locked requires 8.4.0 or newer. Install a supported version of better-sqlite3.',
+    ],
+    [
+      'zookeeper://127.0.0.1:1',
+      'node-zookeeper-client 1.1.1 is installed, but nestjs-locked requires exactly 1.1.3. Install a supported version of node-zookeeper-client.',
+    ],
   ] as const;
 
-  it('refuses them at boot, and says why', async () => {
-    const { output } = await runNode(['boot.mjs', ...REFUSED.map(([url]) => url)], { cwd: packed.folder });
-    expect(output.trim().split('\n')).toEqual(REFUSED.map(([, why]) => `LockBackendError: ${why}`));
+  it('rejects each driver at startup, and names the required version', async () => {
+    const { output } = await runNode(['boot.mjs', ...REJECTED.map(([url]) => url)], { cwd: packed.folder });
+    expect(output.trim().split('\n')).toEqual(REJECTED.map(([, message]) => `LockBackendError: ${message}`));
   });
 
-  it('takes a driver that does not export its package.json, as pg 8.16.0', async () => {
+  it('accepts a driver that does not export its package.json, such as pg 8.16.0', async () => {
     const manifest = join(packed.folder, 'node_modules/pg/package.json');
     const pg = JSON.parse(await readFile(manifest, 'utf8')) as object;
     await writeFile(manifest, JSON.stringify({ ...pg, version: '8.16.0', exports: { '.': './lib/index.js' } }));
     const { output } = await runNode(['boot.mjs', 'postgres://u:p@127.0.0.1:1/shop'], { cwd: packed.folder });
-    expect(output.trim()).toBe('it started');
+    expect(output.trim()).toBe('started');
   });
 
   it('compiles with the types of TypeORM 0.3', async () => {
     const { output } = await runNode([...TSC, 'types.ts'], { cwd: packed.folder });
-    // The old types of others have errors of their own.
-    const ours = output.split('\n').filter((line) => /^(types\.ts|.*nestjs-locked\/)/.test(line));
-    expect(ours).toEqual([]);
+    // Ignore the errors in the old types of other packages.
+    const relevantErrors = output.split('\n').filter((line) => /^(types\.ts|.*nestjs-locked\/)/.test(line));
+    expect(relevantErrors).toEqual([]);
   }, 60_000);
 });

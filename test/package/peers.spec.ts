@@ -8,13 +8,16 @@ import { runNode } from '../support/processes/run-node.js';
 const RECORDER = pathToFileURL(resolve('test/package/record-loads.mjs')).href;
 const PEERS = ['typeorm', 'better-sqlite3', 'libsql', 'pg', 'mysql2', 'ioredis', 'node-zookeeper-client'];
 
-/** `@nestjs/core` of `@nestjs/core/internal`; nothing of a path, a URL or one of Node's own modules. */
-function packageOf(specifier: string): string[] {
+/**
+ * Returns the package name of a specifier, such as `@nestjs/core` for `@nestjs/core/internal`. Empty for paths, URLs
+ * and built-in modules.
+ */
+function toPackageName(specifier: string): string[] {
   if (/^(\.|\/|node:|file:|data:)/.test(specifier) || builtinModules.includes(specifier)) return [];
   return specifier.match(/^(@[^/]+\/)?[^/]+/)?.slice(0, 1) ?? [];
 }
 
-describe('what an import of this package loads', () => {
+describe('importing an entry point', () => {
   let folder: string;
 
   beforeAll(async () => {
@@ -23,15 +26,17 @@ describe('what an import of this package loads', () => {
 
   afterAll(() => rm(folder, { recursive: true, force: true }));
 
-  /** Packages that were asked for, while the built package was imported by its own name in a fresh process. */
-  async function packagesLoadedBy(name: string): Promise<Set<string>> {
+  /**
+   * Imports an entry point of the built package in a new process, and returns the packages that the import requested.
+   */
+  async function listLoadedPackages(name: string): Promise<Set<string>> {
     const loads = join(folder, name.replaceAll('/', '-'));
     const script = `await import(${JSON.stringify(name)})`;
     const { code, output } = await runNode(['--import', RECORDER, '--input-type=module', '--eval', script], {
       env: { ...process.env, LOADS: loads },
     });
     expect({ code, output }).toEqual({ code: 0, output: '' });
-    return new Set((await readFile(loads, 'utf8')).split('\n').flatMap(packageOf));
+    return new Set((await readFile(loads, 'utf8')).split('\n').flatMap(toPackageName));
   }
 
   it.each([
@@ -45,16 +50,16 @@ describe('what an import of this package loads', () => {
     ['nestjs-locked/typeorm', [...PEERS.filter((name) => name !== 'typeorm'), '@nestjs/common']],
     ['nestjs-locked/zookeeper', [...PEERS.filter((name) => name !== 'node-zookeeper-client'), '@nestjs/common']],
   ])(
-    '%s: none of %s',
+    '%s loads none of %s',
     async (name, forbidden) => {
-      const loaded = await packagesLoadedBy(name);
+      const loaded = await listLoadedPackages(name);
       expect(loaded).toContain('nestjs-locked');
       expect(forbidden.filter((peer) => loaded.has(peer))).toEqual([]);
     },
     60_000,
   );
 
-  it('nestjs-locked/core: ms and nothing else', async () => {
-    expect([...(await packagesLoadedBy('nestjs-locked/core'))].sort()).toEqual(['ms', 'nestjs-locked']);
+  it('nestjs-locked/core loads only ms', async () => {
+    expect([...(await listLoadedPackages('nestjs-locked/core'))].sort()).toEqual(['ms', 'nestjs-locked']);
   }, 60_000);
 });

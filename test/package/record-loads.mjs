@@ -1,10 +1,11 @@
-// Preloaded by `node --import`: writes every module that is asked for, by `import` or `require`, to the file LOADS.
+// Preload with `node --import`. Appends every specifier passed to `import` or `require` to the file that the LOADS
+// environment variable names.
 import { appendFileSync } from 'node:fs';
 import Module from 'node:module';
 
 const record = (specifier) => appendFileSync(process.env.LOADS, `${specifier}\n`);
 
-/** A hook of Node. Where hooks have a thread of their own, this file is loaded there for a second time. */
+/** A module resolution hook. If Node runs hooks in a separate thread, it loads this file a second time there. */
 export function resolve(specifier, context, next) {
   record(specifier);
   return next(specifier, context);
@@ -13,7 +14,7 @@ export function resolve(specifier, context, next) {
 if (Module.registerHooks) {
   Module.registerHooks({ resolve });
 } else if (new URL(import.meta.url).searchParams.get('hook') === null) {
-  // Node 20 knows hooks for `import` only.
+  // In Node 20, hooks only apply to `import`, so `require` is patched.
   Module.register(`${import.meta.url}?hook`);
   const load = Module._load;
   Module._load = function (request, ...rest) {

@@ -7,9 +7,9 @@ import { nodeSqlite } from '../../lib/backends/sql/sqlite/engines/node-sqlite.en
 import { runNode } from '../support/processes/run-node.js';
 import { HAS_BETTER_SQLITE3 } from '../support/clients/sqlite-engines.js';
 
-const HIDER = pathToFileURL(resolve('test/package/hide-packages.mjs')).href;
+const HIDE_PACKAGES = pathToFileURL(resolve('test/package/hide-packages.mjs')).href;
 
-/** An application that takes a lock in a file, and says which native parts have been loaded for that. */
+/** An application that acquires a lock in a SQLite file, and prints the native addons that were loaded. */
 const PROGRAM = `
   import Module from 'node:module';
   import { NestFactory } from '@nestjs/core';
@@ -26,7 +26,7 @@ const PROGRAM = `
   }
 `;
 
-describe('what opens a lock file, in an application without TypeORM', () => {
+describe('the choice of the SQLite driver in an application without TypeORM', () => {
   let folder: string;
 
   beforeAll(async () => {
@@ -35,37 +35,37 @@ describe('what opens a lock file, in an application without TypeORM', () => {
 
   afterAll(() => rm(folder, { recursive: true, force: true }));
 
-  const lockBy = async (hidden: string, program?: string) => {
-    const args = ['--import', HIDER, '--input-type=module', '--eval', PROGRAM, join(folder, 'locks.db')];
+  const runWithout = async (hidden: string, program?: string) => {
+    const args = ['--import', HIDE_PACKAGES, '--input-type=module', '--eval', PROGRAM, join(folder, 'locks.db')];
     const env = { ...process.env, HIDDEN: `typeorm ${hidden}`, NODE_OPTIONS: '--disable-warning=ExperimentalWarning' };
     const { code, output } = await runNode(args, { env, ...(program && { program }) });
     return { code, output: output.trim() };
   };
 
   const WITH_BETTER_SQLITE3 = [
-    ['better-sqlite3 where it is installed', '', /^better-sqlite3$/],
-    ['better-sqlite3 alone', 'libsql', /^better-sqlite3$/],
+    ['prefers better-sqlite3 if it is installed', '', /^better-sqlite3$/],
+    ['uses better-sqlite3 without libsql', 'libsql', /^better-sqlite3$/],
   ] as const;
 
   it.each([
     ...(HAS_BETTER_SQLITE3 ? WITH_BETTER_SQLITE3 : []),
-    ['else libsql', 'better-sqlite3', /^@libsql$/] as const,
+    ['falls back to libsql without better-sqlite3', 'better-sqlite3', /^@libsql$/] as const,
   ])(
     '%s',
-    async (_what, hidden, told) => {
-      expect(await lockBy(hidden)).toEqual({ code: 0, output: expect.stringMatching(told) });
+    async (_title, hidden, expected) => {
+      expect(await runWithout(hidden)).toEqual({ code: 0, output: expect.stringMatching(expected) });
     },
     60_000,
   );
 
-  it('none of them: the one in Node itself', async () => {
+  it('falls back to node:sqlite if neither package is installed', async () => {
     const program = nodeSqlite() ? process.execPath : await installNode('24');
-    expect(await lockBy('better-sqlite3 libsql', program)).toEqual({ code: 0, output: '' });
+    expect(await runWithout('better-sqlite3 libsql', program)).toEqual({ code: 0, output: '' });
   }, 120_000);
 
-  it('nor that one, as in Node 20: an error that names what to install', async () => {
-    const refusal = /^LOCK_BACKEND .*npm install better-sqlite3.*npm install libsql/;
-    const told = await lockBy('better-sqlite3 libsql node:sqlite');
-    expect(told).toEqual({ code: 0, output: expect.stringMatching(refusal) });
+  it('names the packages to install if node:sqlite is missing too, as in Node 20', async () => {
+    const expectedError = /^LOCK_BACKEND .*npm install better-sqlite3.*npm install libsql/;
+    const result = await runWithout('better-sqlite3 libsql node:sqlite');
+    expect(result).toEqual({ code: 0, output: expect.stringMatching(expectedError) });
   }, 60_000);
 });

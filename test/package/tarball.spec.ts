@@ -8,8 +8,8 @@ interface Manifest {
   readonly sideEffects: readonly string[];
 }
 
-/** Comments may speak of it. */
-const CALL_OF_IMPORT = /^(?! *(?:\/\/|\/?\*)).*\bimport\(/m;
+/** Matches an `import()` call, except on comment lines. */
+const DYNAMIC_IMPORT = /^(?! *(?:\/\/|\/?\*)).*\bimport\(/m;
 
 describe('the packed tarball', () => {
   let packed: Packed;
@@ -22,17 +22,17 @@ describe('the packed tarball', () => {
 
   afterAll(() => packed.remove());
 
-  it('holds the library, its types and the papers, and nothing else', () => {
-    const papers = ['CHANGELOG.md', 'LICENSE', 'README.md', 'SECURITY.md', 'package.json'];
-    expect(packed.files.filter((file) => !/^dist\/(lib|commonjs)\//.test(file))).toEqual(papers);
+  it('contains only the library, its types and the top-level documents', () => {
+    const documents = ['CHANGELOG.md', 'LICENSE', 'README.md', 'SECURITY.md', 'package.json'];
+    expect(packed.files.filter((file) => !/^dist\/(lib|commonjs)\//.test(file))).toEqual(documents);
     expect(packed.files.filter((file) => !/\.(md|json|js|d\.ts)$/.test(file))).toEqual(['LICENSE']);
   });
 
-  it('holds every file that `exports` promises', () => {
-    const promised = Object.values(manifest.exports).flatMap((target) =>
+  it('contains every file that `exports` refers to', () => {
+    const exportedFiles = Object.values(manifest.exports).flatMap((target) =>
       typeof target === 'string' ? target : Object.values(target).flatMap((form) => Object.values(form)),
     );
-    expect(packed.files.map((file) => `./${file}`)).toEqual(expect.arrayContaining(promised));
+    expect(packed.files.map((file) => `./${file}`)).toEqual(expect.arrayContaining(exportedFiles));
   });
 
   // Bundlers skip everything behind an entry point that has no side effects, so the entry point must be listed too.
@@ -46,25 +46,25 @@ describe('the packed tarball', () => {
     },
   );
 
-  it('needs two packages at run time, which need none', () => {
+  it('has only croner and ms as runtime dependencies', () => {
     expect(Object.keys(manifest.dependencies)).toEqual(['croner', 'ms']);
   });
 
-  it('has a CommonJS form without `import()`, which Jest could not run', async () => {
+  it('has a CommonJS build without `import()`, which Jest cannot run in CommonJS', async () => {
     const scripts = packed.files.filter((file) => /^dist\/commonjs\/.*\.js$/.test(file));
     const withImport = await Promise.all(
-      scripts.map(async (file) => (CALL_OF_IMPORT.test(await readFile(file, 'utf8')) ? [file] : [])),
+      scripts.map(async (file) => (DYNAMIC_IMPORT.test(await readFile(file, 'utf8')) ? [file] : [])),
     );
     expect(scripts).toContain('dist/commonjs/backends/backend.loader.js');
     expect(withImport.flat()).toEqual([]);
   });
 
-  it('satisfies publint', async () => {
+  it('passes publint', async () => {
     const { code, output } = await runNode(['node_modules/publint/src/cli.js', packed.tarball, '--strict']);
     expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('All good!') });
   }, 60_000);
 
-  it('has types that resolve for every consumer, also before `exports` was understood', async () => {
+  it('has types that resolve in every module resolution mode, including those that ignore `exports`', async () => {
     const attw = 'node_modules/@arethetypeswrong/cli/dist/index.js';
     const { code, output } = await runNode([attw, packed.tarball, '--no-color']);
     expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('No problems found') });

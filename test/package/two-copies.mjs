@@ -1,29 +1,33 @@
-// Prints what an application reads that has loaded this package in both of its forms.
+// Loads both the ESM and the CommonJS build of this package, and prints the resulting errors.
 import 'reflect-metadata';
 import { createRequire } from 'node:module';
 import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import * as one from 'nestjs-locked';
+import * as esm from 'nestjs-locked';
 import { bindLocks } from 'nestjs-locked/testing';
 
-const other = createRequire(import.meta.url)('../../dist/commonjs/index.js');
+const commonJs = createRequire(import.meta.url)('../../dist/commonjs/index.js');
 
-class Till {
+class Checkout {
   async pay() {}
 }
-const descriptor = Object.getOwnPropertyDescriptor(Till.prototype, 'pay');
-Reflect.defineMetadata('design:returntype', Promise, Till.prototype, 'pay');
-Object.defineProperty(Till.prototype, 'pay', one.Locked('till')(Till.prototype, 'pay', descriptor) ?? descriptor);
+const descriptor = Object.getOwnPropertyDescriptor(Checkout.prototype, 'pay');
+Reflect.defineMetadata('design:returntype', Promise, Checkout.prototype, 'pay');
+Object.defineProperty(
+  Checkout.prototype,
+  'pay',
+  esm.Locked('checkout')(Checkout.prototype, 'pay', descriptor) ?? descriptor,
+);
 
 async function boot(providers) {
   class App {}
-  Module({ imports: [other.LockModule.forRoot({ backend: 'memory:' })], providers })(App);
+  Module({ imports: [commonJs.LockModule.forRoot({ backend: 'memory:' })], providers })(App);
   return await NestFactory.createApplicationContext(App, { logger: false, abortOnError: false });
 }
 
-const tell = (where) => (error) => console.log(`${where}: ${error.message}`);
-await boot([Till]).catch(tell('boot'));
+const printError = (phase) => (error) => console.log(`${phase}: ${error.message}`);
+await boot([Checkout]).catch(printError('boot'));
 const app = await boot([]);
-const till = bindLocks(new Till(), app.get(other.LockService));
-await till.pay().catch(tell('call'));
+const checkout = bindLocks(new Checkout(), app.get(commonJs.LockService));
+await checkout.pay().catch(printError('call'));
 await app.close();

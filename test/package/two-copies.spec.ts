@@ -9,9 +9,12 @@ describe('two copies of this package in one process', () => {
     lines = output.split('\n');
   }, 120_000);
 
-  it.each(['boot', 'call'])('are told of by name: %s', (where) => {
-    const line = lines.find((one) => one.startsWith(`${where}: `));
-    expect(line).toContain('of another copy of nestjs-locked');
+  it.each([
+    ['boot', 'Already imported? Check for another copy of nestjs-locked'],
+    ['call', 'replaced by the LockService of another copy of nestjs-locked'],
+  ])('are mentioned in the error at %s time', (phase, hint) => {
+    const line = lines.find((text) => text.startsWith(`${phase}: `));
+    expect(line).toContain(hint);
     expect(line).not.toContain('mock');
   });
 });

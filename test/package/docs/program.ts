@@ -3,73 +3,84 @@ import { dirname, join, relative, resolve } from 'node:path';
 import ts from 'typescript';
 import type { Snippet } from './snippet.js';
 
-/** Where the programs of the snippets are written; git and the checks leave it out. */
-export const HOME = resolve('.tmp/docs');
-const CONTEXTS = resolve('test/package/docs/contexts');
-export const STAND_INS = resolve('test/package/docs/stand-ins');
+/** The folder for the generated programs. Git and the static checks ignore it. */
+export const OUTPUT_DIR = resolve('.tmp/docs');
+const CONTEXTS_DIR = resolve('test/package/docs/contexts');
+export const TYPE_STUBS_DIR = resolve('test/package/docs/type-stubs');
 
-/** A snippet as a module that compiles by itself. */
+/** A snippet, completed to a module that compiles on its own. */
 export interface Program {
   readonly snippet: Snippet;
   readonly path: string;
   readonly source: string;
-  /** Lines before those of the snippet. */
-  readonly added: number;
+  /** The number of lines added before the snippet's code. */
+  readonly addedLines: number;
 }
 
 /** A name that a snippet may use without an import. */
-interface Known {
+interface ImplicitImport {
   readonly from: string;
   readonly isType: boolean;
 }
 
-/** What a page may use without a word: `contexts/<page>.ts`, else `contexts/any.ts`. */
-export function contextOf(page: string): string {
-  const own = join(CONTEXTS, `${page.replace(/^.*\/|\.md$/g, '').toLowerCase()}.ts`);
-  return existsSync(own) ? own : join(CONTEXTS, 'any.ts');
+/**
+ * Returns the file with the names that a page may use without declaring them: `contexts/<page>.ts` if it exists, or
+ * `contexts/any.ts`.
+ */
+export function findContextFile(page: string): string {
+  const pageContext = join(CONTEXTS_DIR, `${page.replace(/^.*\/|\.md$/g, '').toLowerCase()}.ts`);
+  return existsSync(pageContext) ? pageContext : join(CONTEXTS_DIR, 'any.ts');
 }
 
-/** Its types when the package itself is not installed here, since only pages speak of it. */
-export function standInOf(module: string): string | undefined {
-  const file = join(STAND_INS, `${module.replace('/', '__')}.d.ts`);
+/** Returns the type stub of a package that only the docs use and that is not installed, if there is a stub. */
+export function findTypeStub(module: string): string | undefined {
+  const file = join(TYPE_STUBS_DIR, `${module.replace('/', '__')}.d.ts`);
   return existsSync(file) ? file : undefined;
 }
 
-/** The module whose types are in a file of {@link STAND_INS}. */
-export function moduleOf(file: string): string {
+/** Returns the module name for a file in {@link TYPE_STUBS_DIR}. */
+export function toModuleName(file: string): string {
   return file.replace('__', '/').replace(/\.d\.ts$/, '');
 }
 
-/** Makes programs of snippets. */
+/** Turns snippets into programs. */
 export class Assembler {
   readonly #options: ts.CompilerOptions;
   readonly #contexts: ts.Program;
-  readonly #known = new Map<string, ReadonlyMap<string, Known>>();
+  readonly #importsByContext = new Map<string, ReadonlyMap<string, ImplicitImport>>();
 
   constructor(pages: Iterable<string>) {
     const { config } = ts.readConfigFile('tsconfig.json', (path) => ts.sys.readFile(path)) as { config: object };
     this.#options = { ...ts.parseJsonConfigFileContent(config, ts.sys, resolve('.')).options, types: [], noLib: true };
-    this.#contexts = this.#programOf([...new Set([...pages].map(contextOf)), join(CONTEXTS, 'packages.ts')]);
+    this.#contexts = this.#createProgram([
+      ...new Set([...pages].map(findContextFile)),
+      join(CONTEXTS_DIR, 'packages.ts'),
+    ]);
   }
 
-  /** Adds what the page leaves out: the class around a method, and imports. A whole file gets nothing. */
+  /** Adds what the snippet omits: its imports, and the class around a method. A complete file is left unchanged. */
   assemble(snippet: Snippet): Program {
     const { page, line, code, file, kind } = snippet;
-    const folder = join(HOME, page.replace(/\.md$/, ''));
-    if (file !== undefined) return { snippet, path: join(folder, file), source: code, added: 0 };
+    const folder = join(OUTPUT_DIR, page.replace(/\.md$/, ''));
+    if (file !== undefined) return { snippet, path: join(folder, file), source: code, addedLines: 0 };
     const path = join(folder, `line-${line}.ts`);
     const [imports = ''] = /^(?:import [^;]*;\n+)*/.exec(code) ?? [];
     const isMember = kind === 'members';
-    const whole = isMember
-      ? `${imports}export class Snippet extends Here {\n${code.slice(imports.length)}}\n`
+    const completed = isMember
+      ? `${imports}export class Snippet extends SnippetBase {\n${code.slice(imports.length)}}\n`
       : `${code}export {};\n`;
-    return { snippet, path, source: `${this.#missingIn(page, whole, path)}\n${whole}`, added: isMember ? 2 : 1 };
+    return {
+      snippet,
+      path,
+      source: `${this.#generateImports(page, completed, path)}\n${completed}`,
+      addedLines: isMember ? 2 : 1,
+    };
   }
 
-  /** Imports of the names that a source uses and does not declare, in one line. */
-  #missingIn(page: string, source: string, path: string): string {
-    const { used, declared } = namesIn(source);
-    const known = this.#knownTo(page);
+  /** Generates, on a single line, the imports for the names that a source uses but does not declare. */
+  #generateImports(page: string, source: string, path: string): string {
+    const { used, declared } = collectIdentifiers(source);
+    const known = this.#getImplicitImports(page);
     const imports = [...used].flatMap((name) => {
       const found = declared.has(name) ? undefined : known.get(name);
       if (!found) return [];
@@ -81,24 +92,24 @@ export class Assembler {
     return imports.join(' ');
   }
 
-  #knownTo(page: string): ReadonlyMap<string, Known> {
-    const context = contextOf(page);
-    let known = this.#known.get(context);
+  #getImplicitImports(page: string): ReadonlyMap<string, ImplicitImport> {
+    const context = findContextFile(page);
+    let known = this.#importsByContext.get(context);
     if (!known) {
-      const packages = this.#contexts.getSourceFile(join(CONTEXTS, 'packages.ts'))?.statements ?? [];
-      const specifiers = packages.flatMap((one) => (ts.isExportDeclaration(one) ? (one.moduleSpecifier ?? []) : []));
-      const modules = specifiers.map((one) => [(one as ts.StringLiteral).text, one] as const);
-      // The context's own names come before those of packages.
+      const packages = this.#contexts.getSourceFile(join(CONTEXTS_DIR, 'packages.ts'))?.statements ?? [];
+      const specifiers = packages.flatMap((node) => (ts.isExportDeclaration(node) ? (node.moduleSpecifier ?? []) : []));
+      const modules = specifiers.map((node) => [(node as ts.StringLiteral).text, node] as const);
+      // Later entries win, so the context's names take precedence over those of packages.
       known = new Map([
-        ...modules.flatMap(([from, node]) => this.#exportsOf(from, node)),
-        ...this.#exportsOf(context, this.#contexts.getSourceFile(context)),
+        ...modules.flatMap(([from, node]) => this.#listExports(from, node)),
+        ...this.#listExports(context, this.#contexts.getSourceFile(context)),
       ]);
-      this.#known.set(context, known);
+      this.#importsByContext.set(context, known);
     }
     return known;
   }
 
-  #exportsOf(from: string, node: ts.Node | undefined): [string, Known][] {
+  #listExports(from: string, node: ts.Node | undefined): [string, ImplicitImport][] {
     const checker = this.#contexts.getTypeChecker();
     const module = node && checker.getSymbolAtLocation(node);
     return (module ? checker.getExportsOfModule(module) : []).map((symbol) => {
@@ -108,8 +119,8 @@ export class Assembler {
     });
   }
 
-  /** Reads only what is exported: the types of all that is imported would take ten times as long. */
-  #programOf(rootNames: string[]): ts.Program {
+  /** Resolves only re-exports. Resolving all imports as well would take ten times as long. */
+  #createProgram(rootNames: string[]): ts.Program {
     const host = ts.createCompilerHost(this.#options);
     host.resolveModuleNameLiterals = (names, from, redirected, options, file) =>
       names.map((name) => {
@@ -121,15 +132,15 @@ export class Assembler {
   }
 }
 
-/** Names that a source speaks of, and those that it declares for all of itself. */
-function namesIn(source: string): { used: ReadonlySet<string>; declared: ReadonlySet<string> } {
+/** Returns the identifiers that a source uses, and those that it imports or declares for the whole file. */
+function collectIdentifiers(source: string): { used: ReadonlySet<string>; declared: ReadonlySet<string> } {
   const file = ts.createSourceFile('snippet.ts', source, ts.ScriptTarget.ES2022, true);
   const used = new Set<string>();
   const declared = new Set<string>();
   const visit = (node: ts.Node): void => {
     if (ts.isIdentifier(node)) {
       const isMember = ts.isPropertyAccessExpression(node.parent) && node.parent.name === node;
-      if (isDeclaredBy(node, file)) declared.add(node.text);
+      if (isDeclarationName(node, file)) declared.add(node.text);
       else if (!isMember) used.add(node.text);
     }
     ts.forEachChild(node, visit);
@@ -138,7 +149,7 @@ function namesIn(source: string): { used: ReadonlySet<string>; declared: Readonl
   return { used, declared };
 }
 
-function isDeclaredBy(name: ts.Identifier, file: ts.SourceFile): boolean {
+function isDeclarationName(name: ts.Identifier, file: ts.SourceFile): boolean {
   const { parent } = name;
   if (ts.isImportSpecifier(parent) || ts.isImportClause(parent)) return true;
   const isNamed =

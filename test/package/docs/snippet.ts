@@ -3,14 +3,14 @@ import ts from 'typescript';
 
 /** A TypeScript block of README.md or of a page under docs/. */
 export interface Snippet {
-  /** `README.md`, `docs/reference/errors.md`. */
+  /** For example `README.md` or `docs/reference/errors.md`. */
   readonly page: string;
-  /** Number of its first line in the page. */
+  /** The line of the page on which the code starts. */
   readonly line: number;
   readonly code: string;
-  /** What its first line calls it, as `// src/app.module.ts` does: then it is a whole file. */
+  /** The file name from a first line such as `// src/app.module.ts`, which marks the snippet as a complete file. */
   readonly file: string | undefined;
-  /** `members`: a part of a class. */
+  /** `members` is for class members that are shown without their class. */
   readonly kind: 'file' | 'statements' | 'members';
 }
 
@@ -21,23 +21,25 @@ export async function readPages(): Promise<Map<string, Snippet[]>> {
   const docs = (await readdir('docs', { recursive: true }))
     .filter((name) => name.endsWith('.md'))
     .map((name) => `docs/${name}`);
-  const pages = ['README.md', ...docs.sort()].map(async (page) => [page, snippetsOf(page, await text(page))] as const);
+  const pages = ['README.md', ...docs.sort()].map(
+    async (page) => [page, extractSnippets(page, await readText(page))] as const,
+  );
   return new Map(await Promise.all(pages));
 }
 
-const text = (file: string): Promise<string> => readFile(file, 'utf8');
+const readText = (file: string): Promise<string> => readFile(file, 'utf8');
 
-function snippetsOf(page: string, markdown: string): Snippet[] {
+function extractSnippets(page: string, markdown: string): Snippet[] {
   return [...markdown.matchAll(FENCES)].map(({ index, groups }) => {
     const code = groups?.['code'] ?? '';
     const file = FILE_NAME.exec(code)?.groups?.['file'];
     const line = markdown.slice(0, index).split('\n').length + 1;
-    return { page, line, code, file, kind: file ? 'file' : isWhole(code) ? 'statements' : 'members' };
+    return { page, line, code, file, kind: file ? 'file' : parsesAsModule(code) ? 'statements' : 'members' };
   });
 }
 
-/** A method alone is no program. */
-function isWhole(code: string): boolean {
+/** Whether the code parses as a module. A method without its class does not. */
+function parsesAsModule(code: string): boolean {
   const compilerOptions = {
     experimentalDecorators: true,
     module: ts.ModuleKind.ESNext,

@@ -4,20 +4,20 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { jest } from '@jest/globals';
 import type { INestApplication, Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { Assembler, HOME } from './program.js';
+import { Assembler, OUTPUT_DIR } from './program.js';
 import { canRun, hasTests, run } from './run.js';
 import { readPages } from './snippet.js';
-import { errorsOf } from './type-check.js';
+import { typeCheck } from './type-check.js';
 
 const pages = await readPages();
 const assembler = new Assembler(pages.keys());
 const programs = [...pages.values()].flat().map((snippet) => assembler.assemble(snippet));
-await rm(HOME, { recursive: true, force: true });
+await rm(OUTPUT_DIR, { recursive: true, force: true });
 for (const { path, source } of programs) {
   await mkdir(dirname(path), { recursive: true });
   await writeFile(path, source, { flag: 'wx' });
 }
-const errors = await errorsOf(programs);
+const errors = await typeCheck(programs);
 const example = await Promise.all(
   (pages.get('README.md') ?? []).flatMap(({ file, code }) => {
     const copy = file === undefined ? [] : [readFile(join('scripts/apps/example', basename(file)), 'utf8')];
@@ -31,8 +31,8 @@ afterEach(() => {
   jest.restoreAllMocks();
 });
 
-/** Files of lock stores are made where the process stands. */
-const home = resolve('.');
+// Snippets create SQLite files in the working directory, so they run in a temporary folder.
+const originalCwd = resolve('.');
 let folder: string;
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-docs-'));
@@ -40,7 +40,7 @@ beforeAll(async () => {
   process.env['LOCK_URL'] = 'memory:';
 });
 afterAll(async () => {
-  process.chdir(home);
+  process.chdir(originalCwd);
   await rm(folder, { recursive: true, force: true });
 });
 
@@ -48,7 +48,7 @@ it('all snippets compile', () => {
   expect(errors).toEqual([]);
 });
 
-describe('a snippet that needs no server runs:', () => {
+describe('runs the snippet, which needs no server, at', () => {
   const runnable = programs.filter((program) => canRun(program) && !hasTests(program));
   it.each(runnable.map((program) => [`${program.snippet.page}:${program.snippet.line}`, program] as const))(
     '%s',
@@ -66,16 +66,18 @@ describe('the example of README.md', () => {
     for (const { code, copy } of example) expect(copy).toBe(code);
   });
 
-  it('books a seat once', async () => {
-    const { SeatsModule } = (await import(join(HOME, 'README/src/seats.module.ts'))) as { readonly SeatsModule: Type };
+  it('books a seat only once for two concurrent requests', async () => {
+    const { SeatsModule } = (await import(join(OUTPUT_DIR, 'README/src/seats.module.ts'))) as {
+      readonly SeatsModule: Type;
+    };
     const app: INestApplication = await NestFactory.create(SeatsModule, { logger: ['error'], abortOnError: false });
     await app.listen(0, '127.0.0.1');
     const book = async (): Promise<string> => {
-      const answer = await fetch(`${await app.getUrl()}/seats/12A`, { method: 'POST' });
-      return await answer.text();
+      const response = await fetch(`${await app.getUrl()}/seats/12A`, { method: 'POST' });
+      return await response.text();
     };
-    const answers = await Promise.all([book(), book()]);
+    const responses = await Promise.all([book(), book()]);
     await app.close();
-    expect(answers.sort()).toEqual(['Seat 12A is taken', 'Seat 12A is yours']);
+    expect(responses.sort()).toEqual(['Seat 12A is taken', 'Seat 12A is yours']);
   });
 });

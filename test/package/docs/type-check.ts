@@ -1,50 +1,50 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import { runNode } from '../../support/processes/run-node.js';
-import { HOME, moduleOf, type Program, STAND_INS } from './program.js';
+import { OUTPUT_DIR, toModuleName, type Program, TYPE_STUBS_DIR } from './program.js';
 
-/** Has an error that must be found. Without it a check that does nothing would pass. */
-const PROBE = join(HOME, 'probe.ts');
+/** A file with a deliberate type error. If that error is not reported, the type check did not run. */
+const PROBE = join(OUTPUT_DIR, 'probe.ts');
 
-interface Found {
+interface Diagnostic {
   readonly filename: string;
   readonly message: string;
   readonly labels: readonly { readonly span: { readonly line: number } }[];
 }
 
-/** What the type checker says of programs that were written to their paths, by the lines of the pages. */
-export async function errorsOf(programs: readonly Program[]): Promise<string[]> {
+/** Type-checks programs that are already written to disk. Returns the errors, with the line numbers of the pages. */
+export async function typeCheck(programs: readonly Program[]): Promise<string[]> {
   await writeFile(PROBE, 'export const probe: string = 1;\n');
-  await writeFile(join(HOME, 'tsconfig.json'), JSON.stringify(await settings()));
-  const rules = join(HOME, 'oxlint.json');
-  await writeFile(rules, JSON.stringify({ categories: { correctness: 'off' }, options: CHECKS }));
+  await writeFile(join(OUTPUT_DIR, 'tsconfig.json'), JSON.stringify(await createTsconfig()));
+  const rules = join(OUTPUT_DIR, 'oxlint.json');
+  await writeFile(rules, JSON.stringify({ categories: { correctness: 'off' }, options: OXLINT_OPTIONS }));
   const args = ['node_modules/oxlint/bin/oxlint', '--config', rules, '--disable-nested-config', '--no-ignore'];
-  const { output } = await runNode([...args, '--format=json', HOME]);
-  const { diagnostics } = JSON.parse(output) as { readonly diagnostics: readonly Found[] };
-  const found = diagnostics.map((one) => ({ ...one, path: resolve(one.filename) }));
+  const { output } = await runNode([...args, '--format=json', OUTPUT_DIR]);
+  const { diagnostics } = JSON.parse(output) as { readonly diagnostics: readonly Diagnostic[] };
+  const found = diagnostics.map((item) => ({ ...item, path: resolve(item.filename) }));
   if (!found.some(({ path }) => path === PROBE)) throw new Error(`Types were not checked: ${output}`);
   return found
     .filter(({ path }) => path !== PROBE)
     .map(({ path, message, labels }) => {
-      const program = programs.find((one) => one.path === path);
+      const program = programs.find((item) => item.path === path);
       const line = labels[0]?.span.line ?? 0;
-      if (!program) return `${relative(HOME, path)}:${line}: ${message}`;
-      // The first line of a file is 1.
-      return `${program.snippet.page}:${program.snippet.line - program.added + line - 1}: ${message}`;
+      if (!program) return `${relative(OUTPUT_DIR, path)}:${line}: ${message}`;
+      // Line numbers start at 1.
+      return `${program.snippet.page}:${program.snippet.line - program.addedLines + line - 1}: ${message}`;
     });
 }
 
-const CHECKS = { typeAware: true, typeCheck: true };
+const OXLINT_OPTIONS = { typeAware: true, typeCheck: true };
 
-/** The repository's own settings, and the types of packages that are not installed here. */
-async function settings(): Promise<object> {
-  const own = JSON.parse(await readFile('tsconfig.json', 'utf8')) as Settings;
-  const paths = Object.entries(own.compilerOptions.paths).map(([name, to]) => [name, to.map((one) => resolve(one))]);
-  const standIns = (await readdir(STAND_INS)).map((file) => [moduleOf(file), [join(STAND_INS, file)]]);
-  const compilerOptions = { rootDir: resolve('.'), paths: Object.fromEntries([...paths, ...standIns]) as object };
+/** Creates a tsconfig that extends the repository's and maps packages that are not installed to their type stubs. */
+async function createTsconfig(): Promise<object> {
+  const base = JSON.parse(await readFile('tsconfig.json', 'utf8')) as Tsconfig;
+  const paths = Object.entries(base.compilerOptions.paths).map(([name, to]) => [name, to.map((item) => resolve(item))]);
+  const stubs = (await readdir(TYPE_STUBS_DIR)).map((file) => [toModuleName(file), [join(TYPE_STUBS_DIR, file)]]);
+  const compilerOptions = { rootDir: resolve('.'), paths: Object.fromEntries([...paths, ...stubs]) as object };
   return { extends: resolve('tsconfig.json'), compilerOptions, include: ['.'] };
 }
 
-interface Settings {
+interface Tsconfig {
   readonly compilerOptions: { readonly paths: Readonly<Record<string, readonly string[]>> };
 }

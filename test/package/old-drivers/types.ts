@@ -1,4 +1,4 @@
-// An application with TypeORM 0.3: it must compile, the types of the package included.
+// An application with TypeORM 0.3. It must compile, and so must the type declarations of this package.
 import { DataSource, type EntityManager } from 'typeorm';
 import { currentLease } from 'nestjs-locked';
 import {

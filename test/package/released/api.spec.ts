@@ -1,27 +1,27 @@
 import { pack } from '../packed.js';
-import { type Export, exportsOf } from './exports.js';
-import { expectToWork } from './program.js';
+import { type Export, listExports } from './exports.js';
+import { expectProgramToPass } from './program.js';
 import { Project } from './project.js';
 import { RELEASES, tarballOf } from './releases.js';
 
 const format = ({ subpath, kind, name }: Export): string => `${subpath}: ${kind} ${name}`;
 
-describe('the present package', () => {
-  let present: Project;
-  let presentExports: Set<string>;
+describe('the current package', () => {
+  let current: Project;
+  let currentExports: Set<string>;
 
   // Packed, not linked: a linked package would not resolve the optional peers installed in the project.
   beforeAll(async () => {
     const packed = await pack();
-    present = await Project.ofRelease(packed.tarball);
+    current = await Project.ofRelease(packed.tarball);
     await packed.remove();
-    presentExports = new Set(exportsOf(present).map(format));
+    currentExports = new Set(listExports(current).map(format));
   }, 300_000);
-  afterAll(() => present.remove());
+  afterAll(() => current.remove());
 
   it.each(RELEASES)(
     'compiles and runs the program written against release %s',
-    (release) => expectToWork(release, present),
+    (release) => expectProgramToPass(release, current),
     120_000,
   );
 
@@ -30,9 +30,9 @@ describe('the present package', () => {
     async (release) => {
       const released = await Project.ofRelease(tarballOf(release));
       try {
-        const expected = exportsOf(released).map(format);
+        const expected = listExports(released).map(format);
         expect(expected.length).toBeGreaterThan(120);
-        expect(expected.filter((name) => !presentExports.has(name))).toEqual([]);
+        expect(expected.filter((name) => !currentExports.has(name))).toEqual([]);
       } finally {
         await released.remove();
       }

@@ -14,7 +14,7 @@ const KINDS = [
 ] as const;
 
 /** Lists what each subpath of the package installed in `project` exports. */
-export function exportsOf(project: Project): Export[] {
+export function listExports(project: Project): Export[] {
   const entries = project.entries();
   const files = entries.map(({ file }) => file);
   const program = ts.createProgram(files, { module: ts.ModuleKind.NodeNext, noLib: true, types: [] });

@@ -1,10 +1,10 @@
-// Checks the fixtures themselves. api.spec.ts runs the same programs with the present package.
+// Checks the fixtures themselves. api.spec.ts runs the same programs with the current package.
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { exportsOf } from './exports.js';
-import { expectToWork } from './program.js';
+import { listExports } from './exports.js';
+import { expectProgramToPass } from './program.js';
 import { Project } from './project.js';
-import { programOf, type Release, RELEASES, tarballOf } from './releases.js';
+import { getProgramFolder, type Release, RELEASES, tarballOf } from './releases.js';
 
 describe.each(RELEASES)('the program written against release %s', (release) => {
   let released: Project;
@@ -14,19 +14,19 @@ describe.each(RELEASES)('the program written against release %s', (release) => {
   });
   afterAll(() => released.remove());
 
-  it('compiles and runs with that release', () => expectToWork(release, released), 120_000);
+  it('compiles and runs with that release', () => expectProgramToPass(release, released), 120_000);
 
   it('uses every export that the programs of earlier releases do not use', async () => {
-    const sources = await Promise.all(RELEASES.slice(0, RELEASES.indexOf(release) + 1).map(sourceOf));
+    const sources = await Promise.all(RELEASES.slice(0, RELEASES.indexOf(release) + 1).map(readProgramSource));
     const words = new Set(sources.join('\n').match(/\w+/g));
-    const names = new Set(exportsOf(released).map(({ name }) => name));
+    const names = new Set(listExports(released).map(({ name }) => name));
     expect(names.size).toBeGreaterThan(120);
     expect([...names].filter((name) => !words.has(name))).toEqual([]);
   }, 120_000);
 });
 
-async function sourceOf(release: Release): Promise<string> {
-  const folder = programOf(release);
+async function readProgramSource(release: Release): Promise<string> {
+  const folder = getProgramFolder(release);
   const files = await readdir(folder);
   return (await Promise.all(files.map((file) => readFile(join(folder, file), 'utf8')))).join('\n');
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { runNode } from '../../support/processes/run-node.js';
 import type { Project } from './project.js';
-import { programOf, type Release } from './releases.js';
+import { getProgramFolder, type Release } from './releases.js';
 
 const TSC = [
   resolve('node_modules/typescript/bin/tsc'),
@@ -13,18 +13,18 @@ const TSC = [
 ];
 
 /** Compiles and runs the program of a release against the package installed in `project`. */
-export async function expectToWork(release: Release, project: Project): Promise<void> {
-  const program = programOf(release);
+export async function expectProgramToPass(release: Release, project: Project): Promise<void> {
+  const program = getProgramFolder(release);
   await project.copy(program);
   const cwd = project.folder;
-  // `nestjs-locked/nestjs-locks` imports this optional peer, for which the specs only have a stand-in.
+  // `nestjs-locked/nestjs-locks` imports this optional peer, for which the specs only have a stub.
   await cp('test/support/nestjs-locks', join(cwd, 'node_modules/@nestjs/locks'), { recursive: true });
   const sources = (await readdir(program)).map((file) => join(program, file));
   expect(await runNode([...TSC, ...sources], { cwd })).toEqual({ code: 0, output: '' });
   const data = await mkdtemp(join(tmpdir(), 'nestjs-locked-released-'));
   try {
-    const ended = await runNode([join(program, 'main.js'), data], { cwd });
-    expect(ended).toEqual({ code: 0, output: 'All of it works.\n' });
+    const result = await runNode([join(program, 'main.js'), data], { cwd });
+    expect(result).toEqual({ code: 0, output: 'All of it works.\n' });
   } finally {
     await rm(data, { recursive: true });
   }

@@ -8,25 +8,28 @@ import { HAS_BETTER_SQLITE3 } from '../../support/clients/sqlite-engines.js';
 /** A value in the `exports` of package.json, without or with conditions. */
 type ExportTarget = { readonly types: string } | { readonly default: { readonly types: string } };
 
-/** A project with some version of this package installed. All other packages are ours: it lies within `node_modules`. */
+/**
+ * A temporary project with one version of this package installed. It is created inside the repository's `node_modules`,
+ * so all other packages resolve from there.
+ */
 export class Project {
   private constructor(readonly folder: string) {}
 
-  /** @param tarball of `npm pack`, made from the commit of that release */
+  /** @param tarball the output of `npm pack` for the version to install */
   static async ofRelease(tarball: string): Promise<Project> {
-    const project = await Project.#make();
+    const project = await Project.#create();
     await mkdir(project.#package, { recursive: true });
     await promisify(execFile)('tar', ['-xzf', tarball, '-C', project.#package, '--strip-components=1']);
     return project;
   }
 
   static async ofPresent(): Promise<Project> {
-    const project = await Project.#make();
+    const project = await Project.#create();
     await symlink(resolve('.'), project.#package, 'dir');
     return project;
   }
 
-  static async #make(): Promise<Project> {
+  static async #create(): Promise<Project> {
     const project = new Project(await mkdtemp(resolve('node_modules/.nestjs-locked-project-')));
     await mkdir(join(project.folder, 'node_modules'));
     await writeFile(join(project.folder, 'package.json'), '{ "type": "module" }');

@@ -11,7 +11,7 @@ export function tarballOf(release: Release): string {
 }
 
 /** The folder of a program that uses the API added in the release. */
-export function programOf(release: Release): string {
+export function getProgramFolder(release: Release): string {
   return `test/package/released/program-${release}`;
 }
 

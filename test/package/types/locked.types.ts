@@ -22,7 +22,7 @@ type Result = Promise<string>;
 declare const work: (...used: unknown[]) => never;
 declare const external: MethodDecorator;
 
-export abstract class Fits {
+export abstract class Valid {
   @Locked('order:<id>')
   template(id: string): Result {
     return work(id);
@@ -91,12 +91,12 @@ export abstract class Fits {
   }
 
   @Locked('order:<id>', { onBusy: (_busy: LockBusyError | LockTimeoutError, id: string) => `busy: ${id}` })
-  answers(id: string, _note: string): Result {
+  fallback(id: string, _note: string): Result {
     return work(id, _note);
   }
 
   @Locked('order:<id>', { onBusy: (busy) => Promise.resolve(busy.code), onLost: 'return', backend: 'ledger' })
-  answersLater(id: string): Result {
+  asyncFallback(id: string): Result {
     return work(id);
   }
 
@@ -112,113 +112,113 @@ export abstract class Fits {
 }
 
 @UseLock(() => 'one at a time')
-export class FitsClass {}
+export class ValidClass {}
 
-export class DoesNotFit {
-  // @ts-expect-error TS1270: it returns no Promise and no Observable
+export class Invalid {
+  // @ts-expect-error TS1270: the method returns neither a Promise nor an Observable
   @Locked('order:<id>')
   sync(id: string): string {
     return work(id);
   }
 
-  // @ts-expect-error TS1270: sometimes it returns no Promise
+  // @ts-expect-error TS1270: the method does not always return a Promise
   @Locked('order:<id>')
   sometimesSync(id: string): string | Promise<string> {
     return work(id);
   }
 
-  // @ts-expect-error TS1270: an async generator is neither
+  // @ts-expect-error TS1270: an async generator is neither a Promise nor an Observable
   @Locked('all')
   generator(): AsyncGenerator<number> {
     return work();
   }
 
-  // @ts-expect-error TS1270: the key function wants a number
+  // @ts-expect-error TS1270: the key function expects a number
   @Locked((id: number) => `order:${String(id)}`)
   wrongParameter(id: string): Result {
     return work(id);
   }
 
-  // @ts-expect-error TS1270: the key function wants a second parameter
+  // @ts-expect-error TS1270: the key function expects a second parameter
   @Locked((from: string, to: string) => `pair:${from}:${to}`)
   missingParameter(from: string): Result {
     return work(from);
   }
 
-  // @ts-expect-error TS1270: the key function wants more than the method gets
+  // @ts-expect-error TS1270: the key function expects more fields than the method receives
   @Locked((dto: PayDto) => `order:${dto.orderId}`)
   narrowerDto(dto: OrderId): Result {
     return work(dto);
   }
 
-  // @ts-expect-error TS2345: a key is a string
+  // @ts-expect-error TS2345: a key must be a string
   @Locked((id: string) => ({ id }))
   noKey(id: string): Result {
     return work(id);
   }
 
-  // @ts-expect-error TS1270: the caller is promised a string, and would get undefined
+  // @ts-expect-error TS1270: the return type is string, but a skipped call returns undefined
   @Locked('cron', { onBusy: 'skip' })
   skips(): Promise<string> {
     return work();
   }
 
-  // @ts-expect-error TS1270: onBusy answers with a number
+  // @ts-expect-error TS1270: onBusy returns a number instead of a string
   @Locked('all', { onBusy: () => 7 })
-  wrongAnswer(): Result {
+  wrongFallback(): Result {
     return work();
   }
 
-  // @ts-expect-error TS1270: onBusy wants a number after the error
+  // @ts-expect-error TS1270: onBusy expects a number as the method's first argument
   @Locked('all', { onBusy: (_busy, id: number) => String(id) })
-  wrongAnswerArguments(id: string): Result {
+  wrongFallbackArguments(id: string): Result {
     return work(id);
   }
 
-  // @ts-expect-error TS2322: 10 ms or 10 s?
+  // @ts-expect-error TS2322: a duration string needs a unit
   @Locked('all', { wait: '10' })
   noUnit(): Result {
     return work();
   }
 
-  // @ts-expect-error TS2322: no such unit
+  // @ts-expect-error TS2322: unknown unit
   @Locked('all', { wait: '10 parsecs' })
-  nonsense(): Result {
+  unknownUnit(): Result {
     return work();
   }
 
-  // @ts-expect-error TS2353: no such option
+  // @ts-expect-error TS2353: unknown option
   @Locked('all', { wiat: '2s' })
   unknownOption(): Result {
     return work();
   }
 
-  // @ts-expect-error TS2353: a decorator has no caller whose signal it could be
+  // @ts-expect-error TS2353: a signal belongs to one call, but decorator options apply to all calls
   @Locked('all', { signal: AbortSignal.abort() })
   signal(): Result {
     return work();
   }
 
-  // @ts-expect-error TS1270: the verdict survives composition
+  // @ts-expect-error TS1270: composeLocked preserves the check of the return type
   @composeLocked(Locked('order:<id>', { onBusy: 'skip' }), external)
   composed(id: string): Result {
     return work(id);
   }
 }
 
-export async function byHand(locks: LockService): Promise<void> {
+export async function withLockService(locks: LockService): Promise<void> {
   const result: number = await locks.using('a', (lease) => Number(lease.token));
   const skipped: number | undefined = await locks.using('a', { onBusy: 'skip' }, () => result);
-  const answered: number | string = await locks.on('b').using('a', { onBusy: () => 'busy' }, () => 1);
+  const withFallback: number | string = await locks.on('b').using('a', { onBusy: () => 'busy' }, () => 1);
   const inSet: bigint = await locks.using(['a', 'b'], (set) => set.of('a').token);
   // @ts-expect-error TS2339: a set has no token of its own
   await locks.using(['a', 'b'], (set) => String(set.token));
-  // @ts-expect-error TS2322: it may have been skipped
+  // @ts-expect-error TS2322: the call may be skipped
   const certain: number = await locks.using('a', { onBusy: 'skip' }, () => 1);
-  // @ts-expect-error TS18048: it may be taken
+  // @ts-expect-error TS18048: the key may be busy
   (await locks.tryAcquire('a')).assertHeld();
-  console.log(skipped, answered, inSet, certain);
+  console.log(skipped, withFallback, inSet, certain);
 }
 
-/** Durations of module options come from configuration, where TypeScript knows only `string`. */
+/** Durations in module options accept any `string`, because they often come from configuration. */
 export const configured = (wait: string): LockModuleOptions => ({ backend: 'memory:', wait, lease: undefined });

@@ -1,16 +1,16 @@
-/* What all pages may use without declaring it: locks, in memory, and what an application has around them. */
+/* Names that every page can use without declaring them: an in-memory LockService, and stubs of application code. */
 import { Inject, Module } from '@nestjs/common';
 import { Locker, LockService, memory } from 'nestjs-locked';
 
-/** The class around a method that stands alone. */
-export class Here {
+/** The base class for snippets that show a method without its class. */
+export class SnippetBase {
   @Inject(LockService)
   protected readonly locks!: LockService;
 }
 
 export const locks = new LockService(new Map([['default', new Locker(memory())]]));
 
-/** Values for the parameters of methods, by their names. */
+/** Arguments for the methods in snippets, matched by parameter name. */
 export const id = '7';
 export const sku = 'lamp';
 export const from = 'a';

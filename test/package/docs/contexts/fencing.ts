@@ -34,10 +34,10 @@ const options = {
 export const dataSource = await new DataSource(options).initialize();
 await dataSource.manager.save(Stock, { sku: 'lamp', remaining: 5 });
 
-/** Of the application around a method. */
+/** The imports of the test module in which a snippet's methods run. */
 export const imports = [TypeOrmModule.forRoot(options), LockModule.forRoot({ backend: memory() })];
 
-/** Stands for that of typeorm-transactional. */
+/** A stub of the decorator from typeorm-transactional. */
 export const Transactional = (): MethodDecorator => () => undefined;
 
 export declare const lease: Lease;
@@ -46,7 +46,7 @@ export declare const connection: Connection;
 export declare const knex: Knex;
 export declare const execute: (sql: string, params: string[]) => Promise<number>;
 
-/** As much of other ORMs as the page uses. */
+/** The part of Prisma's API that the page uses. */
 interface PrismaTransaction {
   $executeRawUnsafe(sql: string, ...params: unknown[]): Promise<number>;
 }

@@ -32,5 +32,5 @@ await dataSource.manager.save(
   [from, to].map((id) => ({ id, cents: 500 })),
 );
 
-/** Of the application around a method. */
+/** The imports of the test module in which a snippet's methods run. */
 export const imports = [TypeOrmModule.forRoot(options), LockModule.forRoot({ backend: memory() })];

@@ -19,7 +19,7 @@ const options = {
 const dataSource = await new DataSource(options).initialize();
 for (const table of ['invoices', 'orders']) await dataSource.query(`CREATE TABLE IF NOT EXISTS ${table} (id text)`);
 
-/** Of the application around a method. */
+/** The imports of the test module in which a snippet's methods run. */
 export const imports = [TypeOrmModule.forRoot(options), LockModule.forRoot({ backend: memory() })];
 
 export const settleUntil = (_tick: Date): Promise<void> => Promise.resolve();

@@ -1,3 +1,3 @@
-/* Names that the pages use without an import: docs/guides/getting-started.md says so. */
+/* The packages whose exports snippets may use without an import, as docs/guides/getting-started.md explains. */
 export * from 'nestjs-locked';
 export * from '@nestjs/common';
