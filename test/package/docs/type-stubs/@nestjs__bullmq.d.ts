@@ -1,6 +1,6 @@
 import type { Job } from 'bullmq';
 
-export declare function Processor(queue: string): ClassDecorator;
+export declare function Processor(queue: string, options?: { readonly concurrency?: number }): ClassDecorator;
 export declare abstract class WorkerHost {
   abstract process(job: Job): Promise<unknown>;
 }
