@@ -30,7 +30,7 @@ export class LockErrorInterceptor implements NestInterceptor {
     if (transport !== 'http') {
       // WebSocket gateways run global interceptors, but not global filters.
       const tagged = toNonHttpLockError(error, this.isGlobal && transport !== 'ws');
-      if (getDelivery(context)?.isRefusedEvent) markAsLogged(tagged);
+      if (getDelivery(context)?.followError(error, tagged)) markAsLogged(tagged);
       return tagged;
     }
     logLockError(error, transport);

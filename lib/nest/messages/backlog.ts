@@ -186,7 +186,7 @@ class Backlog {
     if (!entry.isQueued) return;
     entry.isQueued = false;
     this.#waiting--;
-    const wasFirst = queue.head === entry;
+    const wasFirst = entry.previous === undefined;
     queue.remove(entry);
     if (queue.size === 0) this.#queues.delete(id);
     else if (wasFirst) queue.head?.wake?.();

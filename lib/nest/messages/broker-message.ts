@@ -11,6 +11,13 @@ export interface BrokerMessage {
   readonly redeliversOnError: boolean;
 
   /**
+   * Calls `listener` when all handlers, interceptors and filters of the message have ended.
+   *
+   * @returns `false` if the transport cannot report that
+   */
+  onHandled(listener: () => void): boolean;
+
+  /**
    * Keeps the message assigned to this consumer while it waits for its lock.
    *
    * @param onReassigned called if the broker may have given the message to another consumer

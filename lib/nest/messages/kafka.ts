@@ -22,6 +22,7 @@ export function findKafkaMessage(rpcContext: object): BrokerMessage | undefined 
     expectsReply: Boolean(headers?.['kafka_correlationId']) && Boolean(headers?.['kafka_replyTopic']),
     canRedeliver: true,
     redeliversOnError: true,
+    onHandled: () => false,
     retain: (onReassigned) => sendHeartbeats(rpcContext.getHeartbeat(), onReassigned),
     settle: () => false,
   };

@@ -1,7 +1,11 @@
-import { isLockError } from '../../core/contract/errors.js';
+import { isLockError, LockAbortedError } from '../../core/contract/errors.js';
+import { toStoreKey } from '../../core/contract/key.js';
 import type { Settings } from '../../core/contract/options.js';
 import type { LockEvent } from '../../core/diagnostics/channel.js';
+import type { Lease } from '../../core/lease/lease.js';
+import type { LeaseSet } from '../../core/lease/lease-set.js';
 import type { Locker } from '../../core/locker.js';
+import type { BrokerMessage } from './broker-message.js';
 
 /** A locked message handler, as it appears in logs and events. */
 export interface HandlerSource {
@@ -11,6 +15,19 @@ export interface HandlerSource {
   readonly settings: Settings;
 }
 
+type Callback = (held: Lease | LeaseSet) => unknown;
+
+/** One call of a locked handler. */
+export interface HandlerCall extends HandlerSource {
+  /** Whether the decorator sets `wait` or `onBusy`. */
+  readonly limitsWait: boolean;
+  resolveKeys(): string | readonly string[];
+  /** Runs the handler. */
+  readonly body: Callback;
+  /** Adds the transaction, which begins under the lock and can fail before the handler starts. */
+  wrap?(callback: Callback): Callback;
+}
+
 /** Acquires the lock for one message and runs its handler. It can be repeated as long as the handler has not started. */
 export interface LockAttempt extends HandlerSource {
   readonly storeKeys: readonly string[];
@@ -18,6 +35,48 @@ export interface LockAttempt extends HandlerSource {
 }
 
 const PERMANENT_CODES = new Set(['LOCK_KEY', 'LOCK_USAGE', 'LOCK_OPTIONS']);
+
+/**
+ * Attempts never apply `onBusy`, because only the last one may.
+ *
+ * @param onHandlerStart called immediately before the handler
+ * @throws LockKeyError, or the error of a key function
+ */
+export function createAttempt(call: HandlerCall, onHandlerStart: () => void): LockAttempt {
+  const { handler, locker } = call;
+  const keys = call.resolveKeys();
+  return {
+    handler,
+    locker,
+    settings: { ...call.settings, onBusy: 'throw' },
+    storeKeys: [keys].flat().map((key) => toStoreKey(call.settings.namespace, key)),
+    run(settings, onStart) {
+      const start: Callback = (held) => {
+        onStart();
+        onHandlerStart();
+        return call.body(held);
+      };
+      return locker.run(keys, settings, call.wrap?.(start) ?? start);
+    },
+  };
+}
+
+/** Stops waiting if the broker reassigns the message, because two consumers would otherwise process it. */
+export async function retainWhileWaiting(message: BrokerMessage, attempt: LockAttempt): Promise<unknown> {
+  const reassigned = new AbortController();
+  const stopRetaining = message.retain((cause) => reassigned.abort(cause));
+  const { settings } = attempt;
+  const signal = settings.signal ? AbortSignal.any([settings.signal, reassigned.signal]) : reassigned.signal;
+  try {
+    return await attempt.run({ ...settings, signal }, () => {
+      stopRetaining();
+      // The signal no longer ends a call that has its lock, for example while it begins a transaction.
+      if (reassigned.signal.aborted) throw new LockAbortedError({ cause: reassigned.signal.reason });
+    });
+  } finally {
+    stopRetaining();
+  }
+}
 
 /** Whether every later attempt for the same message would fail in the same way. */
 export function isPermanent(error: unknown): boolean {

@@ -27,58 +27,67 @@ export interface AmqpChannel {
 
 type SettleOne = (message: AmqpMessage, ...options: unknown[]) => unknown;
 
+interface UnsettledMessage {
+  readonly message: AmqpMessage;
+  readonly takenBackListeners: Set<() => void>;
+}
+
 /** Tracks the unsettled messages of one manual-ack channel. */
 export class ChannelTracker {
   /** By delivery tag, in ascending order. */
-  readonly #unsettled = new Map<number, AmqpMessage>();
-  /** Keyed by `fields`, so that a shallow copy of a message is recognised too. */
+  readonly #unsettled = new Map<number, UnsettledMessage>();
+  /** These sets contain the `fields` of messages, so that a shallow copy of a message is recognised too. */
   readonly #settledHere = new WeakSet<object>();
-  readonly #closeListeners = new Set<() => void>();
-  #isClosed = false;
+  readonly #acked = new WeakSet<object>();
 
   constructor(private readonly channel: AmqpChannel) {
     for (const method of ['ack', 'nack', 'reject'] as const) {
       const send = (channel[method] as SettleOne).bind(channel);
-      channel[method] = (message: AmqpMessage, ...options: unknown[]) =>
-        this.#forward(message, method !== 'reject' && Boolean(options[0]), (target) => send(target, ...options));
+      channel[method] = (message: AmqpMessage, ...options: unknown[]) => {
+        const tags = this.#getCoveredTags(message, method !== 'reject' && Boolean(options[0]));
+        const target = this.#settledHere.has(message.fields) ? this.#findLatest(tags) : message;
+        if (!target) return undefined;
+        const result = send(target, ...options);
+        this.#remove(tags, method === 'ack');
+        return result;
+      };
     }
     for (const method of ['ackAll', 'nackAll', 'recover'] as const) {
       const send = (channel[method] as (...options: unknown[]) => unknown).bind(channel);
       channel[method] = (...options: unknown[]) => {
-        this.#unsettled.clear();
-        return send(...options);
+        const result = send(...options);
+        this.#remove([...this.#unsettled.keys()], method === 'ackAll');
+        return result;
       };
     }
-    channel.once('close', () => {
-      this.#isClosed = true;
-      for (const listener of this.#closeListeners) listener();
-    });
+    // The broker requeues the unsettled messages of a closed channel.
+    channel.once('close', () => this.#remove([...this.#unsettled.keys()], false));
   }
 
   add(message: AmqpMessage): void {
-    this.#unsettled.set(message.fields.deliveryTag, message);
+    this.#unsettled.set(message.fields.deliveryTag, { message, takenBackListeners: new Set() });
   }
 
-  /** Whether the message is, or will be, back in its queue unless a handler settles it. */
-  canRedeliver({ fields }: AmqpMessage): boolean {
-    return this.#unsettled.has(fields.deliveryTag) || this.#settledHere.has(fields);
+  isAcked({ fields }: AmqpMessage): boolean {
+    return this.#acked.has(fields);
   }
 
   /**
-   * Calls `listener` when the broker takes back the message: immediately if this package has settled it, otherwise when
-   * the channel closes.
+   * Calls `listener` when the broker takes back the message, because it was nacked or its channel has closed. If that
+   * has already happened, the call is immediate.
    *
    * @returns a function that removes the listener
    */
   onTakenBack(message: AmqpMessage, listener: () => void): () => void {
-    if (this.#isClosed || this.#settledHere.has(message.fields)) listener();
-    else this.#closeListeners.add(listener);
-    return () => this.#closeListeners.delete(listener);
+    const listeners = this.#unsettled.get(message.fields.deliveryTag)?.takenBackListeners;
+    if (listeners) listeners.add(listener);
+    else if (!this.isAcked(message)) listener();
+    return () => listeners?.delete(listener);
   }
 
   /** @returns `false` if the message was already settled, or if the channel is closed and has thereby requeued it */
   settle(message: AmqpMessage, settlement: Settlement): boolean {
-    if (this.#isClosed || !this.#unsettled.has(message.fields.deliveryTag)) return false;
+    if (!this.#unsettled.has(message.fields.deliveryTag)) return false;
     try {
       if (settlement === 'ack') this.channel.ack(message);
       else this.channel.nack(message, false, settlement === 'requeue');
@@ -91,17 +100,26 @@ export class ChannelTracker {
     return true;
   }
 
+  #getCoveredTags({ fields: { deliveryTag } }: AmqpMessage, allUpTo: boolean): number[] {
+    return allUpTo ? [...this.#unsettled.keys()].filter((tag) => tag <= deliveryTag) : [deliveryTag];
+  }
+
   /**
-   * The broker also rejects an `allUpTo` settlement if its own delivery tag is already settled. Such a call still has to
+   * The broker also refuses an `allUpTo` settlement whose own delivery tag is already settled. Such a call still has to
    * cover the earlier messages, so it is sent for the latest of them.
    */
-  #forward(message: AmqpMessage, allUpTo: boolean, send: (target: AmqpMessage) => unknown): unknown {
-    const { deliveryTag } = message.fields;
-    const covered = allUpTo ? [...this.#unsettled.keys()].filter((tag) => tag <= deliveryTag) : [deliveryTag];
-    const target = this.#settledHere.has(message.fields) ? this.#unsettled.get(covered.at(-1) ?? deliveryTag) : message;
-    if (!target) return undefined;
-    const result = send(target);
-    for (const tag of covered) this.#unsettled.delete(tag);
-    return result;
+  #findLatest(tags: readonly number[]): AmqpMessage | undefined {
+    const tag = tags.at(-1);
+    return tag === undefined ? undefined : this.#unsettled.get(tag)?.message;
+  }
+
+  #remove(tags: readonly number[], isAcked: boolean): void {
+    for (const tag of tags) {
+      const entry = this.#unsettled.get(tag);
+      if (!entry) continue;
+      this.#unsettled.delete(tag);
+      if (isAcked) this.#acked.add(entry.message.fields);
+      else for (const listener of entry.takenBackListeners) listener();
+    }
   }
 }

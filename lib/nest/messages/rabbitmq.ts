@@ -1,5 +1,5 @@
 import type { ModulesContainer } from '@nestjs/core';
-import type { Observable } from 'rxjs';
+import { finalize, isObservable, type Observable } from 'rxjs';
 import type { BrokerMessage } from './broker-message.js';
 import { type AmqpChannel, type AmqpMessage, ChannelTracker } from './rabbitmq.channel.js';
 
@@ -7,7 +7,12 @@ import { type AmqpChannel, type AmqpMessage, ChannelTracker } from './rabbitmq.c
 interface RabbitServer {
   readonly noAck?: unknown;
   handleMessage(message: AmqpMessage | null, channel: AmqpChannel): unknown;
+  handleEvent(pattern: unknown, packet: unknown, context: object): unknown;
+  getHandlerByPattern(pattern: unknown): Handler | null | undefined;
 }
+
+/** Runs all handlers of a pattern, with their guards, interceptors and filters. */
+type Handler = (data: unknown, context: object) => unknown;
 
 /** The part of NestJS's RmqContext that is used here. */
 interface RabbitContext {
@@ -16,6 +21,10 @@ interface RabbitContext {
 }
 
 const trackers = new WeakMap<AmqpChannel, ChannelTracker>();
+/** The RPC contexts of the messages that a tracked server treats as events. */
+const events = new WeakSet<object>();
+/** By RPC context. */
+const handledListeners = new WeakMap<object, (() => void)[]>();
 
 /**
  * Tracks the messages of the application's manual-ack RabbitMQ servers, including servers that are added later.
@@ -27,7 +36,9 @@ const trackers = new WeakMap<AmqpChannel, ChannelTracker>();
 export function trackRabbitServers(modules: ModulesContainer): void {
   const registry = modules as { getRpcTargetRegistry?(): Observable<unknown> };
   registry.getRpcTargetRegistry?.().subscribe((server) => {
-    if (isManualAckServer(server)) trackMessages(server);
+    if (!isManualAckServer(server)) return;
+    trackMessages(server);
+    trackHandlers(server);
   });
 }
 
@@ -37,11 +48,12 @@ export function findRabbitMessage(rpcContext: object): BrokerMessage | undefined
   const message = rpcContext.getMessage();
   const tracker = trackers.get(rpcContext.getChannelRef());
   return {
-    expectsReply: message.properties.replyTo !== undefined,
+    expectsReply: message.properties.replyTo !== undefined && !events.has(rpcContext),
     get canRedeliver() {
-      return tracker?.canRedeliver(message) ?? false;
+      return tracker?.isAcked(message) === false;
     },
     redeliversOnError: false,
+    onHandled: (listener) => handledListeners.get(rpcContext)?.push(listener) !== undefined,
     retain(onReassigned) {
       const notify = (): void => onReassigned(new Error('The message was returned to RabbitMQ.'));
       return tracker?.onTakenBack(message, notify) ?? (() => undefined);
@@ -59,6 +71,44 @@ function trackMessages(server: RabbitServer): void {
     if (message) tracker.add(message);
     return handleMessage(message, channel);
   };
+  const handleEvent = server.handleEvent.bind(server);
+  server.handleEvent = (pattern, packet, context) => {
+    events.add(context);
+    return handleEvent(pattern, packet, context);
+  };
+}
+
+/** Reports when the application has finished with a message. An interceptor cannot, because filters run after it. */
+function trackHandlers(server: RabbitServer): void {
+  const getHandler = server.getHandlerByPattern.bind(server);
+  // NestJS compares handlers by identity and reads their properties, so each handler gets one Proxy.
+  const proxies = new WeakMap<Handler, Handler>();
+  server.getHandlerByPattern = (pattern) => {
+    const handler = getHandler(pattern);
+    if (!handler) return handler;
+    if (!proxies.has(handler)) {
+      const apply = (_target: Handler, _self: unknown, args: Parameters<Handler>): unknown =>
+        runHandler(handler, ...args);
+      proxies.set(handler, new Proxy(handler, { apply }));
+    }
+    return proxies.get(handler);
+  };
+}
+
+async function runHandler(handler: Handler, data: unknown, context: object): Promise<unknown> {
+  const listeners: (() => void)[] = [];
+  handledListeners.set(context, listeners);
+  const notify = (): void => {
+    handledListeners.delete(context);
+    for (const listener of listeners.splice(0)) listener();
+  };
+  let result: unknown;
+  try {
+    result = await handler(data, context);
+    return isObservable(result) ? result.pipe(finalize(notify)) : result;
+  } finally {
+    if (!isObservable(result)) notify();
+  }
 }
 
 /** amqplib treats every falsy `noAck` as manual acknowledgement. */

@@ -7,7 +7,7 @@ import { Catch, Controller, Module, UseFilters, UseGuards, UseInterceptors } fro
 import { NestFactory } from '@nestjs/core';
 import { Ctx, EventPattern, MessagePattern, Payload, Transport } from '@nestjs/microservices';
 import { Locked, LockError, LockModule, UseLock } from 'nestjs-locked';
-import { catchError, of, retry, throwError } from 'rxjs';
+import { catchError, of, retry, tap, throwError, timeout } from 'rxjs';
 
 const config = JSON.parse(process.argv[2]);
 const report = (type, details) => process.send({ type, ...details });
@@ -22,8 +22,8 @@ const rpcContextOf = (host) => host.switchToRpc().getContext();
 
 function filter(onError) {
   class LockErrorFilter {
-    catch(error, host) {
-      onError(rpcContextOf(host));
+    async catch(error, host) {
+      await onError(rpcContextOf(host));
       return of(undefined);
     }
   }
@@ -53,6 +53,20 @@ const OWN_LOGIC = {
         return throwError(() => error);
       }),
     ),
+  },
+  'nack at the end of a slow filter': {
+    method: filter((context) => sleep(2_000).then(() => settle(context, 'nack', false, false))),
+  },
+  'nack after a skip': {
+    options: { onBusy: 'skip' },
+    method: interceptor((context) =>
+      tap((result) => result === undefined && setTimeout(() => settle(context, 'nack', false, false), 50)),
+    ),
+  },
+  'timeout in an interceptor': { class: interceptor(() => timeout(100)) },
+  'ack during the wait': {
+    class: UseGuards({ canActivate: (host) => Boolean(setTimeout(() => settle(rpcContextOf(host), 'ack'), 100)) }),
+    handlerAcks: false,
   },
   'retry in an interceptor': { class: interceptor(() => retry({ count: 20, delay: 1_500 })) },
   'delayed nack in a filter': { method: settleLater('nack', false, false) },
@@ -89,7 +103,6 @@ const descriptor = Object.getOwnPropertyDescriptor(Orders.prototype, 'handle');
 Object.defineProperty(Orders.prototype, 'handle', Reflect.decorate(decorators, Orders.prototype, 'handle', descriptor));
 Reflect.decorate([Controller(), ownLogic.class].filter(Boolean), Orders);
 
-// oxlint-disable-next-line typescript/no-extraneous-class
 class ConsumerModule {}
 Module({ imports: [LockModule.forRoot(config.module)], controllers: [Orders] })(ConsumerModule);
 

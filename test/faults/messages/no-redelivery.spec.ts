@@ -16,7 +16,9 @@ beforeAll(async () => {
   nats = await startNats();
   mosquitto = await startMosquitto();
 }, 2 * TEST_TIMEOUT_MS);
-afterEach(() => client.close());
+afterEach(async () => {
+ await client.close();
+});
 afterAll(() => Promise.all([nats.stop(), mosquitto.stop()]));
 
 const OPTIONS = {

@@ -33,21 +33,25 @@ describe.each(['3d77914', 'present'])(
     const start = (ownLogic: string) =>
       current.fleet.start(consumer({ lock, ownLogic }), 1, version === 'present' ? '.' : released.folder);
 
-    it.each(['nack in onBusy', 'delayed nack in onBusy', 'nack in a filter', 'nack in an interceptor'])(
-      'dead-letters each message once: %s',
-      async (ownLogic) => {
-        await start(ownLogic);
-        await current.fleet.locks.acquire('order:busy');
-        await send(busy);
-        await rabbit.waitForDeadLetters(5);
-        // This handler outlasts the delay after which the package would settle the refused messages.
-        await send([{ id: 100, order: 'slow', workMs: 1_200 }]);
-        await current.fleet.waitFor('processed', 1);
-        await expectOpenChannel();
-        expect(await finish()).toEqual({ ...allProcessed(6), queued: 0, deadLettered: 5 });
-        expect(current.fleet.get('received')).toHaveLength(11);
-      },
-    );
+    it.each([
+      'nack in onBusy',
+      'delayed nack in onBusy',
+      'nack in a filter',
+      'nack in an interceptor',
+      'nack at the end of a slow filter',
+      'nack after a skip',
+    ])('dead-letters each message once: %s', async (ownLogic) => {
+      await start(ownLogic);
+      await current.fleet.locks.acquire('order:busy');
+      await send(busy);
+      await rabbit.waitForDeadLetters(5);
+      // This handler outlasts the delay after which the package would settle the refused messages.
+      await send([{ id: 100, order: 'slow', workMs: 1_200 }]);
+      await current.fleet.waitFor('processed', 1);
+      await expectOpenChannel();
+      expect(await finish()).toEqual({ ...allProcessed(6), queued: 0, deadLettered: 5 });
+      expect(current.fleet.get('received')).toHaveLength(11);
+    });
 
     it('keeps a message while an interceptor of the controller retries it', async () => {
       const { fleet } = current;
@@ -95,9 +99,10 @@ describe('a message is never settled twice', () => {
     const { fleet } = current;
     await fleet.start(consumer({ lock }), 1);
     await fleet.locks.acquire('order:busy');
+    await send([{ id: 0, order: 'busy' }]);
+    await fleet.waitFor('refused', 1);
     await send([
-      { id: 0, order: 'busy' },
-      { id: 1, order: 'free', ack: 'all', workMs: 300 },
+      { id: 1, order: 'free', ack: 'all' },
       { id: 2, order: 'slow', workMs: 2_000 },
     ]);
     await fleet.waitFor('processed', 2);
@@ -106,12 +111,15 @@ describe('a message is never settled twice', () => {
     expect(fleet.get('received')).toHaveLength(8);
   });
 
-  it('waits through an outage with a message that a guard has already acked', async () => {
-    const { fleet } = current;
-    await fleet.start(consumer({ ownLogic: 'ack in a guard' }), 1);
-    await fleet.outage(4_000, () => send(busy));
-    await fleet.waitFor('processed', 5);
-    expect(await finish()).toEqual({ ...allProcessed(5), queued: 0, deadLettered: 0 });
-    expect(fleet.get('received')).toHaveLength(5);
-  });
+  it.each(['ack in a guard', 'ack during the wait'])(
+    'waits through an outage with an acked message: %s',
+    async (ownLogic) => {
+      const { fleet } = current;
+      await fleet.start(consumer({ ownLogic }), 1);
+      await fleet.outage(4_000, () => send(busy));
+      await fleet.waitFor('processed', 5);
+      expect(await finish()).toEqual({ ...allProcessed(5), queued: 0, deadLettered: 0 });
+      expect(fleet.get('received')).toHaveLength(5);
+    },
+  );
 });

@@ -49,9 +49,26 @@ describe('RabbitMQ with manual ack', () => {
     await fleet.locks.acquire('order:busy');
     await send([...busy(20), ...free(100)]);
     await Promise.all([fleet.waitFor('processed', 100), fleet.waitFor('refused', 20)]);
-    expect(await finish()).toEqual({ ...allProcessed(100), ...EMPTY });
-    expect(fleet.get('received')).toHaveLength(120);
+    // This handler outlasts the delay before the last ack.
+    await send([{ id: 100, order: 'slow', workMs: 2_000 }]);
+    await fleet.waitFor('processed', 101);
+    expect(await finish()).toEqual({ ...allProcessed(101), ...EMPTY });
+    expect(fleet.get('received')).toHaveLength(121);
   });
+
+  it.each(['@Locked', '@UseLock'] as const)(
+    'redelivers a message that a timeout() interceptor has abandoned: %s',
+    async (decorator) => {
+      const { fleet } = current;
+      await fleet.start(consumer({ decorator, lock: { wait: '1s' }, ownLogic: 'timeout in an interceptor' }), 1);
+      await fleet.locks.using('order:busy', async () => {
+        await send(busy(15));
+        await fleet.waitFor('refused', 10);
+      });
+      await fleet.waitFor('processed', 15);
+      expect(await finish()).toEqual({ ...allProcessed(15), ...EMPTY });
+    },
+  );
 
   it.each(['@Locked', '@UseLock'] as const)(
     'dead-letters a message with an invalid key once: %s',

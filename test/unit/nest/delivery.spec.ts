@@ -1,18 +1,19 @@
 import { type ExecutionContext, Logger } from '@nestjs/common';
 import { EventPattern } from '@nestjs/microservices';
 import { LockBackendError, LockBusyError, Locker, LockQuotaError, memory } from 'nestjs-locked';
-import { type Delivery, getDelivery, type HandlerCall } from '../../../lib/nest/messages/delivery.js';
+import { type Delivery, getDelivery } from '../../../lib/nest/messages/delivery.js';
+import type { HandlerCall } from '../../../lib/nest/messages/lock-attempt.js';
 
 class Consumer {
   @EventPattern('paid')
-  onPaid(this: void): void {}
+  onPaid(): void {}
 }
 
 /** An imitation of the context of an event on a transport without redelivery. */
 function createDelivery(): Delivery {
   const context = {
     getType: () => 'rpc',
-    getHandler: () => Consumer.prototype.onPaid,
+    getHandler: () => Reflect.get(Consumer.prototype, 'onPaid'),
     switchToRpc: () => ({ getContext: () => undefined }),
   };
   return getDelivery(context as unknown as ExecutionContext)!;
@@ -20,7 +21,9 @@ function createDelivery(): Delivery {
 
 describe('an event in the backlog', () => {
   let locker: Locker;
-  beforeAll(() => Logger.overrideLogger(false));
+  beforeAll(() => {
+ Logger.overrideLogger(false);
+});
   beforeEach(() => {
     locker = new Locker(memory());
   });
