@@ -1,6 +1,6 @@
 import { Locker } from 'nestjs-locked/core';
 import type { Metrics } from './support/benchmark.js';
-import { storeOf } from '../test/support/clients/store-of.js';
+import { backendFromUrl } from '../test/support/clients/store-of.js';
 import { countPairs, keyName, timePairs } from './support/pairs.js';
 
 export interface KeysOptions {
@@ -10,7 +10,7 @@ export interface KeysOptions {
 
 /** Measures uncontended locks in one process, with 1, 64 and 1,000 concurrent keys. */
 export async function lockKeys({ url, ms }: KeysOptions): Promise<Metrics> {
-  const locks = new Locker(await storeOf(url));
+  const locks = new Locker(await backendFromUrl(url));
   const pair = async (key: string): Promise<void> => {
     const lease = await locks.acquire(key);
     await lease.release();

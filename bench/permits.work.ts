@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isLockError, Locker } from 'nestjs-locked/core';
 import { monotonicMs } from './support/monotonic.js';
-import { storeOf } from '../test/support/clients/store-of.js';
+import { backendFromUrl } from '../test/support/clients/store-of.js';
 
 export interface PermitOptions {
   readonly url: string;
@@ -24,7 +24,7 @@ const REPORT_INTERVAL_MS = 20;
 
 /** Runs workers that acquire a permit in a loop, until the parent kills the process. */
 export async function usePermits({ url, permits, leaseMs, workers, workMs }: PermitOptions): Promise<never> {
-  const locks = new Locker(await storeOf(url), { wait: '1m', lease: leaseMs });
+  const locks = new Locker(await backendFromUrl(url), { wait: '1m', lease: leaseMs });
   let nextId = 0;
   const work = async (): Promise<never> => {
     for (;;) {

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type CallOptions, Locker } from 'nestjs-locked/core';
 import { monotonicMs } from './support/monotonic.js';
-import { storeOf } from '../test/support/clients/store-of.js';
+import { backendFromUrl } from '../test/support/clients/store-of.js';
 import { waitForStart } from './support/start-barrier.js';
 
 export interface ReadersOptions {
@@ -36,7 +36,7 @@ const WARM_UP_MS = 500;
 
 /** Runs the workers of one process: readers that lock the key in a loop, and one writer that locks it periodically. */
 export async function runReadersAndWriter({ url, isShared, readers, ms }: ReadersOptions): Promise<ReadersLog> {
-  const locks = new Locker(await storeOf(url), { wait: '1m' });
+  const locks = new Locker(await backendFromUrl(url), { wait: '1m' });
   const options: CallOptions = isShared ? { mode: 'shared' } : {};
   await runPhase(locks, 'warm-up', options, readers, WARM_UP_MS);
   await waitForStart();

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isLockError } from 'nestjs-locked/core';
-import { readShow } from './demos/shows.js';
+import { selectDemo } from './demos/shows.js';
 
-const demo = readShow(process.argv);
+const demo = selectDemo(process.argv);
 
 const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-demo-'));
 process.once('exit', () => {

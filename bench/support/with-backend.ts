@@ -1,14 +1,14 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { KindName } from '../../test/support/servers/server-kinds.js';
+import type { ServerName } from '../../test/support/servers/server-kinds.js';
 import { startServer } from '../../test/support/servers/start-server.js';
 
 /** Runs `work` with the URL of a temporary backend, and cleans up afterwards. */
 export type WithBackend = <T>(work: (url: string) => Promise<T>) => Promise<T>;
 
 export const withServer =
-  (kind: KindName): WithBackend =>
+  (kind: ServerName): WithBackend =>
   async (work) => {
     const server = await startServer(kind);
     try {

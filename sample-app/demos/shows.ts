@@ -23,7 +23,7 @@ const DEMOS: ReadonlyMap<string, DemoEntry> = new Map([
 ]);
 
 /** Parses the command line and returns the demo that the first argument names. The default is the flash sale. */
-export function readShow(argv: readonly string[]): Demo {
+export function selectDemo(argv: readonly string[]): Demo {
   const entry = DEMOS.get(argv[2] ?? '');
   return entry ? entry.create(argv.toSpliced(2, 1)) : createSaleDemo(argv, formatUsage());
 }

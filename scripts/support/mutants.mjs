@@ -26,11 +26,11 @@ export function readMutants() {
  *
  * @param {string} pattern
  */
-export const piecesOf = (pattern) => pattern.split(' … ');
+export const splitPattern = (pattern) => pattern.split(' … ');
 
 /** Converts a pattern to a regular expression for Jest's `-t`. The pieces match literally, in order. */
 export const toRegExpSource = (pattern) =>
-  piecesOf(pattern)
+  splitPattern(pattern)
     .map((piece) => piece.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'))
     .join('.*');
 

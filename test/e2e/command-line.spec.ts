@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
-import { answerTo } from '../support/processes/command-line.js';
-import { some } from '../support/rounds.js';
-import { flashSale as npmStart, RUNNER, SALE_BOUND_MS } from '../support/processes/flash-sale.js';
+import { runArgumentParser } from '../support/processes/command-line.js';
+import { firstInQuickRun } from '../support/rounds.js';
+import { flashSale as npmStart, SAMPLE_MAIN, SALE_TIMEOUT_MS } from '../support/processes/flash-sale.js';
 
 const SALE_ARGUMENT_ERRORS = [
   ['an invalid number', ['--stock', '-1'], '--stock'],
@@ -42,8 +42,8 @@ const SALE_STARTUP_ERRORS = [
   ['an unknown database scheme', ['--database', 'nosql://user:secret@host/shop'], 'DATABASE_URL'],
   ['an unknown lock backend scheme', ['--lock', 'nosql://user:secret@host/shop'], 'nosql'],
   // The path uses a file as a folder, so even root cannot open it.
-  ['an unreachable database', ['--database', `sqlite:${RUNNER}/shop.db`], '--database'],
-  ['an unreachable lock backend', ['--lock', `sqlite:${RUNNER}/locks.db`], '--lock'],
+  ['an unreachable database', ['--database', `sqlite:${SAMPLE_MAIN}/shop.db`], '--database'],
+  ['an unreachable lock backend', ['--lock', `sqlite:${SAMPLE_MAIN}/locks.db`], '--lock'],
   ['an unreachable Redis', ['--lock', 'redis://u:secret@127.0.0.1:1'], '--lock'],
   ['an unreachable ZooKeeper', ['--lock', 'zookeeper://u:secret@127.0.0.1:1'], '--lock'],
 ] as const;
@@ -60,7 +60,7 @@ describe('npm start', () => {
   it.each([...SALE_ARGUMENT_ERRORS, ...OTHER_ARGUMENT_ERRORS])(
     'rejects %s with a hint and no stack trace: %j',
     (_, args, hint) => {
-      const { code, stdout, stderr } = answerTo(args);
+      const { code, stdout, stderr } = runArgumentParser(args);
 
       expect(stdout).toBe('');
       expect(stderr).toContain(hint);
@@ -70,12 +70,12 @@ describe('npm start', () => {
   );
 
   it('lists all demos on stdout for --help', () => {
-    const { code, stdout, stderr } = answerTo(['--help']);
+    const { code, stdout, stderr } = runArgumentParser(['--help']);
     expect([code, stderr]).toEqual([0, '']);
     for (const demo of ['cache', 'jobs', 'limit', 'sync', 'transfer']) expect(stdout).toContain(`npm start -- ${demo}`);
   });
 
-  it.concurrent.each([...SALE_STARTUP_ERRORS, ...some(OTHER_STARTUP_ERRORS)])(
+  it.concurrent.each([...SALE_STARTUP_ERRORS, ...firstInQuickRun(OTHER_STARTUP_ERRORS)])(
     'reports %s at startup, without a stack trace or the password: %j',
     async (_, args, hint) => {
       const { code, stdout, stderr } = await npmStart(tmpdir(), args);
@@ -86,6 +86,6 @@ describe('npm start', () => {
       expect(stderr).not.toContain('secret');
       expect(code).toBe(2);
     },
-    SALE_BOUND_MS,
+    SALE_TIMEOUT_MS,
   );
 });

@@ -1,18 +1,18 @@
-import { BOUND_MS, SMALL, useSale } from '../support/processes/sale.fixture.js';
-import { some } from '../support/rounds.js';
+import { SALE_TEST_TIMEOUT_MS, SMALL_SALE_ARGS, useSale } from '../support/processes/sale.fixture.js';
+import { firstInQuickRun } from '../support/rounds.js';
 import { startRedis } from '../support/servers/redis-server.js';
 import { startSqlServer } from '../support/servers/sql-server.js';
 
 describe('flash sale', () => {
   const { sale, saleInTime, leftoverFiles } = useSale();
 
-  it.each(some(['sqlite', 'postgres', 'mariadb'] as const))(
+  it.each(firstInQuickRun(['sqlite', 'postgres', 'mariadb'] as const))(
     'oversells without the lock, and sells exactly the stock with it: locks and orders in %s',
     async (engine) => {
       const server = engine === 'sqlite' ? undefined : await startSqlServer(engine);
       const backendArgs = (url = server?.adminUrl) => (url ? ['--lock', url, '--database', url] : []);
       try {
-        const { code, stdout, runs } = await saleInTime(...SMALL, ...backendArgs());
+        const { code, stdout, runs } = await saleInTime(...SMALL_SALE_ARGS, ...backendArgs());
 
         expect(Object.keys(JSON.parse(stdout) as object)).toEqual(['buyers', 'stock', 'workers', 'runs']);
         const [unlocked, locked] = runs();
@@ -28,7 +28,7 @@ describe('flash sale', () => {
         await server?.stop();
       }
     },
-    BOUND_MS,
+    SALE_TEST_TIMEOUT_MS,
   );
 
   it(
@@ -43,7 +43,7 @@ describe('flash sale', () => {
         ] as const) {
           const wrongUrl = new URL(url);
           wrongUrl.password = 'canary-secret';
-          const result = await sale(...SMALL, option, wrongUrl.href);
+          const result = await sale(...SMALL_SALE_ARGS, option, wrongUrl.href);
           expect(result).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining(expectedText) });
           expect(result.stderr).not.toContain('canary');
         }
@@ -51,7 +51,7 @@ describe('flash sale', () => {
         await Promise.all([redis.stop(), postgres.stop()]);
       }
     },
-    BOUND_MS,
+    SALE_TEST_TIMEOUT_MS,
   );
 
   it(
@@ -62,6 +62,6 @@ describe('flash sale', () => {
       expect(stdout).toMatch(/Without the lock: [\d,]+ items oversold/);
       expect(code).toBe(1);
     },
-    BOUND_MS,
+    SALE_TEST_TIMEOUT_MS,
   );
 });

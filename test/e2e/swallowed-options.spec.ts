@@ -1,7 +1,7 @@
-import { answerTo } from '../support/processes/command-line.js';
+import { runArgumentParser } from '../support/processes/command-line.js';
 import { runNode } from '../support/processes/run-node.js';
 
-const getHelp = (...demo: string[]): string => answerTo([...demo, '--help']).stdout;
+const getHelp = (...demo: string[]): string => runArgumentParser([...demo, '--help']).stdout;
 const findAll = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, name = '']) => name);
 
 it('`npm start` detects every demo option that npm consumed because `--` was missing', async () => {

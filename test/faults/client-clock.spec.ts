@@ -1,6 +1,6 @@
 import { Locker } from '../../lib/core/index.js';
 import { loadBackend } from '../../lib/backends/backend.loader.js';
-import { LEASING_STORES, type LeasingStore } from '../support/stages/contended.store.js';
+import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/stages/contended.store.js';
 
 const HOUR = 3_600_000;
 const LEASE_MS = 20_000;
@@ -17,12 +17,12 @@ async function withClockOffset<T>(offsetMs: number, work: () => Promise<T>): Pro
 }
 
 describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: client clock skew', (name) => {
-  let backend: LeasingStore;
+  let backend: LeaseBasedBackend;
   let accurate: Locker;
   let skewed: Locker;
 
   beforeAll(async () => {
-    backend = await LEASING_STORES[name]();
+    backend = await LEASE_BASED_BACKENDS[name]();
     const createLocker = async (): Promise<Locker> => new Locker(await loadBackend(backend.url), { lease: LEASE_MS });
     [accurate, skewed] = [await createLocker(), await createLocker()];
   }, 120_000);

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { on, once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fenceTableDdl } from '../../lib/fencing/index.js';
-import { type Engine, SqlStage } from '../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../support/stages/sql.stage.js';
 import { signalTree } from '../support/processes/signal-tree.js';
 import { rounds } from '../support/rounds.js';
 
@@ -56,10 +56,10 @@ async function stopBeforeWrite(children: readonly ChildProcess[]): Promise<void>
 
 /** F02: the fencing check prevents lost updates. The unfenced register proves that this test can detect them. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: random SIGSTOPs of processes with short leases', (engine) => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start(engine);
+    fixture = await SqlFixture.start(engine);
     await fixture.server.createTable(fenceTableDdl(engine), 'nestjs_locked_fences');
     for (const table of ['plain_register', 'fenced_register']) {
       await fixture.server.createTable(`CREATE TABLE ${table} (n bigint NOT NULL)`, table);

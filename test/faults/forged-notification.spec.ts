@@ -1,10 +1,10 @@
 import { keyHash } from '../../lib/backends/sql/waiting/wake-registry.js';
 import type { Lease } from '../../lib/core/index.js';
-import { SqlStage } from '../support/stages/sql.stage.js';
-import { askUntil } from '../support/timing/ask-until.js';
+import { SqlFixture } from '../support/stages/sql.stage.js';
+import { pollUntil } from '../support/timing/ask-until.js';
 import type { TcpProxy } from '../support/proxy/tcp-proxy.js';
 import { withSql } from '../support/clients/with-sql.js';
-import { RedisStage } from '../support/stages/redis.stage.js';
+import { RedisFixture } from '../support/stages/redis.stage.js';
 
 const LONG_LEASE = { lease: '60s', wait: '60s' } as const;
 const FORGED_TOKEN = 9_000_000_000_000_000n;
@@ -23,7 +23,7 @@ async function expectNoEffect(held: Lease, waiting: Promise<Lease>, proxy: TcpPr
     else if (direction === 'toServer' && received > reactions) reactions = received;
     return chunk;
   });
-  await askUntil('the waiter has read the notifications', async () => {
+  await pollUntil('the waiter has read the notifications', async () => {
     await forge();
     return granted !== undefined || reactions >= 10;
   });
@@ -37,7 +37,7 @@ async function expectNoEffect(held: Lease, waiting: Promise<Lease>, proxy: TcpPr
 
 describe('a forged wake-up notification does not grant the lock', () => {
   it('postgres: NOTIFY from a role with only SELECT', async () => {
-    const fixture = await SqlStage.start('postgres');
+    const fixture = await SqlFixture.start('postgres');
     try {
       await fixture.sql(`CREATE ROLE reader LOGIN PASSWORD 'reader'`);
       await fixture.sql('GRANT CONNECT ON DATABASE locked TO reader');
@@ -64,12 +64,12 @@ describe('a forged wake-up notification does not grant the lock', () => {
   }, 120_000);
 
   it('redis: PUBLISH to the channel of a waiter', async () => {
-    const fixture = await RedisStage.start();
+    const fixture = await RedisFixture.start();
     try {
       const proxy = await fixture.proxy();
       const held = await fixture.locker().acquire('k', LONG_LEASE);
       const waiting = fixture.locker(proxy.url).acquire('k', LONG_LEASE);
-      await fixture.untilHeard('k');
+      await fixture.untilWaitersSubscribed('k');
       const [[owner, entry] = []] = Object.entries(await fixture.admin.hgetall('nestjs-locked:waiters{lock:k}'));
       const channel = String(entry?.split('.')[2]);
       await expectNoEffect(held, waiting, proxy, async () => {

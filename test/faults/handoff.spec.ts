@@ -1,6 +1,6 @@
 import type { Contender, WorkRun } from '../support/processes/contender.js';
 import { blackhole } from '../support/proxy/toxics.js';
-import { HANDOFF_BACKENDS, type HandoffStage, startHandoffStage } from '../support/stages/handoff.stage.js';
+import { HANDOFF_BACKENDS, type HandoffFixture, startHandoffFixture } from '../support/stages/handoff.stage.js';
 
 const WAIT = { wait: '60s' } as const;
 
@@ -11,15 +11,15 @@ function overlaps(first: WorkRun, second: WorkRun): boolean {
 
 /** Three processes: A holds the key, B is next, and C waits behind B. */
 describe.each(HANDOFF_BACKENDS)('%s: handoff to a waiting process', (name) => {
-  let backend: HandoffStage;
+  let backend: HandoffFixture;
   beforeEach(async () => {
-    backend = await startHandoffStage(name);
+    backend = await startHandoffFixture(name);
   }, 120_000);
-  afterEach(() => backend.stage.stop());
+  afterEach(() => backend.fixture.stop());
 
   /** Queues B and C behind A. `release` hands the key to B, and returns both runs. */
   async function queueUp(startB: (b: Contender) => Promise<WorkRun>, urlOfB?: string) {
-    const { stage } = backend;
+    const { fixture: stage } = backend;
     const [a, b, c] = await Promise.all([stage.contender(), stage.contender(urlOfB), stage.contender()]);
     // A first handoff opens B's connections and prepares its statements, as in a process that has been running for a
     // while.
@@ -38,9 +38,9 @@ describe.each(HANDOFF_BACKENDS)('%s: handoff to a waiting process', (name) => {
   }
 
   it('never overlaps B and C when B receives notifications but its connections are dead', async () => {
-    const proxy = await backend.stage.proxy();
+    const proxy = await backend.fixture.proxy();
     const { release } = await queueUp((b) => b.work('order', WAIT, backend.provisionalMs + 1_500), proxy.url);
-    proxy.strike(blackhole(), 'toServer');
+    proxy.applyToExisting(blackhole(), 'toServer');
     const [b, c] = await release();
     expect(overlaps(b, c)).toBe(false);
     expect(b.outcome).toBe(b.startedAt ? 'resolved' : 'LOCK_BACKEND');

@@ -5,12 +5,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import pg from 'pg';
 import { currentTick, every, lockChannels, Locker, systemClock } from 'nestjs-locked/core';
 import { guard } from 'nestjs-locked/fencing';
-import { openStore } from '../support/processes/open-store.mjs';
+import { openBackend } from '../support/processes/open-store.mjs';
 
 const [url, databaseUrl, ...numbers] = process.argv.slice(2);
 const [period, lease, clockOffsetMs] = numbers.map(Number);
 const clock = { ...systemClock, wall: () => systemClock.wall() + clockOffsetMs };
-const locks = new Locker(await openStore(url), { clock, lease });
+const locks = new Locker(await openBackend(url), { clock, lease });
 const job = locks.job('job', every(period), { lease });
 const pool = new pg.Pool({ connectionString: databaseUrl, max: 2 });
 pool.on('error', () => undefined);

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fenceTableDdl } from '../../lib/fencing/index.js';
-import { SqlStage } from '../support/stages/sql.stage.js';
+import { SqlFixture } from '../support/stages/sql.stage.js';
 import { childPids, watchCpuWait } from '../support/timing/stall-monitor.js';
-import { seeded } from '../support/random.js';
-import { boundOfRounds, rounds, SEED, some } from '../support/rounds.js';
-import { CONTENDED_STORES, type ContendedStore } from '../support/stages/contended.store.js';
+import { createSeededRandom } from '../support/random.js';
+import { timeoutForRounds, rounds, SEED, firstInQuickRun } from '../support/rounds.js';
+import { CONTENDED_BACKENDS, type ContendedBackend } from '../support/stages/contended.store.js';
 
 const CHILD = join(process.cwd(), 'test/faults/jobs.child.mjs');
 /** For a longer run: `JOB_TICKS=1000 npx jest test/faults/jobs`. */
@@ -40,7 +40,7 @@ class Fleet {
    */
   readonly takeoverDelaysMs: number[] = [];
   readonly #running = new Set<ChildProcess>();
-  readonly #random = seeded(SEED);
+  readonly #random = createSeededRandom(SEED);
   #lastFaultTick = 0;
   readonly #history: [tick: number, line: string][] = [];
   #pendingFault: { readonly tick: number; readonly at: number; readonly cpuWaitMs: () => number } | undefined;
@@ -114,52 +114,55 @@ class Fleet {
   }
 }
 
-describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb', 'zookeeper'] as const))('jobs on %s', (name) => {
-  let backend: ContendedStore;
-  let database: SqlStage;
-  let fleet: Fleet;
-  const period = PERIOD_MS[name] ?? 900;
+describe.each(firstInQuickRun(['redis', 'sqlite', 'postgres', 'mariadb', 'zookeeper'] as const))(
+  'jobs on %s',
+  (name) => {
+    let backend: ContendedBackend;
+    let database: SqlFixture;
+    let fleet: Fleet;
+    const period = PERIOD_MS[name] ?? 900;
 
-  beforeAll(async () => {
-    [backend, database] = await Promise.all([CONTENDED_STORES[name](), SqlStage.start('postgres')]);
-    await database.server.createTable('CREATE TABLE writes (kind text, tick bigint)', 'writes');
-    await database.server.createTable(fenceTableDdl('postgres'), 'nestjs_locked_fences');
-  }, 120_000);
-  afterAll(async () => {
-    await fleet.stop();
-    await Promise.all([backend.stop(), database.stop()]);
-  });
+    beforeAll(async () => {
+      [backend, database] = await Promise.all([CONTENDED_BACKENDS[name](), SqlFixture.start('postgres')]);
+      await database.server.createTable('CREATE TABLE writes (kind text, tick bigint)', 'writes');
+      await database.server.createTable(fenceTableDdl('postgres'), 'nestjs_locked_fences');
+    }, 120_000);
+    afterAll(async () => {
+      await fleet.stop();
+      await Promise.all([backend.stop(), database.stop()]);
+    });
 
-  async function countWrites(kind: string): Promise<Map<number, number>> {
-    const rows = await database.sql(`SELECT tick, count(*) AS n FROM writes WHERE kind = '${kind}' GROUP BY tick`);
-    return new Map(rows.map(({ tick, n }) => [Number(tick), Number(n)]));
-  }
+    async function countWrites(kind: string): Promise<Map<number, number>> {
+      const rows = await database.sql(`SELECT tick, count(*) AS n FROM writes WHERE kind = '${kind}' GROUP BY tick`);
+      return new Map(rows.map(({ tick, n }) => [Number(tick), Number(n)]));
+    }
 
-  it(
-    `writes each of ${TICKS} ticks once although instances are killed or stopped, unlike "lock, run, delete"`,
-    async () => {
-      fleet = new Fleet([backend.url, database.server.url, String(period), String(LEASE_MS)]);
-      await fleet.start();
-      const first = Math.ceil((Date.now() + 1_000) / period) * period;
-      const end = first + TICKS * period;
-      await sleep(end + 3_000 - Date.now());
-      const ticks = Array.from({ length: TICKS }, (_, i) => first + i * period);
-      const [writes, plain] = [await countWrites('once'), await countWrites('plain')];
-      const findMiscountedTicks = (counts: Map<number, number>) => ticks.filter((tick) => counts.get(tick) !== 1);
-      const sorted = fleet.takeoverDelaysMs.toSorted((a, b) => a - b);
-      const p95 = sorted[Math.ceil(0.95 * sorted.length) - 1];
-      if ('JOB_TICKS' in process.env) {
-        console.log(
-          `${name}: ${TICKS} ticks, ${sorted.length} taken over, p95 ${p95?.toFixed(0)} ms after the fault; ` +
-            `ticks not written exactly once: ${findMiscountedTicks(writes).length}; with "lock, run, delete": ${findMiscountedTicks(plain).length}`,
-        );
-      }
-      expect(
-        findMiscountedTicks(writes).map((tick) => [tick, writes.get(tick), fleet.getHistory(tick, period)]),
-      ).toEqual([]);
-      expect(findMiscountedTicks(plain).length).toBeGreaterThan(0);
-      expect(sorted.length).toBeGreaterThan(TICKS / 20);
-    },
-    boundOfRounds(120_000) + TICKS * period,
-  );
-});
+    it(
+      `writes each of ${TICKS} ticks once although instances are killed or stopped, unlike "lock, run, delete"`,
+      async () => {
+        fleet = new Fleet([backend.url, database.server.url, String(period), String(LEASE_MS)]);
+        await fleet.start();
+        const first = Math.ceil((Date.now() + 1_000) / period) * period;
+        const end = first + TICKS * period;
+        await sleep(end + 3_000 - Date.now());
+        const ticks = Array.from({ length: TICKS }, (_, i) => first + i * period);
+        const [writes, plain] = [await countWrites('once'), await countWrites('plain')];
+        const findMiscountedTicks = (counts: Map<number, number>) => ticks.filter((tick) => counts.get(tick) !== 1);
+        const sorted = fleet.takeoverDelaysMs.toSorted((a, b) => a - b);
+        const p95 = sorted[Math.ceil(0.95 * sorted.length) - 1];
+        if ('JOB_TICKS' in process.env) {
+          console.log(
+            `${name}: ${TICKS} ticks, ${sorted.length} taken over, p95 ${p95?.toFixed(0)} ms after the fault; ` +
+              `ticks not written exactly once: ${findMiscountedTicks(writes).length}; with "lock, run, delete": ${findMiscountedTicks(plain).length}`,
+          );
+        }
+        expect(
+          findMiscountedTicks(writes).map((tick) => [tick, writes.get(tick), fleet.getHistory(tick, period)]),
+        ).toEqual([]);
+        expect(findMiscountedTicks(plain).length).toBeGreaterThan(0);
+        expect(sorted.length).toBeGreaterThan(TICKS / 20);
+      },
+      timeoutForRounds(120_000) + TICKS * period,
+    );
+  },
+);

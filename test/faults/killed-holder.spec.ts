@@ -1,9 +1,9 @@
 import { Contender } from '../support/processes/contender.js';
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
-import { boundOfRounds, rounds } from '../support/rounds.js';
+import { timeoutForRounds, rounds } from '../support/rounds.js';
 import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
 import { childPids, watchCpuWait } from '../support/timing/stall-monitor.js';
-import { LEASING_STORES, type LeasingStore } from '../support/stages/contended.store.js';
+import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/stages/contended.store.js';
 
 const ROUNDS = rounds('killedHolders');
 const WAIT_MS = 5_000;
@@ -19,7 +19,7 @@ const WAITER_OPTIONS = { lease: 5_000, wait: WAIT_MS };
 
 /** F01: the lock of a killed process passes to the next waiter when the lease expires, and not before. */
 describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: kill -9 of the holder', (name) => {
-  let backend: LeasingStore;
+  let backend: LeaseBasedBackend;
   const started: Promise<Contender>[] = [];
   let serverPids: readonly number[];
 
@@ -30,7 +30,7 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: kill -9 
   };
 
   beforeAll(async () => {
-    backend = await LEASING_STORES[name]();
+    backend = await LEASE_BASED_BACKENDS[name]();
     serverPids = childPids();
   }, 120_000);
 
@@ -46,7 +46,7 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: kill -9 
     const held = await holder.acquire('order', HOLDER_OPTIONS);
     const deadlines = [await holder.heldUntil()];
     const waiting = waiter.acquire('order', WAITER_OPTIONS);
-    await Promise.race([backend.untilAwaited('order'), waiting]);
+    await Promise.race([backend.untilHasWaiter('order'), waiting]);
     deadlines.push(await holder.heldUntil());
     const cpuWaitMs = watchCpuWait([...serverPids, waiter.pid]);
     await holder.kill();
@@ -82,6 +82,6 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: kill -9 
       });
       expect(Math.max(...lateMs)).toBeLessThanOrEqual(25 + 3 * delayMs);
     },
-    boundOfRounds(120_000),
+    timeoutForRounds(120_000),
   );
 });

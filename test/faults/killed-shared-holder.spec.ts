@@ -1,5 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { SHARED_STORE_NAMES, SHARED_STORES, type SharedStore } from '../integration/backends/shared.stores.js';
+import {
+  SQL_BACKEND_NAMES,
+  SQL_BACKEND_FIXTURES,
+  type SqlBackendFixture,
+} from '../integration/backends/shared.stores.js';
 import { Contender } from '../support/processes/contender.js';
 import { assertInTime, retryOnStall } from '../support/timing/retry-on-stall.js';
 import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
@@ -9,12 +13,12 @@ const WAIT_MS = 20_000;
 const READ_LOCK = { mode: 'shared', lease: LEASE_MS, wait: WAIT_MS } as const;
 const PERMIT = { permits: 2, lease: LEASE_MS, wait: WAIT_MS } as const;
 
-describe.each(SHARED_STORE_NAMES)('%s: kill -9 of a shared holder', (name) => {
-  let backend: SharedStore;
+describe.each(SQL_BACKEND_NAMES)('%s: kill -9 of a shared holder', (name) => {
+  let backend: SqlBackendFixture;
   let [dead, alive, waiter]: Contender[] = [];
 
   beforeEach(async () => {
-    backend = await SHARED_STORES[name]();
+    backend = await SQL_BACKEND_FIXTURES[name]();
     [dead, alive, waiter] = await Promise.all([1, 2, 3].map(() => Contender.start(backend.url)));
   }, 120_000);
   afterEach(async () => {

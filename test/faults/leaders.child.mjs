@@ -1,12 +1,12 @@
 // Child process of leaders.spec.ts: a leader election candidate. While it is the leader, it reports this every 2 ms.
 // Usage: node leaders.child.mjs <backend URL>
 import { Locker } from 'nestjs-locked/core';
-import { openStore } from '../support/processes/open-store.mjs';
+import { openBackend } from '../support/processes/open-store.mjs';
 
 /** Monotonic time in ms, comparable between the processes of this machine. */
 const now = () => Number(process.hrtime.bigint()) / 1e6;
 
-const locks = new Locker(await openStore(process.argv[2]));
+const locks = new Locker(await openBackend(process.argv[2]));
 let fail = () => undefined;
 void locks.lead('role', { lease: 300 }, async (lease) => {
   const token = String(lease.token);

@@ -2,10 +2,10 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type OwnStore, STORE_NAMES, STORES } from '../integration/security/stores.js';
-import { askUntil } from '../support/timing/ask-until.js';
-import { seeded } from '../support/random.js';
-import { boundOfRounds, rounds, SEED, some } from '../support/rounds.js';
+import { type DedicatedBackend, DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../integration/security/stores.js';
+import { pollUntil } from '../support/timing/ask-until.js';
+import { createSeededRandom } from '../support/random.js';
+import { timeoutForRounds, rounds, SEED, firstInQuickRun } from '../support/rounds.js';
 
 const CHILD = join(process.cwd(), 'test/faults/leaders.child.mjs');
 const CANDIDATES = 4;
@@ -52,7 +52,7 @@ class Candidates {
   /** Waits for a term that is newer than `last`. */
   async next(last: Term | undefined): Promise<Term> {
     const newest = () => [...this.terms.values()].at(-1);
-    await askUntil('a new leader is elected', () => Promise.resolve(newest() !== last), 60_000);
+    await pollUntil('a new leader is elected', () => Promise.resolve(newest() !== last), 60_000);
     return newest()!;
   }
 
@@ -85,46 +85,49 @@ const TERM_ENDINGS: Readonly<Record<string, (term: Term, candidates: Candidates)
   },
 };
 
-describe.each(some(['redis', ...STORE_NAMES.filter((name) => name !== 'redis')] as const))('leaders on %s', (name) => {
-  let backend: OwnStore;
-  let candidates: Candidates;
+describe.each(firstInQuickRun(['redis', ...DEDICATED_BACKEND_NAMES.filter((name) => name !== 'redis')] as const))(
+  'leaders on %s',
+  (name) => {
+    let backend: DedicatedBackend;
+    let candidates: Candidates;
 
-  beforeAll(async () => {
-    backend = await STORES[name]();
-    candidates = new Candidates(backend.url);
-  }, 120_000);
-  afterAll(async () => {
-    await candidates.stop();
-    await backend.stop();
-  });
+    beforeAll(async () => {
+      backend = await DEDICATED_BACKENDS[name]();
+      candidates = new Candidates(backend.url);
+    }, 120_000);
+    afterAll(async () => {
+      await candidates.stop();
+      await backend.stop();
+    });
 
-  it(
-    `never has two leaders concurrently, in ${TERMS} terms that end with a kill, a stop, an error or a shutdown`,
-    async () => {
-      const random = seeded(SEED);
-      const gapsMs: number[] = [];
-      let term: Term | undefined;
-      for (let i = 0; i < TERMS; i++) {
-        const previous = term;
-        term = await candidates.next(previous);
-        if (previous?.settledAt !== undefined) gapsMs.push(term.from - previous.settledAt);
-        await sleep(40 * random());
-        const [endTerm] = Object.values(TERM_ENDINGS).slice(i % 4);
-        await endTerm!(term, candidates);
-      }
-      await candidates.next(term);
+    it(
+      `never has two leaders concurrently, in ${TERMS} terms that end with a kill, a stop, an error or a shutdown`,
+      async () => {
+        const random = createSeededRandom(SEED);
+        const gapsMs: number[] = [];
+        let term: Term | undefined;
+        for (let i = 0; i < TERMS; i++) {
+          const previous = term;
+          term = await candidates.next(previous);
+          if (previous?.settledAt !== undefined) gapsMs.push(term.from - previous.settledAt);
+          await sleep(40 * random());
+          const [endTerm] = Object.values(TERM_ENDINGS).slice(i % 4);
+          await endTerm!(term, candidates);
+        }
+        await candidates.next(term);
 
-      const terms = [...candidates.terms.values()];
-      const overlaps = terms.filter(({ from }, i) => i > 0 && from <= terms[i - 1]!.to);
-      expect(overlaps.map(({ from, to }) => ({ from, to }))).toEqual([]);
-      expect(terms.length).toBeGreaterThan(TERMS);
-      if ('LEADER_WAITS' in process.env) {
-        const sorted = gapsMs.sort((a, b) => a - b);
-        console.log(
-          `${name}: time between the end of a term and the next leader: p50 ${sorted[sorted.length >> 1]?.toFixed(1)} ms`,
-        );
-      }
-    },
-    boundOfRounds(300_000),
-  );
-});
+        const terms = [...candidates.terms.values()];
+        const overlaps = terms.filter(({ from }, i) => i > 0 && from <= terms[i - 1]!.to);
+        expect(overlaps.map(({ from, to }) => ({ from, to }))).toEqual([]);
+        expect(terms.length).toBeGreaterThan(TERMS);
+        if ('LEADER_WAITS' in process.env) {
+          const sorted = gapsMs.sort((a, b) => a - b);
+          console.log(
+            `${name}: time between the end of a term and the next leader: p50 ${sorted[sorted.length >> 1]?.toFixed(1)} ms`,
+          );
+        }
+      },
+      timeoutForRounds(300_000),
+    );
+  },
+);

@@ -3,11 +3,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { MemoryBackend } from '../../lib/backends/memory/index.js';
 import { type Hold, isBusy, type Lease, type LockBackend, Locker, type UsingOptions } from '../../lib/core/index.js';
 import { blockEventLoop } from '../../lib/testing/conformance/rule-context.js';
-import { connected } from '../support/clients/connected.js';
-import { QuorumStage } from '../support/stages/quorum-stage.js';
-import { storeOf } from '../support/clients/store-of.js';
+import { ensureConnected } from '../support/clients/connected.js';
+import { QuorumFixture } from '../support/stages/quorum-stage.js';
+import { backendFromUrl } from '../support/clients/store-of.js';
 import { gate } from '../unit/core/support/stage.js';
-import { CONTENDED_STORES } from '../support/stages/contended.store.js';
+import { CONTENDED_BACKENDS } from '../support/stages/contended.store.js';
 
 /** Long enough for the SQL queue. ZooKeeper gets a session of the same length. */
 const LEASE_MS = 3_000;
@@ -18,22 +18,22 @@ interface Fixture {
   /**
    * Resolves when a waiter has found the key busy. Uses a fixed delay for backends that do not record their waiters.
    */
-  untilAwaited(key: string): Promise<void>;
+  untilHasWaiter(key: string): Promise<void>;
   stop(): Promise<void>;
 }
 
-async function startFixture(name: 'memory' | 'quorum' | keyof typeof CONTENDED_STORES): Promise<Fixture> {
-  const untilAwaited = (): Promise<void> => pause(200);
+async function startFixture(name: 'memory' | 'quorum' | keyof typeof CONTENDED_BACKENDS): Promise<Fixture> {
+  const untilHasWaiter = (): Promise<void> => pause(200);
   if (name === 'memory') {
     const backend = new MemoryBackend();
-    return { open: () => backend, untilAwaited, stop: () => Promise.resolve() };
+    return { open: () => backend, untilHasWaiter, stop: () => Promise.resolve() };
   }
   if (name === 'quorum') {
-    const quorum = await QuorumStage.open();
-    return { open: () => quorum.client(), untilAwaited, stop: () => quorum.close() };
+    const quorum = await QuorumFixture.open();
+    return { open: () => quorum.client(), untilHasWaiter, stop: () => quorum.close() };
   }
-  const server = await CONTENDED_STORES[name]();
-  return { ...server, open: () => storeOf(server.url.replace(/session=\w+/, `session=${LEASE_MS}ms`)) };
+  const server = await CONTENDED_BACKENDS[name]();
+  return { ...server, open: () => backendFromUrl(server.url.replace(/session=\w+/, `session=${LEASE_MS}ms`)) };
 }
 
 /**
@@ -76,7 +76,7 @@ describe.each(['memory', 'sqlite', 'redis', 'quorum', 'postgres', 'mariadb', 'zo
     async function createLocker(wrap = (backend: LockBackend) => backend): Promise<Locker> {
       const locker = new Locker(wrap(await fixture.open()), { lease: LEASE_MS, wait: 20_000 });
       lockers.push(locker);
-      return await connected(locker);
+      return await ensureConnected(locker);
     }
 
     /** Runs `work` after another client has held the key and released it. */
@@ -84,7 +84,7 @@ describe.each(['memory', 'sqlite', 'redis', 'quorum', 'postgres', 'mariadb', 'zo
       const [key, holder, waiter] = [randomUUID(), await createLocker(), await createLocker()];
       const held = await holder.acquire(key, { lease: LONG_MS });
       const using = waiter.using(key, { ...options, onBusy: 'throw' }, work);
-      const handoff = fixture.untilAwaited(key).then(() => held.release());
+      const handoff = fixture.untilHasWaiter(key).then(() => held.release());
       return (await Promise.all([using, handoff]))[0];
     }
 

@@ -1,19 +1,19 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { loadBackend } from '../../lib/backends/backend.loader.js';
 import { type Hold, isBusy, type LockBackend } from '../../lib/core/contract/backend.js';
-import { LEASING_STORES, type LeasingStore } from '../support/stages/contended.store.js';
-import { request } from '../support/stages/sqlite.lock-file.js';
+import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/stages/contended.store.js';
+import { createAcquireRequest } from '../support/stages/sqlite.lock-file.js';
 
 const SECOND_MS = 1_000;
 /** The tolerance for times that are reported in whole ms. */
 const ROUNDING_MS = 1;
 
 describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: lease precision', (name) => {
-  let fixture: LeasingStore;
+  let fixture: LeaseBasedBackend;
   let backend: LockBackend;
 
   beforeAll(async () => {
-    fixture = await LEASING_STORES[name]();
+    fixture = await LEASE_BASED_BACKENDS[name]();
     backend = await loadBackend(fixture.url);
     await backend.ping();
   }, 120_000);
@@ -30,7 +30,7 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: lease pr
   ])('R19: a lease %s lasts as long as requested, and no longer', async (key, leaseMs, fractionOfSecond) => {
     await pause((SECOND_MS * (1 + fractionOfSecond) - (Date.now() % SECOND_MS)) % SECOND_MS);
     const before = Date.now();
-    const hold = (await backend.acquire(request({ key, leaseMs }))) as Hold;
+    const hold = (await backend.acquire(createAcquireRequest({ key, leaseMs }))) as Hold;
     expect(isBusy(hold)).toBe(false);
     const after = Date.now();
     const { endsAt } = await fixture.lease(key);

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { askUntil } from '../support/timing/ask-until.js';
-import { connected } from '../support/clients/connected.js';
+import { pollUntil } from '../support/timing/ask-until.js';
+import { ensureConnected } from '../support/clients/connected.js';
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
-import { boundOfRounds, rounds } from '../support/rounds.js';
+import { timeoutForRounds, rounds } from '../support/rounds.js';
 import { type LossyBackend, LOSSY_BACKENDS, OPERATIONS } from './lost-reply.backends.js';
 import { TIMELY_RETRY_FRACTION, LostReplyRound, type RoundCounts } from './lost-reply.rounds.js';
 
@@ -28,10 +28,10 @@ describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: lost 
   it.each(CASES)(
     `$fault $operation: grants each lock once although ${String(ROUNDS)} replies are lost`,
     async ({ operation }) => {
-      const other = await connected(backend.fixture.locker());
+      const other = await ensureConnected(backend.fixture.locker());
       const runRounds = async (counts: RoundCounts): Promise<void> => {
         const proxy = await backend.fixture.proxy();
-        const locker = await connected(backend.fixture.locker(proxy.url));
+        const locker = await ensureConnected(backend.fixture.locker(proxy.url));
         for (let round = 0; round < ROUNDS / CONCURRENCY; round++) {
           await new LostReplyRound(backend, proxy, locker, other, randomUUID(), counts).run(operation);
         }
@@ -50,13 +50,13 @@ describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: lost 
       });
       await other.close();
     },
-    boundOfRounds(120_000),
+    timeoutForRounds(120_000),
   );
 
   it('leaves no holds or queue entries two leases after these tests', async () => {
     const isClean = async (): Promise<boolean> => isDeepStrictEqual(await backend.residue(), backend.emptyResidue);
     // Give requests that are still in flight time to arrive.
     await pause(backend.leaseMs);
-    await askUntil('the backend is clean', isClean, backend.leaseMs);
+    await pollUntil('the backend is clean', isClean, backend.leaseMs);
   });
 });

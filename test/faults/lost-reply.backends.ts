@@ -1,8 +1,8 @@
-import { type Engine, SqlStage } from '../support/stages/sql.stage.js';
-import type { LostReplies } from '../support/proxy/lost-reply.toxic.js';
-import { asksFor, confirms } from '../support/proxy/zookeeper-messages.js';
-import { RedisStage } from '../support/stages/redis.stage.js';
-import { ZookeeperStage } from '../support/stages/zookeeper.stage.js';
+import { type Engine, SqlFixture } from '../support/stages/sql.stage.js';
+import type { LostRepliesOptions } from '../support/proxy/lost-reply.toxic.js';
+import { containsRequest, containsSuccessReply } from '../support/proxy/zookeeper-messages.js';
+import { RedisFixture } from '../support/stages/redis.stage.js';
+import { ZookeeperFixture } from '../support/stages/zookeeper.stage.js';
 
 /** Long enough to reconnect and renew in time, even on a busy machine. */
 const LEASE_MS = 3_000;
@@ -13,11 +13,11 @@ export const OPERATIONS = ['acquire', 'renew', 'release', 'enqueue', 'cancel'] a
 export type Operation = (typeof OPERATIONS)[number];
 
 /** Selects the request whose reply is dropped, and recognises that reply. */
-type ReplyMatcher = Required<Pick<LostReplies, 'matches'>> & Pick<LostReplies, 'isReply'>;
+type ReplyMatcher = Required<Pick<LostRepliesOptions, 'matches'>> & Pick<LostRepliesOptions, 'isReply'>;
 
 /** A networked backend, with functions that inspect its state without going through a `Locker`. */
 export interface LossyBackend {
-  readonly fixture: RedisStage | SqlStage | ZookeeperStage;
+  readonly fixture: RedisFixture | SqlFixture | ZookeeperFixture;
   /** How long a hold lasts without renewal: the lease, or the session timeout. */
   readonly leaseMs: number;
   /** Whether a waiter has a queue entry in the backend, which it must remove when it cancels. */
@@ -35,7 +35,7 @@ export interface LossyBackend {
 
 export const LOSSY_BACKENDS = {
   async redis(): Promise<LossyBackend> {
-    const fixture = await RedisStage.start();
+    const fixture = await RedisFixture.start();
     const operationNames = {
       acquire: 'acquire',
       renew: 'renew',
@@ -49,27 +49,29 @@ export const LOSSY_BACKENDS = {
         // No key, channel or owner contains one of the operation names.
         matches: (request) => request.includes(operationNames[operation]) && request.includes(key),
       }),
-      readHolderToken: (key) => fixture.tokenOf(key),
-      hasWaiter: async (key) => (await fixture.queued(key)) > 0,
-      ...{ residue: () => fixture.leftovers(), emptyResidue: [] },
+      readHolderToken: (key) => fixture.getToken(key),
+      hasWaiter: async (key) => (await fixture.queueLength(key)) > 0,
+      ...{ residue: () => fixture.leftoverKeys(), emptyResidue: [] },
     };
   },
   postgres: () => startSqlBackend('postgres', 3),
   mariadb: () => startSqlBackend('mariadb', 4),
   async zookeeper(): Promise<LossyBackend> {
-    const fixture = await ZookeeperStage.start(SESSION_MS);
+    const fixture = await ZookeeperFixture.start(SESSION_MS);
     const requests = { acquire: 'create', release: 'remove', enqueue: 'create', cancel: 'remove' } as const;
     return {
       ...{ fixture, leaseMs: SESSION_MS, hasQueue: true },
       matchReply: (operation, key) => ({
         // On ZooKeeper, the client renews the session instead of individual holds.
         matches: (request) =>
-          operation === 'renew' ? asksFor(request, 'setData') : asksFor(request, requests[operation], key),
-        isReply: confirms,
+          operation === 'renew'
+            ? containsRequest(request, 'setData')
+            : containsRequest(request, requests[operation], key),
+        isReply: containsSuccessReply,
       }),
       readHolderToken: async (key) => {
         const [first] = await fixture.queue(key);
-        return first === undefined ? 0n : (await fixture.admin.czxidOf(first)) << 12n;
+        return first === undefined ? 0n : (await fixture.admin.getCzxid(first)) << 12n;
       },
       hasWaiter: async (key) => (await fixture.queue(key)).length > 1,
       ...{ residue: () => fixture.lockNodes(), emptyResidue: [] },
@@ -82,7 +84,7 @@ export const LOSSY_BACKENDS = {
  * waiter sends for a held key.
  */
 async function startSqlBackend(engine: Engine, waitMarkerPosition: number): Promise<LossyBackend> {
-  const fixture = await SqlStage.start(engine, { config: { max_connections: '300' } });
+  const fixture = await SqlFixture.start(engine, { config: { max_connections: '300' } });
   return {
     ...{ fixture, leaseMs: LEASE_MS, hasQueue: false },
     matchReply: (operation, key) => {
@@ -94,7 +96,7 @@ async function startSqlBackend(engine: Engine, waitMarkerPosition: number): Prom
       const row = await fixture.row(key);
       return Number(row['expires_at']) > 0 ? BigInt(row['first_token'] as string | number) : 0n;
     },
-    hasWaiter: (key) => fixture.isAwaited(key),
-    ...{ residue: () => fixture.held(), emptyResidue: 0 },
+    hasWaiter: (key) => fixture.hasWaiter(key),
+    ...{ residue: () => fixture.countHeld(), emptyResidue: 0 },
   };
 }

@@ -1,5 +1,5 @@
 import type { Lease, Locker } from '../../lib/core/index.js';
-import { askUntil } from '../support/timing/ask-until.js';
+import { pollUntil } from '../support/timing/ask-until.js';
 import type { TcpProxy } from '../support/proxy/tcp-proxy.js';
 import type { LossyBackend, Operation } from './lost-reply.backends.js';
 
@@ -59,7 +59,7 @@ export class LostReplyRound {
     await this.#dropReply('renew', () => Promise.resolve(true));
     const end = performance.now() + lease.remainingMs;
     const isRenewed = (): boolean => performance.now() + lease.remainingMs > end + 1;
-    await askUntil('the lease is renewed again or lost', async () => lease.signal.aborted || isRenewed());
+    await pollUntil('the lease is renewed again or lost', async () => lease.signal.aborted || isRenewed());
     return await this.#verifyAndRelease(lease);
   }
 
@@ -69,7 +69,9 @@ export class LostReplyRound {
     const dropped = this.#dropReply('release', isReleased);
     const acquireNext = (): Promise<Lease> => this.other.acquire(this.key, { lease: 10_000, wait: 5_000 });
     // On SQL backends, the first statement of a release has no effect if there is already a waiter.
-    const next = this.backend.hasQueue ? acquireNext() : askUntil('the lock is released', isReleased).then(acquireNext);
+    const next = this.backend.hasQueue
+      ? acquireNext()
+      : pollUntil('the lock is released', isReleased).then(acquireNext);
     const released = lease.release();
     await dropped;
     const held = await next;
@@ -96,7 +98,7 @@ export class LostReplyRound {
     if (!this.backend.hasQueue) return await this.#cancelGrant(caller);
     const held = await this.other.acquire(this.key, { lease: 10_000 });
     const waiting = this.#acquire(caller.signal);
-    await askUntil('the caller is waiting', () => this.backend.hasWaiter(this.key));
+    await pollUntil('the caller is waiting', () => this.backend.hasWaiter(this.key));
     const dropped = this.#dropReply('cancel', async () => !(await this.backend.hasWaiter(this.key)));
     caller.abort();
     await expect(waiting).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
@@ -112,7 +114,7 @@ export class LostReplyRound {
     await this.locker.using(this.key, () => Promise.resolve());
     const blockedReplies = this.proxy.blackhole('toClient');
     const acquiring = this.#acquire(caller.signal);
-    await askUntil('the lock is granted', async () => (await this.#readHolderToken()) > 0n);
+    await pollUntil('the lock is granted', async () => (await this.#readHolderToken()) > 0n);
     const token = await this.#readHolderToken();
     caller.abort();
     await expect(acquiring).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
@@ -151,7 +153,7 @@ export class LostReplyRound {
     const blockedRetries = this.proxy.blackhole('toServer');
     this.counts.drops++;
     try {
-      await askUntil(`the server has applied the ${operation} request`, isDone);
+      await pollUntil(`the server has applied the ${operation} request`, isDone);
       return await this.#readHolderToken();
     } finally {
       blockedRetries.remove();

@@ -3,10 +3,10 @@
 // Usage: node refresh.child.mjs <backend URL> <Redis URL of the cache>
 import { Redis } from 'ioredis';
 import { lockChannels, Locker } from 'nestjs-locked/core';
-import { openStore } from '../support/processes/open-store.mjs';
+import { openBackend } from '../support/processes/open-store.mjs';
 
 const [url, cacheUrl] = process.argv.slice(2);
-const locks = new Locker(await openStore(url));
+const locks = new Locker(await openBackend(url));
 const redis = new Redis(cacheUrl);
 const cache = {
   get: async (key) => JSON.parse((await redis.get(key)) ?? 'null'),

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { serializeMetadata } from '../../lib/core/recipes/refresh/cache.metadata.js';
 import { type RedisServer, startRedis } from '../support/servers/redis-server.js';
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
-import { boundOfRounds, rounds, some } from '../support/rounds.js';
-import { LEASING_STORES, type LeasingStore } from '../support/stages/contended.store.js';
+import { timeoutForRounds, rounds, firstInQuickRun } from '../support/rounds.js';
+import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/stages/contended.store.js';
 import { type RequestResult, RefreshFleet } from './refresh.fleet.js';
 
 /** The number of callers in each of the four processes. */
@@ -14,88 +14,91 @@ const HOUR = 60 * 60 * 1000;
  */
 const FATAL_DELAY_MS = 1_500;
 
-describe.each(some(['redis', 'sqlite', 'postgres', 'mariadb'] as const))('cache stampede protection on %s', (name) => {
-  let backend: LeasingStore;
-  let cache: RedisServer;
-  let fleet: RefreshFleet;
+describe.each(firstInQuickRun(['redis', 'sqlite', 'postgres', 'mariadb'] as const))(
+  'cache stampede protection on %s',
+  (name) => {
+    let backend: LeaseBasedBackend;
+    let cache: RedisServer;
+    let fleet: RefreshFleet;
 
-  beforeAll(async () => {
-    [backend, cache] = await Promise.all([LEASING_STORES[name](), startRedis()]);
-  }, 120_000);
-  afterEach(() => {
-    fleet.kill();
-  });
-  afterAll(() => Promise.all([backend.stop(), cache.stop()]));
-
-  /** Writes a stale value to the cache. */
-  const writeStaleValue = (key: string): Promise<unknown> =>
-    cache.administer(async (redis) => {
-      await redis.set(key, '"old"');
-      await redis.set(`${key}#date`, JSON.stringify(serializeMetadata({ at: Date.now() - HOUR / 2 })));
+    beforeAll(async () => {
+      [backend, cache] = await Promise.all([LEASE_BASED_BACKENDS[name](), startRedis()]);
+    }, 120_000);
+    afterEach(() => {
+      fleet.kill();
     });
+    afterAll(() => Promise.all([backend.stop(), cache.stop()]));
 
-  /** Requests `count` values one after another from the same processes, and checks every one of them. */
-  function expectEach(
-    count: number,
-    expected: { readonly loads: number; readonly value: string },
-    request: (key: string) => Promise<RequestResult>,
-  ): Promise<void> {
-    return retryOnStall(async (resetStall) => {
-      fleet = await RefreshFleet.start(backend.url, cache.adminUrl);
-      const results: RequestResult[] = [];
-      const reportedErrors = (): string[] => results.flatMap(({ errors }) => errors);
-      while (results.length < count && reportedErrors().length === 0) {
-        await resetStall();
-        results.push(await request(randomUUID()));
-      }
-      // A duplicate load may start late, and closing waits for it.
-      await fleet.close();
-      for (const { loads, values, errors } of results) {
-        if (errors.length > 0) expect(loads).toBeLessThanOrEqual(expected.loads + errors.length);
-        else expect({ loads, values }).toEqual({ loads: expected.loads, values: new Set([expected.value]) });
-      }
-      const errors = reportedErrors();
-      if (errors.length > 0)
-        throw new TimingFailure(`${errors.length} errors, the first: ${errors[0]}`, { delayMs: FATAL_DELAY_MS });
-    });
-  }
-
-  const expiries = rounds('expiries');
-  it(
-    `serves a stale value to 10,000 callers in 4 processes while one process reloads it (${expiries} values)`,
-    async () => {
-      await expectEach(expiries, { loads: 1, value: 'old' }, async (key) => {
-        await writeStaleValue(key);
-        return await fleet.request(key, { callers: CALLERS, loadsUntil: 'resolved' });
+    /** Writes a stale value to the cache. */
+    const writeStaleValue = (key: string): Promise<unknown> =>
+      cache.administer(async (redis) => {
+        await redis.set(key, '"old"');
+        await redis.set(`${key}#date`, JSON.stringify(serializeMetadata({ at: Date.now() - HOUR / 2 })));
       });
-    },
-    boundOfRounds(120_000),
-  );
 
-  it(
-    `loads a missing value once for 10,000 callers in 4 processes (${expiries} values)`,
-    async () => {
-      await expectEach(expiries, { loads: 1, value: 'load 1' }, (key) =>
-        fleet.request(key, { callers: CALLERS, loadsUntil: 'requested' }),
-      );
-    },
-    boundOfRounds(120_000),
-  );
-
-  const killCount = rounds('killedLoaders');
-  it.each(
-    some([
-      ['missing', 'load 2'],
-      ['stale', 'old'],
-    ] as const),
-  )(
-    `loads a %s value in exactly one other process after kill -9 of the loader (${killCount} values)`,
-    async (kind, value) => {
-      await expectEach(killCount, { loads: 2, value }, async (key) => {
-        if (kind === 'stale') await writeStaleValue(key);
-        return await fleet.request(key, { callers: CALLERS, loadsUntil: 'requested', killsFirstLoader: true });
+    /** Requests `count` values one after another from the same processes, and checks every one of them. */
+    function expectEach(
+      count: number,
+      expected: { readonly loads: number; readonly value: string },
+      request: (key: string) => Promise<RequestResult>,
+    ): Promise<void> {
+      return retryOnStall(async (resetStall) => {
+        fleet = await RefreshFleet.start(backend.url, cache.adminUrl);
+        const results: RequestResult[] = [];
+        const reportedErrors = (): string[] => results.flatMap(({ errors }) => errors);
+        while (results.length < count && reportedErrors().length === 0) {
+          await resetStall();
+          results.push(await request(randomUUID()));
+        }
+        // A duplicate load may start late, and closing waits for it.
+        await fleet.close();
+        for (const { loads, values, errors } of results) {
+          if (errors.length > 0) expect(loads).toBeLessThanOrEqual(expected.loads + errors.length);
+          else expect({ loads, values }).toEqual({ loads: expected.loads, values: new Set([expected.value]) });
+        }
+        const errors = reportedErrors();
+        if (errors.length > 0)
+          throw new TimingFailure(`${errors.length} errors, the first: ${errors[0]}`, { delayMs: FATAL_DELAY_MS });
       });
-    },
-    boundOfRounds(120_000),
-  );
-});
+    }
+
+    const expiries = rounds('expiries');
+    it(
+      `serves a stale value to 10,000 callers in 4 processes while one process reloads it (${expiries} values)`,
+      async () => {
+        await expectEach(expiries, { loads: 1, value: 'old' }, async (key) => {
+          await writeStaleValue(key);
+          return await fleet.request(key, { callers: CALLERS, loadsUntil: 'resolved' });
+        });
+      },
+      timeoutForRounds(120_000),
+    );
+
+    it(
+      `loads a missing value once for 10,000 callers in 4 processes (${expiries} values)`,
+      async () => {
+        await expectEach(expiries, { loads: 1, value: 'load 1' }, (key) =>
+          fleet.request(key, { callers: CALLERS, loadsUntil: 'requested' }),
+        );
+      },
+      timeoutForRounds(120_000),
+    );
+
+    const killCount = rounds('killedLoaders');
+    it.each(
+      firstInQuickRun([
+        ['missing', 'load 2'],
+        ['stale', 'old'],
+      ] as const),
+    )(
+      `loads a %s value in exactly one other process after kill -9 of the loader (${killCount} values)`,
+      async (kind, value) => {
+        await expectEach(killCount, { loads: 2, value }, async (key) => {
+          if (kind === 'stale') await writeStaleValue(key);
+          return await fleet.request(key, { callers: CALLERS, loadsUntil: 'requested', killsFirstLoader: true });
+        });
+      },
+      timeoutForRounds(120_000),
+    );
+  },
+);

@@ -1,18 +1,18 @@
 import { Contender } from '../support/processes/contender.js';
-import { boundOfRounds, rounds } from '../support/rounds.js';
-import { CONTENDED_STORES, type ContendedStore } from '../support/stages/contended.store.js';
+import { timeoutForRounds, rounds } from '../support/rounds.js';
+import { CONTENDED_BACKENDS, type ContendedBackend } from '../support/stages/contended.store.js';
 
-const ROUNDS = rounds('stoppedHolders');
+const ROUNDS = rounds('pausedHolders');
 const LEASE_MS = 150;
 
 /** A process that was stopped for longer than its lease must not pass a single check of that lease afterwards. */
 describe.each(['sqlite', 'redis', 'postgres', 'mariadb', 'zookeeper'] as const)(
   'F02: %s: SIGSTOP of the holder for longer than its lease',
   (name) => {
-    let backend: ContendedStore;
+    let backend: ContendedBackend;
 
     beforeAll(async () => {
-      backend = await CONTENDED_STORES[name]();
+      backend = await CONTENDED_BACKENDS[name]();
     }, 120_000);
 
     afterAll(() => backend.stop());
@@ -21,7 +21,7 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb', 'zookeeper'] as const)(
       `fails the first assertHeld() after SIGCONT (${String(ROUNDS)} rounds)`,
       async () => {
         const contenders = await Promise.all(
-          [backend.url, backend.patientUrl ?? backend.url].map((url) => Contender.start(url)),
+          [backend.url, backend.longSessionUrl ?? backend.url].map((url) => Contender.start(url)),
         );
         const [holder, next] = contenders as [Contender, Contender];
         try {
@@ -46,7 +46,7 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb', 'zookeeper'] as const)(
           await Promise.all(contenders.map((contender) => contender.kill()));
         }
       },
-      boundOfRounds(120_000),
+      timeoutForRounds(120_000),
     );
   },
 );

@@ -1,11 +1,11 @@
 // Worker thread or child process of threads.spec.ts. It locks one key repeatedly, and reports its owner IDs and tokens.
 import { parentPort, workerData } from 'node:worker_threads';
 import { Locker } from 'nestjs-locked/core';
-import { openStore } from '../support/processes/open-store.mjs';
+import { openBackend } from '../support/processes/open-store.mjs';
 
 const TURNS = 20;
 const { url } = workerData ?? { url: process.argv[2] };
-const backend = await openStore(url);
+const backend = await openBackend(url);
 const owners = new Set();
 const tokens = [];
 const recordingBackend = {

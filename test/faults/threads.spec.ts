@@ -16,7 +16,7 @@ interface Report {
 /** Threads with the same process ID, and processes with the same parent, must still be distinct lock owners. */
 describe.each(SQLITE_ENGINES)('F12: threads and forks of one process, sqlite on %s', (engine) => {
   it('use a unique owner ID and get a unique token for each acquisition', async () => {
-    const file = await LockFile.make({ engine });
+    const file = await LockFile.create({ engine });
     const threads = [1, 2].map(() => new Worker(CHILD, { workerData: { url: file.url } }));
     const forks = [1, 2].map(() => fork(CHILD, [file.url], { execArgv: [] }));
     const exits = [...threads, ...forks].map((child) => once(child, 'exit'));

@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { askUntil } from '../support/timing/ask-until.js';
-import { connected } from '../support/clients/connected.js';
-import { lost } from '../support/lost.js';
+import { pollUntil } from '../support/timing/ask-until.js';
+import { ensureConnected } from '../support/clients/connected.js';
+import { untilLost } from '../support/lost.js';
 import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
-import { type Engine, SqlStage } from '../support/stages/sql.stage.js';
-import { RedisStage } from '../support/stages/redis.stage.js';
-import { ZookeeperStage } from '../support/stages/zookeeper.stage.js';
+import { type Engine, SqlFixture } from '../support/stages/sql.stage.js';
+import { RedisFixture } from '../support/stages/redis.stage.js';
+import { ZookeeperFixture } from '../support/stages/zookeeper.stage.js';
 
 const LEASE_MS = 900;
 /** The timeout of one backend call. */
@@ -13,9 +13,9 @@ const CALL_TIMEOUT_MS = 2_000;
 
 /** The backend-specific functions and expectations of this spec. */
 interface TestBackend {
-  readonly fixture: RedisStage | SqlStage | ZookeeperStage;
+  readonly fixture: RedisFixture | SqlFixture | ZookeeperFixture;
   /** Resolves when the backend has recorded a waiter for the key. */
-  untilAwaited(key: string): Promise<void>;
+  untilHasWaiter(key: string): Promise<void>;
   /**
    * The expected error of a call that gets no reply. The outcome is not always `unknown`: a call that found no free
    * connection was certainly not applied.
@@ -29,12 +29,12 @@ interface TestBackend {
 
 const BACKENDS = {
   async redis(): Promise<TestBackend> {
-    const fixture = await RedisStage.start();
-    const residue = async () => (await fixture.leftovers()).length;
+    const fixture = await RedisFixture.start();
+    const residue = async () => (await fixture.leftoverKeys()).length;
     const noReplyError = { code: 'LOCK_BACKEND', outcome: 'unknown' };
     return {
       fixture,
-      untilAwaited: (key) => fixture.untilQueued(key, 1),
+      untilHasWaiter: (key) => fixture.untilQueued(key, 1),
       noReplyError,
       releaseOutcome: noReplyError,
       residue,
@@ -44,10 +44,10 @@ const BACKENDS = {
   mariadb: () => startSqlBackend('mariadb'),
   async zookeeper(): Promise<TestBackend> {
     // The client relies on a session for two thirds of its timeout.
-    const fixture = await ZookeeperStage.start((LEASE_MS * 3) / 2);
+    const fixture = await ZookeeperFixture.start((LEASE_MS * 3) / 2);
     return {
       fixture,
-      untilAwaited: (key) => fixture.untilQueued(key, 2),
+      untilHasWaiter: (key) => fixture.untilQueued(key, 2),
       noReplyError: { code: 'LOCK_BACKEND' },
       // The lock ends with the session.
       releaseOutcome: { released: false },
@@ -57,13 +57,13 @@ const BACKENDS = {
 };
 
 async function startSqlBackend(engine: Engine): Promise<TestBackend> {
-  const fixture = await SqlStage.start(engine);
+  const fixture = await SqlFixture.start(engine);
   // A request that timed out may still be applied when the network recovers. Its hold then expires with the lease.
   const residue = () => fixture.count(`expires_at > ${String(Date.now())}`);
   const noReplyError = { code: 'LOCK_BACKEND' };
   return {
     fixture,
-    untilAwaited: (key) => fixture.untilAwaited(key),
+    untilHasWaiter: (key) => fixture.untilHasWaiter(key),
     noReplyError,
     releaseOutcome: noReplyError,
     residue,
@@ -94,26 +94,28 @@ describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: unres
     await Promise.all(DIRECTIONS.map(testBlockedTraffic));
     // Give requests that are still in flight time to arrive.
     await pause(LEASE_MS);
-    await askUntil('the backend is clean', async () => (await backend.residue()) === 0, LEASE_MS);
+    await pollUntil('the backend is clean', async () => (await backend.residue()) === 0, LEASE_MS);
   });
 
   async function testBlockedTraffic(direction: (typeof DIRECTIONS)[number]): Promise<void> {
     const proxy = await fixture.proxy();
-    const locker = await connected(fixture.locker(proxy.url));
+    const locker = await ensureConnected(fixture.locker(proxy.url));
     const toKey = (name: string) => `${name}-${direction}`;
     const options = { lease: LEASE_MS, wait: 1_000 };
     // Connect the second locker first. On a busy machine, connecting could delay the renewals of the short leases.
-    const other = await (await connected(fixture.locker())).acquire(toKey('taken'), { ...options, lease: 10_000 });
+    const other = await (
+      await ensureConnected(fixture.locker())
+    ).acquire(toKey('taken'), { ...options, lease: 10_000 });
     const [held, toRelease] = await Promise.all([
       locker.acquire(toKey('held'), options),
       locker.acquire(toKey('given'), options),
     ]);
     const waiting = timed(() => locker.acquire(toKey('taken'), options));
-    await backend.untilAwaited(toKey('taken'));
+    await backend.untilHasWaiter(toKey('taken'));
     const { result, delayMs } = await withSchedulerDelay(async () => {
       proxy.blackhole(direction);
       return Promise.all([
-        timed(() => lost(held)),
+        timed(() => untilLost(held)),
         timed(() => locker.tryAcquire(toKey('tried'))),
         timed(() => locker.acquire(toKey('waited'), options)),
         waiting,

@@ -1,19 +1,19 @@
 import { randomUUID } from 'node:crypto';
 import { setImmediate, setTimeout as pause } from 'node:timers/promises';
 import type { Locker } from '../../lib/core/index.js';
-import { RedisStage } from '../support/stages/redis.stage.js';
+import { RedisFixture } from '../support/stages/redis.stage.js';
 
 /** How long the server delays its reply, so that the process is blocked before the reply arrives. */
 const REPLY_DELAY_MS = 100;
 
 /** After a pause, a process must read the replies that arrived during the pause before it reports a backend timeout. */
 describe('a process that was blocked while the backend replied', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
   let locker: Locker;
   let key: string;
 
   beforeAll(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
   });
   beforeEach(async () => {
     key = randomUUID();

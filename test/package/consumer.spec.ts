@@ -2,7 +2,7 @@ import { cp, readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { runNode } from '../support/processes/run-node.js';
-import { npmIn, pack, type Packed } from './packed.js';
+import { runNpm, pack, type Packed } from './packed.js';
 
 /**
  * The compiler options of a NestJS 11 application. The library's types come from the tarball, and those of Node and
@@ -22,7 +22,7 @@ describe('the packed tarball in a NestJS 11 application', () => {
   beforeAll(async () => {
     packed = await pack();
     await cp('test/package/consumer', packed.folder, { recursive: true });
-    await npmIn(packed.folder, 'install', packed.tarball, '--prefer-offline', '--no-audit', '--no-fund');
+    await runNpm(packed.folder, 'install', packed.tarball, '--prefer-offline', '--no-audit', '--no-fund');
   }, 300_000);
 
   afterAll(() => packed.remove());

@@ -51,7 +51,7 @@ describe('nestjs-locked/nestjs-locks, installed in an application that', () => {
 
   beforeAll(async () => {
     const packed = await pack();
-    project = await Project.ofRelease(packed.tarball);
+    project = await Project.fromTarball(packed.tarball);
     await packed.remove();
   }, 300_000);
   afterAll(() => project.remove());

@@ -1,7 +1,7 @@
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { runNode } from '../support/processes/run-node.js';
-import { npmIn, pack, type Packed } from './packed.js';
+import { runNpm, pack, type Packed } from './packed.js';
 
 /** Compiler options that are typical for applications as old as these drivers. */
 const TSC = [
@@ -20,7 +20,7 @@ describe('the packed tarball, in an application with old drivers', () => {
     // npm fails if a version conflicts with a peer range, even for a driver that the application does not use for
     // locks.
     const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
-    await npmIn(packed.folder, 'install', packed.tarball, ...quiet);
+    await runNpm(packed.folder, 'install', packed.tarball, ...quiet);
   }, 300_000);
 
   afterAll(() => packed.remove());

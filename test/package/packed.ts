@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { npm } from '../../scripts/support/run.mjs';
-import { preparedOnce } from '../support/servers/prepared-data.js';
+import { prepareOnce } from '../support/servers/prepared-data.js';
 
 /** A file next to the tarball that lists the tarball's paths. */
 const CONTENTS_FILE = 'contents.json';
@@ -19,9 +19,9 @@ export interface Packed {
 export async function pack(): Promise<Packed> {
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-packed-'));
   const packed = join(folder, 'packed');
-  await preparedOnce('npm pack', packed, async () => {
+  await prepareOnce('npm pack', packed, async () => {
     await mkdir(packed);
-    const output = await npmIn('.', 'pack', '--json', '--ignore-scripts', '--pack-destination', packed);
+    const output = await runNpm('.', 'pack', '--json', '--ignore-scripts', '--pack-destination', packed);
     const [{ files }] = JSON.parse(output) as [{ files: { path: string }[] }];
     await writeFile(join(packed, CONTENTS_FILE), JSON.stringify(files.map(({ path }) => path).sort()));
   });
@@ -35,6 +35,6 @@ export async function pack(): Promise<Packed> {
 }
 
 /** Runs npm in a folder and returns its stdout. */
-export function npmIn(folder: string, ...args: string[]): Promise<string> {
+export function runNpm(folder: string, ...args: string[]): Promise<string> {
   return npm([...args, '--prefix', folder]);
 }

@@ -7,7 +7,7 @@ import type { Channel } from 'node:diagnostics_channel';
  *
  * @returns a function that unsubscribes
  */
-export function hear<T>(channel: Channel<unknown, T>, listener: (event: T) => void): () => void {
+export function subscribeTo<T>(channel: Channel<unknown, T>, listener: (event: T) => void): () => void {
   const onMessage = (event: unknown): void => {
     listener(event as T);
   };

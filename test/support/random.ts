@@ -1,5 +1,5 @@
 /** Creates a seeded generator of numbers in [0, 1) (mulberry32). */
-export function seeded(seed: number): () => number {
+export function createSeededRandom(seed: number): () => number {
   let state = seed;
   return () => {
     state = (state + 0x6d2b79f5) | 0;

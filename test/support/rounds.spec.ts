@@ -1,11 +1,11 @@
-import { cellsOf } from './rounds.js';
+import { selectMatrixCells } from './rounds.js';
 
 const FAULTS = ['cut', 'stop', 'clock', 'full'];
 const BACKENDS = ['redis', 'postgres', 'sqlite'];
 const applies = (fault: string, backend: string): boolean => fault !== 'clock' || backend === 'postgres';
 
 const cells = (isFullRun: boolean): string[] => {
-  const isSelected = cellsOf(FAULTS, BACKENDS, applies, isFullRun);
+  const isSelected = selectMatrixCells(FAULTS, BACKENDS, applies, isFullRun);
   return BACKENDS.flatMap((backend) =>
     FAULTS.filter((fault) => isSelected(fault, backend)).map((fault) => `${backend} ${fault}`),
   );

@@ -20,11 +20,11 @@ const ROUNDS = {
   /** Lost replies per operation and backend. Must be a multiple of 10. */
   lostReplies: [10, 200],
   /** Processes that are paused for longer than their lease, per backend. */
-  stoppedHolders: [5, 50],
+  pausedHolders: [5, 50],
   /** Sessions whose holder is killed. */
   killedSessions: [3, 20],
   /** Replies that are corrupted in transit, per backend. */
-  spoiltAnswers: [60, 240],
+  corruptedReplies: [60, 240],
   /** Lost replies in the SQL-specific spec. */
   lostSqlReplies: [4, 20],
   /** The step, in bytes, between the offsets at which a connection is cut. */
@@ -35,7 +35,7 @@ const ROUNDS = {
   polledHistories: [500, 10_000],
   queuedHistories: [200, 2_000],
   /** Fenced transactions that race with a newer holder's write. Must be a multiple of 16. */
-  guardedRuns: [64, 256],
+  fencedRuns: [64, 256],
   /** Random histories for the model test against each real backend. */
   realHistories: [4, 20],
   /** Keys with 100 waiters each. */
@@ -50,90 +50,90 @@ const ROUNDS = {
   foreignSeconds: [3, 5],
   countingSeconds: [2, 4],
   /** The same, for tests that do not check fairness. */
-  countingAnyhowSeconds: [1, 4],
+  countingWithoutFairnessSeconds: [1, 4],
   fencedSeconds: [2, 8],
   /** Turns that every process of a mixed fleet must get in each lock mode. */
   mixedFleetTurns: [10, 100],
   /** Tasks and ticks that all processes of a mixed fleet try to run concurrently. */
   mixedFleetJobs: [10, 100],
   /** Workers that are killed, and workers that are paused, in each sale under faults. */
-  saleAccidents: [1, 2],
+  saleFaults: [1, 2],
   /** BullMQ workers that shut down while their queue still has jobs, per order of module imports. */
   closedWorkers: [1, 10],
   /**
    * For the fault harness: the number of contending processes, and the duration of each fault on each backend, in ms.
    */
-  laboratoryProcesses: [2, 4],
-  laboratoryMs: [700, 3_000],
+  harnessProcesses: [2, 4],
+  harnessMs: [700, 3_000],
   /** The same for the queue faults. An injection takes 4 to 7 s, and each run has at least one. */
   queueFaultProcesses: [3, 4],
   queueFaultMs: [700, 10_000],
 } as const;
 
 /** Whether this is the full run: `npm run test:all`, or any run with LOCKED_ALL_ROUNDS=1. */
-export const isWhole = Boolean(process.env['LOCKED_ALL_ROUNDS']);
+export const IS_FULL_RUN = Boolean(process.env['LOCKED_ALL_ROUNDS']);
 
 export function rounds(name: keyof typeof ROUNDS): number {
-  return ROUNDS[name][isWhole ? 1 : 0];
+  return ROUNDS[name][IS_FULL_RUN ? 1 : 0];
 }
 
 /** Returns the timeout of a test that uses `rounds()`, in ms. `quickMs` is its timeout in the quick run. */
-export function boundOfRounds(quickMs: number): number {
-  return isWhole ? 5 * quickMs : quickMs;
+export function timeoutForRounds(quickMs: number): number {
+  return IS_FULL_RUN ? 5 * quickMs : quickMs;
 }
 
 /** The seed for all random tests. The quick run always tests the same cases, and the full run new ones each time. */
-export const SEED = isWhole ? randomInt(2 ** 31) : 1;
+export const SEED = IS_FULL_RUN ? randomInt(2 ** 31) : 1;
 
 /** Returns the fast-check parameters for a property. The quick run has a tenth of the cases. */
-export function casesOf(cases: number): { readonly numRuns: number; readonly seed: number } {
-  return { numRuns: isWhole ? cases : Math.ceil(cases / 10), seed: SEED };
+export function propertyRuns(cases: number): { readonly numRuns: number; readonly seed: number } {
+  return { numRuns: IS_FULL_RUN ? cases : Math.ceil(cases / 10), seed: SEED };
 }
 
 /** For cases that test nearly the same thing. The quick run takes only the first case. */
-export function some<T>(cases: readonly T[]): readonly T[] {
-  return isWhole ? cases : cases.slice(0, 1);
+export function firstInQuickRun<T>(cases: readonly T[]): readonly T[] {
+  return IS_FULL_RUN ? cases : cases.slice(0, 1);
 }
 
 /** For cases that two specs or tests share. In the quick run, each takes half of the cases. */
-export function everySecond<T>(from: 0 | 1, cases: readonly T[]): readonly T[] {
-  return isWhole ? cases : cases.filter((_, i) => i % 2 === from);
+export function halfInQuickRun<T>(from: 0 | 1, cases: readonly T[]): readonly T[] {
+  return IS_FULL_RUN ? cases : cases.filter((_, i) => i % 2 === from);
 }
 
 /**
  * For cases that run on several backends. In the quick run, each backend takes one case, selected by the backend's
  * index.
  */
-export function oneEach<T>(index: number, cases: readonly T[]): readonly T[] {
-  return isWhole ? cases : cases.slice(index % cases.length, (index % cases.length) + 1);
+export function oneInQuickRun<T>(index: number, cases: readonly T[]): readonly T[] {
+  return IS_FULL_RUN ? cases : cases.slice(index % cases.length, (index % cases.length) + 1);
 }
 
 /**
  * A runner for `describeLockBackend` when another spec checks all rules on that backend. The quick run checks every
  * third rule.
  */
-export function everyThird(from: 0 | 1 | 2, runner: SuiteRunner = { describe, it }): SuiteRunner {
+export function thirdInQuickRun(from: 0 | 1 | 2, runner: SuiteRunner = { describe, it }): SuiteRunner {
   let rule = from;
   return {
     describe: runner.describe,
-    it: (name, body) => (isWhole || rule++ % 3 === 0 ? runner.it(name, body) : undefined),
+    it: (name, body) => (IS_FULL_RUN || rule++ % 3 === 0 ? runner.it(name, body) : undefined),
   };
 }
 
 /**
  * A runner for `describeLockBackend` that checks rules concurrently. They mostly wait, and each has its own backend.
  */
-export const AT_ONCE: SuiteRunner = { describe, it: it.concurrent };
+export const CONCURRENT_RUNNER: SuiteRunner = { describe, it: it.concurrent };
 
 /**
  * Selects the cells of a fault matrix to run. The full run takes all that apply. The quick run takes each fault once,
  * on the backend that has the fewest faults so far.
  */
-export function cellsOf<Fault, Backend>(
+export function selectMatrixCells<Fault, Backend>(
   faults: readonly Fault[],
   backends: readonly Backend[],
   applies: (fault: Fault, backend: Backend) => boolean,
-  selectAll = isWhole,
+  selectAll = IS_FULL_RUN,
 ): (fault: Fault, backend: Backend) => boolean {
   if (selectAll) return applies;
   const chosen = new Map<Backend, Set<Fault>>(backends.map((backend) => [backend, new Set()]));

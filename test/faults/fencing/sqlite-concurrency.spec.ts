@@ -3,12 +3,12 @@ import type { DataSource, EntityManager } from 'typeorm';
 import { LockUsageError, StaleTokenError, type Lease } from '../../../lib/core/index.js';
 import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeorm/index.js';
 import { fenceTableDdl } from '../../../lib/fencing/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
 import { SQLITE_DRIVER_NAMES } from '../../support/clients/sqlite-engines.js';
 import {
   FencingFixture,
-  newLocker,
+  createLocker,
   acquireOlderAndNewer,
   sell,
   readSold,
@@ -108,7 +108,7 @@ describe.each(SQLITE_DRIVER_NAMES)('SQLite transactions within one process, on %
 
   it('wait for another process without blocking the event loop', async () => {
     const { id, key } = await createStock(dataSource);
-    const lease = await newLocker().acquire(key);
+    const lease = await createLocker().acquire(key);
     const other = await fixture.open();
     await other.query('BEGIN IMMEDIATE');
     const transactions = [fencedTransaction(dataSource, lease, sell(id)), plainTransaction(dataSource, sell(id))];
@@ -124,7 +124,7 @@ describe.each(SQLITE_DRIVER_NAMES)('SQLite transactions within one process, on %
 
   it('stop waiting when the lease is lost', async () => {
     const { id, key } = await createStock(dataSource);
-    const lease = await newLocker().acquire(key, { maxHold: 150 });
+    const lease = await createLocker().acquire(key, { maxHold: 150 });
     const other = await fixture.open();
     await other.query('BEGIN IMMEDIATE');
     await expect(fencedTransaction(dataSource, lease, sell(id))).rejects.toThrow(/lock was lost/);
@@ -147,10 +147,10 @@ describe.each(SQLITE_DRIVER_NAMES)('SQLite transactions within one process, on %
       beforeTransactionCommit: () => void events.push('before'),
       afterTransactionCommit: () => void events.push('after'),
     });
-    const lease = await newLocker().acquire(key);
+    const lease = await createLocker().acquire(key);
     let done = false;
     const work = fencedTransaction(writer, lease, sell(id)).then(() => (done = true));
-    await askUntil('the commit starts', () => Promise.resolve(events.length > 0));
+    await pollUntil('the commit starts', () => Promise.resolve(events.length > 0));
     await sleep(100);
     expect([done, events]).toEqual([false, ['before']]);
     await reader.query('COMMIT');
@@ -195,7 +195,7 @@ describe.each(SQLITE_DRIVER_NAMES)('SQLite transactions within one process, on %
 
   it('reject an in-memory database', async () => {
     const inMemory = await fixture.open({ database: ':memory:', enableWAL: false });
-    const lease: Lease = await newLocker().acquire('any');
+    const lease: Lease = await createLocker().acquire('any');
     for (const attempt of [
       fencedTransaction(inMemory, lease, () => Promise.resolve()),
       plainTransaction(inMemory, () => Promise.resolve()),

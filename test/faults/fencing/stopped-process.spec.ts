@@ -2,7 +2,13 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
-import { FencingFixture, newLocker, sell, readSold, createStock } from '../../integration/fencing/fencing.fixture.js';
+import {
+  FencingFixture,
+  createLocker,
+  sell,
+  readSold,
+  createStock,
+} from '../../integration/fencing/fencing.fixture.js';
 
 const LEASE_MS = 2_000;
 
@@ -32,7 +38,7 @@ describe.each(['postgres', 'mariadb'] as const)('fenced transactions on %s when 
     await once(child, 'message');
     child.kill('SIGSTOP');
     const startedAt = performance.now();
-    const lease = await newLocker().acquire(key);
+    const lease = await createLocker().acquire(key);
     await fencedTransaction(dataSource, lease, sell(id));
     const waitedMs = performance.now() - startedAt;
     // The next holder had to wait: the paused process kept the fence row locked for the length of its lease.
@@ -43,7 +49,7 @@ describe.each(['postgres', 'mariadb'] as const)('fenced transactions on %s when 
 
   it('a killed server causes a transient LockBackendError', async () => {
     const dataSource = await fixture.open();
-    const lease = await newLocker().acquire('gone');
+    const lease = await createLocker().acquire('gone');
     await fixture.server?.kill();
     const work = fencedTransaction(dataSource, lease, () => Promise.resolve());
     await expect(work).rejects.toMatchObject({ code: 'LOCK_BACKEND', transient: true, key: 'gone' });

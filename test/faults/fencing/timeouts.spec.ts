@@ -3,8 +3,8 @@ import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { Locker } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
-import { startHandoffStage } from '../../support/stages/handoff.stage.js';
-import { storeOf } from '../../support/clients/store-of.js';
+import { startHandoffFixture } from '../../support/stages/handoff.stage.js';
+import { backendFromUrl } from '../../support/clients/store-of.js';
 import { FencingFixture, sell, readSold, createStock } from '../../integration/fencing/fencing.fixture.js';
 
 const LONG = { lease: '60s', wait: '60s' } as const;
@@ -24,10 +24,10 @@ describe.each([
     async (name) => {
       const dataSource = await fixture.open();
       const { id, key } = await createStock(dataSource);
-      const backend = await startHandoffStage(name);
-      const locker = new Locker(await storeOf(backend.url));
+      const backend = await startHandoffFixture(name);
+      const locker = new Locker(await backendFromUrl(backend.url));
       try {
-        const holder = await backend.stage.contender();
+        const holder = await backend.fixture.contender();
         // The first round creates the fence row and prepares the statements, so the second transaction begins right
         // after its grant.
         for (const callMs of [0, backend.provisionalMs + 1_000]) {
@@ -45,7 +45,7 @@ describe.each([
         expect(await readSold(dataSource, id)).toBe(2);
       } finally {
         await locker.close();
-        await backend.stage.stop();
+        await backend.fixture.stop();
       }
     },
     120_000,

@@ -1,16 +1,16 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
-import { seeded } from '../../support/random.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { EchoStage, overhear, say } from '../../support/proxy/echo.stage.js';
+import { createSeededRandom } from '../../support/random.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { EchoFixture, recordTraffic, sendAndReceive } from '../../support/proxy/echo.stage.js';
 import { bandwidth, latency, packetLoss, slicer, slowClose } from '../../support/proxy/toxics.js';
 
 describe('proxy toxics that delay data', () => {
-  let fixture: EchoStage;
+  let fixture: EchoFixture;
   let client: Socket;
 
   beforeEach(async () => {
-    fixture = await EchoStage.start();
+    fixture = await EchoFixture.start();
     client = await fixture.connect();
   });
 
@@ -19,7 +19,7 @@ describe('proxy toxics that delay data', () => {
   /** Sends the text, and returns how long the complete echo took and in which chunks it arrived. */
   async function timeEcho(text: string): Promise<{ tookMs: number; chunks: readonly Buffer[] }> {
     const startedAt = performance.now();
-    const { chunks } = overhear(client);
+    const { chunks } = recordTraffic(client);
     client.write(text);
     while (Buffer.concat(chunks).length < text.length) await once(client, 'data');
     expect(Buffer.concat(chunks).toString()).toBe(text);
@@ -33,7 +33,7 @@ describe('proxy toxics that delay data', () => {
 
   it('latency with jitter varies the delay and preserves the order', async () => {
     const samples: number[] = [];
-    const draw = seeded(7);
+    const draw = createSeededRandom(7);
     const random = (): number => {
       const sample = draw();
       samples.push(sample);
@@ -46,7 +46,7 @@ describe('proxy toxics that delay data', () => {
       client.write(message);
       await new Promise((resolve) => setImmediate(resolve));
     }
-    await askUntil('all messages have arrived', async () => fixture.echo.read.join('') === messages.join(''));
+    await pollUntil('all messages have arrived', async () => fixture.echo.received.join('') === messages.join(''));
     expect(performance.now() - startedAt).toBeGreaterThanOrEqual(40 * Math.max(...samples));
     expect(samples.length).toBeGreaterThan(1);
   });
@@ -69,7 +69,7 @@ describe('proxy toxics that delay data', () => {
     const slices = async (seed: number): Promise<number[]> => {
       const sizes: number[] = [];
       const slicing = fixture.proxy.add(
-        slicer({ averageBytes: 10, variation: 5, delayMs: 0.5, random: seeded(seed) }),
+        slicer({ averageBytes: 10, variation: 5, delayMs: 0.5, random: createSeededRandom(seed) }),
         'toClient',
       );
       fixture.proxy.filter((direction, chunk) => {
@@ -91,13 +91,13 @@ describe('proxy toxics that delay data', () => {
 
   it('slowClose delays the close but not the data', async () => {
     fixture.proxy.add(slowClose({ delayMs: 3_600_000 }), 'toServer');
-    expect(await say(client, 'hello')).toBe('hello');
+    expect(await sendAndReceive(client, 'hello')).toBe('hello');
     client.end('bye');
-    await askUntil('the data before the close has arrived', async () => fixture.echo.read.includes('bye'));
-    await fixture.passedBy();
+    await pollUntil('the data before the close has arrived', async () => fixture.echo.received.includes('bye'));
+    await fixture.waitForDelivery();
     expect(fixture.echo.sockets.size).toBe(1);
     await fixture.proxy.heal();
-    await askUntil('the close has arrived', async () => fixture.echo.sockets.size === 0);
+    await pollUntil('the close has arrived', async () => fixture.echo.sockets.size === 0);
   });
 
   it('packetLoss doubles the delay with each retransmission and preserves the order', async () => {
@@ -106,12 +106,15 @@ describe('proxy toxics that delay data', () => {
     fixture.proxy.add(loss, 'toServer');
     expect((await timeEcho('lost twice')).tookMs).toBeGreaterThanOrEqual(60);
     expect(random).toEqual([]);
-    fixture.proxy.add(packetLoss({ probability: 0.3, retransmitMs: 5, random: seeded(3) }));
+    fixture.proxy.add(packetLoss({ probability: 0.3, retransmitMs: 5, random: createSeededRandom(3) }));
     const messages = Array.from({ length: 200 }, (_, i) => `${String(i)},`);
     for (const message of messages) {
       client.write(message);
       await new Promise((resolve) => setImmediate(resolve));
     }
-    await askUntil('all messages have arrived', async () => fixture.echo.read.slice(1).join('') === messages.join(''));
+    await pollUntil(
+      'all messages have arrived',
+      async () => fixture.echo.received.slice(1).join('') === messages.join(''),
+    );
   });
 });

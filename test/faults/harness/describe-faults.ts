@@ -1,5 +1,5 @@
 import { recordStall } from '../../support/timing/retry-on-stall.js';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import type { Fault } from './faults/fault.js';
 import { runFault, type RunOptions } from './harness.js';
 import { formatRun, formatReplayCommand } from './report/format-run.js';
@@ -15,7 +15,7 @@ export function describeFaults(
   faults: readonly Fault[],
   settings: Partial<Pick<RunOptions, 'ms' | 'processes' | 'leaseMs'>> = {},
 ): void {
-  const { ms = rounds('laboratoryMs'), processes = rounds('laboratoryProcesses'), leaseMs } = settings;
+  const { ms = rounds('harnessMs'), processes = rounds('harnessProcesses'), leaseMs } = settings;
 
   describe(title, () => {
     let cpuWatchers: CpuWatchers;
@@ -42,7 +42,7 @@ export function describeFaults(
         expect(run.faults).toBeGreaterThan(0);
         expect(run.grants).toBeGreaterThan(0);
       },
-      boundOfRounds(120_000),
+      timeoutForRounds(120_000),
     );
   });
 }

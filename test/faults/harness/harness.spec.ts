@@ -1,4 +1,4 @@
-import { cellsOf } from '../../support/rounds.js';
+import { selectMatrixCells } from '../../support/rounds.js';
 import { describeFaults } from './describe-faults.js';
 import { FAULTS } from './faults/index.js';
 import { BACKENDS } from './backends/index.js';
@@ -10,7 +10,7 @@ import { mariadbBackend, postgresBackend } from './backends/sql.backends.js';
 const QUEUED_LEASE_MS = 2_600;
 /** The queue faults have a spec file for each backend. */
 const SHORT_FAULTS = FAULTS.filter(({ usesQueue }) => !usesQueue);
-const isRun = cellsOf(SHORT_FAULTS, BACKENDS, ({ applies }, kind) => applies(kind));
+const isRun = selectMatrixCells(SHORT_FAULTS, BACKENDS, ({ applies }, kind) => applies(kind));
 
 for (const kind of BACKENDS) {
   const faults = SHORT_FAULTS.filter((fault) => isRun(fault, kind));

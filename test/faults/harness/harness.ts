@@ -1,8 +1,8 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { OwnClock } from '../../support/servers/own-clock.js';
-import { seeded } from '../../support/random.js';
+import { FakeWallClock } from '../../support/servers/own-clock.js';
+import { createSeededRandom } from '../../support/random.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { check } from './checker/check.js';
 import type { Stats } from './checker/stats.js';
@@ -83,13 +83,13 @@ export interface Run extends Stats {
 export async function runFault(options: RunOptions): Promise<Run> {
   const { backend, fault, seed, processes = DEFAULT_PROCESSES } = options;
   const folder = await mkdtemp(join(IN_MEMORY, 'nestjs-locked-harness-'));
-  const random = seeded(seed);
+  const random = createSeededRandom(seed);
   const leaseMs = options.leaseMs ?? fault.leaseMs?.(backend.kind) ?? backend.kind.leaseMs;
   const url = backend.url(leaseMs);
   const proxies = backend.kind.hasProxy ? await Promise.all(repeat(processes, () => TcpProxy.start(url))) : [];
   const keys = ['a', 'b'].map((name) => `${fault.id}-${seed}-${name}`);
   const clocks = fault.ownClocks
-    ? await Promise.all(repeat(processes, (i) => OwnClock.make(join(folder, `clock-${i}`))))
+    ? await Promise.all(repeat(processes, (i) => FakeWallClock.create(join(folder, `clock-${i}`))))
     : [];
   const { usesQueue = false, keepsLeases = false } = fault;
   const { callers, longWorkRatio } = usesQueue ? QUEUE_WORKLOAD : { callers: CALLERS, longWorkRatio: LONG_WORK_RATIO };

@@ -4,7 +4,7 @@ import { Test } from '@nestjs/testing';
 import { type Job, Queue } from 'bullmq';
 import { Locked, LockModule, LockService, LockUsageError, LockBusyError, postponeWhenBusy } from 'nestjs-locked';
 import { type Server, startServer } from '../../support/servers/start-server.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 
 const QUEUE = 'payments';
 const runs: { order: string; attemptsMade: number }[] = [];
@@ -40,7 +40,7 @@ describe('postponeWhenBusy()', () => {
     const workers = [await startWorker(), await startWorker()];
     const queue = new Queue(QUEUE, { connection: { url: server.url } });
     const completed = (count: number) =>
-      askUntil(`${count} completed jobs`, async () => (await queue.getCompletedCount()) === count, 60_000);
+      pollUntil(`${count} completed jobs`, async () => (await queue.getCompletedCount()) === count, 60_000);
     try {
       // The free keys are processed although the busy key stays locked, and its 30 jobs came first.
       await workers[0]!.get(LockService).using('order:busy', async () => {

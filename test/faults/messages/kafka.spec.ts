@@ -3,7 +3,7 @@ import { jest } from '@jest/globals';
 import { type Admin, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
 import type { Broker } from '../../support/brokers/broker.js';
 import { startKafka } from '../../support/brokers/kafka.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { allProcessed, type ConsumerConfig, type Order, orders, TEST_TIMEOUT_MS, useFleet } from './fleet.js';
 
 /** The shortest session that a broker accepts by default. */
@@ -24,7 +24,7 @@ beforeAll(async () => {
 }, 4 * TEST_TIMEOUT_MS);
 beforeEach(async () => {
   await admin.createTopics({ topics: [{ topic: current.name, numPartitions: 2 }], waitForLeaders: false });
-  await askUntil('the topic exists', async () => (await admin.fetchTopicOffsets(current.name)).length === 2);
+  await pollUntil('the topic exists', async () => (await admin.fetchTopicOffsets(current.name)).length === 2);
 });
 afterAll(async () => {
   await Promise.all([admin.disconnect(), producer.disconnect()]);
@@ -45,7 +45,7 @@ async function start(config: Partial<ConsumerConfig> = {}, count = 2): Promise<v
   };
   const options = { client: { brokers: [broker.url] }, consumer, postfixId: '', subscribe: { fromBeginning: true } };
   await current.fleet.start({ transport: 'KAFKA', options, pattern: current.name, ...config }, count);
-  await askUntil('the group is stable', async () => (await getMembers()).length === current.fleet.get('ready').length);
+  await pollUntil('the group is stable', async () => (await getMembers()).length === current.fleet.get('ready').length);
 }
 
 async function send(messages: readonly Order[]): Promise<void> {
@@ -60,7 +60,7 @@ async function getCommitted(): Promise<number> {
 }
 
 async function finish(sent: number) {
-  await askUntil('all offsets are committed', async () => (await getCommitted()) === sent, 60_000);
+  await pollUntil('all offsets are committed', async () => (await getCommitted()) === sent, 60_000);
   await current.fleet.stop('SIGTERM');
   return current.fleet.outcome();
 }

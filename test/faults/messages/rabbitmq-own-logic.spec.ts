@@ -1,6 +1,6 @@
 import { jest } from '@jest/globals';
 import { Project } from '../../package/released/project.js';
-import { tarballOf } from '../../package/released/releases.js';
+import { getTarballPath } from '../../package/released/releases.js';
 import { allProcessed, CONSUMER_SCRIPT, orders, TEST_TIMEOUT_MS } from './fleet.js';
 import { useRabbitMq } from './rabbitmq.fixture.js';
 
@@ -14,7 +14,7 @@ const free = (firstId: number) => orders(5, (id) => ({ order: `free-${id}` }), f
 
 let released: Project;
 beforeAll(async () => {
-  released = await Project.ofRelease(tarballOf('3d77914'));
+  released = await Project.fromTarball(getTarballPath('3d77914'));
   await released.copy(CONSUMER_SCRIPT);
 });
 afterAll(() => released.remove());

@@ -1,7 +1,7 @@
 import { type Channel, type ChannelModel, connect } from 'amqplib';
 import type { Broker } from '../../support/brokers/broker.js';
 import { startRabbitMq } from '../../support/brokers/rabbitmq.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { type ConsumerConfig, type Order, TEST_TIMEOUT_MS, useFleet } from './fleet.js';
 
 /** Gives each test of the file a Fleet, and a RabbitMQ queue with a dead-letter queue. */
@@ -47,12 +47,12 @@ export function useRabbitMq() {
     },
 
     waitForDeadLetters: (expected: number) =>
-      askUntil(`${expected} dead letters`, async () => (await count(deadLetterQueue())) >= expected),
+      pollUntil(`${expected} dead letters`, async () => (await count(deadLetterQueue())) >= expected),
 
     /** Shuts the consumers down, which returns their unacked messages to the queue, and counts what is left. */
     async finish() {
       await test.fleet.stop('SIGTERM');
-      await askUntil('no consumer is left', async () => (await channel.checkQueue(test.name)).consumerCount === 0);
+      await pollUntil('no consumer is left', async () => (await channel.checkQueue(test.name)).consumerCount === 0);
       return { ...test.fleet.outcome(), queued: await count(test.name), deadLettered: await count(deadLetterQueue()) };
     },
   };

@@ -2,16 +2,20 @@
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from '../../../scripts/support/build.mjs';
-import { type OwnStore, STORE_NAMES, STORES } from '../../integration/security/stores.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
+import {
+  type DedicatedBackend,
+  DEDICATED_BACKEND_NAMES,
+  DEDICATED_BACKENDS,
+} from '../../integration/security/stores.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { stopAll } from '../../support/servers/start-together.js';
 import { contend, type Contention, findStaleToken } from './fleet/contention.js';
 import { type Caller, TICK_MS, Worker, WORKER_SCRIPT } from './fleet/worker.js';
 import { Project } from '../../package/released/project.js';
-import { tarballOf } from '../../package/released/releases.js';
+import { getTarballPath } from '../../package/released/releases.js';
 
-const TIMEOUT_MS = boundOfRounds(120_000);
+const TIMEOUT_MS = timeoutForRounds(120_000);
 const PERMITS = 3;
 
 const WRITER: Caller = { role: 'writer', options: {} };
@@ -33,7 +37,7 @@ let released: Project;
 
 beforeAll(async () => {
   await build();
-  released = await Project.ofRelease(tarballOf('3d77914'));
+  released = await Project.fromTarball(getTarballPath('3d77914'));
   await released.copy(WORKER_SCRIPT);
   await released.copy('test/support/processes/open-store.mjs');
 }, 300_000);
@@ -48,14 +52,14 @@ function expectSafeAndFair({ sections, counter, starved }: Contention): void {
   }).toEqual({ lostUpdates: 0, overlapWithWriter: undefined, staleToken: undefined, starved: [] });
 }
 
-describe.each(STORE_NAMES)('a mixed fleet with release 3d77914 on %s', (backend) => {
+describe.each(DEDICATED_BACKEND_NAMES)('a mixed fleet with release 3d77914 on %s', (backend) => {
   const hasQueue = backend !== 'sqlite';
-  let fixture: OwnStore;
+  let fixture: DedicatedBackend;
   let fleet: Record<Version, readonly [Worker, Worker]>;
   let workers: Worker[] = [];
 
   beforeAll(async () => {
-    fixture = await STORES[backend]();
+    fixture = await DEDICATED_BACKENDS[backend]();
     // ZooKeeper's equivalent of the default lease is the default session.
     const url = fixture.url.replace(/\?session=\w+$/, '');
     const startPair = (version: Version, folder: string): [Worker, Worker] => [
@@ -108,7 +112,7 @@ describe.each(STORE_NAMES)('a mixed fleet with release 3d77914 on %s', (backend)
             // If the test fails before it awaits this grant, the rejection must not affect other tests.
             grant.catch(() => undefined);
             grants.set(waiter, grant);
-            await askUntil(`${waiter.name} is queued`, async () => (await fixture.queueLength(key)) === grants.size);
+            await pollUntil(`${waiter.name} is queued`, async () => (await fixture.queueLength(key)) === grants.size);
           }
 
           for (const expected of waiters) {
@@ -214,7 +218,7 @@ describe.each(STORE_NAMES)('a mixed fleet with release 3d77914 on %s', (backend)
       const isRunning = async () => (await observer.call('jobStatus', key)).running?.tick === toIsoString(FIRST_TICK);
       const [ticks] = await Promise.all([
         runner.call('runTick', key, FIRST_TICK, { pause: true }),
-        askUntil(`${observer.name} sees the running tick`, isRunning).then(() => runner.call('resumeTick')),
+        pollUntil(`${observer.name} sees the running tick`, isRunning).then(() => runner.call('resumeTick')),
       ]);
       expect(ticks).toEqual([FIRST_TICK]);
 

@@ -1,17 +1,17 @@
 import { join } from 'node:path';
-import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
-import { COUNTER, countTogether, expectTurnsForAll } from '../../support/processes/count-together.js';
-import { everySecond, rounds } from '../../support/rounds.js';
+import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/stores.js';
+import { COUNTER_SCRIPT, runCounterProcesses, expectNoStarvation } from '../../support/processes/count-together.js';
+import { halfInQuickRun, rounds } from '../../support/rounds.js';
 import { Project } from '../../package/released/project.js';
-import { tarballOf, worksInFirstRelease } from '../../package/released/releases.js';
+import { getTarballPath, worksInFirstRelease } from '../../package/released/releases.js';
 
 describe('a mixed fleet with release ad8d57a', () => {
   let released: Project;
   let present: Project;
 
   beforeAll(async () => {
-    released = await Project.ofRelease(tarballOf('ad8d57a'));
-    present = await Project.ofPresent();
+    released = await Project.fromTarball(getTarballPath('ad8d57a'));
+    present = await Project.fromWorkingTree();
   }, 120_000);
   afterAll(async () => {
     await released.remove();
@@ -19,19 +19,19 @@ describe('a mixed fleet with release ad8d57a', () => {
   });
 
   // In the quick run, shared.spec.ts covers the other half of the backends.
-  it.each(everySecond(0, STORE_NAMES).filter(worksInFirstRelease))(
+  it.each(halfInQuickRun(0, DEDICATED_BACKEND_NAMES).filter(worksInFirstRelease))(
     '%s: two old and two present processes lose no update, get increasing tokens, and all get turns',
     async (name) => {
       await released.copy('test/support');
-      const backend = await STORES[name]();
+      const backend = await DEDICATED_BACKENDS[name]();
       try {
-        const oldCounter = join(released.folder, COUNTER);
-        const shares = await countTogether(
+        const oldCounter = join(released.folder, COUNTER_SCRIPT);
+        const shares = await runCounterProcesses(
           backend.url,
-          [oldCounter, COUNTER, oldCounter, COUNTER],
+          [oldCounter, COUNTER_SCRIPT, oldCounter, COUNTER_SCRIPT],
           rounds('countingSeconds'),
         );
-        expectTurnsForAll(shares);
+        expectNoStarvation(shares);
       } finally {
         await backend.stop();
       }

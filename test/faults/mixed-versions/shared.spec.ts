@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
-import { COUNTER, countAndRead, expectTurnsForAll } from '../../support/processes/count-together.js';
-import { everySecond, rounds } from '../../support/rounds.js';
+import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/stores.js';
+import { COUNTER_SCRIPT, runCountersAndReaders, expectNoStarvation } from '../../support/processes/count-together.js';
+import { halfInQuickRun, rounds } from '../../support/rounds.js';
 import { Project } from '../../package/released/project.js';
-import { tarballOf, worksInFirstRelease } from '../../package/released/releases.js';
+import { getTarballPath, worksInFirstRelease } from '../../package/released/releases.js';
 
 const READER = 'test/support/processes/reading-counter.child.mjs';
 
@@ -12,8 +12,8 @@ describe('a mixed fleet with release ad8d57a, which has no shared locks', () => 
   let present: Project;
 
   beforeAll(async () => {
-    released = await Project.ofRelease(tarballOf('ad8d57a'));
-    present = await Project.ofPresent();
+    released = await Project.fromTarball(getTarballPath('ad8d57a'));
+    present = await Project.fromWorkingTree();
     await released.copy('test/support');
   }, 120_000);
   afterAll(async () => {
@@ -22,16 +22,16 @@ describe('a mixed fleet with release ad8d57a, which has no shared locks', () => 
   });
 
   // In the quick run, released.spec.ts covers the other half of the backends.
-  it.each(everySecond(1, STORE_NAMES).filter(worksInFirstRelease))(
+  it.each(halfInQuickRun(1, DEDICATED_BACKEND_NAMES).filter(worksInFirstRelease))(
     '%s: two old writers and two present reader-writers lose no update, and no read overlaps a write',
     async (name) => {
-      const backend = await STORES[name]();
+      const backend = await DEDICATED_BACKENDS[name]();
       try {
-        const oldCounter = join(released.folder, COUNTER);
+        const oldCounter = join(released.folder, COUNTER_SCRIPT);
         // A process that also reads takes three locks per increment. It increments less often, but gets as many turns.
         const writers = [oldCounter, READER, oldCounter, READER];
-        const { turns } = await countAndRead(backend.url, writers, [], rounds('countingSeconds'), 1);
-        expectTurnsForAll(turns);
+        const { turns } = await runCountersAndReaders(backend.url, writers, [], rounds('countingSeconds'), 1);
+        expectNoStarvation(turns);
       } finally {
         await backend.stop();
       }

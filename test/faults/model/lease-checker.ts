@@ -38,7 +38,7 @@ export class LeaseChecker {
 
   onGranted(client: MemoryClient, lease: Lease, options: CallOptions): MemoryTrackedLease {
     const { storeKey: key, token } = lease;
-    const grant = client.backend.grantOf(key, token);
+    const grant = client.backend.findGrant(key, token);
     if (!grant) throw new Error('The lease has a token that the backend did not grant.');
     const tracked: MemoryTrackedLease = {
       client,

@@ -1,8 +1,8 @@
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import { Locker } from '../../../lib/core/index.js';
 import type { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
-import { FaultyStore, type Operation } from '../../unit/core/support/faulty-store.js';
-import { QueueingStore } from '../../unit/core/support/queueing-store.js';
+import { FaultyBackend, type Operation } from '../../unit/core/support/faulty-store.js';
+import { QueueingBackend } from '../../unit/core/support/queueing-store.js';
 import type { CommandOf } from './commands.js';
 import { Network, type CallObserver } from './network.js';
 import type { ModelClient } from './model-runner.js';
@@ -15,17 +15,17 @@ export type BackendWrapperFactory = (
   clock: ProcessClock,
   sharedBackend: LockBackend,
   backendClock: FakeClock,
-) => FaultyStore;
+) => FaultyBackend;
 
-export const POLLED: BackendWrapperFactory = (...args) => new FaultyStore(...args);
+export const POLLED: BackendWrapperFactory = (...args) => new FaultyBackend(...args);
 /** Waiters queue in the backend instead of polling. */
-export const QUEUED: BackendWrapperFactory = (...args) => new QueueingStore(...args);
+export const QUEUED: BackendWrapperFactory = (...args) => new QueueingBackend(...args);
 
 /** A simulated process with its own clock, network and `Locker`. All clients share one memory backend. */
 export class MemoryClient implements ModelClient {
   readonly clock: ProcessClock;
   readonly network: Network;
-  readonly backend: FaultyStore;
+  readonly backend: FaultyBackend;
   readonly locker: Locker;
   isClosing = false;
   #hasClockJumped = false;
@@ -90,7 +90,7 @@ export class MemoryClient implements ModelClient {
   }
 
   crash(): void {
-    if (this.backend instanceof QueueingStore) this.backend.isGone = true;
+    if (this.backend instanceof QueueingBackend) this.backend.isKilled = true;
     this.clock.kill();
   }
 }

@@ -2,7 +2,7 @@ import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import { Locker, OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
-import { seeded } from '../../support/random.js';
+import { createSeededRandom } from '../../support/random.js';
 import { CallTracker } from './call-tracker.js';
 import { type MemoryTrackedLease, LeaseChecker } from './lease-checker.js';
 import type { Command, ModelParameters } from './commands.js';
@@ -47,7 +47,7 @@ export class MemoryModel extends ModelRunner<MemoryClient, MemoryTrackedLease> {
   ) {
     super();
     this.#backend = createBackend(this.clock);
-    const random = seeded(seed);
+    const random = createSeededRandom(seed);
     // With seed 0 there are no delays, so messages arrive in the order in which they were sent.
     this.#latencyMs = seed === 0 ? () => 0 : () => random() ** 3 * MAX_LATENCY_MS;
     for (let i = 0; i < MEMORY_PARAMETERS.processes; i++) this.clients.push(this.start());

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
-import { seeded } from '../../support/random.js';
+import { createSeededRandom } from '../../support/random.js';
 import { grantFaults } from '../../unit/testing/grant-faults.js';
 import { holdFaults } from '../../unit/testing/hold-faults.js';
 import { type Command, generateCommands } from './commands.js';
@@ -33,7 +33,7 @@ describe('model: random commands and message orders for several processes on the
     createBackend?: BackendFactory,
   ): Promise<MemoryModel> {
     // Makes the core's jitter reproducible.
-    Math.random = seeded(seed);
+    Math.random = createSeededRandom(seed);
     const model = new MemoryModel(seed, KINDS[kind], createBackend);
     await model.run(list);
     model.report.assertNoViolations();

@@ -1,38 +1,38 @@
 import { redis } from '../../../lib/backends/redis/index.js';
 import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
-import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
 import { LockFile } from '../../support/stages/sqlite.lock-file.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
-import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
 import type { RealBackend } from './real.model.js';
 
 const SESSION_MS = 1_000;
 
 async function startSqlBackend(engine: Engine): Promise<RealBackend> {
-  const fixture = await SqlStage.start(engine, { config: { max_connections: '300' } });
+  const fixture = await SqlFixture.start(engine, { config: { max_connections: '300' } });
   return {
     url: fixture.server.url,
     open: (url) => typeorm({ url: url ?? '' }),
-    leftovers: () => fixture.held(),
+    leftovers: () => fixture.countHeld(),
     stop: () => fixture.stop(),
   };
 }
 
 export const REAL_BACKENDS: Readonly<Record<string, () => Promise<RealBackend>>> = {
   redis: async () => {
-    const fixture = await RedisStage.start();
+    const fixture = await RedisFixture.start();
     return {
       url: fixture.server.url,
       open: (url) => redis({ url: url ?? '' }),
-      leftovers: async () => (await fixture.leftovers()).length,
+      leftovers: async () => (await fixture.leftoverKeys()).length,
       stop: () => fixture.stop(),
     };
   },
   postgres: () => startSqlBackend('postgres'),
   mariadb: () => startSqlBackend('mariadb'),
   sqlite: async () => {
-    const file = await LockFile.make();
+    const file = await LockFile.create();
     return {
       url: undefined,
       open: () => file.open(),
@@ -41,7 +41,7 @@ export const REAL_BACKENDS: Readonly<Record<string, () => Promise<RealBackend>>>
     };
   },
   zookeeper: async () => {
-    const fixture = await ZookeeperStage.start(SESSION_MS);
+    const fixture = await ZookeeperFixture.start(SESSION_MS);
     return {
       url: fixture.url,
       open: (url) => zookeeper({ url: url ?? '' }),

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { generateCommands } from './commands.js';
 import { RealModel, REAL_PARAMETERS, type RealBackend } from './real.model.js';
 import { REAL_BACKENDS } from './real.backends.js';
@@ -43,6 +43,6 @@ describe.each(Object.keys(REAL_BACKENDS))('model: random commands for several pr
     for (const details of await Promise.all(runs)) assertPassed(SPEC, name, details);
     // Runs in which nothing happens would prove nothing.
     expect(outcomeCounts.get('granted')).toBeGreaterThan(numRuns / 2);
-    await askUntil('the backend is clean', async () => (await backend.leftovers()) === 0);
+    await pollUntil('the backend is clean', async () => (await backend.leftovers()) === 0);
   }, 900_000);
 });

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MarkLocks } from '../../../lib/nest/nestjs-locks/mark-locks.js';
 import { EDGE_CASE_KEYS } from '../../../lib/testing/conformance/edge-case-keys.js';
-import { MARKED_STORES, type MarkedStore } from '../../support/clients/marked-stores.js';
+import { MARK_STORE_FIXTURES, type MarkStoreFixture } from '../../support/clients/marked-stores.js';
 
 const CALLERS = 32;
 /** A lease that does not expire during a test. */
@@ -13,8 +13,8 @@ const EXPIRY_MARGIN_MS = 50;
 const BUSY = { acquired: false };
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-describe.each(MARKED_STORES)('the @nestjs/locks contract on $name', ({ start }) => {
-  let backend: MarkedStore;
+describe.each(MARK_STORE_FIXTURES)('the @nestjs/locks contract on $name', ({ start }) => {
+  let backend: MarkStoreFixture;
   let first: MarkLocks;
   let second: MarkLocks;
   let key: string;
@@ -22,7 +22,7 @@ describe.each(MARKED_STORES)('the @nestjs/locks contract on $name', ({ start }) 
 
   beforeAll(async () => {
     backend = await start();
-    [first, second] = [new MarkLocks(backend.one, ''), new MarkLocks(backend.two, '')];
+    [first, second] = [new MarkLocks(backend.first, ''), new MarkLocks(backend.second, '')];
   }, 120_000);
   afterAll(() => backend.stop());
   beforeEach(() => (key = `key ${String(keyCount++)}`));

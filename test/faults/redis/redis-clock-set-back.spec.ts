@@ -1,6 +1,6 @@
 import { MAX_WAITER_TTL_MS } from '../../../lib/backends/redis/lua/lock.script.js';
 import type { RedisLockOptions } from '../../../lib/backends/redis/index.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 const HOUR_MS = 3_600_000;
 const WAITERS_KEY = 'nestjs-locked:waiters{lock:order}';
@@ -8,10 +8,10 @@ const OPTIONS = { lease: 3_000, wait: 5_000 };
 
 /** Simulates the clock change by moving a stored expiry time one hour into the future. */
 describe('redis: the server clock is set back', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
   }, 120_000);
 
   afterEach(() => fixture.stop());

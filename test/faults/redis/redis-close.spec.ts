@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { RedisBackend } from '../../../lib/backends/redis/redis.backend.js';
-import { request } from '../../support/stages/sqlite.lock-file.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { createAcquireRequest } from '../../support/stages/sqlite.lock-file.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { runNode } from '../../support/processes/run-node.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 /** Half of the time that core allows for closing a backend. */
 const CLOSED_WITHIN_MS = 1_000;
@@ -35,10 +35,10 @@ const createScript = (target: string, cleanup: string): string => `
 
 /** F42: the server stops responding while the locker closes. */
 describe('redis: close() with an unresponsive server', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
   }, 120_000);
 
   afterEach(() => fixture.stop());
@@ -90,9 +90,9 @@ describe('redis: close() with an unresponsive server', () => {
       ...{ source: { isCluster: false, create: createClient }, toLockName: (key) => `lock:${key}` },
       ...{ usesQueue: true, gapMs: 0, minReplicas: 0, strict: false, onWarning: () => undefined },
     });
-    const waiting = backend.acquire(request({ key: 'order', mayWait: true }));
+    const waiting = backend.acquire(createAcquireRequest({ key: 'order', mayWait: true }));
     // The holder is subscribed too.
-    await askUntil('the waiter has subscribed', async () => (await fixture.listening()) === 2);
+    await pollUntil('the waiter has subscribed', async () => (await fixture.countSubscribers()) === 2);
     await Promise.all([expect(waiting).rejects.toMatchObject({ code: 'LOCK_BACKEND' }), backend.close()]);
     finishSubscribe();
     await setImmediate();

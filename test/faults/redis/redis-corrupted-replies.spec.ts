@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import type { Lease } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 /** Corrupts the token of a grant. The reply keeps its length and its owner. */
 const corrupt = (chunk: Buffer): Buffer =>
@@ -14,11 +14,11 @@ const UNREADABLE = '$1\r\nl\r\n';
 
 /** F63: an unreadable grant is never used, and the other requests in its batch still get their replies. */
 describe('redis: a reply that was corrupted in transit', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
   let proxy: TcpProxy;
 
   beforeAll(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
     proxy = await TcpProxy.start(fixture.server.url);
   });
   afterAll(async () => {
@@ -52,7 +52,7 @@ describe('redis: a reply that was corrupted in transit', () => {
     const [corrupted, intact] = await acquireTwoKeys(0);
     await expect(corrupted).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown' });
     await expectHeldAndReleased(await intact);
-    await askUntil('the unreadable grant is abandoned', async () => (await fixture.leftovers()).length === 0);
+    await pollUntil('the unreadable grant is abandoned', async () => (await fixture.leftoverKeys()).length === 0);
   });
 
   it('is retried by a caller that waits, which then gets the grant', async () => {
@@ -71,7 +71,7 @@ describe('redis: a reply that was corrupted in transit', () => {
       corrupted++;
       return Buffer.from(chunk.toString('latin1').replace(RENEWED, UNREADABLE), 'latin1');
     });
-    await askUntil('the lease is renewed again', () => Promise.resolve(renewals > 1));
+    await pollUntil('the lease is renewed again', () => Promise.resolve(renewals > 1));
     await expectHeldAndReleased(lease);
     expect(corrupted).toBe(1);
   });

@@ -1,15 +1,15 @@
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 const CUT_OFF_WAITERS = 2;
 /** A waiter counts as alive for the length of the lease that it requested. */
 const OPTIONS = { lease: 1_000, wait: 20_000 };
 
 describe('redis: waiters are cut off from the server', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
   }, 120_000);
 
   afterEach(() => fixture.stop());

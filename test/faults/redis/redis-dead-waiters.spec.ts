@@ -1,6 +1,6 @@
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 /**
  * The lease is long enough for a busy machine to keep 1,000 waiters alive. An entry that expired early would falsify
@@ -12,10 +12,10 @@ const PER_PROCESS = 250;
 
 /** Processes with hundreds of waiters each are killed, and leave their queue entries behind. */
 describe('F60, R09, R16: redis: kill -9 of 1,000 waiters', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
   }, 120_000);
 
   afterEach(() => fixture.stop());
@@ -32,21 +32,24 @@ describe('F60, R09, R16: redis: kill -9 of 1,000 waiters', () => {
     const allKeys = [...keys, 'deserted'];
     const held = await Promise.all(allKeys.map((key) => holder.acquire(key, OPTIONS)));
     const victims = await Promise.all(Array.from({ length: PROCESSES }, () => fixture.contender()));
-    await Promise.all(victims.map((process) => process.crowd(allKeys, callers, OPTIONS)));
+    await Promise.all(victims.map((process) => process.startIndependentWaiters(allKeys, callers, OPTIONS)));
     await untilAllQueued(allKeys, PROCESSES * callers);
-    await Promise.all(allKeys.map((key) => fixture.untilHeard(key)));
+    await Promise.all(allKeys.map((key) => fixture.untilWaitersSubscribed(key)));
     const survived = Promise.all(keys.map((key) => survivor.using(key, OPTIONS, () => performance.now())));
     await untilAllQueued(keys, PROCESSES * callers + 1);
     await Promise.all(victims.map((process) => process.kill()));
-    await askUntil('only the holder and the survivor are subscribed', async () => (await fixture.listening()) === 2);
+    await pollUntil(
+      'only the holder and the survivor are subscribed',
+      async () => (await fixture.countSubscribers()) === 2,
+    );
     const releasedAt = performance.now();
     await Promise.all(held.map((lease) => lease.release()));
     return Math.max(...(await survived)) - releasedAt;
   }
 
   function untilAllQueued(keys: readonly string[], length: number): Promise<void> {
-    return askUntil(`${length} waiters are queued for each key`, async () => {
-      const lengths = await Promise.all(keys.map((key) => fixture.queued(key)));
+    return pollUntil(`${length} waiters are queued for each key`, async () => {
+      const lengths = await Promise.all(keys.map((key) => fixture.queueLength(key)));
       return lengths.every((queued) => queued === length);
     });
   }
@@ -62,7 +65,7 @@ describe('F60, R09, R16: redis: kill -9 of 1,000 waiters', () => {
       // Waiting for the dead waiters' entries to expire would take at least two seconds.
       expect(waitedMs).toBeLessThan(1_000 + 10 * delayMs);
       // The entries of the dead waiters expire without any cleanup.
-      await askUntil('no keys are left', async () => (await fixture.leftovers()).length === 0, 2 * OPTIONS.lease);
+      await pollUntil('no keys are left', async () => (await fixture.leftoverKeys()).length === 0, 2 * OPTIONS.lease);
       expect(await fixture.admin.keys('nestjs-locked:floor*')).toHaveLength(keys + 1);
     },
     60_000,

@@ -1,12 +1,12 @@
-import { askUntil } from '../../support/timing/ask-until.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 /** F43 behind a single address: the connection stays open, but the server has become a replica. */
 describe('redis: the server is demoted', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
   }, 120_000);
 
   afterEach(() => fixture.stop());
@@ -24,13 +24,13 @@ describe('redis: the server is demoted', () => {
     // The master does not exist, so the server keeps its data.
     await fixture.admin.replicaof('127.0.0.1', '1');
     await expect(locker.tryAcquire('order')).rejects.toMatchObject({ code: 'LOCK_BACKEND', transient: true });
-    await askUntil('the client has reconnected', async () => (await countConnections()) > before);
+    await pollUntil('the client has reconnected', async () => (await countConnections()) > before);
     await fixture.admin.replicaof('NO', 'ONE');
     const lease = await locker.acquire('order');
     for (const heldLease of [held, lease]) {
       heldLease.assertHeld();
       expect(await heldLease.release()).toEqual({ released: true });
     }
-    expect(await fixture.leftovers()).toEqual([]);
+    expect(await fixture.leftoverKeys()).toEqual([]);
   });
 });

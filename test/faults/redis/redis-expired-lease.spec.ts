@@ -1,17 +1,17 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Lease } from '../../../lib/core/index.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 const LEASE_MS = 600;
 const OPTIONS = { lease: LEASE_MS, wait: 20_000 };
 
 /** The lock key disappears without a handoff, so the first waiter that polls triggers the next grant. */
 describe('redis: a lease expires while others wait', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
   }, 120_000);
   afterEach(() => fixture.stop());
 
@@ -28,7 +28,7 @@ describe('redis: a lease expires while others wait', () => {
     await fixture.admin.del('lock:k');
     const lease = await next;
     await pause(LEASE_MS);
-    expect([lease.state, await fixture.queued('k')]).toEqual(['held', 0]);
+    expect([lease.state, await fixture.queueLength('k')]).toEqual(['held', 0]);
     await lease.release();
     expect(await fixture.locker().tryAcquire('k')).toBeDefined();
   });
@@ -54,7 +54,7 @@ describe('redis: a lease expires while others wait', () => {
       readers.push(fixture.locker().acquire(key, { ...OPTIONS, mode: 'shared' }));
       await fixture.untilQueued(key, readers.length);
     }
-    await fixture.untilHeard(key);
+    await fixture.untilWaitersSubscribed(key);
     await fixture.admin.del(`lock:${key}`);
     await makeLastWaiterPoll(key);
     const leases = await Promise.all(readers);

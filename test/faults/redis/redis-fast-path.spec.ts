@@ -1,7 +1,7 @@
 import { Redis } from 'ioredis';
 import { SOURCE } from '../../../lib/backends/redis/lua/lock.script.js';
 import { FAST_PATH_SOURCE } from '../../../lib/backends/redis/lua/fast-path.script.js';
-import { seeded } from '../../support/random.js';
+import { createSeededRandom } from '../../support/random.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { rounds, SEED } from '../../support/rounds.js';
 
@@ -33,7 +33,7 @@ describe('the fast path of the lock script', () => {
   it('behaves like the script without the fast path', async () => {
     const sources = [SOURCE, SOURCE.replace(FAST_PATH_SOURCE, '')];
     expect(sources[1]!.length).toBeLessThan(SOURCE.length - 1_000);
-    const random = seeded(SEED);
+    const random = createSeededRandom(SEED);
     const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)]!;
     const seen = new Set<string>();
     let micros = Date.now() * 1_000;

@@ -1,6 +1,6 @@
-import type { ClientSettings, Demand } from '../../support/lock-clients/lock-process.js';
-import { LockProcesses } from '../../support/lock-clients/lock-processes.js';
-import { rounds, some } from '../../support/rounds.js';
+import type { ClientSettings, ContentionResult } from '../../support/lock-clients/lock-process.js';
+import { LockProcessPool } from '../../support/lock-clients/lock-processes.js';
+import { rounds, firstInQuickRun } from '../../support/rounds.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 
 const RETRY_MS = 50;
@@ -12,34 +12,34 @@ const HANDOVER_MS = 25;
 
 describe('fairness towards other libraries that poll', () => {
   let server: Server;
-  let processes: LockProcesses;
+  let processes: LockProcessPool;
 
   beforeAll(async () => {
     server = await startServer('redis');
-    processes = new LockProcesses(server.url);
+    processes = new LockProcessPool(server.url);
   }, 120_000);
   afterAll(async () => {
     await processes.stop();
     await server.stop();
   });
-  afterEach(() => processes.takeBack());
+  afterEach(() => processes.returnAll());
 
   /** Lets all processes compete for one key for `ms`. Also returns the longest timer delay in any process. */
   async function contend(
     fleet: readonly { settings: Omit<ClientSettings, 'url'>; workers: number; holdMs?: number; restMs?: number }[],
     ms: number,
-  ): Promise<{ demands: Demand[]; delayMs: number }> {
+  ): Promise<{ demands: ContentionResult[]; delayMs: number }> {
     const clients = await processes.borrow(...fleet.map(({ settings }) => settings));
     const results = await Promise.all(
       clients.map((client, i) => {
         const { workers, holdMs = HOLD_MS, restMs = 0 } = fleet[i]!;
-        return client.demand({ key: 'wanted', ms, workers, holdMs, restMs });
+        return client.contend({ key: 'wanted', ms, workers, holdMs, restMs });
       }),
     );
     return { demands: results, delayMs: Math.max(...results.map((result) => result.delayMs)) };
   }
 
-  it.each(some(['redlock', 'redis-semaphore', 'redis-py'] as const))(
+  it.each(firstInQuickRun(['redlock', 'redis-semaphore', 'redis-py'] as const))(
     'with foreignRetry, %s gets the key every second against 100 callers of this library',
     async (client) => {
       const foreignRetry = RETRY_MS + LATENESS_MS;
@@ -47,7 +47,7 @@ describe('fairness towards other libraries that poll', () => {
       const theirs = { settings: { client, retryMs: RETRY_MS }, workers: 1, restMs: RETRY_MS } as const;
       const seconds = rounds('foreignSeconds');
       const { demands: results, delayMs } = await contend([theirs, ours, ours, ours, ours], seconds * 1_000);
-      const [foreign, ...rest] = results as [Demand, ...Demand[]];
+      const [foreign, ...rest] = results as [ContentionResult, ...ContentionResult[]];
       // A retry that is later than LATENESS_MS can miss a gap.
       const missed = Math.floor(foreign.delayMs / LATENESS_MS);
       expect(foreign.longestMs).toBeLessThan((1 + missed) * 1_000 + HANDOVER_MS + HOLD_MS + 4 * delayMs);

@@ -1,12 +1,12 @@
 import { Redis } from 'ioredis';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import type { ClientSettings, LockProcess } from '../../support/lock-clients/lock-process.js';
-import { LockProcesses } from '../../support/lock-clients/lock-processes.js';
+import { LockProcessPool } from '../../support/lock-clients/lock-processes.js';
 import { monitorRedis } from '../../support/clients/monitor-redis.js';
-import { oneEach } from '../../support/rounds.js';
+import { oneInQuickRun } from '../../support/rounds.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
-import { untilHeard } from '../../support/clients/until-heard.js';
+import { untilWaitersSubscribed } from '../../support/clients/until-heard.js';
 
 const FOREIGN_CLIENTS: readonly Omit<ClientSettings, 'url'>[] = [
   { client: 'redlock', retryMs: 50 },
@@ -29,11 +29,11 @@ const ROUND_TRIPS_MS = 50;
 describe('locks held by other libraries', () => {
   let server: Server;
   let admin: Redis;
-  let processes: LockProcesses;
+  let processes: LockProcessPool;
 
   beforeAll(async () => {
     server = await startServer('redis');
-    processes = new LockProcesses(server.url);
+    processes = new LockProcessPool(server.url);
     admin = new Redis(server.url);
   }, 120_000);
   afterAll(async () => {
@@ -42,39 +42,39 @@ describe('locks held by other libraries', () => {
     await server.stop();
   });
   beforeEach(() => admin.flushall());
-  afterEach(() => processes.takeBack());
+  afterEach(() => processes.returnAll());
 
   const untilQueued = (count: number): Promise<void> =>
-    askUntil(`${count} waiters are queued`, async () => (await admin.zcard('nestjs-locked:queue{mutex:k}')) === count);
+    pollUntil(`${count} waiters are queued`, async () => (await admin.zcard('nestjs-locked:queue{mutex:k}')) === count);
 
   describe.each(FOREIGN_CLIENTS)('%j', (foreignClient) => {
-    it.each(oneEach(FOREIGN_CLIENTS.indexOf(foreignClient), MODES))(
+    it.each(oneInQuickRun(FOREIGN_CLIENTS.indexOf(foreignClient), MODES))(
       'and this library exclude each other, with options %j',
       async (mode) => {
         const [ours, theirs] = (await processes.borrow({ client: 'nestjs-locked', ...mode }, foreignClient)) as [
           LockProcess,
           LockProcess,
         ];
-        expect(await theirs.take('k', 0)).toBe(true);
-        expect(await ours.take('k', 0)).toBe(false);
-        expect(await ours.take('another', 0)).toBe(true);
-        await theirs.giveBack('k');
+        expect(await theirs.acquire('k', 0)).toBe(true);
+        expect(await ours.acquire('k', 0)).toBe(false);
+        expect(await ours.acquire('another', 0)).toBe(true);
+        await theirs.release('k');
 
-        expect(await ours.take('k', 0)).toBe(true);
-        expect(await theirs.take('k', 0)).toBe(false);
-        expect(await theirs.take('a third', 0)).toBe(true);
-        await ours.giveBack('k');
-        expect(await theirs.take('k', 5_000)).toBe(true);
+        expect(await ours.acquire('k', 0)).toBe(true);
+        expect(await theirs.acquire('k', 0)).toBe(false);
+        expect(await theirs.acquire('a third', 0)).toBe(true);
+        await ours.release('k');
+        expect(await theirs.acquire('k', 5_000)).toBe(true);
       },
     );
 
     it('is polled quickly only by the first waiter, which gets the key soon after the release', async () => {
       const settings = [foreignClient, { client: 'nestjs-locked' }, { client: 'nestjs-locked' }] as const;
       const [theirs, ...ours] = (await processes.borrow(...settings)) as [LockProcess, LockProcess, LockProcess];
-      await theirs.take('k', 0);
-      const acquisitions = ours.map((client) => client.take('k', WAIT_MS));
+      await theirs.acquire('k', 0);
+      const acquisitions = ours.map((client) => client.acquire('k', WAIT_MS));
       await untilQueued(2);
-      await untilHeard(admin, 'mutex:k');
+      await untilWaitersSubscribed(admin, 'mutex:k');
 
       const windowMs = 2_000;
       const { result: polls, delayMs } = await withSchedulerDelay(() => countPolls(server.url, windowMs));
@@ -84,7 +84,7 @@ describe('locks held by other libraries', () => {
       expect(others).toBeLessThanOrEqual(Math.ceil((windowMs + delayMs) / OTHERS_POLL_MS));
 
       const handoff = await withSchedulerDelay(async () => {
-        await theirs.giveBack('k');
+        await theirs.release('k');
         const since = performance.now();
         await Promise.race(acquisitions);
         return performance.now() - since;
@@ -97,16 +97,16 @@ describe('locks held by other libraries', () => {
     const foreignClient = { client: 'redis-py', retryMs: 50, leaseMs: null } as const;
     const settings = [foreignClient, { client: 'nestjs-locked' }, { client: 'nestjs-locked' }] as const;
     const [theirs, first, second] = (await processes.borrow(...settings)) as [LockProcess, LockProcess, LockProcess];
-    await theirs.take('k', 0);
-    const shortWait = first.take('k', 3_000);
+    await theirs.acquire('k', 0);
+    const shortWait = first.acquire('k', 3_000);
     await untilQueued(1);
-    const longWait = second.take('k', WAIT_MS);
+    const longWait = second.acquire('k', WAIT_MS);
     await untilQueued(2);
     expect(await shortWait).toBe(false);
     await untilQueued(1);
 
     const { result: tookMs, delayMs } = await withSchedulerDelay(async () => {
-      await theirs.giveBack('k');
+      await theirs.release('k');
       const since = performance.now();
       expect(await longWait).toBe(true);
       return performance.now() - since;

@@ -1,18 +1,18 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Lease, Locker } from '../../../lib/core/index.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 const LEASE_MS = 2_000;
 const OPTIONS = { lease: LEASE_MS, wait: 20_000, handOver: false } as const;
 
 /** F49: the server is out of memory, with the policy `noeviction`. */
 describe('redis: maxmemory is reached', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
   let holder: Locker;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
     holder = fixture.locker();
   }, 120_000);
 
@@ -48,12 +48,12 @@ describe('redis: maxmemory is reached', () => {
     await exhaustMemory();
     // Long enough that each waiter must poll several times to keep its queue entry.
     await pause(2 * LEASE_MS);
-    expect(await fixture.queued('order')).toBe(3);
+    expect(await fixture.queueLength('order')).toBe(3);
     await expect(fixture.locker().acquire('order', OPTIONS)).rejects.toMatchObject({ outcome: 'not-applied' });
     expect(await lease.release()).toEqual({ released: true });
     await Promise.all(waiting);
     expect(served).toEqual([1, 2, 3]);
-    expect(await fixture.leftovers()).toEqual([]);
+    expect(await fixture.leftoverKeys()).toEqual([]);
   });
 
   it('rejects a new caller immediately, whether the key is free or held, and serves it once memory is available', async () => {

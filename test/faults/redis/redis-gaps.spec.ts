@@ -1,7 +1,7 @@
 import { Redis } from 'ioredis';
 import { redis, type RedisLockOptions } from '../../../lib/backends/redis/index.js';
 import { Locker } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 
@@ -46,7 +46,7 @@ describe('gaps that leave a key free for other libraries that poll', () => {
 
     it('leaves only the token floor behind', async () => {
       await measureFreePeriods(600);
-      await askUntil(
+      await pollUntil(
         'only the token floor is left',
         async () => (await admin.keys('*')).join() === 'nestjs-locked:floor{lock:wanted}',
       );

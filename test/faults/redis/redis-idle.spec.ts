@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Locker } from '../../../lib/core/index.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 const OPTIONS = { lease: 10_000, wait: 60_000 };
 /** The measurement window. It is longer than two poll intervals. */
@@ -9,10 +9,10 @@ const SINGLE_TURNS = 5;
 
 /** The cost of an idle queue, and the order of grants in a busy one. */
 describe('redis: idle and busy queues', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
   }, 120_000);
 
   afterEach(() => fixture.stop());
@@ -28,9 +28,9 @@ describe('redis: idle and busy queues', () => {
   it('sends at most one command per second and process, with 100 waiters in each of two processes', async () => {
     const lease = await fixture.locker().acquire('order', OPTIONS);
     const processes = [await fixture.contender(), await fixture.contender()];
-    for (const process of processes) await process.waitInLine('order', 100, OPTIONS);
+    for (const process of processes) await process.startLocalWaiters('order', 100, OPTIONS);
     await fixture.untilQueued('order', processes.length);
-    await fixture.untilHeard('order');
+    await fixture.untilWaitersSubscribed('order');
     const before = await countCommands();
     await pause(WINDOW_MS);
     // The holder also renews, about three times per lease.
@@ -70,7 +70,7 @@ describe('redis: idle and busy queues', () => {
     await fixture.untilQueued('order', 2);
     controller.abort();
     await expect(first).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
-    expect(await fixture.queued('order')).toBe(2);
+    expect(await fixture.queueLength('order')).toBe(2);
     await lease.release();
     await Promise.all([second, other]);
     expect(served).toEqual(['early', 'late']);
@@ -85,7 +85,7 @@ describe('redis: idle and busy queues', () => {
     // After a local handover, both turns belong to the same hold in the backend.
     expect(second.token).toBe(first.token + 1n);
     expect(await first.release()).toEqual({ released: true });
-    expect(await fixture.tokenOf('order')).toBe(first.token);
+    expect(await fixture.getToken('order')).toBe(first.token);
     second.assertHeld();
     expect(await fixture.locker().tryAcquire('order')).toBeUndefined();
     expect(await second.release()).toEqual({ released: true });

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClientSettings } from '../../support/lock-clients/lock-process.js';
-import { LockProcesses } from '../../support/lock-clients/lock-processes.js';
+import { LockProcessPool } from '../../support/lock-clients/lock-processes.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 
 const WORKERS = 2;
@@ -13,11 +13,11 @@ const FLEET = ['nestjs-locked', 'nestjs-locked', 'redlock', 'redis-semaphore', '
 describe('one key shared with other lock libraries', () => {
   let server: Server;
   let folder: string;
-  let processes: LockProcesses;
+  let processes: LockProcessPool;
 
   beforeAll(async () => {
     server = await startServer('redis');
-    processes = new LockProcesses(server.url);
+    processes = new LockProcessPool(server.url);
   }, 120_000);
   afterAll(async () => {
     await processes.stop();
@@ -27,7 +27,7 @@ describe('one key shared with other lock libraries', () => {
     folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-interop-'));
   });
   afterEach(async () => {
-    await processes.takeBack();
+    await processes.returnAll();
     await rm(folder, { recursive: true });
   });
 
@@ -36,7 +36,7 @@ describe('one key shared with other lock libraries', () => {
     const file = join(folder, 'signed');
     await writeFile(file, '');
     const work = { key: 'shared', file, workers: WORKERS, times: TIMES };
-    await Promise.all((await processes.borrow(...fleet)).map((client) => client.sign(work)));
+    await Promise.all((await processes.borrow(...fleet)).map((client) => client.appendName(work)));
     return (await readFile(file, 'utf8')).split('\n').slice(0, -1);
   }
 

@@ -1,6 +1,6 @@
 import { Locker } from '../../../lib/core/index.js';
 import { redis } from '../../../lib/backends/redis/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { ADMIN, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
@@ -30,7 +30,7 @@ describe('redis: failover to a lagging replica', () => {
   it('R05, F43: two holders can overlap briefly, and the later one has the larger token', async () => {
     const [before, after] = lockers as [Locker, Locker];
     const replicatedToken = await before.using('order', { handOver: false }, ({ token }) => token);
-    await askUntil('the replica has received the first grant and its release', () =>
+    await pollUntil('the replica has received the first grant and its release', () =>
       replica.administer(async (admin) => {
         const [floor, lock] = [await admin.exists('nestjs-locked:floor{lock:order}'), await admin.exists('lock:order')];
         return floor === 1 && lock === 0;

@@ -1,5 +1,5 @@
 import { Redis, type RedisOptions } from 'ioredis';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 const OPTIONS = { lease: 10_000, wait: 20_000, handOver: false } as const;
 
@@ -14,10 +14,10 @@ class SplitClient extends Redis {
 
 /** If a grant is released before its notification arrives, the notification must not revive the grant. */
 describe('redis: a grant notification arrives late', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
   }, 120_000);
 
   afterEach(() => fixture.stop());
@@ -33,11 +33,11 @@ describe('redis: a grant notification arrives late', () => {
     await fixture.untilQueued('order', 1);
     const nextWaiting = next.acquire('order', OPTIONS);
     await fixture.untilQueued('order', 2);
-    await fixture.untilHeard('order');
+    await fixture.untilWaitersSubscribed('order');
 
     proxy.blackhole('toClient');
     await held.release();
-    const staleToken = await fixture.tokenOf('order');
+    const staleToken = await fixture.getToken('order');
     expect(staleToken).toBeGreaterThan(held.token);
     controller.abort();
     // The queue entry has not been removed yet, so this call uses the same local queue and the same owner in Redis.
@@ -52,7 +52,7 @@ describe('redis: a grant notification arrives late', () => {
 
     expect(served.token).toBeGreaterThan(nextLease.token);
     served.assertHeld();
-    expect(await fixture.tokenOf('order')).toBe(served.token);
+    expect(await fixture.getToken('order')).toBe(served.token);
     await served.release();
     client.disconnect();
   });

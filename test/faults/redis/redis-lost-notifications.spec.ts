@@ -1,8 +1,8 @@
 import type { Locker } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 const LEASE_MS = 1_500;
 /** A waiter polls every third of its lease, even if it receives notifications. */
@@ -12,13 +12,13 @@ const OPTIONS = { lease: LEASE_MS, wait: 20_000 };
 
 /** A lost notification delays a waiter, but never costs it the grant. */
 describe('F28, R08: redis: lost notifications', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
   let proxy: TcpProxy;
   let lockers: Locker[];
   let holder: Locker;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
     proxy = await fixture.proxy();
     holder = fixture.locker();
     lockers = Array.from({ length: WAITERS }, () => fixture.locker(proxy.url));
@@ -59,7 +59,7 @@ describe('F28, R08: redis: lost notifications', () => {
       return undefined;
     });
     const { result: waits, delayMs } = await withSchedulerDelay(() =>
-      serveAll(() => (subscribed ??= fixture.untilHeard('order'))),
+      serveAll(() => (subscribed ??= fixture.untilWaitersSubscribed('order'))),
     );
     expect(dropped).toBeGreaterThanOrEqual(WAITERS);
     expect(waits).toHaveLength(WAITERS);
@@ -74,7 +74,7 @@ describe('F28, R08: redis: lost notifications', () => {
     const killTimer = setInterval(() => void kill(), 20);
     const untilNextKill = (): Promise<void> => {
       const before = kills;
-      return askUntil('another subscription was killed', () => Promise.resolve(kills > before));
+      return pollUntil('another subscription was killed', () => Promise.resolve(kills > before));
     };
     try {
       const { result: waits, delayMs } = await withSchedulerDelay(() => serveAll(untilNextKill));

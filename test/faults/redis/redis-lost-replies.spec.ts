@@ -3,24 +3,24 @@ import { randomUUID } from 'node:crypto';
 import { Redis } from 'ioredis';
 import { redis } from '../../../lib/backends/redis/index.js';
 import { type Lease, LockBackendError, type Locker } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
-import { connected } from '../../support/clients/connected.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { ensureConnected } from '../../support/clients/connected.js';
 
 const OPTIONS = { lease: 3_000, wait: 5_000 };
 
 /** F22-F24: the server runs the command, but the connection breaks before the reply arrives. */
 describe('redis: lost replies', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
   let proxy: TcpProxy;
   let locker: Locker;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
     proxy = await fixture.proxy();
     locker = fixture.locker(proxy.url);
-    await connected(locker);
+    await ensureConnected(locker);
   }, 120_000);
 
   afterEach(() => fixture.stop());
@@ -34,9 +34,9 @@ describe('redis: lost replies', () => {
     const lease = await locker.acquire('order', { ...OPTIONS, wait });
     expect(String(await lost)).toContain(`${lease.token}.`);
     lease.assertHeld();
-    expect(await fixture.tokenOf('order')).toBe(lease.token);
+    expect(await fixture.getToken('order')).toBe(lease.token);
     expect(await lease.release()).toEqual({ released: true });
-    expect(await fixture.leftovers()).toEqual([]);
+    expect(await fixture.leftoverKeys()).toEqual([]);
   });
 
   it('acquire, with the connection down until core gives up: frees the key soon after it is back', async () => {
@@ -48,7 +48,7 @@ describe('redis: lost replies', () => {
     await pause(2_000);
     expect(await fixture.admin.exists('lock:order')).toBe(1);
     await proxy.heal();
-    await askUntil('the key is free', async () => (await fixture.admin.exists('lock:order')) === 0);
+    await pollUntil('the key is free', async () => (await fixture.admin.exists('lock:order')) === 0);
     const next = await locker.acquire('order', { ...OPTIONS, wait: 0 });
     expect(await next.release()).toEqual({ released: true });
   });
@@ -73,7 +73,7 @@ describe('redis: lost replies', () => {
     await lost;
     await expect(backend.abandon(request.key, request.owner)).rejects.toThrow(LockBackendError);
     await proxy.heal();
-    await askUntil('the key is free', async () => (await fixture.admin.exists('lock:order')) === 0);
+    await pollUntil('the key is free', async () => (await fixture.admin.exists('lock:order')) === 0);
     await backend.close!();
     client.disconnect();
   });
@@ -88,7 +88,7 @@ describe('redis: lost replies', () => {
     const held = await next;
     expect(await released).toEqual({ released: true });
     held.assertHeld();
-    expect(await fixture.tokenOf('order')).toBe(held.token);
+    expect(await fixture.getToken('order')).toBe(held.token);
     expect(await held.release()).toEqual({ released: true });
   });
 
@@ -96,7 +96,7 @@ describe('redis: lost replies', () => {
     const lost = loseReplyTo('release');
     await expect(locker.using('order', OPTIONS, () => 'done')).resolves.toBe('done');
     await lost;
-    expect(await fixture.leftovers()).toEqual([]);
+    expect(await fixture.leftoverKeys()).toEqual([]);
   });
 
   it('release, batched with the request to queue again: serves each caller once, in order', async () => {
@@ -117,7 +117,7 @@ describe('redis: lost replies', () => {
     expect(await released).toEqual({ released: true });
     await Promise.all(all);
     expect(turns).toEqual(['theirs', 'ours', 'ours']);
-    expect(await fixture.leftovers()).toEqual([]);
+    expect(await fixture.leftoverKeys()).toEqual([]);
   });
 
   it('leave: leaves no queue entry behind', async () => {
@@ -130,7 +130,7 @@ describe('redis: lost replies', () => {
     await expect(waiting).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
     await lost;
     await lease.release();
-    expect(await fixture.leftovers()).toEqual([]);
+    expect(await fixture.leftoverKeys()).toEqual([]);
   });
 
   it('renew: keeps the lease held', async () => {
@@ -139,7 +139,7 @@ describe('redis: lost replies', () => {
     const { token } = lease;
     await loseReplyTo('renew');
     lease.assertHeld();
-    expect(await fixture.tokenOf('order')).toBe(token);
+    expect(await fixture.getToken('order')).toBe(token);
     expect(await lease.release()).toEqual({ released: true });
   });
 });

@@ -1,5 +1,5 @@
 import type { Locker } from '../../../lib/core/index.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 const WAITERS_KEY = 'nestjs-locked:waiters{lock:order}';
 /** The waiters' options. A waiter counts as alive for one lease after its last poll. */
@@ -7,12 +7,12 @@ const OPTIONS = { lease: 300, wait: 10_000 };
 
 /** With gaps for polling clients, the `waiters` hash outlives the queue. */
 describe('redis: queue entries of a key with gaps for polling clients', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
   let holder: Locker;
   let lockers: [Locker, Locker];
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
     const options = { url: fixture.server.url, foreignRetry: 1_000 };
     holder = fixture.locker(options);
     lockers = [fixture.locker(options), fixture.locker(options)];

@@ -2,26 +2,26 @@ import { randomUUID } from 'node:crypto';
 import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
 import { type Lease, Locker } from '../../../lib/core/index.js';
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { leftovers } from '../../support/clients/leftovers.js';
-import { QuorumStage } from '../../support/stages/quorum-stage.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { listLeftoverKeys } from '../../support/clients/leftovers.js';
+import { QuorumFixture } from '../../support/stages/quorum-stage.js';
 import { LOCKER } from '../../support/servers/redis-server.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
 type ServerNumber = 1 | 2 | 3;
 
 describe('a quorum with late or lost replies', () => {
-  let fixture: QuorumStage;
+  let fixture: QuorumFixture;
   let proxies: readonly TcpProxy[];
   /** Reaches the servers through the proxies. */
   let client: LockBackend;
 
   beforeEach(async () => {
-    fixture = await QuorumStage.open();
+    fixture = await QuorumFixture.open();
     proxies = await Promise.all(fixture.servers.map(({ url }) => TcpProxy.start(url)));
     client = redisQuorum(proxies.map(({ url }) => ({ url })));
     await client.ping();
-    await fixture.granted(client, { key: 'warm-up' }).then((hold) => hold.release({ used: 1 }));
+    await fixture.acquireOrFail(client, { key: 'warm-up' }).then((hold) => hold.release({ used: 1 }));
   }, 300_000);
 
   afterEach(async () => {
@@ -55,17 +55,17 @@ describe('a quorum with late or lost replies', () => {
   }
 
   async function untilCalled(number: ServerNumber, times: number): Promise<void> {
-    await askUntil(`the server has received ${String(times)} calls`, async () => (await countCalls(number)) >= times);
+    await pollUntil(`the server has received ${String(times)} calls`, async () => (await countCalls(number)) >= times);
   }
 
   it('returns the same token block for a retry, even if a slow server has since granted a higher one', async () => {
     await fixture.setClockAhead(3, 60_000);
     getProxy(3).blackhole('toClient');
     const [before, owner] = [await countCalls(3), randomUUID()];
-    const first = await fixture.granted(client, { owner });
+    const first = await fixture.acquireOrFail(client, { owner });
     await untilCalled(3, before + 1);
     getProxy(1).blackhole('toClient');
-    const again = fixture.granted(client, { owner });
+    const again = fixture.acquireOrFail(client, { owner });
     await getProxy(3).heal();
     expect((await again).first).toBe(first.first);
     await getProxy(1).heal();
@@ -79,11 +79,11 @@ describe('a quorum with late or lost replies', () => {
     getProxy(1).blackhole('toClient');
     getProxy(2).blackhole('toClient');
     getProxy(3).blackhole('toClient');
-    const first = fixture.ask(client, { owner }).catch((error: unknown) => error);
+    const first = fixture.tryAcquire(client, { owner }).catch((error: unknown) => error);
     await untilCalled(1, 1);
     // Another client loads the script, so new commands now overtake the command that must be resent after NOSCRIPT.
     const other = redis({ url: fixture.server(1).url });
-    await fixture.granted(other, { key: 'other' });
+    await fixture.acquireOrFail(other, { key: 'other' });
     await other.close?.();
     const before = await countCalls(1);
     await Promise.all([getProxy(2).heal(), getProxy(3).heal()]);
@@ -92,24 +92,27 @@ describe('a quorum with late or lost replies', () => {
     await deleteLock(2);
     // A refusal from server 3 would shorten the time that the other two have to reply.
     getProxy(3).blackhole('toClient');
-    const second = fixture.granted(client, { owner });
-    await askUntil('server 2 has granted the key', async () => (await fixture.lockOn(2))?.endsWith(owner) === true);
+    const second = fixture.acquireOrFail(client, { owner });
+    await pollUntil(
+      'server 2 has granted the key',
+      async () => (await fixture.getLockValue(2))?.endsWith(owner) === true,
+    );
     await getProxy(1).heal();
     const hold = await second;
     await getProxy(3).heal();
     await deleteLock(3);
-    expect(await fixture.ask(fixture.client())).toMatchObject({ busy: true });
-    expect(await fixture.lockOn(1)).toBe(await fixture.lockOn(2));
+    expect(await fixture.tryAcquire(fixture.client())).toMatchObject({ busy: true });
+    expect(await fixture.getLockValue(1)).toBe(await fixture.getLockValue(2));
     expect(await hold.release({ used: 1 })).toBe(true);
   });
 
   it('releases a grant whose reply was lost, even if the server rejected the retry', async () => {
     const lost = getProxy(3).dropNextReply((request) => request.includes('acquire'));
-    const granting = fixture.granted(client, { leaseMs: 60_000 });
+    const granting = fixture.acquireOrFail(client, { leaseMs: 60_000 });
     await lost;
     getProxy(3).blackhole('both');
     const hold = await granting;
-    const grant = await fixture.lockOn(3);
+    const grant = await fixture.getLockValue(3);
     expect(grant).not.toBeNull();
     const setAclRule = (rule: string) =>
       fixture.server(3).administer((admin) => admin.acl('SETUSER', LOCKER.username, rule));
@@ -123,14 +126,14 @@ describe('a quorum with late or lost replies', () => {
     });
     await setAclRule('+evalsha');
     expect(await hold.release({ used: 1 })).toBe(true);
-    await askUntil('server 3 is free', async () => (await fixture.lockOn(3)) === null);
+    await pollUntil('server 3 is free', async () => (await fixture.getLockValue(3)) === null);
   });
 
   /** Retries until all given servers hold the key. A server that replies after the majority is not part of the hold. */
   async function acquireOnAll(numbers: readonly ServerNumber[], acquire: () => Promise<Lease>): Promise<Lease> {
     for (let attempt = 0; attempt < 50; attempt++) {
       const lease = await acquire();
-      const locks = await Promise.all(numbers.map((number) => fixture.lockOn(number)));
+      const locks = await Promise.all(numbers.map((number) => fixture.getLockValue(number)));
       if (locks.every((lock) => lock?.startsWith(`${String(lease.token)}.`))) return lease;
       await lease.release();
     }
@@ -151,7 +154,7 @@ describe('a quorum with late or lost replies', () => {
       const released = lease.release();
       await lost;
       expect(await released).toEqual({ released: true });
-      for (const number of lossy) expect(await leftovers(fixture.server(number))).toEqual([]);
+      for (const number of lossy) expect(await listLeftoverKeys(fixture.server(number))).toEqual([]);
     },
   );
 });

@@ -1,8 +1,8 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { QuorumStage } from '../../support/stages/quorum-stage.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { QuorumFixture } from '../../support/stages/quorum-stage.js';
 import { LOCKER, type RedisServer } from '../../support/servers/redis-server.js';
 import { runNode } from '../../support/processes/run-node.js';
 
@@ -18,7 +18,7 @@ function countClients(server: RedisServer): Promise<number> {
 
 describe('a quorum of three Redis servers, used by several processes', () => {
   it('loses no increment of a counter that only the lock protects, while servers are killed and restarted', async () => {
-    const fixture = await QuorumStage.open();
+    const fixture = await QuorumFixture.open();
     const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-quorum-'));
     const counter = join(folder, 'counter');
     const stop = join(folder, 'stop');
@@ -34,7 +34,7 @@ describe('a quorum of three Redis servers, used by several processes', () => {
         return result.output;
       });
       const until = async (description: string, condition: () => Promise<boolean>): Promise<void> => {
-        await askUntil(description, async () => failure !== undefined || (await condition()), 60_000);
+        await pollUntil(description, async () => failure !== undefined || (await condition()), 60_000);
         if (failure !== undefined) throw new Error(failure);
       };
       for (const number of [1, 2, 3] as const) {

@@ -1,16 +1,16 @@
 import { Redis } from 'ioredis';
 import { createKeyNames } from '../../../lib/backends/redis/protocol/key-names.js';
 import { LockOperations } from '../../../lib/backends/redis/protocol/lock.operations.js';
-import { QuorumStage } from '../../support/stages/quorum-stage.js';
+import { QuorumFixture } from '../../support/stages/quorum-stage.js';
 
 const MINUTE_MS = 60_000;
 
 /** Tokens grow because any two majorities share a server, and every grant stores its last token on a majority. */
 describe('quorum tokens across changing majorities', () => {
-  let fixture: QuorumStage;
+  let fixture: QuorumFixture;
 
   beforeEach(async () => {
-    fixture = await QuorumStage.open();
+    fixture = await QuorumFixture.open();
   }, 300_000);
 
   afterEach(() => fixture.close());
@@ -31,13 +31,13 @@ describe('quorum tokens across changing majorities', () => {
         [3, 1],
         [1, 2],
       ] as const) {
-        const hold = await fixture.grantedAtLast(client);
+        const hold = await fixture.acquireEventually(client);
         tokens.push(hold.first, hold.first + 4n);
         await hold.release({ used: 5 });
         await fixture.server(restarted).restart(data);
         await fixture.server(killed).kill();
       }
-      const last = await fixture.grantedAtLast(client);
+      const last = await fixture.acquireEventually(client);
       tokens.push(last.first);
       expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => (a < b ? -1 : 1)));
       expect(tokens[0]).toBeGreaterThan(BigInt((Date.now() + 9 * MINUTE_MS) * 1000));
@@ -50,11 +50,11 @@ describe('quorum tokens across changing majorities', () => {
     // Every majority includes server 2. Its floor is far ahead of the clock, so only used tokens advance it.
     await fixture.setClockAhead(2, 5 * MINUTE_MS);
     await fixture.server(3).kill();
-    let hold = await fixture.grantedAtLast(client);
+    let hold = await fixture.acquireEventually(client);
     for (const used of [1, 3, 0, 5, 2]) {
       const next = hold.first + BigInt(used);
       await hold.release({ used });
-      hold = await fixture.granted(client);
+      hold = await fixture.acquireOrFail(client);
       expect(hold.first).toBe(next);
     }
   });
@@ -68,9 +68,9 @@ describe('quorum tokens across changing majorities', () => {
     const result = await operations.acquire(names, { ...request, owner: 'present' }, 0);
     const block = { first: 2n ** 52n, count: 1 };
     expect(await operations.raise(names, 'former', block)).toBe(false);
-    expect(result).toMatchObject({ granted: true, value: { text: await fixture.lockOn(1) } });
+    expect(result).toMatchObject({ granted: true, value: { text: await fixture.getLockValue(1) } });
     expect(await operations.raise(names, 'present', block)).toBe(true);
-    expect(await fixture.lockOn(1)).toBe(`${String(block.first)}.1.present`);
+    expect(await fixture.getLockValue(1)).toBe(`${String(block.first)}.1.present`);
     client.disconnect();
   });
 });

@@ -4,8 +4,8 @@ import { Locker } from 'nestjs-locked/core';
 import { redisQuorum } from 'nestjs-locked/redis';
 import { isBusy } from '../../../lib/core/contract/backend.js';
 import { LockBackendError } from '../../../lib/core/contract/errors.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { QuorumStage } from '../../support/stages/quorum-stage.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { QuorumFixture } from '../../support/stages/quorum-stage.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { ADMIN, LOCKER, type RedisServer } from '../../support/servers/redis-server.js';
 
@@ -21,10 +21,10 @@ const OUTAGES: readonly [string, (server: RedisServer) => Promise<void>][] = [
 ];
 
 describe('a quorum of three Redis servers', () => {
-  let fixture: QuorumStage;
+  let fixture: QuorumFixture;
 
   beforeEach(async () => {
-    fixture = await QuorumStage.open();
+    fixture = await QuorumFixture.open();
   }, 300_000);
 
   afterEach(() => fixture.close());
@@ -45,8 +45,8 @@ describe('a quorum of three Redis servers', () => {
     const { result: elapsedMs, delayMs } = await withSchedulerDelay(async () => {
       const start = performance.now();
       for (let round = 0; round < 3; round++) {
-        const hold = await fixture.granted(first);
-        expect(await fixture.ask(second)).toMatchObject({ busy: true });
+        const hold = await fixture.acquireOrFail(first);
+        expect(await fixture.tryAcquire(second)).toMatchObject({ busy: true });
         expect(await hold.renew?.(10_000)).toBeGreaterThan(hold.deadline - 10_000);
         expect(await hold.release({ used: 1 })).toBe(true);
       }
@@ -61,10 +61,10 @@ describe('a quorum of three Redis servers', () => {
     async (_description, outage) => {
       const client = fixture.client();
       await client.ping();
-      const held = await fixture.granted(client);
+      const held = await fixture.acquireOrFail(client);
       await fixture.server(2).kill();
       await outage(fixture.server(3));
-      const error = await expectBackendError(fixture.ask(client, { key: 'other', leaseMs: 1_000 }));
+      const error = await expectBackendError(fixture.tryAcquire(client, { key: 'other', leaseMs: 1_000 }));
       expect(error.transient).toBe(true);
       const { errors } = error.cause as AggregateError;
       expect(errors.map(String).sort()).toEqual([
@@ -72,7 +72,7 @@ describe('a quorum of three Redis servers', () => {
         expect.stringContaining(`node 3 (127.0.0.1:${String(fixture.server(3).port)}):`),
       ]);
       await expectBackendError(held.renew?.(10_000) ?? Promise.resolve());
-      await askUntil('the other key is deleted from server 1', async () => {
+      await pollUntil('the other key is deleted from server 1', async () => {
         const count = await fixture.server(1).administer((redis) => redis.exists('lock:other'));
         return count === 0;
       });
@@ -84,13 +84,13 @@ describe('a quorum of three Redis servers', () => {
     await client.ping();
     await fixture.server(1).kill();
     await fixture.server(3).kill();
-    await askUntil('both servers are known to be down', async () => {
-      const { errors } = (await expectBackendError(fixture.ask(client))).cause as AggregateError;
+    await pollUntil('both servers are known to be down', async () => {
+      const { errors } = (await expectBackendError(fixture.tryAcquire(client))).cause as AggregateError;
       return errors.length === 2 && errors.every((error) => String(error).includes('ECONNREFUSED'));
     });
     const { result: elapsedMs, delayMs } = await withSchedulerDelay(async () => {
       const start = performance.now();
-      for (let attempt = 0; attempt < 10; attempt++) await expectBackendError(fixture.ask(client));
+      for (let attempt = 0; attempt < 10; attempt++) await expectBackendError(fixture.tryAcquire(client));
       return performance.now() - start;
     });
     // Otherwise each command would wait for three connection attempts, at least 50 ms apart.
@@ -100,20 +100,20 @@ describe('a quorum of three Redis servers', () => {
   it('keeps a hold when one server restarts empty, and restores the hold on that server', async () => {
     const [holder, contender] = [fixture.client(), fixture.client()];
     await Promise.all([holder.ping(), contender.ping()]);
-    const hold = await fixture.granted(holder);
-    const values = await Promise.all([fixture.lockOn(1), fixture.lockOn(2)]);
+    const hold = await fixture.acquireOrFail(holder);
+    const values = await Promise.all([fixture.getLockValue(1), fixture.getLockValue(2)]);
     expect(values[0]).toBe(values[1]);
     for (const lost of [1, 2, 3, 1] as const) {
       await fixture.server(lost).restart('lost');
       expect(await contender.acquire(createContenderRequest())).toMatchObject({ busy: true });
-      await askUntil('the hold is restored on the server', async () => {
+      await pollUntil('the hold is restored on the server', async () => {
         expect(await hold.renew?.(10_000)).not.toBe(false);
         expect(isBusy(await contender.acquire(createContenderRequest()))).toBe(true);
-        return (await fixture.lockOn(lost)) === values[0];
+        return (await fixture.getLockValue(lost)) === values[0];
       });
     }
     expect(await hold.release({ used: 1 })).toBe(true);
-    await fixture.granted(contender);
+    await fixture.acquireOrFail(contender);
 
     function createContenderRequest() {
       const { signal } = new AbortController();
@@ -127,20 +127,20 @@ describe('a quorum of three Redis servers', () => {
   it('rolls back a late grant from a slow server, after a release and after a refusal', async () => {
     const client = fixture.client();
     await client.ping();
-    await fixture.granted(client).then((hold) => hold.release({ used: 1 }));
+    await fixture.acquireOrFail(client).then((hold) => hold.release({ used: 1 }));
     fixture.server(3).signal('SIGSTOP');
-    const hold = await fixture.granted(client, { leaseMs: 60_000 });
+    const hold = await fixture.acquireOrFail(client, { leaseMs: 60_000 });
     await hold.release({ used: 1 });
     const setForeignLock = (redis: { set(key: string, value: string): Promise<unknown> }) =>
       redis.set('lock:refused', 'x');
     await fixture.server(1).administer(setForeignLock);
     await fixture.server(2).administer(setForeignLock);
-    expect(await fixture.ask(client, { key: 'refused', leaseMs: 60_000 })).toEqual({ busy: true });
+    expect(await fixture.tryAcquire(client, { key: 'refused', leaseMs: 60_000 })).toEqual({ busy: true });
     fixture.server(3).signal('SIGCONT');
     // These commands use the same connection, so they run after the delayed ones.
-    const again = await fixture.granted(client, { leaseMs: 60_000 });
+    const again = await fixture.acquireOrFail(client, { leaseMs: 60_000 });
     await again.release({ used: 1 });
-    await askUntil('both keys are deleted from server 3', () =>
+    await pollUntil('both keys are deleted from server 3', () =>
       fixture.server(3).administer(async (redis) => (await redis.exists(`lock:${fixture.key}`, 'lock:refused')) === 0),
     );
   });
@@ -150,9 +150,9 @@ describe('a quorum of three Redis servers', () => {
     await client.ping();
     await fixture.server(1).administer((redis) => redis.set(`lock:${fixture.key}`, 'foreign', 'PX', 60_000));
     await fixture.server(2).kill();
-    const result = await fixture.ask(client);
+    const result = await fixture.tryAcquire(client);
     expect(isBusy(result) && result.remainingMs).toBeLessThan(2_000);
-    await askUntil('server 3 is free', async () => (await fixture.lockOn(3)) === null);
+    await pollUntil('server 3 is free', async () => (await fixture.getLockValue(3)) === null);
   });
 
   it('serves all contenders even if they split the votes', async () => {
@@ -177,11 +177,11 @@ describe('a quorum of three Redis servers', () => {
   it('never exposes credentials in errors', async () => {
     const url = (server: RedisServer): string => server.url.replace(LOCKER.password, 'canary-of-locker');
     const quorum = redisQuorum(fixture.servers.map((server) => ({ url: url(server) })));
-    const refused = await expectBackendError(fixture.ask(quorum));
+    const refused = await expectBackendError(fixture.tryAcquire(quorum));
     await quorum.close?.();
     await fixture.server(2).kill();
     await fixture.server(3).kill();
-    const down = await expectBackendError(fixture.ask(fixture.client()));
+    const down = await expectBackendError(fixture.tryAcquire(fixture.client()));
     for (const error of [refused, down]) {
       const output = [inspect(error, { depth: 20, showHidden: true }), JSON.stringify(error), String(error)].join('\n');
       expect(output).toContain('127.0.0.1:');

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
 import { redis } from '../../../lib/backends/redis/index.js';
 import { ADMIN, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 
 describe('redis with minReplicas', () => {
   let master: RedisServer;
@@ -14,7 +14,7 @@ describe('redis with minReplicas', () => {
     const config = { masterauth: ADMIN.password, 'repl-diskless-sync-delay': '0' };
     master = await startRedis({ config });
     replica = await startRedis({ config: { ...config, replicaof: `${master.host} ${String(master.port)}` } });
-    await askUntil('the replica is online', () =>
+    await pollUntil('the replica is online', () =>
       master.administer(async (admin) => (await admin.info('replication')).includes('state=online')),
     );
   }, 120_000);
@@ -41,7 +41,7 @@ describe('redis with minReplicas', () => {
     const first = await locker.acquire('k');
     expect(await readLock(replica)).toContain(String(first.token));
     const waiting = otherLocker.acquire('k');
-    await askUntil('the waiter is queued', () =>
+    await pollUntil('the waiter is queued', () =>
       master.administer(async (admin) => (await admin.zcard('nestjs-locked:queue{lock:k}')) === 1),
     );
     await first.release();
@@ -56,7 +56,7 @@ describe('redis with minReplicas', () => {
       code: 'LOCK_BACKEND',
       message: expect.stringContaining('minReplicas') as string,
     });
-    await askUntil('the grant on the master is released', () =>
+    await pollUntil('the grant on the master is released', () =>
       master.administer(async (admin) => (await admin.exists('lock:silent')) === 0),
     );
   });

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Lease, Locker } from '../../../lib/core/index.js';
 import { redis } from '../../../lib/backends/redis/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { RedisSentinel } from '../../support/servers/redis-sentinel.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 
 const LEASE_MS = 3_000;
 const OPTIONS = { lease: LEASE_MS, wait: 20_000 };
@@ -28,11 +28,11 @@ const untilAborted = (lease: Lease): Promise<unknown> =>
 
 /** F40, F41: the server is killed while locks are in use. */
 describe('redis: kill -9 of the server', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
   let holder: Locker;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
     holder = fixture.locker();
   }, 120_000);
 
@@ -65,7 +65,7 @@ describe('redis: kill -9 of the server', () => {
     // The first holder's late renewal and release must not restore its lock.
     expect(await lease.release()).toMatchObject({ released: false });
     next.assertHeld();
-    expect(await fixture.tokenOf('order')).toBe(next.token);
+    expect(await fixture.getToken('order')).toBe(next.token);
   });
 
   it('R29: scripts are flushed repeatedly without affecting any caller', async () => {
@@ -107,7 +107,7 @@ describe('redis: Sentinel failover', () => {
       const waiting = acquireEventually(waiter, 'order');
       await sentinel.untilReady();
       const replica = sentinel.servers[1]!;
-      await askUntil('the replica has received the queue', () =>
+      await pollUntil('the replica has received the queue', () =>
         replica.administer(async (redis) => (await redis.exists('nestjs-locked:queue{lock:order}')) === 1),
       );
       await sentinel.failOver();

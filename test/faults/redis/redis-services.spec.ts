@@ -4,11 +4,11 @@ import { redis } from '../../../lib/backends/redis/index.js';
 import { WakeChannel } from '../../../lib/backends/redis/wake-channel.js';
 import { Locker } from '../../../lib/core/index.js';
 import { describeLockBackend } from '../../../lib/testing/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { leftovers } from '../../support/clients/leftovers.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { listLeftoverKeys } from '../../support/clients/leftovers.js';
 import { RedisCluster } from '../../support/servers/redis-cluster.js';
 import { LOCKER, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
-import { everyThird } from '../../support/rounds.js';
+import { thirdInQuickRun } from '../../support/rounds.js';
 import { SentinelServer } from '../../support/servers/sentinel-server.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
@@ -54,10 +54,10 @@ describe('a single address that enforces slots, like a one-node cluster and seve
       return {
         open: () => redis({ url: server.url, keyOf: (key) => `lock:${encodeURIComponent(key)}` }),
         close: () => Promise.resolve(),
-        residue: async () => (await leftovers(server)).length,
+        residue: async () => (await listLeftoverKeys(server)).length,
       };
     },
-    everyThird(2),
+    thirdInQuickRun(2),
   );
 });
 
@@ -100,7 +100,7 @@ describe('a cluster', () => {
       for (const { status } of await Promise.allSettled(attempts)) expect(status).toBe('rejected');
     }
     await Promise.all(cluster.nodes.map((node) => node.restart('kept')));
-    await askUntil('the cluster is available again', () => locks.using('after', () => true));
+    await pollUntil('the cluster is available again', () => locks.using('after', () => true));
     const keys = await Promise.all(cluster.nodes.map((node) => node.administer((admin) => admin.keys('*lock:k*'))));
     expect(keys.flat()).toEqual([]);
     await locks.close();
@@ -145,7 +145,7 @@ describe('Sentinels', () => {
       for (const { status } of await Promise.allSettled(attempts)) expect(status).toBe('rejected');
     }
     await sentinel.restart('kept');
-    await askUntil('locks are available again', () => locks.using('after', () => true));
+    await pollUntil('locks are available again', () => locks.using('after', () => true));
     expect(await server.administer((admin) => admin.keys('*lock:k*'))).toEqual([]);
     await locks.close();
   });
@@ -205,7 +205,7 @@ describe('differences between servers and networks', () => {
     const channel = new WakeChannel(client, { ...listener, onSubscribed: () => subscriptions++ }, () =>
       Promise.resolve(0),
     );
-    await askUntil('the channel is subscribed', () => Promise.resolve(subscriptions === 1));
+    await pollUntil('the channel is subscribed', () => Promise.resolve(subscriptions === 1));
     // Drops only the traffic about subscriptions.
     const lost = new Promise<void>((resolve) => {
       proxy.filter((_direction, chunk) => {
@@ -217,7 +217,7 @@ describe('differences between servers and networks', () => {
     channel.verify(performance.now() + 60_000);
     await lost;
     await proxy.heal();
-    await askUntil('the channel is subscribed again', () => Promise.resolve(subscriptions === 2));
+    await pollUntil('the channel is subscribed again', () => Promise.resolve(subscriptions === 2));
     client.disconnect();
   });
 
@@ -232,11 +232,11 @@ describe('differences between servers and networks', () => {
     const during = locks.using('k', () => undefined);
     await reply;
     await during;
-    const { accepted } = proxy;
+    const { acceptedCount: accepted } = proxy;
     // Outlasts the timeout of the first socket.
     await pause(2 * socketTimeout);
     await locks.using('k', () => undefined);
-    expect(proxy.accepted).toBe(accepted);
+    expect(proxy.acceptedCount).toBe(accepted);
     await locks.close();
   });
 });

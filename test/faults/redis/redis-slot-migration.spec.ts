@@ -32,8 +32,8 @@ describe('redis cluster: slot migration', () => {
   }
 
   async function locateSlot(key: string): Promise<{ slot: number; from: RedisServer; to: RedisServer }> {
-    const slot = await cluster.slotOf(`lock:${key}`);
-    const from = await cluster.ownerOf(slot);
+    const slot = await cluster.getSlot(`lock:${key}`);
+    const from = await cluster.getSlotOwner(slot);
     return { slot, from, to: cluster.nodes.find((node) => node !== from)! };
   }
 

@@ -1,7 +1,7 @@
 import type { Contender } from '../../support/processes/contender.js';
-import { RedisStage } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/stages/redis.stage.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
 
 const ROUNDS = rounds('stalePushes');
 /** Waiters keep their queue entries for one lease, which must outlast a short stall of the machine. */
@@ -9,11 +9,11 @@ const OPTIONS = { lease: 600, wait: 10_000 };
 
 /** A grant notification that waited in the socket of a paused process may have expired by the time it is read. */
 describe('redis: SIGSTOP of a waiter that is then granted the key', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
   let contenders: [Contender, Contender, Contender];
 
   beforeAll(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
     contenders = await Promise.all([fixture.contender(), fixture.contender(), fixture.contender()]);
   }, 120_000);
 
@@ -31,7 +31,7 @@ describe('redis: SIGSTOP of a waiter that is then granted the key', () => {
         await fixture.untilQueued('order', 2);
         head.signal('SIGSTOP');
         await holder.release();
-        const staleToken = await fixture.tokenOf('order');
+        const staleToken = await fixture.getToken('order');
         const nextGrant = await nextWaiting;
         head.signal('SIGCONT');
         // The process has read the stale notification once it queues again, or wrongly reports a grant.
@@ -51,6 +51,6 @@ describe('redis: SIGSTOP of a waiter that is then granted the key', () => {
       };
       for (let i = 0; i < ROUNDS; i++) await retryOnStall(round);
     },
-    boundOfRounds(120_000),
+    timeoutForRounds(120_000),
   );
 });

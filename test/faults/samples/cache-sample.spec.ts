@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { type CacheRun, FRESH_MS } from '../../../sample-app/demos/cache/report.js';
-import { flashSale as npmStart, SALE_BOUND_MS } from '../../support/processes/flash-sale.js';
+import { flashSale as npmStart, SALE_TIMEOUT_MS } from '../../support/processes/flash-sale.js';
 import { startRedis } from '../../support/servers/redis-server.js';
-import { some } from '../../support/rounds.js';
+import { firstInQuickRun } from '../../support/rounds.js';
 import { startSqlServer } from '../../support/servers/sql-server.js';
 
 const REQUESTS = 500;
@@ -34,7 +34,7 @@ describe('npm start -- cache', () => {
 
   const runCacheDemo = (...args: string[]) => npmStart(folder, ['cache', ...args]);
 
-  it.each(some(['sqlite', 'redis', 'postgres'] as const))(
+  it.each(firstInQuickRun(['sqlite', 'redis', 'postgres'] as const))(
     'loads an expired value once with refresh(), and many times without it: %s',
     async (name) => {
       const backend = await BACKENDS[name]();
@@ -56,6 +56,6 @@ describe('npm start -- cache', () => {
       }
     },
     // Longer than the demo's own timeout, so that a hanging demo fails with its output.
-    SALE_BOUND_MS + 60_000,
+    SALE_TIMEOUT_MS + 60_000,
   );
 });

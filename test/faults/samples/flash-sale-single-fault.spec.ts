@@ -1,5 +1,5 @@
-import { BOUND_MS, SMALL, useSale } from '../../support/processes/sale.fixture.js';
-import { some } from '../../support/rounds.js';
+import { SALE_TEST_TIMEOUT_MS, SMALL_SALE_ARGS, useSale } from '../../support/processes/sale.fixture.js';
+import { firstInQuickRun } from '../../support/rounds.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import { startSqlServer } from '../../support/servers/sql-server.js';
 import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
@@ -23,12 +23,12 @@ const LOCK_BACKENDS = {
 describe('flash sale with one fault', () => {
   const { sale, saleInTime } = useSale();
 
-  it.each(some(['redis', 'sqlite', 'zookeeper'] as const))(
+  it.each(firstInQuickRun(['redis', 'sqlite', 'zookeeper'] as const))(
     'sells exactly the stock when a worker is killed during the sale: locks in %s',
     async (name) => {
       const backend = await LOCK_BACKENDS[name]();
       try {
-        const { code, runs } = await sale(...SMALL, '--once', 'locked', '--kill', ...backend.args);
+        const { code, runs } = await sale(...SMALL_SALE_ARGS, '--once', 'locked', '--kill', ...backend.args);
 
         expect(runs()).toEqual([expect.objectContaining({ mode: 'locked', sold: 30, oversold: 0, duplicates: 0 })]);
         expect(code).toBe(0);
@@ -36,10 +36,10 @@ describe('flash sale with one fault', () => {
         await backend.stop();
       }
     },
-    BOUND_MS,
+    SALE_TEST_TIMEOUT_MS,
   );
 
-  it.each(some(['sqlite', 'postgres', 'mariadb'] as const))(
+  it.each(firstInQuickRun(['sqlite', 'postgres', 'mariadb'] as const))(
     'oversells after a worker pauses beyond its lease, unless fencing rejects the stale write: orders in %s',
     async (engine) => {
       const server = engine === 'sqlite' ? undefined : await startSqlServer(engine);
@@ -66,6 +66,6 @@ describe('flash sale with one fault', () => {
         await server?.stop();
       }
     },
-    BOUND_MS,
+    SALE_TEST_TIMEOUT_MS,
   );
 });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
 import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
-import { isWhole, rounds, some } from '../../support/rounds.js';
+import { IS_FULL_RUN, rounds, firstInQuickRun } from '../../support/rounds.js';
 import type { SaleRun } from '../../support/processes/flash-sale.js';
 import { SALE_BACKENDS, type SaleBackendKind } from './sale.backends.js';
 import { getSaleTimeout, type Scale, sellUnderFaults, type SaleUnderFaults } from './sale.under-faults.js';
@@ -11,7 +11,7 @@ import { getSaleTimeout, type Scale, sellUnderFaults, type SaleUnderFaults } fro
 const {
   SALE_BUYERS = '400',
   SALE_STOCK = '120',
-  SALE_ACCIDENTS = String(rounds('saleAccidents')),
+  SALE_ACCIDENTS = String(rounds('saleFaults')),
   SALE_SEED = '1',
 } = process.env;
 
@@ -32,7 +32,7 @@ const SELL_OUT_MS = 1_000;
 const TEST_TIMEOUT_MS = MAX_ATTEMPTS * (getSaleTimeout(SCALE) + 120_000);
 
 describe('F01, F02, F40: a flash sale during which workers are killed and paused, and the lock backend restarts', () => {
-  it.each(some(SALE_BACKENDS))(
+  it.each(firstInQuickRun(SALE_BACKENDS))(
     'sells exactly the stock, and at most one item per buyer: locks in $name',
     async (kind) => {
       const { run, totals, soldAtKill } = await sell(kind, 'locked');
@@ -49,7 +49,7 @@ describe('F01, F02, F40: a flash sale during which workers are killed and paused
 
   // The unsafe modes only run with all rounds. flash-sale.spec.ts and flash-sale-single-fault.spec.ts always cover
   // them.
-  if (isWhole) {
+  if (IS_FULL_RUN) {
     it.each(['unguarded', 'unlocked'] as const)(
       'oversells under the same faults in %s mode',
       async (mode) => {
@@ -87,7 +87,7 @@ async function sellOnce(kind: SaleBackendKind, mode: SaleRun['mode']): Promise<S
     } catch (error) {
       if (!MISSED_PAUSE.test(String(error))) throw error;
       if (mode === 'locked')
-        expect(await backend.database.books()).toEqual({ sold: SCALE.stock, left: 0, duplicates: 0 });
+        expect(await backend.database.readTotals()).toEqual({ sold: SCALE.stock, left: 0, duplicates: 0 });
       throw new TimingFailure('The sale ended before a worker was paused', { delayMs: SELL_OUT_MS }, { cause: error });
     } finally {
       await backend.server?.stop();

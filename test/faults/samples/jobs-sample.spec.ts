@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import type { Results } from '../../../sample-app/demos/jobs/result.js';
-import { flashSale as npmStart, SALE_BOUND_MS } from '../../support/processes/flash-sale.js';
+import { flashSale as npmStart, SALE_TIMEOUT_MS } from '../../support/processes/flash-sale.js';
 import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 
 /** The minimum number of ticks, which includes one kill and one pause. */
@@ -52,6 +52,6 @@ describe('npm start -- jobs', () => {
       expect(await readdir(folder)).toEqual([]);
     },
     // Longer than the demo's own timeout, so that a hanging demo fails with its output.
-    MAX_ATTEMPTS * SALE_BOUND_MS + 30_000,
+    MAX_ATTEMPTS * SALE_TIMEOUT_MS + 30_000,
   );
 });

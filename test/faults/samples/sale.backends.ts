@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { OwnServer } from '../../support/servers/own-server.js';
+import type { DedicatedServer } from '../../support/servers/own-server.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import { ShopDatabase } from '../../support/clients/shop-database.js';
 import type { SqlEngine } from '../../support/servers/sql-engines.js';
@@ -11,7 +11,7 @@ export interface SaleBackend {
   readonly lock: string;
   readonly database: ShopDatabase;
   /** The server of the lock backend. Absent for SQLite. */
-  readonly server?: OwnServer;
+  readonly server?: DedicatedServer;
 }
 
 export interface SaleBackendKind {
@@ -27,7 +27,7 @@ const createSqlKind = (engine: SqlEngine, includesOrders: boolean): SaleBackendK
     return {
       lock: server.adminUrl,
       server,
-      database: includesOrders ? ShopDatabase.on(server) : ShopDatabase.in(folder),
+      database: includesOrders ? ShopDatabase.onServer(server) : ShopDatabase.inFolder(folder),
     };
   },
 });
@@ -38,7 +38,7 @@ export const SALE_BACKENDS: readonly SaleBackendKind[] = [
     name: 'redis',
     start: async (folder) => {
       const server = await startRedis();
-      return { lock: server.url, server, database: ShopDatabase.in(folder) };
+      return { lock: server.url, server, database: ShopDatabase.inFolder(folder) };
     },
   },
   createSqlKind('postgres', false),
@@ -47,13 +47,13 @@ export const SALE_BACKENDS: readonly SaleBackendKind[] = [
   {
     name: 'sqlite',
     start: (folder) =>
-      Promise.resolve({ lock: `sqlite:${join(folder, 'locks.db')}`, database: ShopDatabase.in(folder) }),
+      Promise.resolve({ lock: `sqlite:${join(folder, 'locks.db')}`, database: ShopDatabase.inFolder(folder) }),
   },
   {
     name: 'zookeeper',
     start: async (folder) => {
       const server = await ZookeeperServer.start();
-      return { lock: `${server.url}/shop?session=1s`, server, database: ShopDatabase.in(folder) };
+      return { lock: `${server.url}/shop?session=1s`, server, database: ShopDatabase.inFolder(folder) };
     },
   },
 ];

@@ -1,7 +1,7 @@
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { flashSale, type SaleRun } from '../../support/processes/flash-sale.js';
-import { seeded } from '../../support/random.js';
-import type { Books } from '../../support/clients/shop-database.js';
+import { createSeededRandom } from '../../support/random.js';
+import type { SaleTotals } from '../../support/clients/shop-database.js';
 import type { SaleBackend } from './sale.backends.js';
 
 export interface Scale {
@@ -23,7 +23,7 @@ export interface SaleUnderFaults {
   /** The run as the sample reported it. */
   readonly run: SaleRun;
   /** The totals read directly from the database. */
-  readonly totals: Books;
+  readonly totals: SaleTotals;
   /**
    * The number of items sold when the lock backend was killed. After the restart, the stock may sell out before it can
    * be counted.
@@ -42,7 +42,7 @@ export async function sellUnderFaults(
   scale: Scale,
 ): Promise<SaleUnderFaults> {
   const { buyers, stock, faults, seed } = scale;
-  const random = seeded(seed);
+  const random = createSeededRandom(seed);
   const kill = pickPercentages(random, faults, 5, 60);
   const pause = pickPercentages(random, faults, 0, 100 * (1 - MIN_STOCK_AT_PAUSE / stock));
   const restartAt = stock * (0.1 + 0.35 * random());
@@ -54,8 +54,8 @@ export async function sellUnderFaults(
   const restart = async (): Promise<{ soldAtKill?: number }> => {
     if (!server) return {};
     let soldAtKill = 0;
-    const isDue = async () => (soldAtKill = (await database.books()).sold) >= restartAt || isOver;
-    await askUntil(`${restartAt} items are sold`, isDue, getSaleTimeout(scale));
+    const isDue = async () => (soldAtKill = (await database.readTotals()).sold) >= restartAt || isOver;
+    await pollUntil(`${restartAt} items are sold`, isDue, getSaleTimeout(scale));
     await server.restart('kept');
     return { soldAtKill };
   };
@@ -63,7 +63,7 @@ export async function sellUnderFaults(
   // Wait for both, so that neither keeps running after the other fails.
   await Promise.allSettled([selling, restarting]);
   const [run] = (await selling).runs();
-  return { run: run!, totals: await database.books(), ...(await restarting) };
+  return { run: run!, totals: await database.readTotals(), ...(await restarting) };
 }
 
 /** Returns the timeout of a sale in ms, with a margin for a busy machine. */

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import type { LimitRun } from '../../../sample-app/demos/limit/report.js';
 import type { SyncRun } from '../../../sample-app/demos/sync/report.js';
-import { flashSale as npmStart, SALE_BOUND_MS } from '../../support/processes/flash-sale.js';
-import { some } from '../../support/rounds.js';
+import { flashSale as npmStart, SALE_TIMEOUT_MS } from '../../support/processes/flash-sale.js';
+import { firstInQuickRun } from '../../support/rounds.js';
 import { SALE_BACKENDS, type SaleBackendKind } from './sale.backends.js';
 
 const REQUESTS = 200;
 
-const TEST_TIMEOUT_MS = SALE_BOUND_MS + 60_000;
+const TEST_TIMEOUT_MS = SALE_TIMEOUT_MS + 60_000;
 
 /** The first entry passes no options, so the demo uses temporary SQLite files. */
 const BACKENDS: readonly (Pick<SaleBackendKind, 'name'> & Partial<SaleBackendKind>)[] = [
@@ -53,7 +53,7 @@ describe('the read-write lock and semaphore demos', () => {
     expect(await readdir(folder)).toEqual([]);
   }
 
-  it.each(some(BACKENDS))(
+  it.each(firstInQuickRun(BACKENDS))(
     'sync: reads run concurrently, and are torn only without the lock: $name',
     ({ start }) =>
       withBackend(start, async (lock, database) => {
@@ -67,7 +67,7 @@ describe('the read-write lock and semaphore demos', () => {
     TEST_TIMEOUT_MS,
   );
 
-  it.each(some(BACKENDS))(
+  it.each(firstInQuickRun(BACKENDS))(
     'limit: the partner refuses requests only without the lock, and the semaphore uses all five permits: $name',
     ({ start }) =>
       withBackend(start, async (lock) => {

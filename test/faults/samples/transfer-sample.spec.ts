@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import type { Run } from '../../../sample-app/demos/transfer/run.js';
-import { flashSale as npmStart, SALE_BOUND_MS } from '../../support/processes/flash-sale.js';
+import { flashSale as npmStart, SALE_TIMEOUT_MS } from '../../support/processes/flash-sale.js';
 import { startRedis } from '../../support/servers/redis-server.js';
-import { some } from '../../support/rounds.js';
+import { firstInQuickRun } from '../../support/rounds.js';
 import { startSqlServer } from '../../support/servers/sql-server.js';
 
 const TRANSFERS = 200;
@@ -35,7 +35,7 @@ describe('npm start -- transfer', () => {
 
   const runTransferDemo = (...args: string[]) => npmStart(folder, ['transfer', ...args]);
 
-  it.each(some(['sqlite', 'postgres', 'redis'] as const))(
+  it.each(firstInQuickRun(['sqlite', 'postgres', 'redis'] as const))(
     'preserves the total balance despite a pause and a kill with @Locked, but not without it: %s',
     async (name) => {
       const backend = await BACKENDS[name]();
@@ -63,6 +63,6 @@ describe('npm start -- transfer', () => {
       }
     },
     // Longer than the demo's own timeout, so that a hanging demo fails with its output.
-    SALE_BOUND_MS + 60_000,
+    SALE_TIMEOUT_MS + 60_000,
   );
 });

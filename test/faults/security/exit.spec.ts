@@ -1,6 +1,6 @@
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { runNode } from '../../support/processes/run-node.js';
-import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
+import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/stores.js';
 
 interface Report {
   readonly waiterCode: string;
@@ -29,15 +29,15 @@ function expectCleanExit({ waiterCode, lossReason, exitMs, delayMs }: Report): v
 describe('R28: the process exits within a second of closing an application with a holder and a waiter', () => {
   it('on the memory backend', async () => expectCleanExit(await closeAppOn('memory:?singleProcess=true')));
 
-  it.each(STORE_NAMES)(
+  it.each(DEDICATED_BACKEND_NAMES)(
     'on %s, leaving no connections or locks',
     async (name) => {
-      const backend = await STORES[name]();
+      const backend = await DEDICATED_BACKENDS[name]();
       try {
         expectCleanExit(await closeAppOn(backend.url));
-        await askUntil(
+        await pollUntil(
           'all connections are closed and all locks are released',
-          async () => (await backend.connections()) + (await backend.residue()) === 0,
+          async () => (await backend.countConnections()) + (await backend.countLeftovers()) === 0,
         );
       } finally {
         await backend.stop();

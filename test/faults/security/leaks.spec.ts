@@ -1,6 +1,10 @@
 import { runNode } from '../../support/processes/run-node.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { type OwnStore, STORE_NAMES, STORES } from '../../integration/security/stores.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import {
+  type DedicatedBackend,
+  DEDICATED_BACKEND_NAMES,
+  DEDICATED_BACKENDS,
+} from '../../integration/security/stores.js';
 import { rounds } from '../../support/rounds.js';
 
 /** For a longer run: `LOCKED_LEAK_CYCLES=100000 npx jest test/faults/security/leaks`. */
@@ -57,10 +61,10 @@ describe(`F61, R15, R16: ${CYCLES} cycles of acquiring, waiting, aborting and lo
 
   it('on the memory backend', async () => expectNoLeaks(await runCycles('memory:?singleProcess=true')), timeoutMs);
 
-  describe.each(STORE_NAMES)('on %s', (name) => {
-    let backend: OwnStore;
+  describe.each(DEDICATED_BACKEND_NAMES)('on %s', (name) => {
+    let backend: DedicatedBackend;
     beforeAll(async () => {
-      backend = await STORES[name]();
+      backend = await DEDICATED_BACKENDS[name]();
     }, 120_000);
     afterAll(() => backend.stop());
 
@@ -69,8 +73,8 @@ describe(`F61, R15, R16: ${CYCLES} cycles of acquiring, waiting, aborting and lo
       async () => {
         const report = await runCycles(backend.url);
         expectNoLeaks(report);
-        await askUntil('every connection is closed', async () => (await backend.connections()) === 0);
-        await askUntil('the backend is clean', async () => (await backend.residue()) === 0);
+        await pollUntil('every connection is closed', async () => (await backend.countConnections()) === 0);
+        await pollUntil('the backend is clean', async () => (await backend.countLeftovers()) === 0);
       },
       timeoutMs,
     );

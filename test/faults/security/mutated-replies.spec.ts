@@ -1,14 +1,14 @@
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { isLockError, type Lease, Locker } from '../../../lib/core/index.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { connected } from '../../support/clients/connected.js';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
-import { seeded } from '../../support/random.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { type OwnStore, STORES } from '../../integration/security/stores.js';
+import { ensureConnected } from '../../support/clients/connected.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
+import { createSeededRandom } from '../../support/random.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { type DedicatedBackend, DEDICATED_BACKENDS } from '../../integration/security/stores.js';
 
 /** The number of corrupted replies per backend, of all kinds together. For a longer run, set `LOCKED_FLIPS=5000`. */
-const ATTEMPTS = Number(process.env['LOCKED_FLIPS'] ?? rounds('spoiltAnswers'));
+const ATTEMPTS = Number(process.env['LOCKED_FLIPS'] ?? rounds('corruptedReplies'));
 const CLIENTS = 12;
 const SEED = 7;
 /** Short, so that a hold whose reply was lost expires soon. */
@@ -53,10 +53,10 @@ class CorruptedClient {
     });
   }
 
-  static async connect(backend: OwnStore): Promise<CorruptedClient> {
+  static async connect(backend: DedicatedBackend): Promise<CorruptedClient> {
     const proxy = await TcpProxy.start(backend.url);
     const client = new CorruptedClient(proxy, new Locker(await loadBackend(proxy.url)));
-    await connected(client.locks);
+    await ensureConnected(client.locks);
     return client;
   }
 
@@ -89,20 +89,20 @@ class CorruptedClient {
 const BACKEND_NAMES = ['redis', 'mariadb'] as const;
 
 describe.each(BACKEND_NAMES)('%s: corrupted replies', (name) => {
-  let backend: OwnStore;
+  let backend: DedicatedBackend;
   let clients: CorruptedClient[];
   let holder: Locker;
 
   beforeAll(async () => {
-    backend = await STORES[name]();
+    backend = await DEDICATED_BACKENDS[name]();
     holder = new Locker(await loadBackend(backend.url));
     clients = await Promise.all(Array.from({ length: CLIENTS }, () => CorruptedClient.connect(backend)));
-  }, boundOfRounds(120_000));
+  }, timeoutForRounds(120_000));
 
   afterAll(async () => {
     await Promise.all([...clients.map((client) => client.end()), holder.close({ drain: 0 })]);
     await backend.stop();
-  }, boundOfRounds(60_000));
+  }, timeoutForRounds(60_000));
 
   it(
     `yield a result or a lock error in ${ATTEMPTS} attempts, and never grant a held key on Redis`,
@@ -111,7 +111,7 @@ describe.each(BACKEND_NAMES)('%s: corrupted replies', (name) => {
       let granted = 0;
       await Promise.all(
         clients.map(async (client, i) => {
-          const corruptions = createCorruptions(seeded(SEED + i));
+          const corruptions = createCorruptions(createSeededRandom(SEED + i));
           for (let run = 0; run < ATTEMPTS / CLIENTS; run++) {
             const corrupt = corruptions[run % corruptions.length];
             if (corrupt && (await client.attempt('held', corrupt))) granted++;
@@ -122,7 +122,7 @@ describe.each(BACKEND_NAMES)('%s: corrupted replies', (name) => {
       expect(clients.reduce((sum, { corrupted }) => sum + corrupted, 0)).toBeGreaterThan(ATTEMPTS / 2);
       held.assertHeld();
       expect(await held.release()).toEqual({ released: true });
-      await askUntil('the backend is clean', async () => (await backend.residue()) === 0);
+      await pollUntil('the backend is clean', async () => (await backend.countLeftovers()) === 0);
     },
     (ATTEMPTS / CLIENTS) * ATTEMPT_MS,
   );

@@ -1,11 +1,11 @@
 import { inspect } from 'node:util';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { type AcquireRequest, type LockBackend, lockChannels, Locker } from '../../../lib/core/index.js';
-import { hear } from '../../support/hear.js';
+import { subscribeTo } from '../../support/hear.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { spills } from '../../integration/security/canary.js';
-import { STORE_NAMES, STORES } from '../../integration/security/stores.js';
+import { findLeaks } from '../../integration/security/canary.js';
+import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/stores.js';
 
 /** Short, but long enough to survive a brief stall of the machine. */
 const LEASE = { lease: 3_000 } as const;
@@ -32,7 +32,7 @@ function recordOwners(backend: LockBackend, owners: Set<string>): LockBackend {
 async function collectVisibleValues(url: string, owners: Set<string>, injectFault: () => unknown): Promise<unknown[]> {
   const visible: unknown[] = [];
   const unsubscribers = Object.values(lockChannels).map((channel) =>
-    hear<unknown>(channel, (event) => visible.push(event)),
+    subscribeTo<unknown>(channel, (event) => visible.push(event)),
   );
   const [first, second] = await Promise.all(
     [1, 2].map(async () => new Locker(recordOwners(await loadBackend(url), owners))),
@@ -41,7 +41,9 @@ async function collectVisibleValues(url: string, owners: Set<string>, injectFaul
   const record = (value: unknown): number => visible.push(value);
   const recordOutcome = (call: Promise<unknown>): Promise<unknown> => call.then(record, record);
   const lease = await first.acquire('order', LEASE);
-  const suspect = new Promise<void>((resolve) => unsubscribers.push(hear(lockChannels.suspect, () => resolve())));
+  const suspect = new Promise<void>((resolve) =>
+    unsubscribers.push(subscribeTo(lockChannels.suspect, () => resolve())),
+  );
   const lost = new Promise<unknown>((resolve) => lease.signal.addEventListener('abort', resolve, { once: true }));
   visible.push(lease, first, second, await first.using('set', (inner) => [inner, { ...inner }]));
   await recordOutcome(second.acquire('order', { wait: 0 }));
@@ -59,10 +61,10 @@ async function collectVisibleValues(url: string, owners: Set<string>, injectFaul
 }
 
 // An owner ID must stay secret because it is enough to renew or release a lock.
-it.each(STORE_NAMES.filter((name) => name !== 'sqlite'))(
+it.each(DEDICATED_BACKEND_NAMES.filter((name) => name !== 'sqlite'))(
   'never exposes an owner ID, even when the connection to %s fails while a lock is held',
   async (name) => {
-    const backend = await STORES[name]();
+    const backend = await DEDICATED_BACKENDS[name]();
     const proxy = await TcpProxy.start(backend.url);
     const owners = new Set<string>();
     try {
@@ -72,7 +74,7 @@ it.each(STORE_NAMES.filter((name) => name !== 'sqlite'))(
       });
       expect(owners.size).toBeGreaterThan(3);
       expect(visible.length).toBeGreaterThan(10);
-      expect(visible.flatMap((value) => spills(value, [...owners]))).toEqual([]);
+      expect(visible.flatMap((value) => findLeaks(value, [...owners]))).toEqual([]);
     } finally {
       await proxy.close();
       await backend.stop();
@@ -88,7 +90,7 @@ it('never exposes an owner ID when Redis revokes a privilege and the driver atta
     const visible = await collectVisibleValues(server.url, owners, () =>
       server.administer((admin) => admin.call('ACL', 'SETUSER', 'locker', '-evalsha', '-eval')),
     );
-    expect(visible.flatMap((value) => spills(value, [...owners]))).toEqual([]);
+    expect(visible.flatMap((value) => findLeaks(value, [...owners]))).toEqual([]);
   } finally {
     await server.stop();
   }

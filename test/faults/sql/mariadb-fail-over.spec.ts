@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SqlStage } from '../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../support/stages/sql.stage.js';
 import { isLockError } from '../../../lib/core/contract/errors.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 
 const WITHIN_MS = 5_000;
@@ -10,11 +10,11 @@ const KEYS = ['a', 'b', 'c', 'd'];
 
 /** Simulates an Aurora failover: the old writer becomes a reader, and keeps its client connections open. */
 describe('mariadb: failover', () => {
-  let old: SqlStage;
-  let next: SqlStage;
+  let old: SqlFixture;
+  let next: SqlFixture;
 
   beforeAll(async () => {
-    [old, next] = await Promise.all([SqlStage.start('mariadb'), SqlStage.start('mariadb')]);
+    [old, next] = await Promise.all([SqlFixture.start('mariadb'), SqlFixture.start('mariadb')]);
   }, 120_000);
 
   afterAll(() => Promise.all([old, next].map((fixture) => fixture.stop())));
@@ -28,7 +28,7 @@ describe('mariadb: failover', () => {
     await old.sql('SET GLOBAL read_only = 1');
     proxy.retarget(next.server.url);
     const tokens = await Promise.all([1, 2, 3, 4].map(acquireToken));
-    expect(await next.tokenOf('order:4')).toBe(tokens[3]);
+    expect(await next.getToken('order:4')).toBe(tokens[3]);
   });
 
   it(
@@ -41,7 +41,7 @@ describe('mariadb: failover', () => {
         KEYS.map((key) => load.work(key, (hold) => locker.using(key, { wait: '30s' }, hold))),
       );
       try {
-        let servers: readonly [SqlStage, SqlStage] = [old, next];
+        let servers: readonly [SqlFixture, SqlFixture] = [old, next];
         await old.sql('SET GLOBAL read_only = 0');
         for (let round = 0; round < rounds('failOvers'); round++) {
           await load.untilAllHeld();
@@ -65,12 +65,12 @@ describe('mariadb: failover', () => {
       expect(load.heldTwice).toEqual([]);
       expect(load.errors.filter((error) => !isLockError(error))).toEqual([]);
     },
-    boundOfRounds(120_000),
+    timeoutForRounds(120_000),
   );
 });
 
 /** Copies the lock rows, like a replica that is fully up to date. */
-async function copyLocks(from: SqlStage, to: SqlStage): Promise<void> {
+async function copyLocks(from: SqlFixture, to: SqlFixture): Promise<void> {
   const columns = ['name', 'owner', 'first_token', 'last_token', 'expires_at', 'wanted_until'];
   const rows = await from.sql('SELECT * FROM nestjs_locked');
   await to.clear();
@@ -105,7 +105,7 @@ class Load {
   async untilAllHeld(): Promise<void> {
     const before = [...this.#grants];
     const haveAllHeld = () => Promise.resolve(this.#grants.every((grants, worker) => grants > before[worker]!));
-    await askUntil('every worker was granted its key again', haveAllHeld);
+    await pollUntil('every worker was granted its key again', haveAllHeld);
   }
 
   stop(): void {

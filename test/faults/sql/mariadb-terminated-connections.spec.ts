@@ -1,10 +1,10 @@
-import { SqlStage } from '../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../support/stages/sql.stage.js';
 
 describe('mariadb: the server terminates connections', () => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start('mariadb');
+    fixture = await SqlFixture.start('mariadb');
   }, 120_000);
 
   afterAll(() => fixture.stop());
@@ -30,7 +30,7 @@ IF CONNECTION_ID() <= ${String(last?.['id'])} THEN KILL CONNECTION_ID(); END IF`
     });
     await locker.using('order:0', () => undefined);
     await fixture.server.administer((query) => query('SHUTDOWN'));
-    await fixture.server.ended;
+    await fixture.server.exited;
     await fixture.server.restart('kept');
     expect(await locker.using('after', () => 'done')).toBe('done');
     isStopped = true;

@@ -1,16 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { typeorm } from '../../../lib/backends/typeorm/index.js';
-import { SqlStage } from '../../support/stages/sql.stage.js';
-import { granted } from '../../support/stages/sqlite.lock-file.js';
+import { SqlFixture } from '../../support/stages/sql.stage.js';
+import { acquireOrFail } from '../../support/stages/sqlite.lock-file.js';
 
 const SHARED_REQUEST = { key: 'catalog', mode: 'shared', leaseMs: 60_000 } as const;
 
 /** A list of shared holders does not fit into the original schema of the lock table, so the marks table stores it. */
 describe('mariadb: the marks table for shared locks', () => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeEach(async () => {
-    fixture = await SqlStage.start('mariadb');
+    fixture = await SqlFixture.start('mariadb');
   }, 120_000);
   afterEach(() => fixture.stop());
 
@@ -21,8 +21,8 @@ describe('mariadb: the marks table for shared locks', () => {
       unprepared: true,
       message: expect.stringMatching(/marks table `nestjs_locked_marks` does not exist.*CreateMarks/),
     };
-    await expect(granted(backend, SHARED_REQUEST)).rejects.toMatchObject(missing);
-    const exclusive = await granted(backend, { key: 'catalog' });
+    await expect(acquireOrFail(backend, SHARED_REQUEST)).rejects.toMatchObject(missing);
+    const exclusive = await acquireOrFail(backend, { key: 'catalog' });
     expect(await exclusive.release({ used: 1 })).toBe(true);
     await backend.close?.();
   });
@@ -30,7 +30,7 @@ describe('mariadb: the marks table for shared locks', () => {
   it('reports a column that is too short for the shared holders', async () => {
     await fixture.sql('ALTER TABLE nestjs_locked_marks MODIFY mark varchar(1000) CHARACTER SET ascii NOT NULL');
     const backend = typeorm({ url: fixture.server.url });
-    const share = async () => granted(backend, { ...SHARED_REQUEST, owner: randomUUID() });
+    const share = async () => acquireOrFail(backend, { ...SHARED_REQUEST, owner: randomUUID() });
     const first = await share();
     const others = Promise.all(Array.from({ length: 30 }, share));
     await expect(others).rejects.toThrow(/too short for the list of shared holders.*mediumtext/);
@@ -41,9 +41,9 @@ describe('mariadb: the marks table for shared locks', () => {
   it('keeps one row per key, which expires a day after the last holder', async () => {
     const backend = typeorm({ url: fixture.server.url });
     const shares = [
-      await granted(backend, SHARED_REQUEST),
-      await granted(backend, SHARED_REQUEST),
-      await granted(backend, SHARED_REQUEST),
+      await acquireOrFail(backend, SHARED_REQUEST),
+      await acquireOrFail(backend, SHARED_REQUEST),
+      await acquireOrFail(backend, SHARED_REQUEST),
     ];
     for (const share of shares) expect(await share.release({ used: 1 })).toBe(true);
     const [mark, ...others] = await fixture.sql('SELECT ends_at FROM nestjs_locked_marks');

@@ -5,8 +5,8 @@ import { Client } from 'pg';
 import type { PgClient } from '../../../lib/backends/sql/postgres/postgres.pool.js';
 import { WakeChannel } from '../../../lib/backends/sql/postgres/wake-channel.js';
 import { keyHash } from '../../../lib/backends/sql/waiting/wake-registry.js';
-import { SqlStage } from '../../support/stages/sql.stage.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { SqlFixture } from '../../support/stages/sql.stage.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { startPgBouncer } from '../../support/servers/pg-bouncer.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 
@@ -17,10 +17,10 @@ const LISTENING_POLL_MS = 750;
 const POLL_MS = 125;
 
 describe('postgres: waking waiters', () => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start('postgres');
+    fixture = await SqlFixture.start('postgres');
   }, 120_000);
 
   afterAll(() => fixture.stop());
@@ -42,7 +42,7 @@ describe('postgres: waking waiters', () => {
   ) {
     const lease = await holder.acquire(key, OPTIONS);
     const waiting = waiter.acquire(key, OPTIONS);
-    await fixture.untilAwaited(key);
+    await fixture.untilHasWaiter(key);
     await beforeRelease?.();
     const { result, delayMs } = await withSchedulerDelay(async () => {
       const releasedAt = performance.now();
@@ -61,7 +61,7 @@ describe('postgres: waking waiters', () => {
     expect(await getListenerPids()).toEqual([]);
     const leases = await Promise.all(['a', 'b', 'c'].map((key) => holder.acquire(key, OPTIONS)));
     const waiting = ['a', 'b', 'c'].map((key) => waiter.acquire(key, OPTIONS));
-    await askUntil('the waiter is listening', async () => (await getListenerPids()).length === 1);
+    await pollUntil('the waiter is listening', async () => (await getListenerPids()).length === 1);
     await pause(100);
     expect(await getListenerPids()).toHaveLength(1);
     for (const lease of leases) await lease.release();
@@ -71,21 +71,21 @@ describe('postgres: waking waiters', () => {
   it('wakes a waiter immediately on release, even after a long wait', async () => {
     const [holder, waiter] = [fixture.locker(), fixture.locker()];
     const untilListening = () =>
-      askUntil('the waiter is listening', async () => (await getListenerPids()).length >= 1).then(() => pause(1_000));
+      pollUntil('the waiter is listening', async () => (await getListenerPids()).length >= 1).then(() => pause(1_000));
     expect(await measureHandoff('order', holder, waiter, untilListening)).toBeLessThan(LISTENING_POLL_MS / 4);
   });
 
   it('F28: falls back to polling when the listening connection is terminated, and listens again', async () => {
     const [holder, waiter] = [fixture.locker(), fixture.locker()];
     const cut = async () => {
-      await askUntil('the waiter is listening', async () => (await getListenerPids()).length >= 1);
+      await pollUntil('the waiter is listening', async () => (await getListenerPids()).length >= 1);
       for (const pid of await getListenerPids()) await fixture.sql('SELECT pg_terminate_backend($1)', [pid]);
     };
     expect(await measureHandoff('cut', holder, waiter, cut)).toBeLessThan(POLL_MS + 50);
 
     const lease = await holder.acquire('cut', OPTIONS);
     const waiting = waiter.acquire('cut', OPTIONS);
-    await askUntil('the waiter is listening again', async () => (await getListenerPids()).length >= 1);
+    await pollUntil('the waiter is listening again', async () => (await getListenerPids()).length >= 1);
     await lease.release();
     await (await waiting).release();
   });
@@ -146,7 +146,7 @@ describe('postgres: waking waiters', () => {
     const listenState = { url: fixture.server.url, listen: proxy.url };
     const [holder, waiter] = [fixture.locker(listenState), fixture.locker(listenState)];
     const untilListening = () =>
-      askUntil('the waiter is listening', async () => (await getListenerPids()).length >= 1).then(() => pause(1_000));
+      pollUntil('the waiter is listening', async () => (await getListenerPids()).length >= 1).then(() => pause(1_000));
     expect(await measureHandoff('silent', holder, waiter, untilListening)).toBeLessThan(LISTENING_POLL_MS / 4);
     proxy.blackhole('both');
     const handoffTimes = [Infinity];
@@ -163,7 +163,7 @@ describe('postgres: waking waiters', () => {
     const connection = { ...driverOptions, password: () => Promise.resolve(password) };
     const options = { connection, listen: `postgres://${host}:${port}/locked` };
     const untilListening = () =>
-      askUntil('the waiter is listening', async () => (await getListenerPids()).length >= 1).then(() => pause(1_000));
+      pollUntil('the waiter is listening', async () => (await getListenerPids()).length >= 1).then(() => pause(1_000));
     for (const pid of await getListenerPids()) await fixture.sql('SELECT pg_terminate_backend($1)', [pid]);
     expect(await measureHandoff('open', fixture.locker(options), fixture.locker(options), untilListening)).toBeLessThan(
       LISTENING_POLL_MS / 4,
@@ -175,7 +175,7 @@ describe('postgres: waking waiters', () => {
     const warnings: string[] = [];
     const options = { url: fixture.server.url, listen, onWarning: (message: string) => warnings.push(message) };
     await measureHandoff('warned', fixture.locker(), fixture.locker(options), () =>
-      askUntil('a warning is reported', () => Promise.resolve(warnings.length > 0)),
+      pollUntil('a warning is reported', () => Promise.resolve(warnings.length > 0)),
     );
     expect(warnings).toEqual([expect.stringMatching(/`listen`.*credentials/)]);
   });
@@ -191,7 +191,7 @@ describe('postgres: waking waiters', () => {
     const locker = fixture.locker();
     const lease = await fixture.locker().acquire('closing', OPTIONS);
     const waiting = locker.acquire('closing', OPTIONS).catch((error: unknown) => error);
-    await askUntil('the waiter is listening', async () => (await getListenerPids()).length >= 1);
+    await pollUntil('the waiter is listening', async () => (await getListenerPids()).length >= 1);
     await locker.close({ drain: 0 });
     expect(await waiting).toMatchObject({ code: 'LOCK_SHUTDOWN' });
     await lease.release();
@@ -245,7 +245,7 @@ describe('postgres: waking waiters', () => {
         },
       });
       const listener = channel.listen('order', () => undefined);
-      await askUntil('the channel has sent two probes', () => Promise.resolve(listenState.length > 1), 5_000);
+      await pollUntil('the channel has sent two probes', () => Promise.resolve(listenState.length > 1), 5_000);
       expect([...listenState, listener.isListening]).toEqual([false, false, false]);
       channel.close();
       await notifier.end();
@@ -260,7 +260,9 @@ describe('postgres: waking waiters', () => {
       const options = { url: bouncer.url, listen: fixture.server.url };
       const [holder, waiter] = [fixture.locker(options), fixture.locker(options)];
       const untilListening = () =>
-        askUntil('the waiter is listening', async () => (await getListenerPids()).length >= 1).then(() => pause(1_000));
+        pollUntil('the waiter is listening', async () => (await getListenerPids()).length >= 1).then(() =>
+          pause(1_000),
+        );
       expect(await measureHandoff('direct', holder, waiter, untilListening)).toBeLessThan(LISTENING_POLL_MS / 4);
     });
   });

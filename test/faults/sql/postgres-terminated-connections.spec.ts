@@ -1,4 +1,4 @@
-import { SqlStage } from '../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../support/stages/sql.stage.js';
 import { fatalError } from '../../support/proxy/postgres-error.js';
 
 /** ReadyForQuery, idle. */
@@ -8,10 +8,10 @@ const READY = Buffer.from('5a0000000549', 'hex');
 const SHUTDOWN_ERROR = fatalError('57P01', 'terminating connection due to administrator command');
 
 describe('postgres: the server terminates connections', () => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start('postgres');
+    fixture = await SqlFixture.start('postgres');
   }, 120_000);
 
   afterAll(() => fixture.stop());

@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Locker, type UsingOptions } from '../../../lib/core/index.js';
-import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { connected } from '../../support/clients/connected.js';
+import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { ensureConnected } from '../../support/clients/connected.js';
 import { latency } from '../../support/proxy/toxics.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
-import { storeOf } from '../../support/clients/store-of.js';
+import { backendFromUrl } from '../../support/clients/store-of.js';
 
 /** The number of waiters that fit into a key's row, in addition to the holder. */
 const CAPACITY = { postgres: 54, mariadb: 4 };
@@ -27,7 +27,7 @@ class HotKey {
 
   async untilGrants(count: number): Promise<void> {
     const target = this.grants + count;
-    await askUntil(`${count} more grants`, () => Promise.resolve(this.grants >= target));
+    await pollUntil(`${count} more grants`, () => Promise.resolve(this.grants >= target));
   }
 
   async stop(): Promise<void> {
@@ -37,18 +37,18 @@ class HotKey {
 }
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (engine) => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
   beforeEach(async () => {
-    fixture = await SqlStage.start(engine);
+    fixture = await SqlFixture.start(engine);
   }, 120_000);
   afterEach(() => fixture.stop());
 
   /** Lockers wait independently of each other, as processes do. These share one connection pool. */
   async function withLockers(count: number, test: (lockers: Locker[]) => Promise<void>): Promise<void> {
-    const backend = await storeOf(fixture.server.url);
+    const backend = await backendFromUrl(fixture.server.url);
     const lockers = Array.from({ length: count }, () => new Locker(backend));
     try {
-      await connected(lockers[0]!);
+      await ensureConnected(lockers[0]!);
       await test(lockers);
     } finally {
       await Promise.all(lockers.map((locker) => locker.close({ drain: 0 })));
@@ -59,8 +59,8 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
     'grants a looping process at most 3 times during one wait, with a round trip of %d ms',
     async (roundTripMs) => {
       const proxy = await fixture.proxy();
-      const looping = await connected(fixture.locker(proxy.url));
-      const waiter = await connected(fixture.locker(proxy.url));
+      const looping = await ensureConnected(fixture.locker(proxy.url));
+      const waiter = await ensureConnected(fixture.locker(proxy.url));
       proxy.add(latency({ latencyMs: roundTripMs / 2 }));
       let keys = 0;
       const waitOnce = async (phaseMs: number): Promise<void> => {
@@ -90,7 +90,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
     ['a lease too short for the queue', { lease: '2s' }],
   ])('serves %s although the queue never empties', async (_, options) => {
     await withLockers(3, async (lockers) => {
-      const outsider = await connected(fixture.locker());
+      const outsider = await ensureConnected(fixture.locker());
       const hot = new HotKey('hot', lockers);
       try {
         for (let round = 0; round < WAITS; round++) {
@@ -110,8 +110,8 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
       const loops = lockers.map(async (locker) => {
         while (served.size < lockers.length) await locker.using('full', { wait: '60s' }, () => served.add(locker));
       });
-      await askUntil('the overflow has left a wait marker', async () => (await fixture.count('wanted_until > 0')) > 0);
-      expect(await fixture.names('full')).toHaveLength(1 + CAPACITY[engine]);
+      await pollUntil('the overflow has left a wait marker', async () => (await fixture.count('wanted_until > 0')) > 0);
+      expect(await fixture.ownerEntries('full')).toHaveLength(1 + CAPACITY[engine]);
       await held.release();
       await Promise.all(loops);
     });

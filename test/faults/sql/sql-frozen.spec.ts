@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Locker } from '../../../lib/core/index.js';
-import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { runNode } from '../../support/processes/run-node.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
@@ -9,10 +9,10 @@ const OPTIONS = { lease: 10_000, wait: 0 };
 
 /** F21: the existing connections stop responding permanently, while the server is healthy and new connections work. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: frozen connections', (engine) => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start(engine);
+    fixture = await SqlFixture.start(engine);
   }, 120_000);
   afterAll(() => fixture.stop());
 
@@ -28,7 +28,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: frozen connections', (engine
   ])('%s: calls time out, and later calls use new connections', async (label, warmUp) => {
     const { proxy, locker } = await connect();
     // On a busy machine, opening the connections can take longer than the operation timeout.
-    await askUntil('eight connections are open', async () => {
+    await pollUntil('eight connections are open', async () => {
       await Promise.all(Array.from({ length: 8 }, () => warmUp(locker)));
       return true;
     });
@@ -69,7 +69,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: frozen connections', (engine
     });
     const attempts = [1, 2, 3].map((n) => locker.tryAcquire(`opening ${n}`, OPTIONS));
     const results = Promise.allSettled(attempts);
-    await askUntil('connections are being opened', () => Promise.resolve(opened > 0));
+    await pollUntil('connections are being opened', () => Promise.resolve(opened > 0));
     await locker.close({ drain: 0 });
     expect(new Set((await results).map(({ status }) => status))).toEqual(new Set(['rejected']));
   });

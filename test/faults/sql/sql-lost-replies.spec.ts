@@ -1,25 +1,25 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Locker } from '../../../lib/core/index.js';
-import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { rounds } from '../../support/rounds.js';
-import { connected } from '../../support/clients/connected.js';
+import { ensureConnected } from '../../support/clients/connected.js';
 
 const OPTIONS = { lease: 3_000, wait: 5_000 };
 const ROUNDS = rounds('lostSqlReplies');
 
 /** F22-F24: the server runs the statement, but the connection breaks before the reply arrives. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: lost replies', (engine) => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
   let proxy: TcpProxy;
   let locker: Locker;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start(engine);
+    fixture = await SqlFixture.start(engine);
     proxy = await fixture.proxy();
     locker = fixture.locker(proxy.url);
-    await connected(locker);
+    await ensureConnected(locker);
   }, 120_000);
 
   afterAll(() => fixture.stop());
@@ -41,10 +41,10 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: lost replies', (engine) => {
         const lease = await locker.acquire(key, { ...OPTIONS, wait });
         await lost;
         lease.assertHeld();
-        expect(await fixture.tokenOf(key)).toBe(lease.token);
+        expect(await fixture.getToken(key)).toBe(lease.token);
         expect(await lease.release()).toEqual({ released: true });
       }
-      expect(await fixture.held()).toBe(0);
+      expect(await fixture.countHeld()).toBe(0);
     },
   );
 
@@ -56,7 +56,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: lost replies', (engine) => {
     // Outlasts one attempt to abandon the grant.
     await pause(2_000);
     await proxy.heal();
-    await askUntil('the key is free', async () => (await fixture.held()) === 0);
+    await pollUntil('the key is free', async () => (await fixture.countHeld()) === 0);
     const next = await locker.acquire('abandoned', { ...OPTIONS, wait: 0 });
     expect(await next.release()).toEqual({ released: true });
   });
@@ -72,22 +72,22 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: lost replies', (engine) => {
       const held = await next;
       expect(await released).toEqual({ released: true });
       held.assertHeld();
-      expect(await fixture.tokenOf('release')).toBe(held.token);
+      expect(await fixture.getToken('release')).toBe(held.token);
       expect(await held.release()).toEqual({ released: true });
     }
-    expect(await fixture.held()).toBe(0);
+    expect(await fixture.countHeld()).toBe(0);
   });
 
   it.each([1, 2])('statement %d of a release with a waiter: the waiter gets the key and keeps it', async (nth) => {
     const key = `pass-on-${String(nth)}`;
     const lease = await locker.acquire(key, { lease: 60_000 });
     const next = fixture.locker().acquire(key, OPTIONS);
-    await fixture.untilAwaited(key);
+    await fixture.untilHasWaiter(key);
     const lost = loseReply(key, nth);
     expect(await lease.release()).toEqual({ released: true });
     await lost;
     const held = await next;
-    expect(await fixture.tokenOf(key)).toBe(held.token);
+    expect(await fixture.getToken(key)).toBe(held.token);
     expect(await held.release()).toEqual({ released: true });
   });
 
@@ -96,7 +96,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: lost replies', (engine) => {
     for (let round = 0; round < 3; round++) await loseReply('renew');
     await pause(OPTIONS.lease / 3);
     lease.assertHeld();
-    expect(await fixture.tokenOf('renew')).toBe(lease.token);
+    expect(await fixture.getToken('renew')).toBe(lease.token);
     expect(await lease.release()).toEqual({ released: true });
   });
 
@@ -107,7 +107,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: lost replies', (engine) => {
     const waiting = locker.acquire(key, OPTIONS);
     await lost;
     for (let again = 0; again < 2; again++) await loseReply(key);
-    await fixture.untilAwaited(key);
+    await fixture.untilHasWaiter(key);
     await lease.release();
     expect(await (await waiting).release()).toEqual({ released: true });
   });

@@ -1,6 +1,6 @@
-import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
-import { COUNTER, countTogether, expectTurnsForAll } from '../../support/processes/count-together.js';
-import { boundOfRounds, oneEach, rounds } from '../../support/rounds.js';
+import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
+import { COUNTER_SCRIPT, runCounterProcesses, expectNoStarvation } from '../../support/processes/count-together.js';
+import { timeoutForRounds, oneInQuickRun, rounds } from '../../support/rounds.js';
 
 const PROCESSES = 4;
 
@@ -8,14 +8,14 @@ const PROCESSES = 4;
 const ISOLATIONS = ['READ COMMITTED', 'SERIALIZABLE'] as const;
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s, used by several processes', (engine) => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start(engine);
+    fixture = await SqlFixture.start(engine);
   }, 120_000);
   afterAll(() => fixture.stop());
 
-  it.each(oneEach(engine === 'postgres' ? 0 : 1, ISOLATIONS))(
+  it.each(oneInQuickRun(engine === 'postgres' ? 0 : 1, ISOLATIONS))(
     'loses no increment of a counter that only the lock protects, starves no process, and lets each exit: %s',
     async (isolation) => {
       await fixture.sql(
@@ -23,10 +23,10 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s, used by several processes', 
           ? `ALTER ROLE locker SET default_transaction_isolation = '${isolation.toLowerCase()}'`
           : `SET GLOBAL TRANSACTION ISOLATION LEVEL ${isolation}`,
       );
-      const children = Array.from({ length: PROCESSES }, () => COUNTER);
-      expectTurnsForAll(await countTogether(fixture.server.url, children, rounds('countingSeconds')));
-      expect(await fixture.held()).toBe(0);
+      const children = Array.from({ length: PROCESSES }, () => COUNTER_SCRIPT);
+      expectNoStarvation(await runCounterProcesses(fixture.server.url, children, rounds('countingSeconds')));
+      expect(await fixture.countHeld()).toBe(0);
     },
-    boundOfRounds(60_000),
+    timeoutForRounds(60_000),
   );
 });

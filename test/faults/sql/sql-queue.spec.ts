@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { PROVISIONAL_GRANT_MS } from '../../../lib/backends/sql/table/lock-row.js';
 import { type Lease, LockError, type Locker } from '../../../lib/core/index.js';
-import { connected } from '../../support/clients/connected.js';
+import { ensureConnected } from '../../support/clients/connected.js';
 import { latency } from '../../support/proxy/toxics.js';
-import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
 
 const LEASE_MS = 20_000;
 const SHORT_MS = 1_000;
@@ -11,10 +11,10 @@ const SHORT_MS = 1_000;
 const WAITER_COUNT = 8;
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine) => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start(engine);
+    fixture = await SqlFixture.start(engine);
   }, 120_000);
   afterAll(() => fixture.stop());
 
@@ -46,7 +46,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
   it('removes the queue entry of a waiter that gives up', async () => {
     const lease = await fixture.locker().acquire('left', { lease: LEASE_MS });
     const waiter = fixture.locker();
-    await connected(waiter);
+    await ensureConnected(waiter);
     for (const wait of [20, 50, 100]) {
       // On a busy machine, the backend may not have replied yet, which causes a different LockError.
       await expect(waiter.acquire('left', { wait })).rejects.toBeInstanceOf(LockError);
@@ -85,7 +85,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
     it('when its caller has waited', async () => {
       const lease = await wait(fixture.locker(), 'short');
       const waiting = fixture.locker().acquire('short', short);
-      await fixture.untilAwaited('short');
+      await fixture.untilHasWaiter('short');
       await lease.release();
       await expectShort(waiting);
     });
@@ -97,7 +97,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
       const other = wait(fixture.locker(), 'behind');
       await fixture.untilQueued('behind', 1);
       await lease.release();
-      expect(await fixture.names('behind')).toHaveLength(1);
+      expect(await fixture.ownerEntries('behind')).toHaveLength(1);
       await (await other).release();
       await expectShort(waiting);
     });
@@ -126,7 +126,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
       [true, 2],
     ] as const) {
       expect(await table.acquire('join', 'waiter', 1, 2 * LEASE_MS, joinsQueue)).not.toHaveProperty('first');
-      expect(await fixture.names('join')).toHaveLength(entryCount);
+      expect(await fixture.ownerEntries('join')).toHaveLength(entryCount);
     }
     expect({ ...(await fixture.row('join')), owner: before['owner'] }).toEqual(before);
     await table.dequeue?.('join', 'waiter');
@@ -149,7 +149,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
   it('removes a waiter that gives up before the reply to its first attempt', async () => {
     const lease = await wait(fixture.locker(), 'early');
     const proxy = await fixture.proxy();
-    const waiter = await connected(fixture.locker(proxy.url));
+    const waiter = await ensureConnected(fixture.locker(proxy.url));
     proxy.add(latency({ latencyMs: 300 }), 'toClient');
     const controller = new AbortController();
     const waiting = waiter.acquire('early', { signal: controller.signal });

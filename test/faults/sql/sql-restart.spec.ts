@@ -1,13 +1,13 @@
 import { OPERATION_TIMEOUT_MS } from '../../../lib/core/contract/deadline.js';
-import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 
 /** F40: the server is killed, as in a power failure, and restarts with its data. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: kill -9 of the server and a restart', (engine) => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeEach(async () => {
-    fixture = await SqlStage.start(engine);
+    fixture = await SqlFixture.start(engine);
   }, 120_000);
 
   afterEach(() => fixture.stop());
@@ -20,13 +20,13 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: kill -9 of the server and a 
       (granted) => ({ granted, error: undefined, at: performance.now() }),
       (error: unknown) => ({ granted: undefined, error, at: performance.now() }),
     );
-    await fixture.untilAwaited('order');
+    await fixture.untilHasWaiter('order');
     await fixture.server.kill();
     expect(await waiter.tryAcquire('other').catch((error: unknown) => error)).toMatchObject({ code: 'LOCK_BACKEND' });
     await fixture.server.restart('kept');
     const restartedAt = performance.now();
     lease.assertHeld();
-    expect(await fixture.tokenOf('order')).toBe(lease.token);
+    expect(await fixture.getToken('order')).toBe(lease.token);
     const releasingAt = performance.now();
     expect(await lease.release()).toEqual({ released: true });
     const { granted, error, at } = await waiting;
@@ -51,7 +51,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: kill -9 of the server and a 
     await lost;
     expect(lease.signal.reason).toMatchObject({ code: 'LOCK_LOST', reason: 'expired' });
     await fixture.server.restart('kept');
-    await askUntil('the key is granted again', async () => {
+    await pollUntil('the key is granted again', async () => {
       const next = await locker.tryAcquire('order');
       if (next) expect(next.token).toBeGreaterThan(lease.token);
       await next?.release();

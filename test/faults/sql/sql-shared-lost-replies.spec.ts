@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Lease, Locker } from '../../../lib/core/index.js';
-import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
-import { connected } from '../../support/clients/connected.js';
+import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
+import { ensureConnected } from '../../support/clients/connected.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
 const PERMIT = { permits: 2, lease: 3_000, wait: 5_000 };
@@ -10,15 +10,15 @@ const STATEMENTS = [1, 2, 3];
 
 /** As for exclusive locks: the server runs the statement, but the connection breaks before the reply arrives. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: lost replies for a shared lock', (engine) => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
   let proxy: TcpProxy;
   let [lossy, other]: Locker[] = [];
 
   beforeAll(async () => {
-    fixture = await SqlStage.start(engine);
+    fixture = await SqlFixture.start(engine);
     proxy = await fixture.proxy();
     [lossy, other] = [fixture.locker(proxy.url), fixture.locker()];
-    await connected(lossy);
+    await ensureConnected(lossy);
   }, 120_000);
   afterAll(() => fixture.stop());
 

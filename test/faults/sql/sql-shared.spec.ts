@@ -3,25 +3,29 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isGrant, type LockTable } from '../../../lib/backends/sql/table/lock-table.js';
 import { encodeFirstHolder, SharedHolderList } from '../../../lib/backends/sql/shared-locks/shared-holder-list.js';
 import { type AcquireRequest, isBusy, type LockBackend, Locker } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { COUNTER, countAndRead, READER } from '../../support/processes/count-together.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { COUNTER_SCRIPT, runCountersAndReaders, READER_SCRIPT } from '../../support/processes/count-together.js';
 import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
-import { boundOfRounds, oneEach, rounds } from '../../support/rounds.js';
+import { timeoutForRounds, oneInQuickRun, rounds } from '../../support/rounds.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
-import { SHARED_STORE_NAMES, SHARED_STORES, type SharedStore } from '../../integration/backends/shared.stores.js';
-import { granted, request } from '../../support/stages/sqlite.lock-file.js';
+import {
+  SQL_BACKEND_NAMES,
+  SQL_BACKEND_FIXTURES,
+  type SqlBackendFixture,
+} from '../../integration/backends/shared.stores.js';
+import { acquireOrFail, createAcquireRequest } from '../../support/stages/sqlite.lock-file.js';
 
 const LEASE_MS = 60_000;
 const SHARED = { mode: 'shared' } as const;
 
-describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
-  let fixture: SharedStore;
+describe.each(SQL_BACKEND_NAMES)('%s: shared locks', (name) => {
+  let fixture: SqlBackendFixture;
   let table: LockTable;
   let [backend, otherBackend]: LockBackend[] = [];
   let key: string;
 
   beforeAll(async () => {
-    fixture = await SHARED_STORES[name]();
+    fixture = await SQL_BACKEND_FIXTURES[name]();
     table = await fixture.table();
     [backend, otherBackend] = [fixture.open(), fixture.open()];
   }, 120_000);
@@ -44,11 +48,11 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
     expect(await table.swapHolders(key, seen, next, 'acquirer')).toBe(true);
 
     const overrides = { key, ...SHARED, permits: 1_000 };
-    const last = await granted(backend!, overrides);
-    expect(isBusy(await otherBackend!.acquire(request(overrides)))).toBe(true);
+    const last = await acquireOrFail(backend!, overrides);
+    expect(isBusy(await otherBackend!.acquire(createAcquireRequest(overrides)))).toBe(true);
     expect(await last.renew?.(LEASE_MS)).not.toBe(false);
     expect(await last.release({ used: 1 })).toBe(true);
-    await granted(otherBackend!, overrides);
+    await acquireOrFail(otherBackend!, overrides);
   });
 
   describe('notifies', () => {
@@ -67,7 +71,7 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
 
     it('a waiting writer', async () => {
       await expectNotified(async () => {
-        const reader = await granted(backend!, { key, ...SHARED });
+        const reader = await acquireOrFail(backend!, { key, ...SHARED });
         const { served } = waitFor(otherBackend!, { key });
         await untilReadersBlocked(backend!, key);
         return [served, () => reader.release({ used: 1 })];
@@ -76,7 +80,7 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
 
     it('a waiter for a permit', async () => {
       await expectNotified(async () => {
-        const permit = await granted(backend!, { key, ...SHARED, permits: 1 });
+        const permit = await acquireOrFail(backend!, { key, ...SHARED, permits: 1 });
         const { served } = waitFor(otherBackend!, { key, ...SHARED, permits: 1 });
         await untilHasWaiter(table, key);
         return [served, () => permit.release({ used: 1 })];
@@ -85,7 +89,7 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
 
     it('a reader that waits behind a writer that gives up', async () => {
       await expectNotified(async () => {
-        await granted(backend!, { key, ...SHARED });
+        await acquireOrFail(backend!, { key, ...SHARED });
         const writer = waitFor(otherBackend!, { key });
         await untilReadersBlocked(backend!, key);
         return [waitFor(backend!, { key, ...SHARED }).served, () => writer.giveUp()];
@@ -103,7 +107,7 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
     const { columns: holders } = SharedHolderList.fromRow(seen).withHolder('other', 2, 50);
     const next = { ...holders, turns: 1, isDurable: true, shouldNotify: false };
     expect(await table.swapHolders(key, seen, next, 'acquirer')).toBe(false);
-    expect(isBusy(await backend!.acquire(request({ key })))).toBe(true);
+    expect(isBusy(await backend!.acquire(createAcquireRequest({ key })))).toBe(true);
   });
 
   it('stops a holder that releases a permit and requests it again from always winning', async () => {
@@ -111,12 +115,12 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
     for (let round = 0; round < 20; round++) {
       key = randomUUID();
       const overrides = { key, ...SHARED, permits: 1 };
-      const permit = await granted(backend!, overrides);
+      const permit = await acquireOrFail(backend!, overrides);
       const freed = otherBackend!.freed?.(key, new AbortController().signal, undefined, overrides);
-      const next = freed?.then(() => otherBackend!.acquire(request(overrides)));
+      const next = freed?.then(() => otherBackend!.acquire(createAcquireRequest(overrides)));
       await untilHasWaiter(table, key);
       await permit.release({ used: 1 });
-      const results = [await backend!.acquire(request(overrides)), await next];
+      const results = [await backend!.acquire(createAcquireRequest(overrides)), await next];
       if (results[0] && isBusy(results[0])) handoffs++;
       for (const result of results) if (result && !isBusy(result)) await result.release({ used: 1 });
     }
@@ -129,14 +133,14 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
     const YIELD_MS = 100;
     const round = async (): Promise<void> => {
       key = randomUUID();
-      const held = await granted(backend!, { key });
+      const held = await acquireOrFail(backend!, { key });
       const served: { role: string; afterMs: number }[] = [];
       const since = performance.now();
       const waiting = [{ key, ...SHARED }, { key }].map(async (overrides) => {
         await waitFor(otherBackend!, overrides).served;
         served.push({ role: 'mode' in overrides ? 'reader' : 'writer', afterMs: performance.now() - since });
       });
-      await askUntil('a writer is waiting', async () => (await table.readStatus(key))?.isWriterWaiting === true);
+      await pollUntil('a writer is waiting', async () => (await table.readStatus(key))?.isWriterWaiting === true);
       await held.release({ used: 1 });
       await Promise.all(waiting);
       const { role, afterMs } = served[0]!;
@@ -147,7 +151,7 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
   });
 
   it('keeps a writer’s wait marker when a reader with a stale snapshot writes its own', async () => {
-    const held = await granted(backend!, { key });
+    const held = await acquireOrFail(backend!, { key });
     const seen = await table.readSnapshot(key, 'acquirer');
     await table.waitExclusive(key, { ttlMs: 5_000, refreshBelowMs: 2_500 });
     expect(await table.waitShared(key, seen!, 5_100)).toBe(true);
@@ -156,7 +160,7 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
   });
 
   it('keeps a permit waiter’s wait marker when a writer without a marker gives up', async () => {
-    const holder = await granted(backend!, { key, ...SHARED, permits: 1 });
+    const holder = await acquireOrFail(backend!, { key, ...SHARED, permits: 1 });
     const seen = await table.readSnapshot(key, 'acquirer');
     expect(await table.waitShared(key, seen!, 1_000)).toBe(true);
     await otherBackend!.abandon(key, randomUUID());
@@ -167,19 +171,19 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
   });
 
   it('writes the row again on a retry, because a server crash can lose a grant that was only read', async () => {
-    await granted(backend!, { key, ...SHARED });
+    await acquireOrFail(backend!, { key, ...SHARED });
     const overrides = { key, ...SHARED, owner: randomUUID() };
-    await granted(otherBackend!, overrides);
+    await acquireOrFail(otherBackend!, overrides);
     const before = await table.readSnapshot(key, 'acquirer');
     await sleep(5);
-    await granted(otherBackend!, overrides);
+    await acquireOrFail(otherBackend!, overrides);
     const after = await table.readSnapshot(key, 'acquirer');
     expect(after?.expiresAt).toBeGreaterThan(before!.expiresAt);
     expect(SharedHolderList.fromRow(after!).size).toBe(2);
   });
 
   it('treats a wait marker of version 0.1.0 as a writer’s, even if its value is even', async () => {
-    const reader = await granted(backend!, { key, ...SHARED });
+    const reader = await acquireOrFail(backend!, { key, ...SHARED });
     const seen = await table.readSnapshot(key, 'acquirer');
     const writeMarker = async (ms: number) => [
       await table.waitShared(key, seen!, ms),
@@ -194,7 +198,7 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
   });
 
   it('blocks readers for at most 2 s after a waiting writer has died', async () => {
-    const reader = await granted(backend!, { key, ...SHARED });
+    const reader = await acquireOrFail(backend!, { key, ...SHARED });
     // The limit applies even to the long TTL of a writer that has waited for a long time.
     expect(await table.waitExclusive(key, { ttlMs: 3_600_000, refreshBelowMs: 1_000_000 })).toMatchObject({
       isShared: true,
@@ -211,7 +215,7 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
   });
 
   it('admits readers immediately when a waiting writer shuts down', async () => {
-    const reader = await granted(backend!, { key, ...SHARED });
+    const reader = await acquireOrFail(backend!, { key, ...SHARED });
     const writer = new Locker(fixture.open());
     const waiting = writer.acquire(key, { wait: '1m' });
     await untilReadersBlocked(otherBackend!, key);
@@ -222,7 +226,7 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
   });
 
   it('admits readers immediately when a writer gives up just after it was woken', async () => {
-    const reader = await granted(backend!, { key, ...SHARED });
+    const reader = await acquireOrFail(backend!, { key, ...SHARED });
     await table.waitExclusive(key, { ttlMs: 2_000, refreshBelowMs: 1_500 });
     await otherBackend!.abandon(key, randomUUID());
     expect((await table.readStatus(key))?.wantedMs).toBeLessThanOrEqual(250);
@@ -230,16 +234,16 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
   });
 
   it('does not block readers with the wait markers of readers that waited for a dead holder', async () => {
-    await granted(backend!, { key, leaseMs: 200 });
+    await acquireOrFail(backend!, { key, leaseMs: 200 });
     const controller = new AbortController();
     const wait = [backend!, otherBackend!].map(async (client) =>
       client.freed?.(key, controller.signal, undefined, SHARED),
     );
     await Promise.all(wait);
-    await granted(backend!, { key, ...SHARED });
+    await acquireOrFail(backend!, { key, ...SHARED });
     // A reader that arrives together with the first reader would be admitted in any case.
     await sleep(100);
-    await expect(granted(otherBackend!, { key, ...SHARED })).resolves.toBeDefined();
+    await expect(acquireOrFail(otherBackend!, { key, ...SHARED })).resolves.toBeDefined();
     controller.abort();
   });
 
@@ -247,33 +251,33 @@ describe.each(SHARED_STORE_NAMES)('%s: shared locks', (name) => {
     ['readers among writers', 3, 1],
     ['writers among readers', 1, 3],
   ] as const;
-  it.each(oneEach(SHARED_STORE_NAMES.indexOf(name), WORKLOADS))(
+  it.each(oneInQuickRun(SQL_BACKEND_NAMES.indexOf(name), WORKLOADS))(
     'starves no process: %s in tight loops',
     async (_, writers, readers) => {
       const seconds = rounds('countingSeconds');
-      const counters = Array.from({ length: writers }, () => COUNTER);
-      const others = Array.from({ length: readers }, () => READER);
-      const { seen } = await countAndRead(fixture.url, counters, others, seconds);
+      const counters = Array.from({ length: writers }, () => COUNTER_SCRIPT);
+      const others = Array.from({ length: readers }, () => READER_SCRIPT);
+      const { seen } = await runCountersAndReaders(fixture.url, counters, others, seconds);
       for (const { reads, torn } of seen) {
         expect(torn).toBe(0);
         expect(reads).toBeGreaterThan(2.5 * seconds);
       }
     },
-    boundOfRounds(60_000),
+    timeoutForRounds(60_000),
   );
 });
 
 /** Resolves when new readers are refused. Readers that arrive together are admitted even if a writer is waiting. */
 async function untilReadersBlocked(client: LockBackend, key: string): Promise<void> {
-  await askUntil('readers are refused', async () => {
-    const result = await client.acquire(request({ key, ...SHARED }));
+  await pollUntil('readers are refused', async () => {
+    const result = await client.acquire(createAcquireRequest({ key, ...SHARED }));
     return isBusy(result) || !(await result.release({ used: 1 }));
   });
 }
 
 /** Resolves when the key has a wait marker. */
 async function untilHasWaiter(table: LockTable, key: string): Promise<void> {
-  await askUntil('a wait marker exists', async () => {
+  await pollUntil('a wait marker exists', async () => {
     return Number((await table.readStatus(key))?.wantedMs) > 0;
   });
 }
@@ -284,7 +288,7 @@ function waitFor(client: LockBackend, overrides: Partial<AcquireRequest>) {
   const since = performance.now();
   const wait = async (): Promise<void> => {
     while (!controller.signal.aborted) {
-      const result = await client.acquire(request({ ...overrides, since, mayWait: true }));
+      const result = await client.acquire(createAcquireRequest({ ...overrides, since, mayWait: true }));
       if (!isBusy(result)) {
         await result.release({ used: 1 });
         return;

@@ -1,4 +1,4 @@
-import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
 import { latency } from '../../support/proxy/toxics.js';
 import { isGrant } from '../../../lib/backends/sql/table/lock-table.js';
 
@@ -8,10 +8,10 @@ const OWNERS = ['a', 'b', 'c'];
 
 /** F25: opening a connection takes several round trips, which must not count against the lease. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: connections that are slow to open', (engine) => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start(engine);
+    fixture = await SqlFixture.start(engine);
   }, 120_000);
 
   afterAll(() => fixture.stop());

@@ -1,6 +1,6 @@
 import { typeorm } from '../../../lib/backends/typeorm/index.js';
-import { SqlStage } from '../../support/stages/sql.stage.js';
-import { SupavisorStandIn } from '../../support/servers/supavisor-stand-in.js';
+import { SqlFixture } from '../../support/stages/sql.stage.js';
+import { FakeSupavisor } from '../../support/servers/supavisor-stand-in.js';
 
 const TRANSIENT_ERRORS = [
   '(EMAXCONN) max client connections reached, limit: 200',
@@ -17,12 +17,12 @@ const TRANSIENT_ERRORS = [
 const MANY_REFUSALS = 1_000;
 
 describe('postgres: behind a fake Supavisor (the Supabase pooler) that refuses clients', () => {
-  let fixture: SqlStage;
-  let pooler: SupavisorStandIn;
+  let fixture: SqlFixture;
+  let pooler: FakeSupavisor;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start('postgres');
-    pooler = await SupavisorStandIn.start(fixture.server.url);
+    fixture = await SqlFixture.start('postgres');
+    pooler = await FakeSupavisor.start(fixture.server.url);
   }, 120_000);
 
   afterAll(async () => {

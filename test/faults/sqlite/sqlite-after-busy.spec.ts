@@ -3,7 +3,7 @@ import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: an operation that found the file busy', (engine) => {
   it('leaves no transaction open, so that later grants are committed', async () => {
-    const file = await LockFile.make({ engine });
+    const file = await LockFile.create({ engine });
     const [table, other] = [await file.table(), file.connect()];
     const operations = [
       () => table.acquire('new', 'o', 1, 60_000),

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LockFile, granted, request } from '../../support/stages/sqlite.lock-file.js';
+import { LockFile, acquireOrFail, createAcquireRequest } from '../../support/stages/sqlite.lock-file.js';
 import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { DEFAULT_SQLITE_DRIVER, SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
@@ -24,7 +24,7 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
   let writer: ChildProcess | undefined;
 
   beforeEach(async () => {
-    file = await LockFile.make({ engine });
+    file = await LockFile.create({ engine });
     await file.open().ping();
   });
 
@@ -42,7 +42,7 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
     await retryOnStall(async () => {
       // A retry needs a file without the locks of the previous attempt.
       await file.remove();
-      file = await LockFile.make({ engine });
+      file = await LockFile.create({ engine });
       await file.open().ping();
       const { delayMs, limitMs } = await measureEventLoopDelay();
       assertInTime('The longest turn of the event loop', delayMs, limitMs);
@@ -53,9 +53,9 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
   async function measureEventLoopDelay(): Promise<{ delayMs: number; limitMs: number }> {
     const backend = file.open();
     const [renewed, released, abandoned] = [
-      await granted(backend, { key: 'renewed' }),
-      await granted(backend, { key: 'released' }),
-      await granted(backend, { key: 'abandoned', owner: 'lost' }),
+      await acquireOrFail(backend, { key: 'renewed' }),
+      await acquireOrFail(backend, { key: 'released' }),
+      await acquireOrFail(backend, { key: 'abandoned', owner: 'lost' }),
     ];
     expect(abandoned.count).toBe(1);
     const { delayMs: baselineMs } = await withSchedulerDelay(() => sleep(HOLD_MS));
@@ -64,7 +64,7 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
     const track = <T>(name: string, work: Promise<T>): Promise<T> => work.finally(() => settled.push(name));
     const { result, delayMs } = await withSchedulerDelay(async () => {
       const operations = Promise.all([
-        track('acquire', granted(backend)),
+        track('acquire', acquireOrFail(backend)),
         track('renew', renewed.renew!(60_000)),
         track('release', released.release({ used: 1 })),
         track('abandon', backend.abandon('abandoned', 'lost')),
@@ -86,11 +86,11 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
 
   it('fails with a transient, not-applied error if the file stays locked for too long', async () => {
     const backend = file.open();
-    const hold = await granted(backend, { key: 'held' });
+    const hold = await acquireOrFail(backend, { key: 'held' });
     await startWriting();
     const expected = { code: 'LOCK_BACKEND', outcome: 'not-applied', transient: true };
     const renewal = hold.renew!(600);
-    const refused = backend.acquire(request());
+    const refused = backend.acquire(createAcquireRequest());
     await expect(renewal).rejects.toMatchObject({ ...expected, key: 'held' });
     await expect(refused).rejects.toMatchObject({ ...expected, key: 'order', message: expect.stringMatching(/busy/) });
     writer?.send('commit');
@@ -99,7 +99,7 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
   });
 
   it('waits for the write lock while initialising a new file', async () => {
-    const fresh = await LockFile.make({ engine });
+    const fresh = await LockFile.create({ engine });
     fresh.execute('CREATE TABLE theirs (x)');
     const [backend, path] = [fresh.open(), fresh.path];
     writer = spawn(process.execPath, ['-e', WRITER, path], { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
@@ -107,7 +107,7 @@ describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the
     const opened = backend.ping();
     setTimeout(() => writer?.send('commit'), HOLD_MS);
     await expect(opened).resolves.toBeUndefined();
-    await granted(backend);
+    await acquireOrFail(backend);
     await fresh.remove();
   });
 });

@@ -1,8 +1,8 @@
 // Acquires new keys until the backend fails, then prints the granted keys and the error. A file size limit simulates a
 // full disk.
-import { openStore } from '../../support/processes/open-store.mjs';
+import { openBackend } from '../../support/processes/open-store.mjs';
 
-const backend = await openStore(process.argv[2]);
+const backend = await openBackend(process.argv[2]);
 const { signal } = new AbortController();
 const granted = [];
 let error;

@@ -8,7 +8,7 @@ const execute = promisify(execFile);
 /** The COMMIT fails after the statement has returned its row, so a grant must only count once the COMMIT succeeds. */
 describe.each(SQLITE_ENGINES)('F48: sqlite on %s: the disk is full', (engine) => {
   it('throws a backend error, and every reported grant is in the file', async () => {
-    const file = await LockFile.make({ engine });
+    const file = await LockFile.create({ engine });
     const limited = `trap '' XFSZ; ulimit -f 200; exec "$0" "$@"`;
     const child = ['test/faults/sqlite/sqlite-full.child.mjs', file.url];
     const { stdout } = await execute('/bin/sh', ['-c', limited, process.execPath, ...child], { env: {} });

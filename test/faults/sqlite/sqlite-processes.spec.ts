@@ -1,15 +1,15 @@
 import { LockFile } from '../../support/stages/sqlite.lock-file.js';
-import { COUNTER, countTogether, expectTurnsForAll } from '../../support/processes/count-together.js';
-import { boundOfRounds, rounds, some } from '../../support/rounds.js';
+import { COUNTER_SCRIPT, runCounterProcesses, expectNoStarvation } from '../../support/processes/count-together.js';
+import { timeoutForRounds, rounds, firstInQuickRun } from '../../support/rounds.js';
 import { HAS_BETTER_SQLITE3 } from '../../support/clients/sqlite-engines.js';
 
-const PROCESSES = [COUNTER, COUNTER, COUNTER, COUNTER];
+const PROCESSES = [COUNTER_SCRIPT, COUNTER_SCRIPT, COUNTER_SCRIPT, COUNTER_SCRIPT];
 
 describe('sqlite, used by several processes', () => {
   let file: LockFile;
 
   beforeEach(async () => {
-    file = await LockFile.make();
+    file = await LockFile.create();
   });
 
   afterEach(() => file.remove());
@@ -19,13 +19,13 @@ describe('sqlite, used by several processes', () => {
     ['better-sqlite3', ['sqlite']],
     ['libsql', ['libsql']],
   ] as const;
-  it.each(HAS_BETTER_SQLITE3 ? some(DRIVERS) : DRIVERS.slice(-1))(
+  it.each(HAS_BETTER_SQLITE3 ? firstInQuickRun(DRIVERS) : DRIVERS.slice(-1))(
     'loses no increment of a counter that only the lock protects, starves no process, and lets each exit: %s',
     async (_drivers, schemes) => {
       const urls = schemes.map((scheme) => `${scheme}:${file.path}`);
-      expectTurnsForAll(await countTogether(urls, PROCESSES, rounds('countingSeconds')));
+      expectNoStarvation(await runCounterProcesses(urls, PROCESSES, rounds('countingSeconds')));
       expect(file.count('owner IS NOT NULL')).toBe(0);
     },
-    boundOfRounds(60_000),
+    timeoutForRounds(60_000),
   );
 });

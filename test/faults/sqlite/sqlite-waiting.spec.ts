@@ -5,14 +5,14 @@ import { WakeFiles } from '../../../lib/backends/sql/sqlite/wake-files.js';
 import { Contender } from '../../support/processes/contender.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
-import { LockFile, granted, request } from '../../support/stages/sqlite.lock-file.js';
+import { LockFile, acquireOrFail, createAcquireRequest } from '../../support/stages/sqlite.lock-file.js';
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: waking waiters', (engine) => {
   const ROUNDS = 200;
   let file: LockFile;
 
   beforeEach(async () => {
-    file = await LockFile.make({ engine });
+    file = await LockFile.create({ engine });
   });
 
   afterEach(() => file.remove());
@@ -42,11 +42,11 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: waking waiters', (engine) => {
     const [releaser, other] = [file.open(), file.open()];
     let handoffs = 0;
     for (let round = 0; round < 40; round++) {
-      const hold = await granted(releaser);
-      const next = other.freed?.('order', new AbortController().signal).then(() => granted(other));
+      const hold = await acquireOrFail(releaser);
+      const next = other.freed?.('order', new AbortController().signal).then(() => acquireOrFail(other));
       while (file.count('wanted_until > 0') === 0) await sleep(1);
       await hold.release({ used: 1 });
-      const again = await releaser.acquire(request());
+      const again = await releaser.acquire(createAcquireRequest());
       if ('busy' in again) {
         handoffs++;
         await (await next)?.release({ used: 1 });
@@ -62,23 +62,23 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: waking waiters', (engine) => {
 
   it('skips the fairness delay if there is no waiter, or if the caller has aborted', async () => {
     const backend = file.open();
-    const hold = await granted(backend);
+    const hold = await acquireOrFail(backend);
     await hold.release({ used: 1 });
-    const uncontended = await runInSameIteration(() => granted(backend));
+    const uncontended = await runInSameIteration(() => acquireOrFail(backend));
     expect(uncontended.inTime).toBe(true);
 
     file.execute("UPDATE nestjs_locked SET wanted_until = unixepoch('subsec') * 1000 + 60000");
     await uncontended.result.release({ used: 1 });
-    const contended = await runInSameIteration(() => granted(backend, { signal: AbortSignal.abort() }));
+    const contended = await runInSameIteration(() => acquireOrFail(backend, { signal: AbortSignal.abort() }));
     expect(contended.inTime).toBe(true);
   });
 
   it('keeps a wait marker when a lease expires, because no waiter was notified', async () => {
     const [releaser, other] = [file.open(), file.open()];
-    await granted(releaser, { leaseMs: 50 });
+    await acquireOrFail(releaser, { leaseMs: 50 });
     file.execute("UPDATE nestjs_locked SET wanted_until = unixepoch('subsec') * 1000 + 60000");
     await sleep(60);
-    await granted(other);
+    await acquireOrFail(other);
     expect(file.count("wanted_until > unixepoch('subsec') * 1000 + 30000")).toBe(1);
   });
 });
@@ -88,7 +88,7 @@ describe('sqlite: wake files', () => {
   let [listening, notifying]: WakeFiles[] = [];
 
   beforeEach(async () => {
-    file = await LockFile.make();
+    file = await LockFile.create();
     listening = new WakeFiles(`${file.path}-wake`);
     notifying = new WakeFiles(`${file.path}-wake`);
   });

@@ -1,9 +1,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { isLockError } from '../../../lib/core/contract/errors.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
 
 const SESSION_MS = 6_000;
 const KEYS = Array.from({ length: rounds('crowdedKeys') }, (_, n) => `order-${String(n)}`);
@@ -21,10 +21,10 @@ function heapUsed(): number {
 
 /** Half of the waiters give up, and half of the rest are killed. */
 describe(`F60: zookeeper: 100 waiters on each of ${KEYS.length} keys`, () => {
-  let fixture: ZookeeperStage;
+  let fixture: ZookeeperFixture;
 
   beforeAll(async () => {
-    fixture = await ZookeeperStage.start(SESSION_MS);
+    fixture = await ZookeeperFixture.start(SESSION_MS);
   }, 120_000);
   afterAll(() => fixture.stop());
 
@@ -32,7 +32,7 @@ describe(`F60: zookeeper: 100 waiters on each of ${KEYS.length} keys`, () => {
     const [holder, survivor] = [fixture.locker(), fixture.locker()];
     const held = await Promise.all(KEYS.map((key) => holder.acquire(key, OPTIONS)));
     const victim = await fixture.contender();
-    await Promise.all(KEYS.map((key) => victim.waitInLine(key, CALLERS.killed, OPTIONS)));
+    await Promise.all(KEYS.map((key) => victim.startLocalWaiters(key, CALLERS.killed, OPTIONS)));
     let [served, aborted] = [0, 0];
     const waiting = KEYS.flatMap((key) => {
       const controller = new AbortController();
@@ -52,7 +52,7 @@ describe(`F60: zookeeper: 100 waiters on each of ${KEYS.length} keys`, () => {
         }),
       ),
     );
-    await askUntil(
+    await pollUntil(
       'all processes are queued',
       async () => (await fixture.lockNodes()).length === PROCESSES * KEYS.length,
     );
@@ -74,8 +74,8 @@ describe(`F60: zookeeper: 100 waiters on each of ${KEYS.length} keys`, () => {
       expect(aborted).toBe(KEYS.length * CALLERS.aborted);
       expect(watches).toBeLessThanOrEqual(PROCESSES * KEYS.length + PROCESSES);
       expect(await fixture.lockNodes()).toEqual([]);
-      await askUntil('the memory is freed', () => Promise.resolve(heapUsed() < 1.1 * before));
+      await pollUntil('the memory is freed', () => Promise.resolve(heapUsed() < 1.1 * before));
     },
-    boundOfRounds(180_000),
+    timeoutForRounds(180_000),
   );
 });

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import type { Locker } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { connected } from '../../support/clients/connected.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { ensureConnected } from '../../support/clients/connected.js';
 import type { Contender } from '../../support/processes/contender.js';
 import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import type { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
-import { EnsembleStage } from '../../support/stages/zookeeper-ensemble.stage.js';
+import { EnsembleFixture } from '../../support/stages/zookeeper-ensemble.stage.js';
 
 const SESSION_MS = 6_000;
 const PROCESSES = 3;
@@ -15,11 +15,11 @@ const OPTIONS = { lease: 10_000, wait: 30_000 };
 
 /** F40, F44: locks keep working while servers are killed. */
 describe('zookeeper: an ensemble', () => {
-  let fixture: EnsembleStage;
+  let fixture: EnsembleFixture;
   let key: string;
 
   beforeAll(async () => {
-    fixture = await EnsembleStage.start(SESSION_MS);
+    fixture = await EnsembleFixture.start(SESSION_MS);
   }, 120_000);
   beforeEach(() => {
     key = randomUUID();
@@ -28,22 +28,22 @@ describe('zookeeper: an ensemble', () => {
   afterAll(() => fixture.stop());
 
   it('grants locks again within a second after the leader is killed, and keeps leases, queue entries and token order', async () => {
-    const createLocker = (): Promise<Locker> => connected(fixture.locker());
+    const createLocker = (): Promise<Locker> => ensureConnected(fixture.locker());
     const [holder, waiter, other] = await Promise.all([createLocker(), createLocker(), createLocker()]);
     const lease = await holder.acquire(key);
     const waiting = waiter.acquire(key, OPTIONS);
     await other.using(`${key}-other`, () => Promise.resolve());
-    await askUntil('the waiter is queued', async () => (await fixture.queued(key)) === 2);
+    await pollUntil('the waiter is queued', async () => (await fixture.queueLength(key)) === 2);
     let killed: ZookeeperServer | undefined;
     await retryOnStall(async (resetStall) => {
       await killed?.restart('kept');
-      if (killed) await fixture.ensemble.complete();
+      if (killed) await fixture.ensemble.untilAllServing();
       const leader = (killed = await fixture.ensemble.leader());
       await resetStall();
       const { result: tookMs, delayMs } = await withSchedulerDelay(async () => {
         const since = performance.now();
         await leader.kill();
-        await askUntil('a lock is granted', () => other.using(`${key}-other`, OPTIONS, () => Promise.resolve(true)));
+        await pollUntil('a lock is granted', () => other.using(`${key}-other`, OPTIONS, () => Promise.resolve(true)));
         return performance.now() - since;
       });
       assertInTime('The first grant after the kill', tookMs, 1_000 + 10 * delayMs);
@@ -53,20 +53,20 @@ describe('zookeeper: an ensemble', () => {
     const next = await waiting;
     expect(next.token).toBeGreaterThan(lease.token);
     expect(await next.release()).toEqual({ released: true });
-    expect(await fixture.queued(key)).toBe(0);
+    expect(await fixture.queueLength(key)).toBe(0);
     await killed?.restart('kept');
   }, 60_000);
 
   it('keeps leases when all servers are killed and restarted', async () => {
-    const locker = await connected(fixture.locker({ sessionMs: 30_000 }));
+    const locker = await ensureConnected(fixture.locker({ sessionMs: 30_000 }));
     const lease = await locker.acquire(key);
     const { servers } = fixture.ensemble;
     await Promise.all(servers.map((server) => server.kill()));
-    await askUntil('the lease is suspect', () => Promise.resolve(lease.state === 'suspect'));
+    await pollUntil('the lease is suspect', () => Promise.resolve(lease.state === 'suspect'));
     await Promise.all(servers.map((server) => server.restart('kept')));
-    await askUntil('the lease is held again', () => Promise.resolve(lease.state === 'held'));
+    await pollUntil('the lease is held again', () => Promise.resolve(lease.state === 'held'));
     expect(lease.signal.aborted).toBe(false);
-    expect(await fixture.queued(key)).toBe(1);
+    expect(await fixture.queueLength(key)).toBe(1);
     expect(await lease.release()).toEqual({ released: true });
   }, 60_000);
 
@@ -92,15 +92,15 @@ describe('zookeeper: an ensemble', () => {
       const before = tokens.length;
       await Promise.race([
         all,
-        askUntil('the processes keep taking turns', () => Promise.resolve(tokens.length > before + TURNS)),
+        pollUntil('the processes keep taking turns', () => Promise.resolve(tokens.length > before + TURNS)),
       ]);
       await server.restart('kept');
-      await fixture.ensemble.complete();
+      await fixture.ensemble.untilAllServing();
     }
     isStopped = true;
     await all;
     expect(tokens).toEqual(tokens.toSorted((a, b) => (a < b ? -1 : 1)));
-    expect(await fixture.queued(key)).toBe(0);
+    expect(await fixture.queueLength(key)).toBe(0);
   }, 120_000);
 });
 

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { isBusy } from '../../../lib/core/contract/backend.js';
 import type { Locker } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { lost } from '../../support/lost.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { untilLost } from '../../support/lost.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { answerWith, asksFor, refusing } from '../../support/proxy/zookeeper-messages.js';
-import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
+import { injectError, containsRequest, createErrorFilter } from '../../support/proxy/zookeeper-messages.js';
+import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
 
 const SESSION_MS = 2_000;
 const SYSTEM_ERROR = -1;
@@ -19,13 +19,13 @@ const THROTTLED = -127;
 const UNKNOWN_CODE = -999;
 
 describe('zookeeper: error replies', () => {
-  let fixture: ZookeeperStage;
+  let fixture: ZookeeperFixture;
   let proxy: TcpProxy;
   let locker: Locker;
   let key: string;
 
   beforeAll(async () => {
-    fixture = await ZookeeperStage.start(SESSION_MS);
+    fixture = await ZookeeperFixture.start(SESSION_MS);
   }, 120_000);
   beforeEach(async () => {
     key = randomUUID();
@@ -38,7 +38,7 @@ describe('zookeeper: error replies', () => {
     'handles error %i, which the driver does not know, like any other error',
     async (code) => {
       const lease = await locker.acquire(`${key}-other`);
-      answerWith(proxy, 'create', code, { times: code === SESSION_MOVED ? 1 : Infinity });
+      injectError(proxy, 'create', code, { times: code === SESSION_MOVED ? 1 : Infinity });
       const { outcome } = await locker.tryAcquire(key).then(
         () => ({ outcome: 'granted' }),
         (error: unknown) => ({ outcome: (error as { code: string }).code }),
@@ -47,7 +47,7 @@ describe('zookeeper: error replies', () => {
       // A session that has moved continues on a new connection.
       expect(outcome).toBe(code === SESSION_MOVED ? 'granted' : 'LOCK_BACKEND');
       expect(await lease.release()).toEqual({ released: true });
-      await askUntil(
+      await pollUntil(
         'no stray node is left',
         async () => (await fixture.queue(key)).length <= (outcome === 'granted' ? 1 : 0),
       );
@@ -58,10 +58,10 @@ describe('zookeeper: error replies', () => {
     'fails only the %s request that gets an unknown error code',
     async (operation) => {
       const other = await locker.acquire(`${key}-other`);
-      const countRejected = answerWith(proxy, operation, UNKNOWN_CODE, { times: 1, isDone: false });
+      const countRejected = injectError(proxy, operation, UNKNOWN_CODE, { times: 1, isApplied: false });
       await locker.using(key, () => Promise.resolve()).catch(() => undefined);
-      await askUntil('the request was rejected', () => Promise.resolve(countRejected() > 0));
-      await askUntil('no node is left', async () => (await fixture.queue(key)).length === 0);
+      await pollUntil('the request was rejected', () => Promise.resolve(countRejected() > 0));
+      await pollUntil('no node is left', async () => (await fixture.queue(key)).length === 0);
       other.assertHeld();
       expect(await other.release()).toEqual({ released: true });
     },
@@ -71,7 +71,7 @@ describe('zookeeper: error replies', () => {
     'retries a deletion that fails with the transient error %i until it succeeds',
     async (code) => {
       const lease = await locker.acquire(key);
-      const countRejected = answerWith(proxy, 'remove', code, { times: 3, isDone: false });
+      const countRejected = injectError(proxy, 'remove', code, { times: 3, isApplied: false });
       expect(await lease.release()).toEqual({ released: true });
       expect(countRejected()).toBe(3);
       expect(await fixture.queue(key)).toEqual([]);
@@ -80,8 +80,8 @@ describe('zookeeper: error replies', () => {
 
   it('keeps retrying a deletion when the first heartbeat on a new connection is rejected', async () => {
     const lease = await locker.acquire(key);
-    const lostReply = proxy.dropNextReply((request) => asksFor(request, 'remove'));
-    const countRejected = answerWith(proxy, 'setData', THROTTLED, { times: 1, isDone: false });
+    const lostReply = proxy.dropNextReply((request) => containsRequest(request, 'remove'));
+    const countRejected = injectError(proxy, 'setData', THROTTLED, { times: 1, isApplied: false });
     const released = lease.release();
     await lostReply;
     expect(await released).toEqual({ released: true });
@@ -90,13 +90,13 @@ describe('zookeeper: error replies', () => {
 
   it('does not treat an error that a follower can produce alone as proof that the session is alive', async () => {
     const lease = await locker.acquire(key);
-    answerWith(proxy, 'setData', THROTTLED, { isDone: false });
-    expect(await lost(lease)).toMatchObject({ code: 'LOCK_LOST' });
+    injectError(proxy, 'setData', THROTTLED, { isApplied: false });
+    expect(await untilLost(lease)).toMatchObject({ code: 'LOCK_LOST' });
   });
 
   it('ends the session on a session-expired error, and continues the acquisition in a new session', async () => {
     const other = await locker.acquire(`${key}-other`);
-    answerWith(proxy, 'create', SESSION_EXPIRED, { times: 1, isDone: false });
+    injectError(proxy, 'create', SESSION_EXPIRED, { times: 1, isApplied: false });
     const lease = await locker.acquire(key, { wait: '10s' });
     expect(other.signal.aborted).toBe(true);
     expect(await fixture.queue(key)).toHaveLength(1);
@@ -105,23 +105,23 @@ describe('zookeeper: error replies', () => {
 
   it('recreates a parent node that disappears right after its creation, up to a limit', async () => {
     await locker.using(`${key}-other`, () => Promise.resolve());
-    const countRejected = answerWith(proxy, 'create', NO_NODE, { about: '-lock-', times: 5, isDone: false });
+    const countRejected = injectError(proxy, 'create', NO_NODE, { containing: '-lock-', times: 5, isApplied: false });
     const lease = await locker.acquire(key);
     expect(countRejected()).toBe(5);
     expect(await fixture.queue(key)).toHaveLength(1);
     await lease.release();
-    answerWith(proxy, 'create', NO_NODE, { about: '-lock-', isDone: false });
+    injectError(proxy, 'create', NO_NODE, { containing: '-lock-', isApplied: false });
     await expect(locker.tryAcquire(`${key}-2`)).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied' });
   });
 
   describe('with a missing permission', () => {
     it('leaves no node in a queue that it cannot read', async () => {
       await locker.using(key, () => Promise.resolve());
-      await fixture.admin.make(`/locks/${key}`);
-      await fixture.admin.allow(`/locks/${key}`, 'cda');
+      await fixture.admin.createPath(`/locks/${key}`);
+      await fixture.admin.setPermissions(`/locks/${key}`, 'cda');
       for (let i = 0; i < 2; i++)
         await expect(locker.tryAcquire(key)).rejects.toMatchObject({ code: 'LOCK_BACKEND', transient: false });
-      await askUntil('no node is left', async () => (await fixture.admin.childCount(`/locks/${key}`)) === 0);
+      await pollUntil('no node is left', async () => (await fixture.admin.childCount(`/locks/${key}`)) === 0);
     });
 
     it('reports a denied deletion, and deletes the node once the permission is restored', async () => {
@@ -129,15 +129,15 @@ describe('zookeeper: error replies', () => {
       const owner = { owner: randomUUID(), leaseMs: 10_000, turns: 1, mode: 'exclusive' as const };
       const hold = await fixture.open(proxy.url).acquire({ ...owner, key, signal, mayWait: false });
       if (isBusy(hold)) throw new Error('Expected a grant, but the key is busy.');
-      await fixture.admin.allow(`/locks/${key}`, 'rwca');
+      await fixture.admin.setPermissions(`/locks/${key}`, 'rwca');
       await expect(hold.release({ used: 1 })).rejects.toMatchObject({
         code: 'LOCK_BACKEND',
         message: expect.stringContaining('ZooKeeper denied access to a znode'),
         cause: { message: 'ZooKeeper returned error noAuth (-102).' },
       });
       expect(await fixture.queue(key)).toHaveLength(1);
-      await fixture.admin.allow(`/locks/${key}`, 'rwcda');
-      await askUntil('the node is deleted', async () => (await fixture.queue(key)).length === 0);
+      await fixture.admin.setPermissions(`/locks/${key}`, 'rwcda');
+      await pollUntil('the node is deleted', async () => (await fixture.queue(key)).length === 0);
     });
   });
 
@@ -146,13 +146,14 @@ describe('zookeeper: error replies', () => {
     const { signal } = new AbortController();
     const backend = fixture.open(proxy.url);
     const holder = await fixture.locker().acquire(key);
-    const refusal = refusing('remove', THROTTLED, { times: 6, isDone: false });
+    const refusal = createErrorFilter('remove', THROTTLED, { times: 6, isApplied: false });
     proxy.filter(refusal.filter);
     expect(isBusy(await backend.acquire({ ...request, signal, mayWait: false }))).toBe(true);
     const [, oldNode] = await fixture.queue(key);
     const cut = new Promise<void>((resolve) => {
       proxy.filter((direction, chunk) => {
-        if (direction === 'toClient' || !asksFor(chunk, 'create', '-lock-')) return refusal.filter(direction, chunk);
+        if (direction === 'toClient' || !containsRequest(chunk, 'create', '-lock-'))
+          return refusal.filter(direction, chunk);
         proxy.filter(refusal.filter);
         setImmediate(() => {
           proxy.cut();
@@ -165,7 +166,7 @@ describe('zookeeper: error replies', () => {
     await cut;
     await holder.release();
     expect(isBusy(await waiting)).toBe(false);
-    await askUntil('the old node is deleted', async () => !(await fixture.queue(key)).includes(oldNode as string));
+    await pollUntil('the old node is deleted', async () => !(await fixture.queue(key)).includes(oldNode as string));
     expect(await fixture.queue(key)).toHaveLength(1);
   });
 });

@@ -2,11 +2,11 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClientSettings, LockProcess } from '../../support/lock-clients/lock-process.js';
-import { LockProcesses } from '../../support/lock-clients/lock-processes.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { LockProcessPool } from '../../support/lock-clients/lock-processes.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
 import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
 
 const RUNS = rounds('foreignRounds');
 const MAX_RUNS = 10;
@@ -24,16 +24,16 @@ describe('one ZooKeeper path shared by Node.js, Java and Python', () => {
   let server: ZookeeperServer;
   let admin: ZookeeperAdmin;
   let folder: string;
-  let processes: LockProcesses;
+  let processes: LockProcessPool;
   let clients: readonly LockProcess[];
 
   beforeAll(async () => {
     server = await ZookeeperServer.start();
-    processes = new LockProcesses(server.url);
+    processes = new LockProcessPool(server.url);
     admin = await ZookeeperAdmin.connect(server.address);
     folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-interop-'));
   }, 300_000);
-  afterEach(() => processes.takeBack());
+  afterEach(() => processes.returnAll());
   afterAll(async () => {
     await processes.stop();
     await admin.close();
@@ -49,19 +49,19 @@ describe('one ZooKeeper path shared by Node.js, Java and Python', () => {
    * Creates a persistent parent. The server deletes an empty container node, and kazoo fails if that happens between
    * two of its steps.
    */
-  const createParent = (key: string): Promise<void> => admin.make(`/shared/${key}`);
+  const createParent = (key: string): Promise<void> => admin.createPath(`/shared/${key}`);
 
   /** Lets every client append its name to a file under the lock. Returns the names in order. */
   async function appendNames(key: string): Promise<string[]> {
     const file = join(folder, key);
     await writeFile(file, '');
     await createParent(key);
-    await Promise.all(clients.map((member) => member.sign({ key, file, workers: WORKERS, times: TIMES })));
+    await Promise.all(clients.map((member) => member.appendName({ key, file, workers: WORKERS, times: TIMES })));
     return (await readFile(file, 'utf8')).split('\n').slice(0, -1);
   }
 
   function untilQueued(key: string, length: number): Promise<void> {
-    return askUntil(
+    return pollUntil(
       `${String(length)} nodes are queued for ${key}`,
       async () => (await admin.children(`/shared/${key}`)).length === length,
     );
@@ -79,7 +79,7 @@ describe('one ZooKeeper path shared by Node.js, Java and Python', () => {
         expect(new Set(handoffs).size).toBe(new Set(EXPECTED_NAMES).size);
       }
     },
-    boundOfRounds(120_000),
+    timeoutForRounds(120_000),
   );
 
   it(
@@ -93,7 +93,7 @@ describe('one ZooKeeper path shared by Node.js, Java and Python', () => {
       }
       expect(missing).toBeGreaterThan(0);
     },
-    boundOfRounds(120_000),
+    timeoutForRounds(120_000),
   );
 
   it.each(['curator', 'kazoo'] as const)(
@@ -102,22 +102,22 @@ describe('one ZooKeeper path shared by Node.js, Java and Python', () => {
       await start([{ client: 'nestjs-locked' }, { client }, { client: 'nestjs-locked' }]);
       await createParent('turns');
       const [first, foreign, last] = clients as [LockProcess, LockProcess, LockProcess];
-      expect(await first.take('turns', 0)).toBe(true);
-      expect(await foreign.take('turns', 0)).toBe(false);
+      expect(await first.acquire('turns', 0)).toBe(true);
+      expect(await foreign.acquire('turns', 0)).toBe(false);
       const granted: string[] = [];
-      const second = foreign.take('turns', 10_000).then(() => granted.push('foreign'));
+      const second = foreign.acquire('turns', 10_000).then(() => granted.push('foreign'));
       await untilQueued('turns', 2);
-      const third = last.take('turns', 10_000).then(() => granted.push('ours'));
+      const third = last.acquire('turns', 10_000).then(() => granted.push('ours'));
       await untilQueued('turns', 3);
-      await first.giveBack('turns');
+      await first.release('turns');
       await second;
-      expect(await first.take('turns', 0)).toBe(false);
-      await foreign.giveBack('turns');
+      expect(await first.acquire('turns', 0)).toBe(false);
+      await foreign.release('turns');
       await third;
-      await last.giveBack('turns');
+      await last.release('turns');
       expect(granted).toEqual(['foreign', 'ours']);
     },
-    boundOfRounds(60_000),
+    timeoutForRounds(60_000),
   );
 
   it.each(['curator', 'kazoo'] as const)(
@@ -127,21 +127,21 @@ describe('one ZooKeeper path shared by Node.js, Java and Python', () => {
       const key = `shared-with-${client}`;
       await createParent(key);
       const [first, foreign, last] = clients as [LockProcess, LockProcess, LockProcess];
-      expect(await first.take(key, 0, 'shared')).toBe(true);
-      expect(await last.take(key, 0, 'shared')).toBe(true);
-      expect(await foreign.take(key, 0)).toBe(false);
+      expect(await first.acquire(key, 0, 'shared')).toBe(true);
+      expect(await last.acquire(key, 0, 'shared')).toBe(true);
+      expect(await foreign.acquire(key, 0)).toBe(false);
       let isGranted = false;
-      const waiting = foreign.take(key, 10_000).then(() => (isGranted = true));
+      const waiting = foreign.acquire(key, 10_000).then(() => (isGranted = true));
       await untilQueued(key, 3);
-      await last.giveBack(key);
+      await last.release(key);
       await untilQueued(key, 2);
       expect(isGranted).toBe(false);
-      await first.giveBack(key);
+      await first.release(key);
       await waiting;
-      expect(await first.take(key, 0, 'shared')).toBe(false);
-      await foreign.giveBack(key);
-      expect(await first.take(key, 0, 'shared')).toBe(true);
+      expect(await first.acquire(key, 0, 'shared')).toBe(false);
+      await foreign.release(key);
+      expect(await first.acquire(key, 0, 'shared')).toBe(true);
     },
-    boundOfRounds(60_000),
+    timeoutForRounds(60_000),
   );
 });

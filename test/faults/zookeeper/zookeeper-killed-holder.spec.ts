@@ -3,8 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { TICK_MS } from '../../support/servers/zookeeper-kind.js';
 import type { Contender } from '../../support/processes/contender.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
-import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
 
 const SESSION_MS = 1_500;
 /** A holder relies on its session for two thirds of the timeout after a heartbeat, so it survives a shorter pause. */
@@ -14,10 +14,10 @@ const OPTIONS = { lease: 10_000, wait: 30_000 };
 
 /** F01: the lock of a killed process passes to the next waiter when the session expires. */
 describe('zookeeper: kill -9 of the holder', () => {
-  let fixture: ZookeeperStage;
+  let fixture: ZookeeperFixture;
 
   beforeAll(async () => {
-    fixture = await ZookeeperStage.start(SESSION_MS);
+    fixture = await ZookeeperFixture.start(SESSION_MS);
   }, 120_000);
   afterAll(() => fixture.stop());
 
@@ -66,6 +66,6 @@ describe('zookeeper: kill -9 of the holder', () => {
       const waiters = [await fixture.contender(longSessionUrl), await fixture.contender(longSessionUrl)] as const;
       for (let round = 0; round < ROUNDS; round++) await retryOnStall((resetStall) => killHolder(waiters, resetStall));
     },
-    boundOfRounds(120_000),
+    timeoutForRounds(120_000),
   );
 });

@@ -1,30 +1,30 @@
 import { randomUUID } from 'node:crypto';
 import { type Locker } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { connected } from '../../support/clients/connected.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { ensureConnected } from '../../support/clients/connected.js';
 import type { Direction } from '../../support/proxy/toxic.js';
 import { cutAtByte } from '../../support/proxy/toxics.js';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { asksFor } from '../../support/proxy/zookeeper-messages.js';
-import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
+import { containsRequest } from '../../support/proxy/zookeeper-messages.js';
+import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
 
 const BYTES_APART = rounds('bytesBetweenCuts');
 
 /** F22-F24: the connection breaks before the reply arrives, or before the server has received the whole request. */
 describe('zookeeper: a connection is cut', () => {
-  let fixture: ZookeeperStage;
+  let fixture: ZookeeperFixture;
   let proxy: TcpProxy;
   let locker: Locker;
   let key: string;
 
   beforeAll(async () => {
-    fixture = await ZookeeperStage.start(4_000);
+    fixture = await ZookeeperFixture.start(4_000);
   }, 120_000);
   beforeEach(async () => {
     key = randomUUID();
     proxy = await fixture.proxy();
-    locker = await connected(fixture.locker(proxy.url));
+    locker = await ensureConnected(fixture.locker(proxy.url));
   });
   afterEach(() => locker.close());
   afterAll(() => fixture.stop());
@@ -36,7 +36,7 @@ describe('zookeeper: a connection is cut', () => {
    */
   function cutAfter(bytes: number, direction: Direction): () => boolean {
     let isCut = false;
-    const since = (request: Buffer): boolean => asksFor(request, 'create', '-lock-');
+    const since = (request: Buffer): boolean => containsRequest(request, 'create', '-lock-');
     const onCut = (): void => void (isCut = true);
     const added = proxy.add(cutAtByte({ direction, byte: bytes + 1, since, times: 1, onCut }));
     return () => {
@@ -56,20 +56,20 @@ describe('zookeeper: a connection is cut', () => {
         isCut = wasCut();
         const [ownNode, ...otherNodes] = await fixture.queue(name);
         expect(otherNodes).toEqual([]);
-        expect(lease.token).toBe((await fixture.admin.czxidOf(ownNode as string)) << 12n);
+        expect(lease.token).toBe((await fixture.admin.getCzxid(ownNode as string)) << 12n);
         expect(await lease.release()).toEqual({ released: true });
         expect(await fixture.queue(name)).toEqual([]);
       }
       expect(bytes).toBeGreaterThan(100);
     },
-    boundOfRounds(120_000),
+    timeoutForRounds(120_000),
   );
 
   it('before the reply to a release: reports success, and does not affect the next holder', async () => {
     const lease = await locker.acquire(key);
     const next = fixture.locker().acquire(key, { wait: '10s' });
     await fixture.untilQueued(key, 2);
-    const lost = proxy.dropNextReply((request) => asksFor(request, 'remove'));
+    const lost = proxy.dropNextReply((request) => containsRequest(request, 'remove'));
     const released = lease.release();
     await lost;
     const held = await next;
@@ -83,12 +83,12 @@ describe('zookeeper: a connection is cut', () => {
     // Creates the parent node.
     await locker.using(key, () => Promise.resolve());
     proxy.refuse();
-    const lost = proxy.dropNextReply((request) => asksFor(request, 'create'));
+    const lost = proxy.dropNextReply((request) => containsRequest(request, 'create'));
     await expect(locker.acquire(key, { wait: 0 })).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown' });
     await lost;
     expect(await fixture.queue(key)).toHaveLength(1);
     await proxy.heal();
-    await askUntil('the key is free', async () => (await fixture.queue(key)).length === 0);
+    await pollUntil('the key is free', async () => (await fixture.queue(key)).length === 0);
     const next = await locker.acquire(key, { wait: 0 });
     expect(await next.release()).toEqual({ released: true });
   });
@@ -100,7 +100,7 @@ describe('zookeeper: a connection is cut', () => {
     let created = 0;
     await proxy.heal();
     proxy.filter((direction, chunk) => {
-      if (direction === 'toServer' && asksFor(chunk, 'create', key)) created++;
+      if (direction === 'toServer' && containsRequest(chunk, 'create', key)) created++;
       return chunk;
     });
     await locker.using('another', () => Promise.resolve());
@@ -113,7 +113,7 @@ describe('zookeeper: a connection is cut', () => {
     const controller = new AbortController();
     const waiting = locker.acquire(key, { wait: '10s', signal: controller.signal });
     await fixture.untilQueued(key, 2);
-    const lost = proxy.dropNextReply((request) => asksFor(request, 'remove'));
+    const lost = proxy.dropNextReply((request) => containsRequest(request, 'remove'));
     controller.abort();
     await expect(waiting).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
     await lost;

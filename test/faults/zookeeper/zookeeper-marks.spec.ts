@@ -2,17 +2,17 @@ import { randomUUID } from 'node:crypto';
 import { CODES } from '../../../lib/backends/zookeeper/client/raw-client.js';
 import type { LockBackend } from '../../../lib/core/index.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { answerWith, asksFor, confirms } from '../../support/proxy/zookeeper-messages.js';
-import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
+import { injectError, containsRequest, containsSuccessReply } from '../../support/proxy/zookeeper-messages.js';
+import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
 
 describe('zookeeper: marks', () => {
-  let fixture: ZookeeperStage;
+  let fixture: ZookeeperFixture;
   let proxy: TcpProxy;
   let backend: LockBackend;
   let key: string;
 
   beforeAll(async () => {
-    fixture = await ZookeeperStage.start(4_000);
+    fixture = await ZookeeperFixture.start(4_000);
   }, 120_000);
   beforeEach(async () => {
     key = randomUUID();
@@ -26,24 +26,30 @@ describe('zookeeper: marks', () => {
 
   it('recognises its own write after the reply is lost with the connection', async () => {
     const { marks } = backend;
-    const first = proxy.dropNextReply((request) => asksFor(request, 'create', key), { isReply: confirms });
+    const first = proxy.dropNextReply((request) => containsRequest(request, 'create', key), {
+      isReply: containsSuccessReply,
+    });
     expect(await marks!.replace(key, undefined, 'begun')).toBe(true);
     await first;
-    const second = proxy.dropNextReply((request) => asksFor(request, 'setData', key), { isReply: confirms });
+    const second = proxy.dropNextReply((request) => containsRequest(request, 'setData', key), {
+      isReply: containsSuccessReply,
+    });
     expect(await marks!.replace(key, 'begun', 'done')).toBe(true);
     await second;
     expect((await marks!.read(key)).text).toBe('done');
   });
 
   it('finds its own write in the next session if the session expires before the reply', async () => {
-    const count = answerWith(proxy, 'create', CODES.sessionExpired, { times: 1, about: key });
+    const count = injectError(proxy, 'create', CODES.sessionExpired, { times: 1, containing: key });
     expect(await backend.marks!.replace(key, undefined, 'done')).toBe(true);
     expect(count()).toBe(1);
     expect((await backend.marks!.read(key)).text).toBe('done');
   });
 
   it('reports an unknown outcome if the reply is lost and reconnecting fails, and a retry resolves it', async () => {
-    const lost = proxy.dropNextReply((request) => asksFor(request, 'create', key), { isReply: confirms });
+    const lost = proxy.dropNextReply((request) => containsRequest(request, 'create', key), {
+      isReply: containsSuccessReply,
+    });
     proxy.refuse();
     const replacing = backend.marks!.replace(key, undefined, 'done');
     await expect(replacing).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'unknown', transient: true });
@@ -69,10 +75,10 @@ describe('zookeeper: marks', () => {
     const { marks } = backend;
     expect(await marks!.replace(key, undefined, 'old', 1)).toBe(true);
     const path = `/locks/%marks/${key}`;
-    const czxid = await fixture.admin.czxidOf(path);
+    const czxid = await fixture.admin.getCzxid(path);
     expect(czxid).toBeGreaterThan(0n);
     while ((await marks!.read(key)).text !== undefined);
     expect(await marks!.replace(key, undefined, 'new')).toBe(true);
-    expect(await fixture.admin.czxidOf(path)).toBe(czxid);
+    expect(await fixture.admin.getCzxid(path)).toBe(czxid);
   });
 });

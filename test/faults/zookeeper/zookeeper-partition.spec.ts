@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { EnsembleStage } from '../../support/stages/zookeeper-ensemble.stage.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { EnsembleFixture } from '../../support/stages/zookeeper-ensemble.stage.js';
 
 const SESSION_MS = 3_000;
 /** For the clients that continue on the majority side. Their sessions must outlast a leader election. */
@@ -8,10 +8,10 @@ const LONG_SESSION_MS = 60_000;
 
 /** F45: a server is still reachable for clients, but cannot reach the other servers. */
 describe('zookeeper: a minority partition', () => {
-  let fixture: EnsembleStage;
+  let fixture: EnsembleFixture;
 
   beforeAll(async () => {
-    fixture = await EnsembleStage.start(SESSION_MS, { partible: true });
+    fixture = await EnsembleFixture.start(SESSION_MS, { partitionable: true });
   }, 120_000);
   afterEach(() => fixture.restore(), 60_000);
   afterAll(() => fixture.stop());
@@ -30,7 +30,7 @@ describe('zookeeper: a minority partition', () => {
         lease.signal.addEventListener('abort', () => resolve(performance.now()));
       });
       const granted = majorityClient.acquire(key, { wait: '60s' });
-      await askUntil('the waiter is queued', async () => (await fixture.queued(key)) === 2);
+      await pollUntil('the waiter is queued', async () => (await fixture.queueLength(key)) === 2);
       fixture.ensemble.isolate(isolated);
       const next = await granted;
       const grantedAt = performance.now();

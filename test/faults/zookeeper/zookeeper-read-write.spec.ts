@@ -1,9 +1,9 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { LockProcess } from '../../support/lock-clients/lock-process.js';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
 import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 
@@ -43,7 +43,7 @@ describe('one ZooKeeper path shared by readers and writers in Node.js and Java',
     const input = { key, file, workers: WORKERS, times: TIMES };
     const [torn] = await Promise.all([
       Promise.all(processes.map((client) => client.read(input))),
-      Promise.all(processes.map((client) => client.sign(input))),
+      Promise.all(processes.map((client) => client.appendName(input))),
     ]);
     const written = (await readFile(file, 'utf8')).split('\n').length - 1;
     return { missing: EXPECTED_WRITES - written, torn: torn.reduce((sum, count) => sum + count) };
@@ -54,7 +54,7 @@ describe('one ZooKeeper path shared by readers and writers in Node.js and Java',
     async () => {
       for (let run = 0; run < RUNS; run++) expect(await work(`run-${String(run)}`)).toEqual({ missing: 0, torn: 0 });
     },
-    boundOfRounds(120_000),
+    timeoutForRounds(120_000),
   );
 
   it(
@@ -74,7 +74,7 @@ describe('one ZooKeeper path shared by readers and writers in Node.js and Java',
       expect(seen.missing).toBeGreaterThan(0);
       expect(seen.torn).toBeGreaterThan(0);
     },
-    boundOfRounds(120_000),
+    timeoutForRounds(120_000),
   );
 
   it.each([
@@ -87,30 +87,30 @@ describe('one ZooKeeper path shared by readers and writers in Node.js and Java',
       const [writer, late] = [fleet[writerIndex], fleet[lateReaderIndex]] as [LockProcess, LockProcess];
       const key = `together-${name}`;
       const untilQueued = (length: number): Promise<void> =>
-        askUntil(`${String(length)} nodes are queued`, async () => {
+        pollUntil(`${String(length)} nodes are queued`, async () => {
           return (await admin.children(`/shared/${key}`)).length === length;
         });
-      expect(await ours.take(key, 0, 'shared')).toBe(true);
-      expect(await curator.take(key, 0, 'shared')).toBe(true);
-      expect(await writer.take(key, 0)).toBe(false);
+      expect(await ours.acquire(key, 0, 'shared')).toBe(true);
+      expect(await curator.acquire(key, 0, 'shared')).toBe(true);
+      expect(await writer.acquire(key, 0)).toBe(false);
       await untilQueued(2);
       const granted: string[] = [];
-      const writing = writer.take(key, 20_000).then(() => granted.push('writer'));
+      const writing = writer.acquire(key, 20_000).then(() => granted.push('writer'));
       await untilQueued(3);
-      const reading = late.take(key, 20_000, 'shared').then(() => granted.push('reader'));
+      const reading = late.acquire(key, 20_000, 'shared').then(() => granted.push('reader'));
       await untilQueued(4);
-      await ours.giveBack(key);
+      await ours.release(key);
       await untilQueued(3);
       expect(granted).toEqual([]);
-      await curator.giveBack(key);
+      await curator.release(key);
       await writing;
-      expect(await ours.take(key, 0, 'shared')).toBe(false);
+      expect(await ours.acquire(key, 0, 'shared')).toBe(false);
       expect(granted).toEqual(['writer']);
-      await writer.giveBack(key);
+      await writer.release(key);
       await reading;
-      expect(await curator.take(key, 0, 'shared')).toBe(true);
-      await Promise.all([late.giveBack(key), curator.giveBack(key)]);
+      expect(await curator.acquire(key, 0, 'shared')).toBe(true);
+      await Promise.all([late.release(key), curator.release(key)]);
     },
-    boundOfRounds(60_000),
+    timeoutForRounds(60_000),
   );
 });

@@ -17,7 +17,7 @@ describe('zookeeper: admitting more local readers to a shared hold', () => {
   const opened: LockBackend[] = [];
 
   beforeAll(async () => {
-    ensemble = await ZookeeperEnsemble.start({ partible: true });
+    ensemble = await ZookeeperEnsemble.start({ partitionable: true });
     leader = await ensemble.leader();
     admin = await ZookeeperAdmin.connect(leader.address);
   }, 120_000);

@@ -3,20 +3,20 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type AcquireRequest, isBusy } from '../../../lib/core/contract/backend.js';
 import { Locker } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { lost } from '../../support/lost.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { untilLost } from '../../support/lost.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import {
-  answerTo,
-  asksFor,
-  countOf,
-  handshakesOf,
-  messagesOf,
-  welcomeWith,
+  buildReply,
+  containsRequest,
+  countRequests,
+  countHandshakes,
+  splitMessages,
+  overrideSessionTimeout,
 } from '../../support/proxy/zookeeper-messages.js';
-import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
+import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
 
 const SESSION_MS = 3_000;
 /** The server's tick time. */
@@ -29,7 +29,7 @@ function blockEventLoop(ms: number): void {
 }
 
 describe('zookeeper: proof that a session is alive', () => {
-  let fixture: ZookeeperStage;
+  let fixture: ZookeeperFixture;
   let proxy: TcpProxy;
   let key: string;
 
@@ -40,7 +40,7 @@ describe('zookeeper: proof that a session is alive', () => {
   });
 
   beforeAll(async () => {
-    fixture = await ZookeeperStage.start(SESSION_MS);
+    fixture = await ZookeeperFixture.start(SESSION_MS);
   }, 120_000);
   beforeEach(async () => {
     key = randomUUID();
@@ -52,10 +52,10 @@ describe('zookeeper: proof that a session is alive', () => {
     const locker = fixture.locker(proxy.url);
     await retryOnStall(async () => {
       const lease = await locker.acquire(key, { wait: '20s' });
-      const handshakes = handshakesOf(proxy);
+      const handshakes = countHandshakes(proxy);
       // Blocks for longer than the lease is valid, but for less than the session timeout.
       blockEventLoop(lease.remainingMs + 1);
-      expect(await lost(lease)).toMatchObject({ code: 'LOCK_LOST' });
+      expect(await untilLost(lease)).toMatchObject({ code: 'LOCK_LOST' });
       const next = await fixture.locker().acquire(key, { wait: '20s' });
       expect(next.token).toBeGreaterThan(lease.token);
       expect(await next.release()).toEqual({ released: true });
@@ -69,13 +69,13 @@ describe('zookeeper: proof that a session is alive', () => {
     const backend = fixture.open(proxy.url);
     await backend.acquire(request());
     await backend.ping();
-    const requested = countOf(proxy, 'setData');
+    const requested = countRequests(proxy, 'setData');
     proxy.blackhole('toClient');
     const older = backend.ping();
-    await askUntil('the write is in flight', () => Promise.resolve(requested() > 0));
+    await pollUntil('the write is in flight', () => Promise.resolve(requested() > 0));
     const newer = backend.ping();
     const healed = proxy.heal();
-    const requestedAfterwards = countOf(proxy, 'setData');
+    const requestedAfterwards = countRequests(proxy, 'setData');
     await Promise.all([healed, older, newer]);
     expect(requestedAfterwards()).toBeGreaterThan(0);
   });
@@ -85,9 +85,9 @@ describe('zookeeper: proof that a session is alive', () => {
     const backend = fixture.open({ url: proxy.url, onWarning: (warning) => warnings.push(warning) });
     const lease = await new Locker(backend).acquire(key);
     const shorterMs = SESSION_MS / 3;
-    welcomeWith(proxy, shorterMs);
+    overrideSessionTimeout(proxy, shorterMs);
     proxy.cut();
-    await askUntil('the lease is held again', () => Promise.resolve(warnings.length > 0 && lease.state === 'held'));
+    await pollUntil('the lease is held again', () => Promise.resolve(warnings.length > 0 && lease.state === 'held'));
     expect(warnings).toEqual([
       expect.stringContaining(`a session timeout of ${shorterMs} ms instead of ${SESSION_MS} ms`),
     ]);
@@ -95,7 +95,7 @@ describe('zookeeper: proof that a session is alive', () => {
     const { result, delayMs } = await withSchedulerDelay(async () => {
       const since = performance.now();
       proxy.blackhole('both');
-      await lost(lease);
+      await untilLost(lease);
       return performance.now() - since;
     });
     expect(result).toBeLessThan((shorterMs * 2) / 3 + delayMs);
@@ -106,14 +106,14 @@ describe('zookeeper: proof that a session is alive', () => {
     const backend = fixture.open(proxy.url);
     await fixture.locker().using(key, () => Promise.resolve());
     proxy.filter((direction, chunk) => {
-      if (direction === 'toClient' || !asksFor(chunk, 'create', '-lock-')) return chunk;
+      if (direction === 'toClient' || !containsRequest(chunk, 'create', '-lock-')) return chunk;
       setImmediate(() => {
         proxy.filter((_direction, later) => later);
         proxy.cut();
       });
       return undefined;
     });
-    const foreign = await fixture.admin.stand(`/locks/${key}/_c_${requested.owner}-lock-`);
+    const foreign = await fixture.admin.createEphemeralSequential(`/locks/${key}/_c_${requested.owner}-lock-`);
     const hold = await backend.acquire(requested);
     expect(isBusy(hold)).toBe(false);
     const [ownNode, ...otherNodes] = await fixture.queue(key);
@@ -125,19 +125,19 @@ describe('zookeeper: proof that a session is alive', () => {
     const lease = await fixture.locker(proxy.url).acquire(key);
     const [ownNode] = await fixture.queue(key);
     proxy.blackhole('toClient');
-    await lost(lease);
+    await untilLost(lease);
     // Waits until the client has given up the session.
     await pause(SESSION_MS / 10);
     await proxy.heal();
     let attempts = 0;
     proxy.filter((direction, chunk) => {
-      if (direction === 'toClient' || !asksFor(chunk, 'closeSession')) return chunk;
+      if (direction === 'toClient' || !containsRequest(chunk, 'closeSession')) return chunk;
       attempts++;
       return undefined;
     });
     const { result, delayMs } = await withSchedulerDelay(async () => {
       const since = performance.now();
-      await askUntil('the node is deleted', async () => !(await fixture.queue(key)).includes(ownNode as string));
+      await pollUntil('the node is deleted', async () => !(await fixture.queue(key)).includes(ownNode as string));
       return performance.now() - since;
     });
     expect(attempts).toBeGreaterThan(0);
@@ -150,7 +150,7 @@ describe('zookeeper: proof that a session is alive', () => {
     await fixture.locker().using(key, () => Promise.resolve());
     const heartbeatId = await new Promise<number>((resolve) => {
       proxy.filter((direction, chunk) => {
-        if (direction === 'toClient' || !asksFor(chunk, 'setData')) return chunk;
+        if (direction === 'toClient' || !containsRequest(chunk, 'setData')) return chunk;
         resolve(chunk.readInt32BE(4));
         return undefined;
       });
@@ -159,16 +159,16 @@ describe('zookeeper: proof that a session is alive', () => {
     let retries = 0;
     const replies: Buffer[] = [];
     proxy.filter((direction, chunk) => {
-      isRequested ||= direction === 'toServer' && asksFor(chunk, 'create', '-lock-');
+      isRequested ||= direction === 'toServer' && containsRequest(chunk, 'create', '-lock-');
       if (direction === 'toServer' || !isRequested) return chunk;
-      replies.push(...messagesOf(chunk));
+      replies.push(...splitMessages(chunk));
       // Waits for both replies: to `create` and to `getChildren`.
       if (replies.length < 2) return undefined;
       proxy.filter((laterDirection, later) => {
-        if (laterDirection === 'toServer' && asksFor(later, 'create', '-lock-')) retries++;
+        if (laterDirection === 'toServer' && containsRequest(later, 'create', '-lock-')) retries++;
         return later;
       });
-      return Buffer.concat([...replies, answerTo(heartbeatId, { error: SESSION_EXPIRED })]);
+      return Buffer.concat([...replies, buildReply(heartbeatId, { error: SESSION_EXPIRED })]);
     });
     const hold = await backend.acquire(request({ mayWait: true }));
     expect(replies).toHaveLength(2);
@@ -178,7 +178,7 @@ describe('zookeeper: proof that a session is alive', () => {
     expect(hold.isLost).toBe(false);
     await fixture.untilQueued(key, 1);
     const [ownNode] = await fixture.queue(key);
-    expect(hold.first).toBe((await fixture.admin.czxidOf(ownNode as string)) << 12n);
+    expect(hold.first).toBe((await fixture.admin.getCzxid(ownNode as string)) << 12n);
   });
 
   it('notifies holders outside the async context of any request', async () => {
@@ -195,14 +195,14 @@ describe('zookeeper: proof that a session is alive', () => {
   });
 
   it('keeps sending heartbeats after a warning listener throws', async () => {
-    welcomeWith(proxy, SESSION_MS / 2);
+    overrideSessionTimeout(proxy, SESSION_MS / 2);
     const onWarning = (): void => {
       throw new Error('a bug of the listener');
     };
     const backend = fixture.open({ url: proxy.url, onWarning });
     await expect(backend.acquire(request())).rejects.toMatchObject({ cause: { message: 'a bug of the listener' } });
-    const heartbeats = countOf(proxy, 'setData');
-    await askUntil('several heartbeats were sent', () => Promise.resolve(heartbeats() > 2));
+    const heartbeats = countRequests(proxy, 'setData');
+    await pollUntil('several heartbeats were sent', () => Promise.resolve(heartbeats() > 2));
     expect(isBusy(await backend.acquire(request()))).toBe(false);
   });
 });

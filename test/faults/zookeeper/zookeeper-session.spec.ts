@@ -4,25 +4,25 @@ import { createServer, type Server } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { type Locker, lockChannels } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { hear } from '../../support/hear.js';
-import { lost } from '../../support/lost.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { subscribeTo } from '../../support/hear.js';
+import { untilLost } from '../../support/lost.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { latency } from '../../support/proxy/toxics.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { asksFor, handshakesOf } from '../../support/proxy/zookeeper-messages.js';
-import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
+import { containsRequest, countHandshakes } from '../../support/proxy/zookeeper-messages.js';
+import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
 
 const SESSION_MS = 1_500;
 
 describe('zookeeper: the session', () => {
-  let fixture: ZookeeperStage;
+  let fixture: ZookeeperFixture;
   let proxy: TcpProxy;
   let locker: Locker;
   let key: string;
 
   beforeAll(async () => {
-    fixture = await ZookeeperStage.start(SESSION_MS);
+    fixture = await ZookeeperFixture.start(SESSION_MS);
   }, 120_000);
   beforeEach(async () => {
     key = randomUUID();
@@ -33,10 +33,10 @@ describe('zookeeper: the session', () => {
 
   it('F20: marks a lease suspect as soon as the connection is cut, and held again after a reply in the same session', async () => {
     const lease = await locker.acquire(key);
-    const suspected = new Promise((resolve) => hear(lockChannels.suspect, resolve));
+    const suspected = new Promise((resolve) => subscribeTo(lockChannels.suspect, resolve));
     proxy.cut();
     await suspected;
-    await askUntil('the lease is held again', () => Promise.resolve(lease.state === 'held'));
+    await pollUntil('the lease is held again', () => Promise.resolve(lease.state === 'held'));
     expect(lease.signal.aborted).toBe(false);
     expect(await fixture.queue(key)).toHaveLength(1);
     expect(await lease.release()).toEqual({ released: true });
@@ -47,8 +47,8 @@ describe('zookeeper: the session', () => {
     const since = performance.now();
     proxy.refuse();
     proxy.cut();
-    await askUntil('the lease is suspect', () => Promise.resolve(lease.state === 'suspect'));
-    expect(await lost(lease)).toMatchObject({ code: 'LOCK_LOST' });
+    await pollUntil('the lease is suspect', () => Promise.resolve(lease.state === 'suspect'));
+    expect(await untilLost(lease)).toMatchObject({ code: 'LOCK_LOST' });
     expect(performance.now() - since).toBeLessThan(SESSION_MS);
     expect(await fixture.queue(key)).toHaveLength(1);
     await proxy.heal();
@@ -61,11 +61,11 @@ describe('zookeeper: the session', () => {
     const lease = await locker.acquire(key);
     const [ownNode] = await fixture.queue(key);
     proxy.blackhole('toClient');
-    await lost(lease);
+    await untilLost(lease);
     await proxy.heal();
     const { result, delayMs } = await withSchedulerDelay(async () => {
       const since = performance.now();
-      await askUntil('the node is deleted', async () => !(await fixture.queue(key)).includes(ownNode as string));
+      await pollUntil('the node is deleted', async () => !(await fixture.queue(key)).includes(ownNode as string));
       return performance.now() - since;
     });
     // The server would need the remaining third of the session timeout, plus one tick.
@@ -78,7 +78,7 @@ describe('zookeeper: the session', () => {
     await fixture.untilQueued(key, 2);
     const [, waiterNode] = await fixture.queue(key);
     proxy.blackhole('both');
-    await askUntil(
+    await pollUntil(
       'the server has expired the session',
       async () => !(await fixture.queue(key)).includes(waiterNode as string),
     );
@@ -93,9 +93,9 @@ describe('zookeeper: the session', () => {
 
   it('F53: when an administrator deletes their nodes, notifies the holder immediately and queues the waiter again', async () => {
     const lease = await locker.acquire(key);
-    const loss = lost(lease);
+    const loss = untilLost(lease);
     // The holder starts to watch its node at the next heartbeat.
-    await askUntil('the node is watched', async () => (await fixture.watches()) > 0);
+    await pollUntil('the node is watched', async () => (await fixture.watches()) > 0);
     const waiting = fixture.locker().acquire(key, { wait: '10s' });
     await fixture.untilQueued(key, 2);
     const [held, waiterNode] = await fixture.queue(key);
@@ -123,8 +123,10 @@ describe('zookeeper: the session', () => {
 
   it('requires a write as heartbeat: successful reads do not keep a lease alive', async () => {
     const lease = await locker.acquire(key);
-    proxy.filter((direction, chunk) => (direction === 'toServer' && asksFor(chunk, 'setData') ? undefined : chunk));
-    expect(await lost(lease)).toMatchObject({ code: 'LOCK_LOST' });
+    proxy.filter((direction, chunk) =>
+      direction === 'toServer' && containsRequest(chunk, 'setData') ? undefined : chunk,
+    );
+    expect(await untilLost(lease)).toMatchObject({ code: 'LOCK_LOST' });
   });
 
   it('authenticates again when it resumes a session with credentials', async () => {
@@ -146,7 +148,7 @@ describe('zookeeper: the session', () => {
     const waiter = createLongSessionLocker(proxy.url);
     const waiting = Promise.all(keys.map((name) => waiter.acquire(name, { wait: '30s' })));
     for (const name of keys) await fixture.untilQueued(name, 2);
-    const handshakes = handshakesOf(proxy);
+    const handshakes = countHandshakes(proxy);
     proxy.cut();
     await Promise.all(held.map((lease) => lease.release()));
     await Promise.all((await waiting).map((lease) => lease.release()));

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { TICK_MS } from '../../support/servers/zookeeper-kind.js';
-import { asksFor, confirms } from '../../support/proxy/zookeeper-messages.js';
-import { ZookeeperStage } from '../../support/stages/zookeeper.stage.js';
+import { containsRequest, containsSuccessReply } from '../../support/proxy/zookeeper-messages.js';
+import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
 
 const SESSION_MS = 1_500;
 const EXCLUSIVE = { lease: 10_000, wait: 30_000 };
@@ -11,12 +11,12 @@ const SHARED = { ...EXCLUSIVE, mode: 'shared' } as const;
 const PERMIT = { ...EXCLUSIVE, permits: 2 } as const;
 
 describe('zookeeper: shared locks across processes', () => {
-  let fixture: ZookeeperStage;
+  let fixture: ZookeeperFixture;
   let longSessionUrl: string;
   let key: string;
 
   beforeAll(async () => {
-    fixture = await ZookeeperStage.start(SESSION_MS);
+    fixture = await ZookeeperFixture.start(SESSION_MS);
     // For the processes that survive. A short stall of the machine must not expire their sessions.
     longSessionUrl = `${fixture.server.url}?session=30s`;
   }, 120_000);
@@ -62,7 +62,7 @@ describe('zookeeper: shared locks across processes', () => {
     await fixture.untilQueued(key, 2);
     const [, node] = await fixture.queue(key);
     proxy.blackhole('both');
-    await askUntil('the session has expired', async () => !(await fixture.queue(key)).includes(node as string));
+    await pollUntil('the session has expired', async () => !(await fixture.queue(key)).includes(node as string));
     await proxy.heal();
     await fixture.untilQueued(key, 2);
     await writing.release();
@@ -78,7 +78,9 @@ describe('zookeeper: shared locks across processes', () => {
     const locker = fixture.locker(proxy.url);
     // Creates the parent node.
     await locker.using(key, () => Promise.resolve());
-    const lost = proxy.dropNextReply((request) => asksFor(request, 'create', key), { isReply: confirms });
+    const lost = proxy.dropNextReply((request) => containsRequest(request, 'create', key), {
+      isReply: containsSuccessReply,
+    });
     const lease = await locker.acquire(key, SHARED);
     await lost;
     expect(await fixture.queue(key)).toHaveLength(1);

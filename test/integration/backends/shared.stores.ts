@@ -2,21 +2,21 @@ import type { LockTable } from '../../../lib/backends/sql/table/lock-table.js';
 import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import { LockFile } from '../../support/stages/sqlite.lock-file.js';
-import { type Engine, SqlStage } from '../../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
 
 /** A SQL backend under test, with direct access to its lock table. */
-export interface SharedStore {
+export interface SqlBackendFixture {
   readonly url: string;
   open(): LockBackend;
   table(): Promise<LockTable>;
   stop(): Promise<void>;
 }
 
-export const SHARED_STORES = {
+export const SQL_BACKEND_FIXTURES = {
   postgres: () => startOnServer('postgres'),
   mariadb: () => startOnServer('mariadb'),
-  async sqlite(): Promise<SharedStore> {
-    const file = await LockFile.make();
+  async sqlite(): Promise<SqlBackendFixture> {
+    const file = await LockFile.create();
     return {
       url: file.url,
       open: () => file.open(),
@@ -24,12 +24,12 @@ export const SHARED_STORES = {
       stop: () => file.remove(),
     };
   },
-} satisfies Record<string, () => Promise<SharedStore>>;
+} satisfies Record<string, () => Promise<SqlBackendFixture>>;
 
-export const SHARED_STORE_NAMES = Object.keys(SHARED_STORES) as (keyof typeof SHARED_STORES)[];
+export const SQL_BACKEND_NAMES = Object.keys(SQL_BACKEND_FIXTURES) as (keyof typeof SQL_BACKEND_FIXTURES)[];
 
-async function startOnServer(engine: Engine): Promise<SharedStore> {
-  const fixture = await SqlStage.start(engine);
+async function startOnServer(engine: Engine): Promise<SqlBackendFixture> {
+  const fixture = await SqlFixture.start(engine);
   return {
     url: fixture.server.url,
     open: () => typeorm({ url: fixture.server.url }),

@@ -4,7 +4,7 @@ import type { DataSource, Logger } from 'typeorm';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { guard } from '../../../lib/fencing/index.js';
 import { rounds } from '../../support/rounds.js';
-import { FencingFixture, newLocker, acquireOlderAndNewer, sell, readSold, createStock } from './fencing.fixture.js';
+import { FencingFixture, createLocker, acquireOlderAndNewer, sell, readSold, createStock } from './fencing.fixture.js';
 
 const silentLogger: Logger = {
   logQuery: () => undefined,
@@ -15,7 +15,7 @@ const silentLogger: Logger = {
   log: () => undefined,
 };
 
-const RUNS = rounds('guardedRuns');
+const RUNS = rounds('fencedRuns');
 const CONCURRENCY = 16;
 
 /*
@@ -63,7 +63,7 @@ describe.each(['postgres', 'mariadb'] as const)('concurrent fenced transactions 
 
   it('many consecutive holders of one key all succeed', async () => {
     const { id, key } = await createStock(dataSource);
-    const locker = newLocker();
+    const locker = createLocker();
     const sale = (): Promise<void> =>
       locker.using(key, { wait: '20s' }, (lease) =>
         fencedTransaction(dataSource, lease, { isolation: 'REPEATABLE READ' }, sell(id)),
@@ -74,7 +74,7 @@ describe.each(['postgres', 'mariadb'] as const)('concurrent fenced transactions 
 
   it('R20: a missing fence row is created without a deadlock when many transactions need it concurrently', async () => {
     const { id, key } = await createStock(dataSource);
-    const lease = await newLocker().acquire(key);
+    const lease = await createLocker().acquire(key);
     const errors: string[] = [];
     const logger = { ...silentLogger, logQueryError: (error: string | Error) => void errors.push(inspect(error)) };
     const logged = await fixture.open({ logger });

@@ -4,7 +4,7 @@ import type { DataSource } from 'typeorm';
 import {
   FencingFixture,
   readFences,
-  newLocker,
+  createLocker,
   acquireOlderAndNewer,
   sell,
   readSold,
@@ -30,7 +30,7 @@ describe.each(FIXTURE_ENGINES)('fencedTransaction on %s', (engine) => {
 
     it('commits repeated transactions under the same lease', async () => {
       const { id, key } = await createStock(dataSource);
-      const lease = await newLocker().acquire(key);
+      const lease = await createLocker().acquire(key);
       for (let i = 0; i < 3; i++) {
         expect(
           await fencedTransaction(dataSource, lease, options, async (manager) => {
@@ -56,7 +56,7 @@ describe.each(FIXTURE_ENGINES)('fencedTransaction on %s', (engine) => {
     it('fences each key of a set with its own token', async () => {
       const { id, key } = await createStock(dataSource);
       const keys = ['z', 'ä', 'a'].map((suffix) => `${key}:${suffix}`);
-      const set = await newLocker().acquire(keys);
+      const set = await createLocker().acquire(keys);
       await fencedTransaction(dataSource, set, options, sell(id));
       expect(await readFences(dataSource, key)).toEqual(
         [...set.leases].map(({ storeKey, token }) => ({ storeKey, token })),
@@ -66,7 +66,7 @@ describe.each(FIXTURE_ENGINES)('fencedTransaction on %s', (engine) => {
 
   it('rolls back completely if one key of a set is stale', async () => {
     const { id, key } = await createStock(dataSource);
-    const locker = newLocker();
+    const locker = createLocker();
     const set = await locker.acquire([`${key}:1`, `${key}:2`]);
     const { newer } = await acquireOlderAndNewer(`${key}:2`);
     await fencedTransaction(dataSource, newer, sell(id));
@@ -91,7 +91,7 @@ describe.each(FIXTURE_ENGINES)('fencedTransaction on %s', (engine) => {
 
   it("rolls back and rethrows the callback's error", async () => {
     const { id, key } = await createStock(dataSource);
-    const lease = await newLocker().acquire(key);
+    const lease = await createLocker().acquire(key);
     const error = new Error('out of stock');
     const work = fencedTransaction(dataSource, lease, async (manager) => {
       await sell(id)(manager);
@@ -109,7 +109,7 @@ describe.each(FIXTURE_ENGINES)('fencedTransaction on %s', (engine) => {
         throw new Error('rollback failed');
       },
     });
-    const lease = await newLocker().acquire(key);
+    const lease = await createLocker().acquire(key);
     const error = new Error('out of stock');
     for (let i = 0; i < 3; i++) {
       const work = fencedTransaction(failing, lease, async (manager) => {
@@ -125,7 +125,7 @@ describe.each(FIXTURE_ENGINES)('fencedTransaction on %s', (engine) => {
 
   it("rethrows errors from the callback's queries unchanged", async () => {
     const { id, key } = await createStock(dataSource);
-    const lease = await newLocker().acquire(key);
+    const lease = await createLocker().acquire(key);
     const work = fencedTransaction(dataSource, lease, (manager) => manager.query('SELECT * FROM nowhere'));
     await expect(work).rejects.toMatchObject({ name: 'QueryFailedError' });
     await fencedTransaction(dataSource, lease, sell(id));
@@ -133,7 +133,7 @@ describe.each(FIXTURE_ENGINES)('fencedTransaction on %s', (engine) => {
 
   it('does not commit if the lease is lost during the callback', async () => {
     const { id, key } = await createStock(dataSource);
-    const lease = await newLocker().acquire(key, { maxHold: 150 });
+    const lease = await createLocker().acquire(key, { maxHold: 150 });
     const lost = new Promise((resolve) => lease.signal.addEventListener('abort', resolve));
     const work = fencedTransaction(dataSource, lease, async (manager) => {
       await sell(id)(manager);
@@ -145,14 +145,14 @@ describe.each(FIXTURE_ENGINES)('fencedTransaction on %s', (engine) => {
 
   it('does not start with a released lease', async () => {
     const { id, key } = await createStock(dataSource);
-    const lease = await newLocker().acquire(key);
+    const lease = await createLocker().acquire(key);
     await lease.release();
     await expect(fencedTransaction(dataSource, lease, sell(id))).rejects.toThrow(LockUsageError);
   });
 
   it('explains how to create a missing fence table', async () => {
     const { id, key } = await createStock(dataSource);
-    const lease = await newLocker().acquire(key);
+    const lease = await createLocker().acquire(key);
     const work = fencedTransaction(dataSource, lease, { table: 'none' }, sell(id));
     await expect(work).rejects.toThrow(LockBackendError);
     await expect(work).rejects.toThrow(/fence table.*CreateFences1767225600001/);

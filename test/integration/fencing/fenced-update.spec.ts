@@ -3,7 +3,7 @@ import { fencedUpdate, plainTransaction } from '../../../lib/backends/typeorm/in
 import { LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
 import {
   FencingFixture,
-  newLocker,
+  createLocker,
   acquireOlderAndNewer,
   readSold,
   createStock,
@@ -50,7 +50,7 @@ describe.each(FIXTURE_ENGINES)('fencedUpdate on %s', (engine) => {
   });
 
   it('returns 0 if no row matches', async () => {
-    const lease = await newLocker().acquire('missing');
+    const lease = await createLocker().acquire('missing');
     expect(await fencedUpdate(dataSource.manager, Stock, lease, { id: -1 }, { sold: 1 })).toBe(0);
     const inside = plainTransaction(dataSource, (manager) =>
       fencedUpdate(manager, Stock, lease, { id: -1 }, { sold: 1 }),
@@ -60,7 +60,7 @@ describe.each(FIXTURE_ENGINES)('fencedUpdate on %s', (engine) => {
 
   it('returns 0 if a matching row is inserted right after the UPDATE', async () => {
     const observed = await fixture.open();
-    const lease = await newLocker().acquire('late');
+    const lease = await createLocker().acquire('late');
     let inserted: { id: number } | undefined;
     observed.subscribers.push({
       afterQuery: async ({ query }: { query: string }) => {
@@ -74,7 +74,7 @@ describe.each(FIXTURE_ENGINES)('fencedUpdate on %s', (engine) => {
 
   it('accepts find operators in the condition and SQL expressions in the changes', async () => {
     const { id, key } = await createStock(dataSource);
-    const lease = await newLocker().acquire(key);
+    const lease = await createLocker().acquire(key);
     const changes = { sold: () => 'sold + 5' };
     expect(await fencedUpdate(dataSource.manager, Stock, lease, { id: In([id]) }, changes)).toBe(1);
     expect(await readSold(dataSource, id)).toBe(5);
@@ -82,7 +82,7 @@ describe.each(FIXTURE_ENGINES)('fencedUpdate on %s', (engine) => {
 
   it('throws if the token column is missing or the lease is released', async () => {
     const { id, key } = await createStock(dataSource);
-    const lease = await newLocker().acquire(key);
+    const lease = await createLocker().acquire(key);
     const update = (): Promise<number> =>
       fencedUpdate(dataSource.manager, Stock, lease, { id }, { sold: 1 }, { column: 'nothing' });
     await expect(update()).rejects.toThrow(LockUsageError);

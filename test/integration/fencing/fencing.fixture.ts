@@ -97,15 +97,15 @@ export class FencingFixture {
 }
 
 /** Creates a locker with its own memory backend, so it can acquire a key that another locker holds. */
-export function newLocker(): Locker {
+export function createLocker(): Locker {
   return new Locker(memory({ singleProcess: true }), { lease: '30s' });
 }
 
 /** Returns two leases on one key that both appear to be held, as when a paused holder has been replaced. */
 export async function acquireOlderAndNewer(key: string): Promise<{ older: Lease; newer: Lease }> {
-  const older = await newLocker().acquire(key);
+  const older = await createLocker().acquire(key);
   await sleep(2);
-  return { older, newer: await newLocker().acquire(key) };
+  return { older, newer: await createLocker().acquire(key) };
 }
 
 let lastId = 0;

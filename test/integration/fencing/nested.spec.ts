@@ -7,7 +7,7 @@ import {
   plainTransaction,
 } from '../../../lib/backends/typeorm/index.js';
 import { type Lease, LockUsageError } from '../../../lib/core/index.js';
-import { FencingFixture, newLocker, sell, readSold, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
+import { FencingFixture, createLocker, sell, readSold, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
 
 describe.each(FIXTURE_ENGINES)('nested transactions on %s', (engine) => {
   let fixture: FencingFixture;
@@ -17,7 +17,7 @@ describe.each(FIXTURE_ENGINES)('nested transactions on %s', (engine) => {
   beforeAll(async () => {
     fixture = await FencingFixture.start(engine);
     dataSource = await fixture.open();
-    lease = await newLocker().acquire('nested');
+    lease = await createLocker().acquire('nested');
   }, 120_000);
 
   afterAll(() => fixture.stop());
@@ -62,7 +62,7 @@ describe.each(FIXTURE_ENGINES)('nested transactions on %s', (engine) => {
 
   it('joins the outer transaction through currentTransaction()', async () => {
     const { id, key } = await createStock(dataSource);
-    const held = await newLocker().acquire(key);
+    const held = await createLocker().acquire(key);
     const inner = async (): Promise<void> => sell(id)(currentTransaction());
     await fencedTransaction(dataSource, held, async (manager) => {
       expect(currentTransaction()).toBe(manager);

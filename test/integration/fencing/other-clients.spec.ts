@@ -6,8 +6,8 @@ import knex, { type Knex } from 'knex';
 import { Pool } from 'pg';
 import { StaleTokenError, type Lease } from '../../../lib/core/index.js';
 import { guard } from '../../../lib/fencing/index.js';
-import { npmIn, pack } from '../../package/packed.js';
-import { isWhole } from '../../support/rounds.js';
+import { runNpm, pack } from '../../package/packed.js';
+import { IS_FULL_RUN } from '../../support/rounds.js';
 import { runNode } from '../../support/processes/run-node.js';
 import { FencingFixture, acquireOlderAndNewer } from './fencing.fixture.js';
 
@@ -109,7 +109,7 @@ describe.each([
 });
 
 // Prisma's packages take 300 MB, so they are installed only for this test, and only in the full test run.
-if (isWhole) {
+if (IS_FULL_RUN) {
   it('guard() with Prisma on postgres accepts the newer holder and rejects the older one', async () => {
     const [fixture, packed] = await Promise.all([FencingFixture.start('postgres'), pack()]);
     const run = async (...args: string[]): Promise<string> => {
@@ -128,7 +128,7 @@ if (isWhole) {
       await (await fixture.open()).query('INSERT INTO stock (id, sold) VALUES (1, 0)');
       await cp('test/integration/fencing/prisma', packed.folder, { recursive: true });
       const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts', '--loglevel=error'];
-      await npmIn(packed.folder, 'install', packed.tarball, ...quiet);
+      await runNpm(packed.folder, 'install', packed.tarball, ...quiet);
       await run('node_modules/prisma/build/index.js', 'generate', '--schema=schema.prisma');
 
       const { older, newer } = await acquireOlderAndNewer('stock:1');

@@ -1,7 +1,7 @@
 import type { DataSource } from 'typeorm';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { Gate } from '../nest/gate.js';
-import { FencingFixture, newLocker, createStock } from './fencing.fixture.js';
+import { FencingFixture, createLocker, createStock } from './fencing.fixture.js';
 
 /** One pool has a connection timeout, and the other waits indefinitely. */
 const POOLS = [
@@ -24,7 +24,7 @@ describe.each(POOLS)('a fenced transaction on an exhausted %s pool', (engine, ex
     const gate = new Gate();
     const other = dataSource.transaction(() => gate.pass());
     await gate.entered;
-    const work = newLocker().using(key, { maxHold: '1s' }, (lease) =>
+    const work = createLocker().using(key, { maxHold: '1s' }, (lease) =>
       fencedTransaction(dataSource, lease, () => Promise.resolve()),
     );
     await expect(work).rejects.toMatchObject(expected);

@@ -1,6 +1,6 @@
 import type { DataSource, Logger } from 'typeorm';
 import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeorm/index.js';
-import { FencingFixture, newLocker, sell, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
+import { FencingFixture, createLocker, sell, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
 
 /** Records the statements that TypeORM sends to the driver. These are all the round trips of a transaction. */
 class StatementRecorder implements Logger {
@@ -36,7 +36,7 @@ describe.each(FIXTURE_ENGINES)('a fenced transaction on %s', (engine) => {
 
   it('sends one more statement than a plain transaction', async () => {
     const { id, key } = await createStock(dataSource);
-    const lease = await newLocker().acquire(key);
+    const lease = await createLocker().acquire(key);
     await fencedTransaction(dataSource, lease, sell(id));
     const plain = await recorder.record(() => plainTransaction(dataSource, sell(id)));
     const fenced = await recorder.record(() => fencedTransaction(dataSource, lease, sell(id)));
@@ -49,7 +49,7 @@ describe.each(FIXTURE_ENGINES)('a fenced transaction on %s', (engine) => {
 
   it('sends one more statement for each additional key of a set', async () => {
     const { id, key } = await createStock(dataSource);
-    const set = await newLocker().acquire([`${key}:a`, `${key}:b`, `${key}:c`]);
+    const set = await createLocker().acquire([`${key}:a`, `${key}:b`, `${key}:c`]);
     await fencedTransaction(dataSource, set, sell(id));
     expect(await recorder.record(() => fencedTransaction(dataSource, set, sell(id)))).toHaveLength(6);
   });
@@ -63,7 +63,7 @@ describe('the server timeouts of a fenced transaction', () => {
       try {
         const dataSource = await fixture.open({ poolSize: 1 });
         const { id, key } = await createStock(dataSource);
-        const lease = await newLocker().acquire(key, { lease: '10s' });
+        const lease = await createLocker().acquire(key, { lease: '10s' });
         const timeoutsSql = {
           postgres: `SELECT current_setting('lock_timeout') AS wait, current_setting('idle_in_transaction_session_timeout') AS idle`,
           mariadb: 'SELECT @@innodb_lock_wait_timeout AS wait, @@idle_transaction_timeout AS idle',

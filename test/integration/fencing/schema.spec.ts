@@ -5,7 +5,7 @@ import {
   type FenceRow,
   fencedTransaction,
 } from '../../../lib/backends/typeorm/index.js';
-import { FencingFixture, newLocker, FIXTURE_ENGINES } from './fencing.fixture.js';
+import { FencingFixture, createLocker, FIXTURE_ENGINES } from './fencing.fixture.js';
 
 class OtherName1767225600002 extends CreateFences1767225600001 {
   override readonly name = 'OtherName1767225600002';
@@ -32,7 +32,7 @@ describe.each(FIXTURE_ENGINES)('the migration of the fence table on %s', (engine
     const { upQueries } = await dataSource.driver.createSchemaBuilder().log();
     expect(upQueries.map(({ query }) => query)).toEqual([]);
 
-    const lease = await newLocker().acquire('ключ');
+    const lease = await createLocker().acquire('ключ');
     await fencedTransaction(dataSource, lease, { table }, () => Promise.resolve());
     const rows = await dataSource.getRepository<FenceRow>('Fence').findBy({ resource: 'ключ' });
     expect(rows).toEqual([{ resource: 'ключ', backend: 'memory', token: lease.token, raised: 1n }]);

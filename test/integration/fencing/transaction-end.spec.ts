@@ -5,7 +5,7 @@ import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeo
 import { systemClock } from '../../../lib/core/util/clock.js';
 import { Locker } from '../../../lib/core/index.js';
 import { Gate } from '../nest/gate.js';
-import { FencingFixture, newLocker, sell, readSold, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
+import { FencingFixture, createLocker, sell, readSold, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
 
 describe.each(FIXTURE_ENGINES)('the end of a transaction on %s', (engine) => {
   let fixture: FencingFixture;
@@ -19,7 +19,7 @@ describe.each(FIXTURE_ENGINES)('the end of a transaction on %s', (engine) => {
     fixture = await FencingFixture.start(engine);
     // With a single connection, the next transaction reuses the previous one's connection.
     dataSource = await fixture.open(engine === 'sqlite' ? {} : { poolSize: 1 });
-    const lease = await newLocker().acquire('stock');
+    const lease = await createLocker().acquire('stock');
     const sellThen =
       (id: number, work: (manager: EntityManager) => Promise<unknown>) => async (manager: EntityManager) => {
         await sell(id)(manager);

@@ -3,7 +3,7 @@ import { type DynamicModule, Injectable } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { Queue } from 'bullmq';
 import { Locked, LockModule } from 'nestjs-locked';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { Gate } from './gate.js';
 
@@ -70,6 +70,6 @@ describe('a BullMQ worker that shuts down while jobs are still queued', () => {
         await queue.close();
       }
     },
-    boundOfRounds(60_000),
+    timeoutForRounds(60_000),
   );
 });

@@ -14,7 +14,7 @@ import {
   LockUsageError,
   memory,
 } from 'nestjs-locked';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 
 @Module({})
 class Root {}
@@ -49,7 +49,7 @@ describe("@Locked with `once: 'tick'`", () => {
       }
     }
     const apps = await Promise.all([1, 2, 3].map(() => start(createRootModule(backend, Report))));
-    await askUntil('ten runs', () => Promise.resolve(runs.length >= 10));
+    await pollUntil('ten runs', () => Promise.resolve(runs.length >= 10));
     await Promise.all(apps.map((app) => app.close()));
     const ticks = runs.map(Number);
     expect(new Set(ticks).size).toBe(ticks.length);
@@ -71,7 +71,7 @@ describe("@Locked with `once: 'tick'`", () => {
     }
     const first = await start(createRootModule(backend, Settle));
     // The job is new, so the first instance only creates its record and has no missed tick to catch up on.
-    await askUntil('the job record exists', async () => {
+    await pollUntil('the job record exists', async () => {
       const { nextDue } = await first.get(LockService).jobStatus('settle');
       return nextDue?.getUTCHours() === 3;
     });
@@ -85,10 +85,10 @@ describe("@Locked with `once: 'tick'`", () => {
     await backend.marks!.replace('settle', text, JSON.stringify({ settled: yesterday }));
 
     const second = await start(createRootModule(backend, Settle));
-    await askUntil('the job starts', () => Promise.resolve(runs.length === 1));
+    await pollUntil('the job starts', () => Promise.resolve(runs.length === 1));
     await second.close();
     const third = await start(createRootModule(backend, Settle));
-    await askUntil('the job has finished', async () => (await locker.jobStatus('settle')).lastRun !== undefined);
+    await pollUntil('the job has finished', async () => (await locker.jobStatus('settle')).lastRun !== undefined);
     await third.get(SchedulerRegistry).getCronJob('settle').fireOnTick();
     await third.close();
     expect(outcomes).toEqual(['interrupted', 'done']);
@@ -137,7 +137,7 @@ describe("@Locked with `once: 'tick'`", () => {
     await backend.marks!.replace('report', undefined, JSON.stringify({ settled: '2020-01-01T00:00:00.000Z' }));
     for (let starts = 0; starts < 2; starts++) {
       const app = await start(createRootModule(backend, NightlyReport));
-      await askUntil('the override has been called', () => Promise.resolve(overrideCalls > starts));
+      await pollUntil('the override has been called', () => Promise.resolve(overrideCalls > starts));
       await app.close();
     }
     expect([runs.length, overrideCalls]).toEqual([1, 2]);

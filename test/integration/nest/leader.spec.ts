@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type DynamicModule, Injectable, Module, Scope } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Leader, type LeaderOptions, type Lease, LockModule, LockService, memory } from 'nestjs-locked';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 
 const events: string[] = [];
 
@@ -44,7 +44,7 @@ describe('@Leader', () => {
   it('leads from startup to shutdown, and holds the key until the method returns', async () => {
     const app = await NestFactory.createApplicationContext(createRootModule(Feed, QuietFeed), { logger: false });
     const locks = app.get(LockService);
-    await askUntil('the application is the leader', () => Promise.resolve(locks.leads('feed')));
+    await pollUntil('the application is the leader', () => Promise.resolve(locks.leads('feed')));
     expect(await locks.tryAcquire('feed')).toBeUndefined();
     await app.close();
     expect(events).toEqual(['started with feed', 'stopped']);

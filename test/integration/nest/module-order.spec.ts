@@ -11,7 +11,7 @@ import {
 import { NestFactory } from '@nestjs/core';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { Leader, type Lease, Locked, LockModule, LockService, memory } from 'nestjs-locked';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 
 const events: string[] = [];
 
@@ -70,7 +70,7 @@ describe('the startup and shutdown order of LockModule', () => {
         imports: [LockModule.forRoot({ backend }), ScheduleModule.forRoot()],
         providers: [Feed, Nightly, Database],
       });
-      await askUntil('the leader has started and the job has caught up', async () => {
+      await pollUntil('the leader has started and the job has caught up', async () => {
         const { lastRun } = await app.get(LockService).jobStatus('nightly');
         return lastRun !== undefined && events.includes('leads');
       });

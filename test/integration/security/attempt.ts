@@ -5,24 +5,24 @@ import request from 'supertest';
 import { Locked, LockModule, type BackendSource, LockService } from 'nestjs-locked';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
-import { spills } from './canary.js';
+import { findLeaks } from './canary.js';
 
 /** Everything that a user can observe when trying to use a backend that is unavailable or misconfigured. */
-export interface Seen {
+export interface Observations {
   /** By operation name: the error if the operation failed, otherwise its result. */
   readonly [operation: string]: unknown;
 }
 
-export interface Tried {
+export interface Attempt {
   readonly name: string;
-  readonly seen: Seen;
+  readonly observations: Observations;
 }
 
 /** Lists every place that exposes the secret, because a full list is more useful than the first failure. */
-export function leaksOf(attempts: readonly Tried[]): string[] {
-  return attempts.flatMap(({ name, seen }) =>
+export function listLeaks(attempts: readonly Attempt[]): string[] {
+  return attempts.flatMap(({ name, observations: seen }) =>
     Object.entries(seen).flatMap(([operation, value]) =>
-      spills(value).map((location) => `${name}: ${operation} ${location}`),
+      findLeaks(value).map((location) => `${name}: ${operation} ${location}`),
     ),
   );
 }
@@ -53,7 +53,7 @@ async function getResultOrError(call: () => unknown): Promise<unknown> {
 }
 
 /** Exercises a backend both through a plain Locker and through a NestJS application. */
-export async function attempt(source: BackendSource, logger: LoggerService): Promise<Seen> {
+export async function exerciseBackend(source: BackendSource, logger: LoggerService): Promise<Observations> {
   const backend = typeof source === 'string' ? await getResultOrError(() => loadBackend(source)) : source;
   if (backend instanceof Error)
     return { backend, application: await getResultOrError(() => exerciseApplication(source, logger)) };
@@ -64,7 +64,7 @@ export async function attempt(source: BackendSource, logger: LoggerService): Pro
   return { ...seen, application: applicationResult };
 }
 
-async function exerciseLocker(backend: LockBackend): Promise<Seen> {
+async function exerciseLocker(backend: LockBackend): Promise<Observations> {
   const locker = new Locker(backend);
   const [ping, acquire, tryAcquire, using, multiKey] = await Promise.all([
     getResultOrError(() => locker.ping()),
@@ -79,7 +79,7 @@ async function exerciseLocker(backend: LockBackend): Promise<Seen> {
 }
 
 /** Starts an application with the backend, and returns its HTTP response and providers. Its log goes to `logger`. */
-async function exerciseApplication(backend: BackendSource, logger: LoggerService): Promise<Seen> {
+async function exerciseApplication(backend: BackendSource, logger: LoggerService): Promise<Observations> {
   const module = await Test.createTestingModule({
     imports: [LockModule.forRoot({ backend, shutdown: { drain: 0 } })],
     controllers: [Shop],

@@ -45,7 +45,7 @@ const MAX_OBJECTS = 50_000;
  *
  * @returns the serializers and property paths that expose the secret, or an empty array if none does
  */
-export function spills(value: unknown, encodings: readonly string[] = ENCODINGS): string[] {
+export function findLeaks(value: unknown, encodings: readonly string[] = ENCODINGS): string[] {
   const found: string[] = [];
   for (const [name, serialize] of Object.entries(SERIALIZERS))
     if (containsSecret(serialize(value), encodings)) found.push(name);

@@ -5,8 +5,8 @@ import { sqlite, typeorm } from '../../../lib/backends/typeorm/index.js';
 import { isLockError } from '../../../lib/core/contract/errors.js';
 import type { LockBackend } from '../../../lib/core/index.js';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { attempt, leaksOf, type Tried } from './attempt.js';
-import { SECRETS, spills } from './canary.js';
+import { exerciseBackend, listLeaks, type Attempt } from './attempt.js';
+import { SECRETS, findLeaks } from './canary.js';
 import { LogRecorder } from './log.recorder.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 
@@ -88,14 +88,19 @@ describe('a credential in the options of a backend', () => {
     const [port = 0] = await freePorts(1);
     const logger = new LogRecorder();
     const attempts = await Promise.all(
-      Object.entries(SOURCES).map(async ([name, createBackend]): Promise<Tried> => {
+      Object.entries(SOURCES).map(async ([name, createBackend]): Promise<Attempt> => {
         const backend = getResultOrError(() => createBackend(port));
-        return { name, seen: isLockError(backend) ? { backend } : await attempt(backend as LockBackend, logger) };
+        return {
+          name,
+          observations: isLockError(backend) ? { backend } : await exerciseBackend(backend as LockBackend, logger),
+        };
       }),
     );
-    expect(attempts.filter(({ seen }) => !Object.values(seen).some(isLockError)).map(({ name }) => name)).toEqual([]);
-    expect(leaksOf(attempts)).toEqual([]);
-    expect([...logger.told, ...logger.written].flatMap((entry) => spills(entry))).toEqual([]);
+    expect(
+      attempts.filter(({ observations: seen }) => !Object.values(seen).some(isLockError)).map(({ name }) => name),
+    ).toEqual([]);
+    expect(listLeaks(attempts)).toEqual([]);
+    expect([...logger.messages, ...logger.written].flatMap((entry) => findLeaks(entry))).toEqual([]);
   });
 });
 

@@ -1,11 +1,11 @@
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { type Lease, Locker, LockKeyError, type LockBackend } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
-import { connected } from '../../support/clients/connected.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
+import { ensureConnected } from '../../support/clients/connected.js';
 import { failure } from '../../unit/core/support/stage.js';
 import { createKeyFamilies, countPairs, INVALID_KEYS } from './hostile-keys.js';
-import { type OwnStore, STORE_NAMES, STORES } from './stores.js';
-import { boundOfRounds, rounds } from '../../support/rounds.js';
+import { type DedicatedBackend, DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from './stores.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
 
 const SEED = 20_260;
 const LEASE = { lease: '1m' } as const;
@@ -29,17 +29,19 @@ it(`the corpus has ${countPairs(keyFamilies)} pairs of distinct keys that a back
   expect(new Set(keys).size).toBe(keys.length);
 });
 
-describe.each(['memory' as const, ...STORE_NAMES])('F63: hostile keys on %s', (name) => {
-  let server: OwnStore | undefined;
+describe.each(['memory' as const, ...DEDICATED_BACKEND_NAMES])('F63: hostile keys on %s', (name) => {
+  let server: DedicatedBackend | undefined;
   let backend: LockBackend;
   let locks: Locker;
   let otherLocks: Locker;
 
   beforeAll(async () => {
-    server = name === 'memory' ? undefined : await STORES[name]();
+    server = name === 'memory' ? undefined : await DEDICATED_BACKENDS[name]();
     backend = await loadBackend(server?.url ?? 'memory:?singleProcess=true');
-    locks = await connected(new Locker(backend, { namespace: 'shop' }));
-    otherLocks = await connected(new Locker(server ? await loadBackend(server.url) : backend, { namespace: 'shop' }));
+    locks = await ensureConnected(new Locker(backend, { namespace: 'shop' }));
+    otherLocks = await ensureConnected(
+      new Locker(server ? await loadBackend(server.url) : backend, { namespace: 'shop' }),
+    );
   }, 120_000);
 
   afterAll(async () => {
@@ -57,14 +59,14 @@ describe.each(['memory' as const, ...STORE_NAMES])('F63: hostile keys on %s', (n
       expect(secondLeases.filter((lease) => lease !== undefined)).toEqual([]);
       const releases = await mapInBatches(leases as Lease[], (lease) => lease.release());
       expect(releases.filter(({ released }) => !released)).toEqual([]);
-      if (server) await askUntil('no lock data is left', async () => (await server?.residue()) === 0);
+      if (server) await pollUntil('no lock data is left', async () => (await server?.countLeftovers()) === 0);
     },
-    boundOfRounds(120_000),
+    timeoutForRounds(120_000),
   );
 
   it(`rejects ${INVALID_KEYS.length} invalid keys before they reach the backend, and stays connected`, async () => {
     await using held = await locks.acquire('held', LEASE);
-    const connections = await server?.connections();
+    const connections = await server?.countConnections();
     const requestedKeys: string[] = [];
     const spy = Object.create(backend, {
       acquire: { value: ({ key }: { key: string }) => Promise.reject(new Error(String(requestedKeys.push(key)))) },
@@ -75,7 +77,7 @@ describe.each(['memory' as const, ...STORE_NAMES])('F63: hostile keys on %s', (n
       for (const call of calls) expect(await failure(call)).toBeInstanceOf(LockKeyError);
     }
     expect(requestedKeys).toEqual([]);
-    expect(await server?.connections()).toBe(connections);
+    expect(await server?.countConnections()).toBe(connections);
     held.assertHeld();
     await locks.ping();
     expect(await otherLocks.tryAcquire('held')).toBeUndefined();

@@ -1,4 +1,4 @@
-import { seeded } from '../../support/random.js';
+import { createSeededRandom } from '../../support/random.js';
 
 /**
  * The parts of base keys: letters that case folding or normalization changes, separators, escapes, and query syntax.
@@ -32,7 +32,7 @@ const VARIANTS: readonly ((key: string) => string)[] = [
 
 /** @returns families of distinct keys. The keys in one family are variants of the same base key. */
 export function createKeyFamilies(seed: number, count: number): string[][] {
-  const random = seeded(seed);
+  const random = createSeededRandom(seed);
   const known = new Set<string>();
   const result: string[][] = [];
   while (result.length < count) {

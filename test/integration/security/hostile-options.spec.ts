@@ -8,7 +8,7 @@ import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { Locker, LockOptionsError } from '../../../lib/core/index.js';
 import { openLockers } from '../../../lib/nest/module/open-lockers.js';
 import { LockShutdown } from '../../../lib/nest/lifecycle/lock.shutdown.js';
-import { casesOf } from '../../support/rounds.js';
+import { propertyRuns } from '../../support/rounds.js';
 
 /** Prototype pollution payloads. They must neither set an option nor modify a prototype. */
 const POLLUTION = [
@@ -39,7 +39,7 @@ function withNames(...names: readonly string[]): fc.Arbitrary<unknown> {
 
 const LOCK_OPTIONS = ['wait', 'lease', 'minHold', 'maxHold', 'mode', 'handOver', 'namespace'];
 const CALL_OPTIONS = [...LOCK_OPTIONS, 'signal', 'label', 'onBusy', 'onLost', 'awaitRelease'];
-const RUNS = casesOf(1_000);
+const RUNS = propertyRuns(1_000);
 
 /** Error messages must stay readable, so they must not repeat a long input in full. */
 const MAX_MESSAGE_LENGTH = 1_000;

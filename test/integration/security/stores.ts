@@ -1,35 +1,35 @@
 import { SERVER_DATA } from '../../support/servers/in-memory.js';
-import { leftovers } from '../../support/clients/leftovers.js';
+import { listLeftoverKeys } from '../../support/clients/leftovers.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import { LOCKER } from '../../support/servers/sql-accounts.js';
 import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
-import { fourLetters } from '../../support/servers/zookeeper-kind.js';
+import { sendFourLetterCommand } from '../../support/servers/zookeeper-kind.js';
 import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 import { LockFile } from '../../support/stages/sqlite.lock-file.js';
-import { SqlStage } from '../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../support/stages/sql.stage.js';
 
 /** A server or file that belongs to one spec. Its methods inspect it directly, without going through a backend. */
-export interface OwnStore {
+export interface DedicatedBackend {
   readonly url: string;
   /**
    * Counts the keys, rows with an owner, or znodes that holders and waiters left. Token floors stay on purpose and do
    * not count.
    */
-  residue(): Promise<number>;
+  countLeftovers(): Promise<number>;
   /** Counts the connections of lock clients. */
-  connections(): Promise<number>;
+  countConnections(): Promise<number>;
   /** The number of entries behind the holder in the key's queue. Always 0 on SQLite, which has no queue. */
   queueLength(key: string): Promise<number>;
   stop(): Promise<void>;
 }
 
-export const STORES = {
+export const DEDICATED_BACKENDS = {
   sqlite: async () => {
-    const file = await LockFile.make({ within: SERVER_DATA });
+    const file = await LockFile.create({ parentFolder: SERVER_DATA });
     return {
       url: `sqlite:${file.path}`,
-      residue: async () => file.count('owner IS NOT NULL'),
-      connections: async () => 0,
+      countLeftovers: async () => file.count('owner IS NOT NULL'),
+      countConnections: async () => 0,
       queueLength: async () => 0,
       stop: () => file.remove(),
     };
@@ -39,8 +39,9 @@ export const STORES = {
     const listClients = (): Promise<string> => server.administer(async (admin) => String(await admin.client('LIST')));
     return {
       url: server.url,
-      residue: async () => (await leftovers(server)).length,
-      connections: async () => (await listClients()).split('\n').filter((line) => line.includes('user=locker')).length,
+      countLeftovers: async () => (await listLeftoverKeys(server)).length,
+      countConnections: async () =>
+        (await listClients()).split('\n').filter((line) => line.includes('user=locker')).length,
       queueLength: (key) => server.administer((admin) => admin.zcard(`nestjs-locked:queue{lock:${key}}`)),
       stop: () => server.stop(),
     };
@@ -58,12 +59,12 @@ export const STORES = {
     return {
       url: `${server.url}?session=4s`,
       // Each live session has a znode of its own, which is not a leftover.
-      residue: async () => {
+      countLeftovers: async () => {
         const nodes = (await admin.tree('/locks')).filter((path) => path.split('/').length > 3);
         return nodes.filter((path) => !path.startsWith('/locks/%sessions/')).length;
       },
       // Subtract the admin client's connection and the one that sends `cons`.
-      connections: async () => (await fourLetters(server.port, 'cons')).trim().split('\n').length - 2,
+      countConnections: async () => (await sendFourLetterCommand(server.port, 'cons')).trim().split('\n').length - 2,
       queueLength: async (key) => Math.max(0, (await admin.children(`/locks/${key}`)).length - 1),
       stop: async () => {
         await admin.close();
@@ -71,18 +72,18 @@ export const STORES = {
       },
     };
   },
-} satisfies Record<string, () => Promise<OwnStore>>;
+} satisfies Record<string, () => Promise<DedicatedBackend>>;
 
-export type StoreName = keyof typeof STORES;
+export type DedicatedBackendName = keyof typeof DEDICATED_BACKENDS;
 
-export const STORE_NAMES = Object.keys(STORES) as StoreName[];
+export const DEDICATED_BACKEND_NAMES = Object.keys(DEDICATED_BACKENDS) as DedicatedBackendName[];
 
-async function startSqlServer(engine: 'postgres' | 'mariadb', countSessionsSql: string): Promise<OwnStore> {
-  const fixture = await SqlStage.start(engine);
+async function startSqlServer(engine: 'postgres' | 'mariadb', countSessionsSql: string): Promise<DedicatedBackend> {
+  const fixture = await SqlFixture.start(engine);
   return {
     url: fixture.server.url,
-    residue: () => fixture.count('owner IS NOT NULL'),
-    connections: async () => Number((await fixture.sql(countSessionsSql))[0]?.['n']),
+    countLeftovers: () => fixture.count('owner IS NOT NULL'),
+    countConnections: async () => Number((await fixture.sql(countSessionsSql))[0]?.['n']),
     // The column holds `holder|first waiter|second waiter|`.
     queueLength: async (key) => Math.max(0, String((await fixture.row(key))['owner']).split('|').length - 2),
     stop: () => fixture.stop(),

@@ -8,8 +8,8 @@ import { lockTableDdl, typeorm } from '../../../lib/backends/typeorm/index.js';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { SqlStage } from '../../support/stages/sql.stage.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { SqlFixture } from '../../support/stages/sql.stage.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 import { RedisCluster } from '../../support/servers/redis-cluster.js';
 import { startRedis, LOCKER as REDIS_USER } from '../../support/servers/redis-server.js';
 import { runNode } from '../../support/processes/run-node.js';
@@ -128,8 +128,8 @@ describe('TLS certificates are verified unless the user opts out', () => {
     });
     try {
       const lockOnce = `
-        import { openStore } from './test/support/processes/open-store.mjs';
-        const store = await openStore(process.argv[1]);
+        import { openBackend } from './test/support/processes/open-store.mjs';
+        const store = await openBackend(process.argv[1]);
         await store.ping();
         await store.close();
       `;
@@ -164,7 +164,9 @@ describe('TLS certificates are verified unless the user opts out', () => {
 
   it("applies the connection's TLS options to PostgreSQL's LISTEN connection", async () => {
     const { key, crt } = certificates.localhost;
-    const fixture = await SqlStage.start('postgres', { config: { ssl: 'on', ssl_cert_file: crt, ssl_key_file: key } });
+    const fixture = await SqlFixture.start('postgres', {
+      config: { ssl: 'on', ssl_cert_file: crt, ssl_key_file: key },
+    });
     try {
       const { port } = fixture.server;
       const connection = {
@@ -179,7 +181,7 @@ describe('TLS certificates are verified unless the user opts out', () => {
       const lease = await fixture.locker().acquire('order', { lease: 30_000 });
       const waiting = fixture.locker({ connection, listen: url }).acquire('order', { wait: 20_000 });
       let listening: Record<string, unknown>[] = [];
-      await askUntil('the LISTEN connection is open', async () => {
+      await pollUntil('the LISTEN connection is open', async () => {
         listening = await fixture.sql(
           `SELECT ssl FROM pg_stat_activity JOIN pg_stat_ssl USING (pid) WHERE query LIKE 'LISTEN%'`,
         );

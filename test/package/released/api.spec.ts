@@ -2,7 +2,7 @@ import { pack } from '../packed.js';
 import { type Export, listExports } from './exports.js';
 import { expectProgramToPass } from './program.js';
 import { Project } from './project.js';
-import { RELEASES, tarballOf } from './releases.js';
+import { RELEASES, getTarballPath } from './releases.js';
 
 const format = ({ subpath, kind, name }: Export): string => `${subpath}: ${kind} ${name}`;
 
@@ -13,7 +13,7 @@ describe('the current package', () => {
   // Packed, not linked: a linked package would not resolve the optional peers installed in the project.
   beforeAll(async () => {
     const packed = await pack();
-    current = await Project.ofRelease(packed.tarball);
+    current = await Project.fromTarball(packed.tarball);
     await packed.remove();
     currentExports = new Set(listExports(current).map(format));
   }, 300_000);
@@ -28,7 +28,7 @@ describe('the current package', () => {
   it.each(RELEASES)(
     'has every export of release %s, under the same subpath',
     async (release) => {
-      const released = await Project.ofRelease(tarballOf(release));
+      const released = await Project.fromTarball(getTarballPath(release));
       try {
         const expected = listExports(released).map(format);
         expect(expected.length).toBeGreaterThan(120);

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { listExports } from './exports.js';
 import { expectProgramToPass } from './program.js';
 import { Project } from './project.js';
-import { getProgramFolder, type Release, RELEASES, tarballOf } from './releases.js';
+import { getProgramFolder, type Release, RELEASES, getTarballPath } from './releases.js';
 
 describe.each(RELEASES)('the program written against release %s', (release) => {
   let released: Project;
 
   beforeAll(async () => {
-    released = await Project.ofRelease(tarballOf(release));
+    released = await Project.fromTarball(getTarballPath(release));
   });
   afterAll(() => released.remove());
 

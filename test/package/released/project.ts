@@ -16,14 +16,14 @@ export class Project {
   private constructor(readonly folder: string) {}
 
   /** @param tarball the output of `npm pack` for the version to install */
-  static async ofRelease(tarball: string): Promise<Project> {
+  static async fromTarball(tarball: string): Promise<Project> {
     const project = await Project.#create();
     await mkdir(project.#package, { recursive: true });
     await promisify(execFile)('tar', ['-xzf', tarball, '-C', project.#package, '--strip-components=1']);
     return project;
   }
 
-  static async ofPresent(): Promise<Project> {
+  static async fromWorkingTree(): Promise<Project> {
     const project = await Project.#create();
     await symlink(resolve('.'), project.#package, 'dir');
     return project;

@@ -6,7 +6,7 @@ export const RELEASES = ['ad8d57a', '3d77914'] as const;
 export type Release = (typeof RELEASES)[number];
 
 /** The output of `npm pack` at the release's commit. */
-export function tarballOf(release: Release): string {
+export function getTarballPath(release: Release): string {
   return `test/package/released/nestjs-locked-${release}.tgz`;
 }
 

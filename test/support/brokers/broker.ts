@@ -1,5 +1,5 @@
-import { provide } from '../servers/programs.js';
-import type { ProgramKind } from '../servers/server-kind.js';
+import { findOrInstall } from '../servers/programs.js';
+import type { ProgramDefinition } from '../servers/server-kind.js';
 import { ServerProgram } from '../servers/server-program.js';
 
 /** A message broker on a free loopback port. */
@@ -9,8 +9,8 @@ export interface Broker {
 }
 
 /** Starts a program from a Debian package, which is installed first if that is possible. */
-export async function startProgram(kind: ProgramKind): Promise<ServerProgram> {
-  const program = await provide(kind, process.env);
+export async function startProgram(kind: ProgramDefinition): Promise<ServerProgram> {
+  const program = await findOrInstall(kind, process.env);
   if (!program) throw new Error(`This test needs a program from: apt-get install ${kind.packages.join(' ')}`);
   return await ServerProgram.start(program, kind);
 }

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { JAVA_OPTIONS } from '../servers/java-options.js';
-import { provide } from '../servers/programs.js';
+import { findOrInstall } from '../servers/programs.js';
 import { type Broker, startProgram } from './broker.js';
 
 const JARS = resolve('node_modules/.cache/kafka');
@@ -49,7 +49,7 @@ export async function startKafka(): Promise<Broker> {
 async function downloadJars(): Promise<void> {
   const stamp = join(JARS, 'complete');
   if (existsSync(stamp)) return;
-  const maven = await provide({ program: 'mvn', packages: ['maven'] }, process.env);
+  const maven = await findOrInstall({ program: 'mvn', packages: ['maven'] }, process.env);
   if (!maven) throw new Error('This test needs Maven to download Kafka (Debian: apt-get install maven).');
   process.stderr.write('Downloading Kafka with Maven …\n');
   const pom = resolve('test/support/brokers/kafka.pom.xml');

@@ -1,7 +1,7 @@
 import type { RedisServer } from '../servers/redis-server.js';
 
 /** Lists all keys on the server except the token floors, which are kept on purpose. */
-export function leftovers(server: RedisServer): Promise<string[]> {
+export function listLeftoverKeys(server: RedisServer): Promise<string[]> {
   return server.administer(async (admin) => {
     const keys = await admin.keys('*');
     return keys.filter((key) => !key.startsWith('nestjs-locked:floor'));

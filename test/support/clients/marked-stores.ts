@@ -4,34 +4,41 @@ import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import type { MarkStore } from '../../../lib/core/contract/marks.js';
 import { memory } from '../../../lib/index.js';
 import { serveMarks } from '../processes/marks-server.js';
-import { STORE_NAMES, STORES, type StoreName } from '../../integration/security/stores.js';
+import {
+  DEDICATED_BACKEND_NAMES,
+  DEDICATED_BACKENDS,
+  type DedicatedBackendName,
+} from '../../integration/security/stores.js';
 
 const MAX_LATENCY_MS = 5;
 
 /** Two clients of one dedicated `MarkStore`, as two processes would have. */
-export interface MarkedStore {
-  readonly one: MarkStore;
-  readonly two: MarkStore;
+export interface MarkStoreFixture {
+  readonly first: MarkStore;
+  readonly second: MarkStore;
   /** The URL for child processes (marks-counter.child.mjs). */
   readonly url: string;
   stop(): Promise<void>;
 }
 
 /** One entry per backend, for `describe.each`. */
-export const MARKED_STORES = (['memory', ...STORE_NAMES] as const).map((name) => ({ name, start: () => start(name) }));
+export const MARK_STORE_FIXTURES = (['memory', ...DEDICATED_BACKEND_NAMES] as const).map((name) => ({
+  name,
+  start: () => start(name),
+}));
 
-async function start(name: StoreName | 'memory'): Promise<MarkedStore> {
+async function start(name: DedicatedBackendName | 'memory'): Promise<MarkStoreFixture> {
   if (name === 'memory') {
     const marks = withLatency(getMarkStore(memory()));
-    return { one: marks, two: marks, ...(await serveMarks(marks)) };
+    return { first: marks, second: marks, ...(await serveMarks(marks)) };
   }
-  const server = await STORES[name]();
+  const server = await DEDICATED_BACKENDS[name]();
   const [one, two] = [await loadBackend(server.url), await loadBackend(server.url)];
   const stop = async (): Promise<void> => {
     await Promise.all([one.close?.(), two.close?.()]);
     await server.stop();
   };
-  return { one: getMarkStore(one), two: getMarkStore(two), url: server.url, stop };
+  return { first: getMarkStore(one), second: getMarkStore(two), url: server.url, stop };
 }
 
 function getMarkStore({ name, marks }: LockBackend): MarkStore {

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
 
 /** `source` is the client's address, or `lua` if a script issued the command. */
-export type HearCommand = (name: string, args: readonly string[], source: string) => void;
+export type CommandListener = (name: string, args: readonly string[], source: string) => void;
 
 /**
  * Reports every command that the server executes from now on. Uses a raw socket, because ioredis fails when a reported
@@ -11,7 +11,7 @@ export type HearCommand = (name: string, args: readonly string[], source: string
  *
  * @returns a function that stops monitoring
  */
-export async function monitorRedis(url: string, onCommand: HearCommand): Promise<() => void> {
+export async function monitorRedis(url: string, onCommand: CommandListener): Promise<() => void> {
   const { hostname, port, username, password } = new URL(url);
   const socket = connect(Number(port), hostname);
   const lines = createInterface({ input: socket });
@@ -31,7 +31,7 @@ export async function monitorRedis(url: string, onCommand: HearCommand): Promise
 }
 
 /** Parses a line such as `+1797609362.452759 [0 127.0.0.1:41242] "set" "key" "a \"value\""`. */
-function reportCommand(line: string, onCommand: HearCommand): void {
+function reportCommand(line: string, onCommand: CommandListener): void {
   const source = /\[\d+ ([^\]]*)\]/.exec(line)?.[1] ?? '';
   const [name = '', ...args] = Array.from(line.matchAll(/"((?:[^"\\]|\\.)*)"/g), ([, text = '']) =>
     unescapeArgument(text),

@@ -4,7 +4,7 @@ import type { SqlServer } from '../servers/sql-server.js';
 import { sqliteDriver } from './sqlite-engines.js';
 
 /** The totals of a sale of one item, read directly from the database rather than through the sample app. */
-export interface Books {
+export interface SaleTotals {
   readonly sold: number;
   readonly duplicates: number;
   readonly left: number;
@@ -23,7 +23,7 @@ export class ShopDatabase {
   ) {}
 
   /** Uses an SQLite file in the given folder. */
-  static in(folder: string): ShopDatabase {
+  static inFolder(folder: string): ShopDatabase {
     const file = join(folder, 'shop.db');
     return new ShopDatabase(`sqlite:${file}`, async (sql) => {
       if (!isInWalMode(file)) throw new Error('The sale has not prepared its database yet.');
@@ -36,11 +36,11 @@ export class ShopDatabase {
     });
   }
 
-  static on(server: SqlServer): ShopDatabase {
+  static onServer(server: SqlServer): ShopDatabase {
     return new ShopDatabase(server.adminUrl, (sql) => server.administer((query) => query(sql)));
   }
 
-  async books(): Promise<Books> {
+  async readTotals(): Promise<SaleTotals> {
     const [row = {}] = await this.query(SELECT_TOTALS);
     return { sold: Number(row['sold']), duplicates: Number(row['duplicates']), left: Number(row['remaining']) };
   }

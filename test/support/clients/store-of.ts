@@ -1,7 +1,7 @@
 import type { LockBackend } from 'nestjs-locked/core';
 
 /** Creates the backend for a URL, and its table if it needs one. Loads only the code of that backend. */
-export async function storeOf(url: string): Promise<LockBackend> {
+export async function backendFromUrl(url: string): Promise<LockBackend> {
   const [protocol] = url.split(':', 1);
   switch (protocol) {
     case 'redis':

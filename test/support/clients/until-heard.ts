@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis';
-import { askUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/ask-until.js';
 
 /**
  * Resolves when all waiters for the lock are subscribed to their wake-up notifications. Until then they poll, and Redis
@@ -7,8 +7,8 @@ import { askUntil } from '../timing/ask-until.js';
  *
  * @param lock the lock's Redis key
  */
-export function untilHeard(admin: Redis, lock: string): Promise<void> {
-  return askUntil(`all waiters for ${lock} are subscribed`, async () => {
+export function untilWaitersSubscribed(admin: Redis, lock: string): Promise<void> {
+  return pollUntil(`all waiters for ${lock} are subscribed`, async () => {
     const waiters = await admin.hvals(`nestjs-locked:waiters{${lock}}`);
     // An empty list must not pass: it may mean that the key is wrong.
     return waiters.length > 0 && waiters.every((waiter) => waiter.endsWith(':counted'));

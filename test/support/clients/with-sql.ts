@@ -16,7 +16,7 @@ export interface SqlPool {
 }
 
 /** Creates a pool that replaces broken connections on demand. */
-export function sqlPool(url: string): SqlPool {
+export function createSqlPool(url: string): SqlPool {
   if (url.startsWith('postgres:')) {
     const pool = new Pool({ connectionString: url });
     pool.on('error', () => undefined);

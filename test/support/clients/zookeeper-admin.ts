@@ -38,19 +38,19 @@ export class ZookeeperAdmin {
     return [...paths, ...(await Promise.all(paths.map((child) => this.tree(child)))).flat()];
   }
 
-  async make(path: string): Promise<void> {
+  async createPath(path: string): Promise<void> {
     await request<string>((callback) => this.client.mkdirp(path, callback));
   }
 
   /** @param permissions what `world:anyone` may do from now on: any subset of `rwcda` */
-  async allow(path: string, permissions: string): Promise<void> {
+  async setPermissions(path: string, permissions: string): Promise<void> {
     const permission = Array.from(permissions).reduce((sum, letter) => sum | (1 << 'rwcda'.indexOf(letter)), 0);
     const acl = [new zookeeper.ACL(permission, new zookeeper.Id('world', 'anyone'))];
     await request<unknown>((callback) => this.client.setACL(path, acl, callback));
   }
 
   /** Creates an ephemeral sequential node, which is deleted when this client's session ends. */
-  async stand(path: string): Promise<string | undefined> {
+  async createEphemeralSequential(path: string): Promise<string | undefined> {
     const { EPHEMERAL_SEQUENTIAL } = zookeeper.CreateMode;
     return await request<string>((callback) =>
       this.client.create(path, Buffer.alloc(0), EPHEMERAL_SEQUENTIAL, callback),
@@ -66,13 +66,13 @@ export class ZookeeperAdmin {
   }
 
   /** Returns the ID of the transaction that created the node, or 0 if the node does not exist. */
-  async czxidOf(path: string): Promise<bigint> {
+  async getCzxid(path: string): Promise<bigint> {
     const stat = await request<Stat>((callback) => this.client.exists(path, callback));
     return stat?.czxid.readBigInt64BE() ?? 0n;
   }
 
   /** Returns the node's ACL entries as `scheme:id permissions`. */
-  async access(path: string): Promise<string[]> {
+  async getAcl(path: string): Promise<string[]> {
     const acl = await request<ACL[]>((callback) => this.client.getACL(path, callback));
     // The package's typings do not declare these fields.
     return ((acl ?? []) as unknown as readonly AclEntry[]).map(

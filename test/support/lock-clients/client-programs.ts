@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { JAVA_OPTIONS } from '../servers/java-options.js';
-import { provide } from '../servers/programs.js';
-import { pythonWith } from './python-with.js';
+import { findOrInstall } from '../servers/programs.js';
+import { findPythonWith } from './python-with.js';
 
 const FOLDER = join(process.cwd(), 'test/support/lock-clients');
 
@@ -18,8 +18,8 @@ const CURATOR = {
 
 /** Command lines that run a source file with a lock client of another language available. */
 export const foreignPrograms = {
-  redisPy: async (source: string) => [await pythonWith(REDIS_PY), source],
-  kazoo: async (source: string) => [await pythonWith(KAZOO), source],
+  redisPy: async (source: string) => [await findPythonWith(REDIS_PY), source],
+  kazoo: async (source: string) => [await findPythonWith(KAZOO), source],
   curator: async (source: string) => [await findJavaWithCurator(), ...JAVA_OPTIONS, '-cp', JARS.join(':'), source],
 };
 
@@ -39,6 +39,6 @@ function nodeCommand(): Promise<readonly string[]> {
 }
 
 async function findJavaWithCurator(): Promise<string> {
-  if (await provide(CURATOR, process.env)) return 'java';
+  if (await findOrInstall(CURATOR, process.env)) return 'java';
   throw new Error(`This test needs Apache Curator and a JDK (Debian: apt-get install ${CURATOR.packages.join(' ')}).`);
 }

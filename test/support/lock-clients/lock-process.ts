@@ -31,7 +31,7 @@ interface FileWorkload {
 }
 
 /** The result of acquiring a key in a loop. */
-export interface Demand {
+export interface ContentionResult {
   /** The number of grants per worker. */
   readonly grants: readonly number[];
   /** The longest time without a grant to this process, in ms. */
@@ -86,25 +86,25 @@ export class LockProcess {
   }
 
   /** @returns whether the lock was granted within `waitMs`. With 0, the client tries only once. */
-  take(key: string, waitMs: number, mode?: 'shared'): Promise<boolean> {
+  acquire(key: string, waitMs: number, mode?: 'shared'): Promise<boolean> {
     const isGranted = this.#call('acquire', { key, waitMs, mode }) as Promise<boolean>;
     this.#acquisitions.set(key, isGranted);
     return isGranted;
   }
 
-  giveBack(key: string): Promise<unknown> {
+  release(key: string): Promise<unknown> {
     this.#acquisitions.delete(key);
     return this.#call('release', { key });
   }
 
   /** Releases all locks. Waits for pending acquisitions, and releases those too. */
-  async giveBackAll(): Promise<void> {
-    await Promise.all([...this.#acquisitions].map(async ([key, isGranted]) => (await isGranted) && this.giveBack(key)));
+  async releaseAll(): Promise<void> {
+    await Promise.all([...this.#acquisitions].map(async ([key, isGranted]) => (await isGranted) && this.release(key)));
     this.#acquisitions.clear();
   }
 
   /** Repeatedly appends the client's name to `file`, with a read-modify-write under the lock. */
-  sign(input: FileWorkload): Promise<unknown> {
+  appendName(input: FileWorkload): Promise<unknown> {
     return this.#call('appendName', input);
   }
 
@@ -118,8 +118,14 @@ export class LockProcess {
   }
 
   /** Has `workers` concurrent callers acquire the key in a loop for `ms`. Each pauses for `restMs` after a release. */
-  demand(input: { key: string; workers: number; ms: number; holdMs: number; restMs: number }): Promise<Demand> {
-    return this.#call('contend', input) as Promise<Demand>;
+  contend(input: {
+    key: string;
+    workers: number;
+    ms: number;
+    holdMs: number;
+    restMs: number;
+  }): Promise<ContentionResult> {
+    return this.#call('contend', input) as Promise<ContentionResult>;
   }
 
   async stop(): Promise<void> {

@@ -11,7 +11,7 @@ interface Member {
 /**
  * A pool of client processes for one server. Tests reuse them, because starting a process takes longer than most tests.
  */
-export class LockProcesses {
+export class LockProcessPool {
   readonly #members: Member[] = [];
 
   constructor(private readonly url: string) {}
@@ -35,9 +35,9 @@ export class LockProcesses {
   }
 
   /** Releases the locks of all borrowed processes, and returns the processes to the pool. */
-  async takeBack(): Promise<void> {
+  async returnAll(): Promise<void> {
     const borrowed = this.#members.filter(({ isBorrowed }) => isBorrowed);
-    await Promise.all(borrowed.map(({ process }) => process.giveBackAll()));
+    await Promise.all(borrowed.map(({ process }) => process.releaseAll()));
     for (const member of borrowed) member.isBorrowed = false;
   }
 

@@ -19,7 +19,7 @@ export interface PythonModule {
  * allowed.
  * @throws Error that names what to install, because a test must fail rather than be skipped
  */
-export async function pythonWith(required: PythonModule, env: NodeJS.ProcessEnv = process.env): Promise<string> {
+export async function findPythonWith(required: PythonModule, env: NodeJS.ProcessEnv = process.env): Promise<string> {
   const { module, pip, debian } = required;
   const python =
     (await find(module, env)) ?? ((await installPackages([debian], env)) ? await find(module, env) : undefined);

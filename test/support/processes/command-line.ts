@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { readShow } from '../../../sample-app/demos/shows.js';
+import { selectDemo } from '../../../sample-app/demos/shows.js';
 
 /** Thrown by the mock of `process.exit`. */
 class Exit extends Error {
@@ -9,7 +9,7 @@ class Exit extends Error {
 }
 
 /** Runs only the argument parser of `npm start`, in this process, and returns its output and exit code. */
-export function answerTo(args: readonly string[]): { code: unknown; stdout: string; stderr: string } {
+export function runArgumentParser(args: readonly string[]): { code: unknown; stdout: string; stderr: string } {
   const output = { stdout: '', stderr: '' };
   const capture = (stream: keyof typeof output): (() => void) => {
     const spy = jest.spyOn(process[stream], 'write').mockImplementation((text) => {
@@ -23,7 +23,7 @@ export function answerTo(args: readonly string[]): { code: unknown; stdout: stri
   });
   const restores = [capture('stdout'), capture('stderr'), () => exit.mockRestore()];
   try {
-    readShow([process.execPath, 'npm start', ...args]);
+    selectDemo([process.execPath, 'npm start', ...args]);
     return { code: undefined, ...output };
   } catch (error) {
     if (error instanceof Exit) return { code: error.code, ...output };

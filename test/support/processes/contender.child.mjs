@@ -1,10 +1,10 @@
 // Acquires, watches and releases locks on one backend, on commands from its parent. Started by contender.ts.
 import { setTimeout as pause } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
-import { openStore } from './open-store.mjs';
+import { openBackend } from './open-store.mjs';
 
 const [url] = process.argv.slice(2);
-const backend = await openStore(url);
+const backend = await openBackend(url);
 const locks = new Locker(backend);
 let lease;
 let watched;

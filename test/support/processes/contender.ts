@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { LockOptions, UsingOptions } from '../../../lib/core/index.js';
 import { signalTree } from './signal-tree.js';
 
-export interface Granted {
+export interface GrantInfo {
   readonly token: string;
   /** CLOCK_MONOTONIC in ns, which all processes on a machine share. */
   readonly at: string;
@@ -12,7 +12,7 @@ export interface Granted {
   readonly wallMs: number;
 }
 
-export interface Watched {
+export interface WatchResult {
   /** The start time of the last `assertHeld()` call that did not throw, in ns. */
   readonly lastHeld: string;
   readonly threwAt: string;
@@ -21,7 +21,7 @@ export interface Watched {
 
 /**
  * One call of `using()`. Only `outcome` is set if the callback never started. Times use the clock of
- * {@link Granted.at}.
+ * {@link GrantInfo.at}.
  */
 export interface WorkRun {
   /** `resolved`, or the code of the error. */
@@ -64,8 +64,8 @@ export class Contender {
     return this.child.pid ?? 0;
   }
 
-  acquire(key: string, options: LockOptions): Promise<Granted> {
-    return this.#call('acquire', { key, options }) as Promise<Granted>;
+  acquire(key: string, options: LockOptions): Promise<GrantInfo> {
+    return this.#call('acquire', { key, options }) as Promise<GrantInfo>;
   }
 
   /** Calls `using()` with a callback that blocks the event loop for `blockMs`. */
@@ -74,12 +74,16 @@ export class Contender {
   }
 
   /** Starts `callers` waiters for each key. They share the backend connection, but no local queue. */
-  async crowd(keys: readonly string[], callers: number, options: { lease: number; wait: number }): Promise<void> {
+  async startIndependentWaiters(
+    keys: readonly string[],
+    callers: number,
+    options: { lease: number; wait: number },
+  ): Promise<void> {
     await this.#call('startIndependentWaiters', { keys, callers, options });
   }
 
   /** Starts `callers` waiters in the process's local queue for the key. */
-  async waitInLine(key: string, callers: number, options: { lease: number; wait: number }): Promise<void> {
+  async startLocalWaiters(key: string, callers: number, options: { lease: number; wait: number }): Promise<void> {
     await this.#call('startLocalWaiters', { key, callers, options });
   }
 
@@ -89,8 +93,8 @@ export class Contender {
   }
 
   /** Resolves when `assertHeld()` has thrown. */
-  watched(): Promise<Watched> {
-    return this.#call('watched') as Promise<Watched>;
+  watched(): Promise<WatchResult> {
+    return this.#call('watched') as Promise<WatchResult>;
   }
 
   /**

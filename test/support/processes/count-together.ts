@@ -5,45 +5,45 @@ import { expect } from '@jest/globals';
 import { runNode } from './run-node.js';
 
 /** The script of a process that increments the counter. */
-export const COUNTER = 'test/support/processes/counter.child.mjs';
+export const COUNTER_SCRIPT = 'test/support/processes/counter.child.mjs';
 
 /** The script of a process that reads the counter under a shared lock. */
-export const READER = 'test/support/processes/reader.child.mjs';
+export const READER_SCRIPT = 'test/support/processes/reader.child.mjs';
 
 /** The number of grants per process, during the period in which all processes were contending. */
-export type Shares = readonly number[];
+export type GrantCounts = readonly number[];
 
 /**
  * Runs several processes that increment one counter for `seconds`. Only a lock protects the counter.
  *
  * @param url the backend's URL. Several URLs of the same backend are assigned to the processes in rotation.
- * @param children the script of each process: {@link COUNTER}, or a copy of it next to another version of the package
+ * @param children the script of each process: {@link COUNTER_SCRIPT}, or a copy of it next to another version of the package
  * @param minRate the grants per second and process below which the test fails as too slow
  * @throws if an update was lost, a process failed, or a token was not greater than the previous one
  */
-export async function countTogether(
+export async function runCounterProcesses(
   url: string | readonly string[],
   children: readonly string[],
   seconds: number,
   minRate = 2.5,
-): Promise<Shares> {
-  return (await countAndRead(url, children, [], seconds, minRate)).shares;
+): Promise<GrantCounts> {
+  return (await runCountersAndReaders(url, children, [], seconds, minRate)).shares;
 }
 
-/** The result of a {@link READER}: the number of reads, and how many of them overlapped with a write. */
-export interface Seen {
+/** The result of a {@link READER_SCRIPT}: the number of reads, and how many of them overlapped with a write. */
+export interface ReaderStats {
   readonly reads: number;
   readonly torn: number;
 }
 
-/** Like {@link countTogether}, with additional processes that only read. */
-export async function countAndRead(
+/** Like {@link runCounterProcesses}, with additional processes that only read. */
+export async function runCountersAndReaders(
   url: string | readonly string[],
   children: readonly string[],
   readers: readonly string[],
   seconds: number,
   minRate = 2.5,
-): Promise<{ readonly shares: Shares; readonly turns: Shares; readonly seen: readonly Seen[] }> {
+): Promise<{ readonly shares: GrantCounts; readonly turns: GrantCounts; readonly seen: readonly ReaderStats[] }> {
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-counter-'));
   try {
     const counter = join(folder, 'counter');
@@ -65,7 +65,11 @@ export async function countAndRead(
     expect(tokens.findIndex((token, i) => i > 0 && token <= tokens[i - 1]!)).toBe(-1);
     expect(inOrder.length).toBeGreaterThan(minRate * children.length * seconds);
     const counts = grants.map((perProcess) => perProcess.map(([count]) => count));
-    return { shares: countShares(counts), turns: countTurns(counts), seen: outputs.slice(children.length) as Seen[] };
+    return {
+      shares: countShares(counts),
+      turns: countTurns(counts),
+      seen: outputs.slice(children.length) as ReaderStats[],
+    };
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
@@ -74,19 +78,19 @@ export async function countAndRead(
 /**
  * Counts only the grants in the period when all processes were running, because they start and end at different times.
  */
-function countShares(counts: readonly (readonly number[])[]): Shares {
+function countShares(counts: readonly (readonly number[])[]): GrantCounts {
   const from = Math.max(...counts.map(([first = 0]) => first));
   const until = Math.min(...counts.map((perProcess) => perProcess.at(-1) ?? 0));
   return counts.map((perProcess) => perProcess.filter((count) => count >= from && count <= until).length);
 }
 
 /** Counts how often each process took the key over from another one. Consecutive grants to one process count once. */
-function countTurns(counts: readonly (readonly number[])[]): Shares {
+function countTurns(counts: readonly (readonly number[])[]): GrantCounts {
   return counts.map((perProcess) => perProcess.filter((count, i) => perProcess[i - 1] !== count - 1).length);
 }
 
 /** Asserts that no process was starved. The library does not promise round-robin order. */
-export function expectTurnsForAll(shares: Shares): void {
+export function expectNoStarvation(shares: GrantCounts): void {
   const equalShare = shares.reduce((sum, share) => sum + share) / shares.length;
   for (const share of shares) expect(share).toBeGreaterThan(equalShare / 16);
 }

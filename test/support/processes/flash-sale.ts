@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 /** The program behind `npm start`. */
-export const RUNNER = fileURLToPath(new URL('../../../dist/sample-app/main.js', import.meta.url));
+export const SAMPLE_MAIN = fileURLToPath(new URL('../../../dist/sample-app/main.js', import.meta.url));
 
 /** A sale with a few hundred buyers takes ten seconds. After this timeout, it is considered hung. */
-export const SALE_BOUND_MS = 150_000;
+export const SALE_TIMEOUT_MS = 150_000;
 
 /** One run of the sale, as reported by `--json`. */
 export interface SaleRun {
@@ -21,7 +21,7 @@ export interface SaleRun {
   readonly elapsedMs: number;
 }
 
-export interface EndedSale {
+export interface SaleResult {
   readonly code: unknown;
   readonly stdout: string;
   readonly stderr: string;
@@ -32,10 +32,10 @@ export interface EndedSale {
 /**
  * Runs the built `npm start` program. `folder` is its temporary directory, so that a test can check for leftover files.
  */
-export function flashSale(folder: string, args: readonly string[], timeout = SALE_BOUND_MS): Promise<EndedSale> {
+export function flashSale(folder: string, args: readonly string[], timeout = SALE_TIMEOUT_MS): Promise<SaleResult> {
   const env = { ...process.env, TMPDIR: folder, NODE_OPTIONS: '' };
   return new Promise((resolve) => {
-    execFile(process.execPath, [RUNNER, ...args], { env, timeout }, (error, stdout, stderr) => {
+    execFile(process.execPath, [SAMPLE_MAIN, ...args], { env, timeout }, (error, stdout, stderr) => {
       const runs = (): SaleRun[] => {
         const json = /^\{.*\}$/m.exec(stdout)?.[0];
         if (!json) throw new Error(`The sale printed no result. Output:\n${stdout}${stderr}`);

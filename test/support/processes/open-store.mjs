@@ -1,5 +1,5 @@
 /** Creates the backend for a URL, and its table if it needs one. For the child processes of specs. */
-export async function openStore(url) {
+export async function openBackend(url) {
   switch (/^[\w+-]+:/.exec(url)?.[0]) {
     // Forces the libsql driver, even if better-sqlite3 is installed.
     case 'libsql:': {

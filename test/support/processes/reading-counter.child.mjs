@@ -1,13 +1,13 @@
 // Like counter.child.mjs, but also reads the counter under a shared lock and under a semaphore permit. Fails if the
-// counter changes during a read. Started by count-together.ts.
+// counter changes during a read. Started by counter-processes.ts.
 import { readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
 import { countInFile } from './count-in-file.mjs';
-import { openStore } from './open-store.mjs';
+import { openBackend } from './open-store.mjs';
 
 const [url, counter] = process.argv.slice(2);
-const locks = new Locker(await openStore(url), { lease: '5s', wait: '60s' });
+const locks = new Locker(await openBackend(url), { lease: '5s', wait: '60s' });
 
 async function read() {
   const before = await readFile(counter, 'utf8');

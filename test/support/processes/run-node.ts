@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { stripVTControlCharacters } from 'node:util';
 
-export interface Ended {
+export interface ProcessResult {
   /** The exit code, or null if a signal ended the process. */
   readonly code: number | null;
   /** The combined stdout and stderr. Colours are removed, because some libraries add them when `CI` is set. */
@@ -19,7 +19,7 @@ interface RunOptions {
 export function runNode(
   args: readonly string[],
   { program = process.execPath, ...options }: RunOptions = {},
-): Promise<Ended> {
+): Promise<ProcessResult> {
   const child = spawn(program, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) {

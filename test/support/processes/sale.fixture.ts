@@ -2,12 +2,12 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../timing/retry-on-stall.js';
-import { flashSale, SALE_BOUND_MS } from './flash-sale.js';
+import { flashSale, SALE_TIMEOUT_MS } from './flash-sale.js';
 
-export const SMALL = ['--buyers', '300', '--stock', '30', '--workers', '2', '--json'];
+export const SMALL_SALE_ARGS = ['--buyers', '300', '--stock', '30', '--workers', '2', '--json'];
 
 /** The timeout of a test that runs a sale, including its retries and its servers. */
-export const BOUND_MS = MAX_ATTEMPTS * SALE_BOUND_MS + 60_000;
+export const SALE_TEST_TIMEOUT_MS = MAX_ATTEMPTS * SALE_TIMEOUT_MS + 60_000;
 
 /** A shorter delay can neither end the shop's lease (2 s) nor exhaust a buyer's wait timeout (5 s). */
 const FATAL_DELAY_MS = 1_000;

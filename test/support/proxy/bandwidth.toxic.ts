@@ -1,5 +1,5 @@
-import { pieces } from './pieces.js';
-import { eachWay, type Toxic } from './toxic.js';
+import { splitChunk } from './pieces.js';
+import { inBothDirections, type Toxic } from './toxic.js';
 
 /** The transfer time of one piece. Chunks are split, so that slow data arrives gradually. */
 const PIECE_MS = 10;
@@ -7,12 +7,12 @@ const PIECE_MS = 10;
 /** Limits each direction to `kbPerSecond` × 1,000 bytes per second. */
 export function bandwidth({ kbPerSecond }: { readonly kbPerSecond: number }): Toxic {
   const bytesPerMs = kbPerSecond;
-  return eachWay(() => {
+  return inBothDirections(() => {
     let freeAt = -Infinity;
     return {
-      take: (packet) => {
+      transform: (packet) => {
         if (!('chunk' in packet)) return [packet];
-        return pieces(packet.chunk, () => bytesPerMs * PIECE_MS).map((chunk) => {
+        return splitChunk(packet.chunk, () => bytesPerMs * PIECE_MS).map((chunk) => {
           freeAt = Math.max(freeAt, packet.at) + chunk.length / bytesPerMs;
           return { at: freeAt, chunk };
         });

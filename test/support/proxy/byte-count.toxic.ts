@@ -1,11 +1,11 @@
-import { type Arrival, type Direction, eachWay, type Toxic } from './toxic.js';
+import { type Packet, type Direction, inBothDirections, type Toxic } from './toxic.js';
 
 /** Closes the connection after `bytes` bytes have passed in one direction. */
 export function limitData({ bytes }: { readonly bytes: number }): Toxic {
-  return eachWay(() => {
+  return inBothDirections(() => {
     const budget = new ByteBudget(bytes);
     return {
-      take: (packet) => {
+      transform: (packet) => {
         const passed = budget.consume(packet);
         return budget.left > 0 ? passed : [...passed, { at: packet.at, end: 'close' }];
       },
@@ -33,11 +33,11 @@ export function cutAtByte({ direction, byte, since = () => true, times = Infinit
   return () => {
     const budget = new ByteBudget(byte - 1);
     let isCounting = false;
-    const detectStart = (packet: Arrival): readonly Arrival[] => {
+    const detectStart = (packet: Packet): readonly Packet[] => {
       if ('chunk' in packet) isCounting ||= since(packet.chunk);
       return [packet];
     };
-    const count = (packet: Arrival): readonly Arrival[] => {
+    const count = (packet: Packet): readonly Packet[] => {
       if (!isCounting || left === 0) return [packet];
       const fits = !('chunk' in packet) || packet.chunk.length <= budget.left;
       const passed = budget.consume(packet);
@@ -47,8 +47,8 @@ export function cutAtByte({ direction, byte, since = () => true, times = Infinit
       return [...passed, { at: packet.at + RESET_DELAY_MS, end: 'cut' }];
     };
     return direction === 'toClient'
-      ? { toServer: { take: detectStart }, toClient: { take: count } }
-      : { toServer: { take: (packet) => detectStart(packet).flatMap(count) } };
+      ? { toServer: { transform: detectStart }, toClient: { transform: count } }
+      : { toServer: { transform: (packet) => detectStart(packet).flatMap(count) } };
   };
 }
 
@@ -57,7 +57,7 @@ class ByteBudget {
   constructor(public left: number) {}
 
   /** Returns the part of the packet that fits the budget, and deducts its length. */
-  consume(packet: Arrival): Arrival[] {
+  consume(packet: Packet): Packet[] {
     if (!('chunk' in packet)) return [packet];
     const chunk = packet.chunk.subarray(0, this.left);
     this.left -= chunk.length;

@@ -1,14 +1,14 @@
 import { createConnection, type Socket } from 'node:net';
 import { reset } from './reset-socket.js';
-import { type Filter, filtered } from './filter.js';
-import { ProxyLane } from './lane.js';
-import type { Arrival, Direction, Toxic } from './toxic.js';
-import { WholeMessages } from './whole-messages.js';
+import { type Filter, createFilterTransform } from './filter.js';
+import { ProxyPipe } from './lane.js';
+import type { Packet, Direction, Toxic } from './toxic.js';
+import { MessageAssembler } from './whole-messages.js';
 
 const DIRECTIONS = ['toServer', 'toClient'] as const;
 
 /** A toxic, and the directions to which it applies. */
-export interface Dose {
+export interface DirectedToxic {
   readonly toxic: Toxic;
   readonly direction: Direction | 'both';
 }
@@ -18,8 +18,8 @@ export class ProxyConnection {
   /** Resolves when both sockets have closed. */
   readonly closed: Promise<unknown>;
   readonly #sockets: readonly Socket[];
-  readonly #pipes: Readonly<Record<Direction, ProxyLane>>;
-  readonly #removals = new Map<Dose, () => void>();
+  readonly #pipes: Readonly<Record<Direction, ProxyPipe>>;
+  readonly #removals = new Map<DirectedToxic, () => void>();
 
   constructor(client: Socket, target: URL, filter: Filter) {
     const server = createConnection({ port: Number(target.port), host: target.hostname, allowHalfOpen: true });
@@ -27,14 +27,19 @@ export class ProxyConnection {
     for (const socket of this.#sockets) socket.setNoDelay(true);
     this.closed = Promise.all(this.#sockets.map((socket) => new Promise((resolve) => socket.once('close', resolve))));
     void this.closed.then(() => this.#clear());
-    const pipe = (direction: Direction, from: Socket, to: Socket): ProxyLane => {
-      const messages = target.protocol === 'zookeeper:' ? new WholeMessages() : undefined;
-      return new ProxyLane(from, filtered(direction, filter), (packet) => this.#deliver(packet, to), messages);
+    const pipe = (direction: Direction, from: Socket, to: Socket): ProxyPipe => {
+      const messages = target.protocol === 'zookeeper:' ? new MessageAssembler() : undefined;
+      return new ProxyPipe(
+        from,
+        createFilterTransform(direction, filter),
+        (packet) => this.#deliver(packet, to),
+        messages,
+      );
     };
     this.#pipes = { toServer: pipe('toServer', client, server), toClient: pipe('toClient', server, client) };
   }
 
-  add(entry: Dose): void {
+  add(entry: DirectedToxic): void {
     const transforms = entry.toxic();
     const directions = entry.direction === 'both' ? DIRECTIONS : [entry.direction];
     const removals = directions.map((direction) => {
@@ -46,7 +51,7 @@ export class ProxyConnection {
     });
   }
 
-  remove(entry: Dose): void {
+  remove(entry: DirectedToxic): void {
     this.#removals.get(entry)?.();
     this.#removals.delete(entry);
   }
@@ -57,7 +62,7 @@ export class ProxyConnection {
     for (const socket of this.#sockets) reset(socket);
   }
 
-  #deliver(packet: Arrival, to: Socket): void {
+  #deliver(packet: Packet, to: Socket): void {
     if ('chunk' in packet) {
       if (to.writable) to.write(packet.chunk);
     } else if (packet.end === 'end') to.end();

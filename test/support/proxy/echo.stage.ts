@@ -1,21 +1,21 @@
 import { once } from 'node:events';
 import { createConnection, type Socket } from 'node:net';
 import { TcpProxy } from './tcp-proxy.js';
-import { Echo } from './echo.js';
+import { EchoServer } from './echo.js';
 
 /** An echo server, a proxy in front of it, and the proxy's clients. */
-export class EchoStage {
+export class EchoFixture {
   readonly #clients: Socket[] = [];
 
   private constructor(
-    readonly echo: Echo,
+    readonly echo: EchoServer,
     readonly proxy: TcpProxy,
   ) {}
 
   /** @param protocol the protocol that the proxy assumes the server speaks */
-  static async start(protocol = 'tcp:'): Promise<EchoStage> {
-    const echo = await Echo.start();
-    return new EchoStage(echo, await TcpProxy.start(echo.url.replace('tcp:', protocol)));
+  static async start(protocol = 'tcp:'): Promise<EchoFixture> {
+    const echo = await EchoServer.start();
+    return new EchoFixture(echo, await TcpProxy.start(echo.url.replace('tcp:', protocol)));
   }
 
   async connect(): Promise<Socket> {
@@ -29,10 +29,10 @@ export class EchoStage {
    * Waits long enough for data that was already sent to arrive, unless a toxic holds it. It does so by making a few
    * round trips through a second proxy.
    */
-  async passedBy(): Promise<void> {
-    const control = await EchoStage.start();
+  async waitForDelivery(): Promise<void> {
+    const control = await EchoFixture.start();
     const client = await control.connect();
-    for (let i = 0; i < 5; i++) await say(client, 'control');
+    for (let i = 0; i < 5; i++) await sendAndReceive(client, 'control');
     await control.stop();
   }
 
@@ -44,24 +44,24 @@ export class EchoStage {
 }
 
 /** Sends the text, and returns the next chunk that the client receives. */
-export function say(client: Socket, text: string): Promise<string> {
+export function sendAndReceive(client: Socket, text: string): Promise<string> {
   client.write(text);
-  return hear(client);
+  return receiveChunk(client);
 }
 
-export async function hear(client: Socket): Promise<string> {
+export async function receiveChunk(client: Socket): Promise<string> {
   const [chunk] = (await once(client, 'data')) as [Buffer];
   return chunk.toString();
 }
 
 /** Resolves with the code of the socket's next error. */
-export async function failure(client: Socket): Promise<string | undefined> {
+export async function nextErrorCode(client: Socket): Promise<string | undefined> {
   const [error] = (await once(client, 'error')) as [NodeJS.ErrnoException];
   return error.code;
 }
 
 /** The possible results of a reset. A client with unread data may see a normal end instead of ECONNRESET. */
-export const OVER = ['ECONNRESET', 'end'];
+export const RESET_OUTCOMES = ['ECONNRESET', 'end'];
 
 interface Recording {
   readonly chunks: Buffer[];
@@ -70,7 +70,7 @@ interface Recording {
 }
 
 /** Records everything that the client receives from now on. */
-export function overhear(client: Socket): Recording {
+export function recordTraffic(client: Socket): Recording {
   const chunks: Buffer[] = [];
   client.on('data', (chunk: Buffer) => chunks.push(chunk));
   const over = new Promise<string>((resolve) => {

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
 /** A server that echoes every chunk, and records the data it has read and its open sockets. */
-export class Echo {
-  readonly read: string[] = [];
+export class EchoServer {
+  readonly received: string[] = [];
   readonly sockets = new Set<Socket>();
 
   private constructor(private readonly listener: Server) {
@@ -11,16 +11,16 @@ export class Echo {
       this.sockets.add(socket.setNoDelay(true));
       socket.on('error', () => undefined).once('close', () => this.sockets.delete(socket));
       socket.on('data', (chunk: Buffer) => {
-        this.read.push(chunk.toString());
+        this.received.push(chunk.toString());
         socket.write(chunk);
       });
     });
   }
 
-  static async start(): Promise<Echo> {
+  static async start(): Promise<EchoServer> {
     const listener = createServer().listen(0, '127.0.0.1');
     await once(listener, 'listening');
-    return new Echo(listener);
+    return new EchoServer(listener);
   }
 
   get url(): string {

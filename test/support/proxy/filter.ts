@@ -1,11 +1,11 @@
-import type { Direction, Stage } from './toxic.js';
+import type { Direction, PacketTransform } from './toxic.js';
 
 /** Receives each chunk as it was read from the socket. Returns the data to forward, or undefined to drop the chunk. */
 export type Filter = (direction: Direction, chunk: Buffer) => Buffer | undefined;
 
-export function filtered(direction: Direction, filter: Filter): Stage {
+export function createFilterTransform(direction: Direction, filter: Filter): PacketTransform {
   return {
-    take: (packet) => {
+    transform: (packet) => {
       if (!('chunk' in packet)) return [packet];
       const chunk = filter(direction, packet.chunk);
       return chunk ? [{ ...packet, chunk }] : [];

@@ -1,27 +1,27 @@
 import type { Socket } from 'node:net';
-import type { Arrival, Ending, Stage } from './toxic.js';
-import { type Receiver, Valve } from './valve.js';
-import type { WholeMessages } from './whole-messages.js';
+import type { Packet, Ending, PacketTransform } from './toxic.js';
+import { type PacketReceiver, DelayQueue } from './valve.js';
+import type { MessageAssembler } from './whole-messages.js';
 
 /** One direction of a connection. Passes the data and the end of one socket through the toxics, in order. */
-export class ProxyLane {
-  #queues: Valve[] = [];
-  readonly #last: Valve;
+export class ProxyPipe {
+  #queues: DelayQueue[] = [];
+  readonly #last: DelayQueue;
 
   /**
    * @param last the transform that runs after all toxics
    * @param messages reassembles fragmented messages. Without it, chunks are forwarded as they arrive.
    */
-  constructor(from: Socket, last: Stage, deliver: (packet: Arrival) => void, messages?: WholeMessages) {
-    this.#last = new Valve(last, { take: deliver });
+  constructor(from: Socket, last: PacketTransform, deliver: (packet: Packet) => void, messages?: MessageAssembler) {
+    this.#last = new DelayQueue(last, { receive: deliver });
     const onData = (chunk: Buffer): void => {
-      if (chunk.length > 0) this.#first.take({ at: performance.now(), chunk });
+      if (chunk.length > 0) this.#first.receive({ at: performance.now(), chunk });
     };
     const end = (end: Ending): void => {
       if (messages) onData(messages.end());
-      this.#first.take({ at: performance.now(), end });
+      this.#first.receive({ at: performance.now(), end });
     };
-    from.on('data', (chunk: Buffer) => onData(messages ? messages.with(chunk) : chunk));
+    from.on('data', (chunk: Buffer) => onData(messages ? messages.push(chunk) : chunk));
     from.once('end', () => end('end'));
     from.once('error', () => end('reset'));
   }
@@ -31,13 +31,13 @@ export class ProxyLane {
    *
    * @returns a function that removes it
    */
-  add(transform: Stage): () => void {
-    const queue = new Valve(transform, this.#last);
+  add(transform: PacketTransform): () => void {
+    const queue = new DelayQueue(transform, this.#last);
     this.#setChain([...this.#queues, queue]);
     queue.begin();
     return () => {
       // The removed queue keeps its `next`, so that it can still forward what it emits later.
-      queue.open();
+      queue.flush();
       this.#setChain(this.#queues.filter((other) => other !== queue));
     };
   }
@@ -47,11 +47,11 @@ export class ProxyLane {
     for (const queue of this.#queues) queue.clear();
   }
 
-  get #first(): Receiver {
+  get #first(): PacketReceiver {
     return this.#queues[0] ?? this.#last;
   }
 
-  #setChain(queues: Valve[]): void {
+  #setChain(queues: DelayQueue[]): void {
     this.#queues = queues;
     queues.forEach((queue, i) => (queue.next = queues[i + 1] ?? this.#last));
   }

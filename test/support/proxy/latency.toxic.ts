@@ -1,5 +1,5 @@
-import { seeded } from '../random.js';
-import { eachWay, type Toxic } from './toxic.js';
+import { createSeededRandom } from '../random.js';
+import { inBothDirections, type Toxic } from './toxic.js';
 
 interface LatencyOptions {
   readonly latencyMs: number;
@@ -9,15 +9,15 @@ interface LatencyOptions {
 }
 
 /** Delays all traffic, and preserves its order. */
-export function latency({ latencyMs, jitterMs = 0, random = seeded(1) }: LatencyOptions): Toxic {
-  return eachWay(() => ({
-    take: (packet) => [{ ...packet, at: packet.at + latencyMs + jitterMs * (2 * random() - 1) }],
+export function latency({ latencyMs, jitterMs = 0, random = createSeededRandom(1) }: LatencyOptions): Toxic {
+  return inBothDirections(() => ({
+    transform: (packet) => [{ ...packet, at: packet.at + latencyMs + jitterMs * (2 * random() - 1) }],
   }));
 }
 
 /** Delays the end of a connection, but not its data. */
 export function slowClose({ delayMs }: { readonly delayMs: number }): Toxic {
-  return eachWay(() => ({
-    take: (packet) => ['chunk' in packet ? packet : { ...packet, at: packet.at + delayMs }],
+  return inBothDirections(() => ({
+    transform: (packet) => ['chunk' in packet ? packet : { ...packet, at: packet.at + delayMs }],
   }));
 }

@@ -1,15 +1,15 @@
 import type { Socket } from 'node:net';
-import { seeded } from '../random.js';
-import { askUntil } from '../timing/ask-until.js';
-import { EchoStage, failure, OVER, overhear, say } from './echo.stage.js';
+import { createSeededRandom } from '../random.js';
+import { pollUntil } from '../timing/ask-until.js';
+import { EchoFixture, nextErrorCode, RESET_OUTCOMES, recordTraffic, sendAndReceive } from './echo.stage.js';
 import { lostReplies } from './toxics.js';
 
 describe('lostReplies', () => {
-  let fixture: EchoStage;
+  let fixture: EchoFixture;
   let client: Socket;
 
   beforeEach(async () => {
-    fixture = await EchoStage.start();
+    fixture = await EchoFixture.start();
     client = await fixture.connect();
   });
 
@@ -22,67 +22,67 @@ describe('lostReplies', () => {
     fixture.proxy.add(lostReplies({ matches: isPurchase, times: 2, onLost: (chunk) => lost.push(String(chunk)) }));
     for (const text of ['buy 1', 'buy 2']) {
       const socket = await fixture.connect();
-      expect(await say(socket, 'ping')).toBe('ping');
-      const failed = failure(socket);
+      expect(await sendAndReceive(socket, 'ping')).toBe('ping');
+      const failed = nextErrorCode(socket);
       socket.write(text);
       expect(await failed).toBe('ECONNRESET');
     }
-    expect(await say(client, 'buy 3')).toBe('buy 3');
+    expect(await sendAndReceive(client, 'buy 3')).toBe('buy 3');
     expect(lost).toEqual(['buy 1', 'buy 2']);
-    expect(fixture.echo.read).toEqual(['ping', 'buy 1', 'ping', 'buy 2', 'buy 3']);
+    expect(fixture.echo.received).toEqual(['ping', 'buy 1', 'ping', 'buy 2', 'buy 3']);
   });
 
   it('drops one reply per call of dropNextReply', async () => {
     for (const text of ['buy 1', 'buy 2']) {
       const lost = fixture.proxy.dropNextReply(isPurchase);
       const socket = await fixture.connect();
-      const failed = failure(socket);
+      const failed = nextErrorCode(socket);
       socket.write(text);
       expect(await failed).toBe('ECONNRESET');
       expect(String(await lost)).toBe(text);
     }
-    expect(await say(client, 'buy 3')).toBe('buy 3');
+    expect(await sendAndReceive(client, 'buy 3')).toBe('buy 3');
   });
 
   it('keeps the connection open in silence mode, and forwards no later reply because TCP preserves order', async () => {
-    const { chunks, over } = overhear(client);
+    const { chunks, over } = recordTraffic(client);
     const lost = fixture.proxy.dropNextReply(isPurchase, { how: 'silence' });
     client.write('buy');
     expect(String(await lost)).toBe('buy');
     client.write('ping');
-    await askUntil('the server has read the request', async () => fixture.echo.read.includes('ping'));
-    await fixture.passedBy();
+    await pollUntil('the server has read the request', async () => fixture.echo.received.includes('ping'));
+    await fixture.waitForDelivery();
     expect([chunks, fixture.echo.sockets.size]).toEqual([[], 1]);
-    expect(await say(await fixture.connect(), 'buy')).toBe('buy');
+    expect(await sendAndReceive(await fixture.connect(), 'buy')).toBe('buy');
     await fixture.proxy.heal();
     expect(await over).toBe('ECONNRESET');
   });
 
   it('forwards the chunks that precede the one that isReply selects', async () => {
-    await say(client, 'hello');
+    await sendAndReceive(client, 'hello');
     const isReply = (chunk: Buffer, request: Buffer): boolean => chunk.equals(request);
     const lost = fixture.proxy.dropNextReply(isPurchase, { isReply });
     const [server] = fixture.echo.sockets;
-    const { chunks, over } = overhear(client);
+    const { chunks, over } = recordTraffic(client);
     fixture.proxy.filter((direction, chunk) => {
       if (direction === 'toServer') server?.write('an event');
       return chunk;
     });
     client.write('buy');
     expect(String(await lost)).toBe('buy');
-    expect(OVER).toContain(await over);
+    expect(RESET_OUTCOMES).toContain(await over);
     expect(String(Buffer.concat(chunks))).toBe('an event');
   });
 
   it('drops the same random replies for the same seed', async () => {
     const outcomes = async (seed: number): Promise<boolean[]> => {
-      const random = seeded(seed);
+      const random = createSeededRandom(seed);
       const added = fixture.proxy.add(lostReplies({ matches: () => random() < 0.3 }));
       const results: boolean[] = [];
       for (let i = 0; i < 30; i++) {
         const socket = await fixture.connect();
         results.push(
-          await say(socket, 'buy').then(
+          await sendAndReceive(socket, 'buy').then(
             () => true,
             () => false,
           ),

@@ -1,6 +1,6 @@
 import type { Toxic } from './toxic.js';
 
-export interface LostReplies {
+export interface LostRepliesOptions {
   /** Selects the request chunks whose replies are dropped. May use a seeded random source. Defaults to all requests. */
   readonly matches?: ((request: Buffer) => boolean) | undefined;
   /** Identifies the reply to such a request, if other chunks can precede it. Defaults to the first chunk. */
@@ -18,7 +18,7 @@ export interface LostReplies {
 const always = (): boolean => true;
 
 /** Lets the server process matching requests, but drops their replies. Each affected connection becomes unusable. */
-export function lostReplies(options: LostReplies = {}): Toxic {
+export function lostReplies(options: LostRepliesOptions = {}): Toxic {
   const { matches = always, isReply = always, how = 'cut', onLost } = options;
   let remaining = options.times ?? Infinity;
   return () => {
@@ -26,13 +26,13 @@ export function lostReplies(options: LostReplies = {}): Toxic {
     let isSilent = false;
     return {
       toServer: {
-        take: (packet) => {
+        transform: (packet) => {
           if ('chunk' in packet && remaining > 0 && matches(packet.chunk)) request = packet.chunk;
           return [packet];
         },
       },
       toClient: {
-        take: (packet) => {
+        transform: (packet) => {
           if (isSilent) return [];
           if (!('chunk' in packet) || !request || remaining === 0 || !isReply(packet.chunk, request)) return [packet];
           remaining--;

@@ -1,6 +1,6 @@
-import { seeded } from '../random.js';
-import { pieces } from './pieces.js';
-import { eachWay, type Toxic } from './toxic.js';
+import { createSeededRandom } from '../random.js';
+import { splitChunk } from './pieces.js';
+import { inBothDirections, type Toxic } from './toxic.js';
 
 interface SlicerOptions {
   readonly averageBytes: number;
@@ -14,13 +14,18 @@ interface SlicerOptions {
 }
 
 /** Forwards data in small slices. */
-export function slicer({ averageBytes, variation = 0, delayMs = 0, random = seeded(1) }: SlicerOptions): Toxic {
-  return eachWay(() => {
+export function slicer({
+  averageBytes,
+  variation = 0,
+  delayMs = 0,
+  random = createSeededRandom(1),
+}: SlicerOptions): Toxic {
+  return inBothDirections(() => {
     let freeAt = -Infinity;
     return {
-      take: (packet) => {
+      transform: (packet) => {
         if (!('chunk' in packet)) return [packet];
-        return pieces(packet.chunk, () => averageBytes + variation * (2 * random() - 1)).map((chunk) => {
+        return splitChunk(packet.chunk, () => averageBytes + variation * (2 * random() - 1)).map((chunk) => {
           const at = Math.max(freeAt, packet.at);
           freeAt = at + delayMs;
           return { at, chunk };

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { type Dose, ProxyConnection } from './connection.js';
+import { type DirectedToxic, ProxyConnection } from './connection.js';
 import type { Filter } from './filter.js';
 import { blackhole } from './hole.toxic.js';
-import { type LostReplies, lostReplies } from './lost-reply.toxic.js';
+import { type LostRepliesOptions, lostReplies } from './lost-reply.toxic.js';
 import type { Direction, Toxic } from './toxic.js';
 
 export interface AddedToxic {
@@ -19,7 +19,7 @@ export class TcpProxy {
   readonly #connections = new Set<ProxyConnection>();
   #accepted = 0;
   /** The active toxics, in the order in which traffic passes through them. */
-  readonly #toxics = new Set<Dose>();
+  readonly #toxics = new Set<DirectedToxic>();
   #listener: Server | undefined;
   #filter: Filter | undefined;
   #target: URL;
@@ -47,25 +47,25 @@ export class TcpProxy {
   }
 
   /** The number of connections accepted so far. */
-  get accepted(): number {
+  get acceptedCount(): number {
     return this.#accepted;
   }
 
   /** The number of accepted connections that have closed. */
-  get ended(): number {
+  get closedCount(): number {
     return this.#accepted - this.#connections.size;
   }
 
   /** Applies a toxic (see toxics.ts) to existing and future connections, after the toxics that were added earlier. */
   add(toxic: Toxic, direction: Direction | 'both' = 'both'): AddedToxic {
-    const entry: Dose = { toxic, direction };
+    const entry: DirectedToxic = { toxic, direction };
     this.#toxics.add(entry);
     for (const connection of this.#connections) connection.add(entry);
     return { remove: () => this.#remove(entry) };
   }
 
   /** Applies a toxic permanently to the existing connections. New connections are not affected. */
-  strike(toxic: Toxic, direction: Direction | 'both' = 'both'): void {
+  applyToExisting(toxic: Toxic, direction: Direction | 'both' = 'both'): void {
     for (const connection of this.#connections) connection.add({ toxic, direction });
   }
 
@@ -81,7 +81,7 @@ export class TcpProxy {
 
   /** Permanently blocks the existing connections, like a router that has dropped their state. */
   freeze(): void {
-    this.strike(blackhole());
+    this.applyToExisting(blackhole());
   }
 
   /** Sets the filter that rewrites traffic after all toxics. Replaces the previous filter. */
@@ -96,8 +96,8 @@ export class TcpProxy {
    * @returns the first chunk of the dropped reply
    */
   dropNextReply(
-    matches?: LostReplies['matches'],
-    { isReply, how }: Pick<LostReplies, 'isReply' | 'how'> = {},
+    matches?: LostRepliesOptions['matches'],
+    { isReply, how }: Pick<LostRepliesOptions, 'isReply' | 'how'> = {},
   ): Promise<Buffer> {
     return new Promise((resolve) => {
       const onLost = (chunk: Buffer): void => {
@@ -151,7 +151,7 @@ export class TcpProxy {
     void connection.closed.then(() => this.#connections.delete(connection));
   }
 
-  #remove(entry: Dose): void {
+  #remove(entry: DirectedToxic): void {
     this.#toxics.delete(entry);
     for (const connection of this.#connections) connection.remove(entry);
   }

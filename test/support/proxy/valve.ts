@@ -1,33 +1,33 @@
-import type { Arrival, Stage } from './toxic.js';
+import type { Packet, PacketTransform } from './toxic.js';
 
 /** The longest delay that `setTimeout` supports. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
-export interface Receiver {
-  take(packet: Arrival): void;
+export interface PacketReceiver {
+  receive(packet: Packet): void;
 }
 
 /** Runs one toxic's transform for one direction of a connection, and holds the resulting packets until they are due. */
-export class Valve implements Receiver {
-  #held: Arrival[] = [];
+export class DelayQueue implements PacketReceiver {
+  #held: Packet[] = [];
   #timer: NodeJS.Timeout | undefined;
   #isOpen = false;
 
   constructor(
-    private readonly packetTransform: Stage,
-    public next: Receiver,
+    private readonly packetTransform: PacketTransform,
+    public next: PacketReceiver,
   ) {}
 
   begin(): void {
     this.#hold(this.packetTransform.begin?.(performance.now()) ?? []);
   }
 
-  take(packet: Arrival): void {
-    this.#hold(this.packetTransform.take(packet));
+  receive(packet: Packet): void {
+    this.#hold(this.packetTransform.transform(packet));
   }
 
   /** Called when the toxic is removed. Forwards all packets that were held back. */
-  open(): void {
+  flush(): void {
     this.#isOpen = true;
     this.#hold(this.packetTransform.end?.(performance.now()) ?? []);
   }
@@ -38,7 +38,7 @@ export class Valve implements Receiver {
     this.#held = [];
   }
 
-  #hold(packets: readonly Arrival[]): void {
+  #hold(packets: readonly Packet[]): void {
     this.#held.push(...packets);
     // After removal, new packets bypass this queue. Its own packets must not be delayed, or they would be overtaken.
     if (this.#isOpen) this.#held = this.#held.map((held) => ({ ...held, at: performance.now() }));
@@ -54,7 +54,7 @@ export class Valve implements Receiver {
         return;
       }
       this.#held.shift();
-      this.next.take(head);
+      this.next.receive(head);
     }
   }
 }

@@ -5,11 +5,11 @@ const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
  * Reassembles the ZooKeeper messages of one direction of a connection, so that toxics and filters see only whole
  * messages. A busy ZooKeeper server writes the length of a reply first, and the rest slightly later.
  */
-export class WholeMessages {
+export class MessageAssembler {
   #rest = Buffer.alloc(0);
 
   /** Adds a chunk, and returns the messages that are now complete. The result may be empty. */
-  with(chunk: Buffer): Buffer {
+  push(chunk: Buffer): Buffer {
     const data = Buffer.concat([this.#rest, chunk]);
     let end = 0;
     while (end + 4 <= data.length) {

@@ -22,7 +22,7 @@ const ERROR_OFFSET = 16;
 /**
  * Splits a chunk into messages, including their length prefixes. For ZooKeeper, the proxy forwards only whole messages.
  */
-export function messagesOf(chunk: Buffer): Buffer[] {
+export function splitMessages(chunk: Buffer): Buffer[] {
   const messages: Buffer[] = [];
   for (let offset = 0; offset + 4 <= chunk.length;) {
     const end = offset + 4 + chunk.readInt32BE(offset);
@@ -33,17 +33,17 @@ export function messagesOf(chunk: Buffer): Buffer[] {
 }
 
 /** Checks whether the chunk has a request for the operation that contains the text. */
-export function asksFor(chunk: Buffer, operation: keyof typeof OPCODES, text = ''): boolean {
-  return messagesOf(chunk).some((message) => isRequest(message, operation) && message.includes(text));
+export function containsRequest(chunk: Buffer, operation: keyof typeof OPCODES, text = ''): boolean {
+  return splitMessages(chunk).some((message) => isRequest(message, operation) && message.includes(text));
 }
 
 /**
  * Checks whether the chunk has a successful reply to the request. A request can fail, because the server deletes empty
  * parents.
  */
-export function confirms(chunk: Buffer, request: Buffer): boolean {
-  const ids = new Set(messagesOf(request).map(readRequestId));
-  return messagesOf(chunk).some(
+export function containsSuccessReply(chunk: Buffer, request: Buffer): boolean {
+  const ids = new Set(splitMessages(request).map(readRequestId));
+  return splitMessages(chunk).some(
     (message) => ids.has(readRequestId(message)) && message.readInt32BE(ERROR_OFFSET) === 0,
   );
 }
@@ -61,7 +61,7 @@ function isHandshake(message: Buffer): boolean {
 }
 
 /** Rewrites the session timeout in the server's connect responses. */
-export function welcomeWith(proxy: TcpProxy, sessionMs: number): void {
+export function overrideSessionTimeout(proxy: TcpProxy, sessionMs: number): void {
   proxy.filter((direction, chunk) => {
     const isConnectResponse = CONNECT_RESPONSE_LENGTHS.includes(chunk.length) && chunk.readInt32BE(4) === 0;
     if (direction === 'toClient' && isConnectResponse) chunk.writeInt32BE(sessionMs, TIMEOUT_OFFSET);
@@ -70,19 +70,19 @@ export function welcomeWith(proxy: TcpProxy, sessionMs: number): void {
 }
 
 /** @returns a function that returns the number of requests for the operation since this call */
-export function countOf(proxy: TcpProxy, operation: keyof typeof OPCODES): () => number {
+export function countRequests(proxy: TcpProxy, operation: keyof typeof OPCODES): () => number {
   return countMessages(proxy, (message) => isRequest(message, operation));
 }
 
 /** @returns a function that returns the number of connect requests since this call */
-export function handshakesOf(proxy: TcpProxy): () => number {
+export function countHandshakes(proxy: TcpProxy): () => number {
   return countMessages(proxy, isHandshake);
 }
 
 function countMessages(proxy: TcpProxy, matches: (message: Buffer) => boolean): () => number {
   let count = 0;
   proxy.filter((direction, chunk) => {
-    if (direction === 'toServer') count += messagesOf(chunk).filter(matches).length;
+    if (direction === 'toServer') count += splitMessages(chunk).filter(matches).length;
     return chunk;
   });
   return () => count;
@@ -98,7 +98,7 @@ interface ReplyFields {
 const EMPTY = Buffer.alloc(0);
 
 /** Builds a server's reply to the request with this ID. */
-export function answerTo(id: number, { zxid = 0n, error = 0, body = EMPTY }: ReplyFields = {}): Buffer {
+export function buildReply(id: number, { zxid = 0n, error = 0, body = EMPTY }: ReplyFields = {}): Buffer {
   const head = Buffer.alloc(ERROR_OFFSET + 4);
   head.writeInt32BE(head.length - 4 + body.length, 0);
   head.writeInt32BE(id, 4);
@@ -111,9 +111,9 @@ interface InjectErrorOptions {
   /** The maximum number of requests to fail. Defaults to all. */
   readonly times?: number;
   /** Fails only requests that contain this text. */
-  readonly about?: string;
+  readonly containing?: string;
   /** Whether the server still applies the request. Defaults to true. */
-  readonly isDone?: boolean;
+  readonly isApplied?: boolean;
 }
 
 /**
@@ -121,27 +121,27 @@ interface InjectErrorOptions {
  *
  * @returns a function that returns the number of affected requests
  */
-export function answerWith(
+export function injectError(
   proxy: TcpProxy,
   operation: keyof typeof OPCODES,
   error: number,
   options?: InjectErrorOptions,
 ): () => number {
-  const { filter, count } = refusing(operation, error, options);
+  const { filter, count } = createErrorFilter(operation, error, options);
   proxy.filter(filter);
   return count;
 }
 
 /** Creates the filter of `injectError`, for a test that combines it with another filter. */
-export function refusing(
+export function createErrorFilter(
   operation: keyof typeof OPCODES,
   error: number,
-  { times = Infinity, about = '', isDone = true }: InjectErrorOptions = {},
+  { times = Infinity, containing: about = '', isApplied: isDone = true }: InjectErrorOptions = {},
 ): { readonly filter: (direction: Direction, chunk: Buffer) => Buffer; readonly count: () => number } {
   const ids = new Set<number>();
   let count = 0;
   const filter = (direction: Direction, chunk: Buffer): Buffer => {
-    for (const message of messagesOf(chunk)) {
+    for (const message of splitMessages(chunk)) {
       // Request IDs restart on a new connection.
       if (direction === 'toServer' && isHandshake(message)) ids.clear();
       if (direction === 'toServer' && count < times && isRequest(message, operation) && message.includes(about)) {

@@ -2,7 +2,7 @@
  * The minimum privileges that nestjs-locked/redis needs with the default prefix, in `ACL SETUSER` syntax. Specs connect
  * with these privileges, so they fail if a required command is missing here.
  */
-export const LEAST_RIGHTS: readonly string[] = [
+export const LEAST_PRIVILEGES: readonly string[] = [
   ...['~lock:*', '~nestjs-locked:*', '&nestjs-locked:*', '-@all'],
   // The Lua scripts, and the commands that they call.
   ...['+evalsha', '+eval'],

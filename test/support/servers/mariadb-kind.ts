@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { preparedOnce } from './prepared-data.js';
-import type { Place, ServerKind } from './server-kind.js';
+import { prepareOnce } from './prepared-data.js';
+import type { PrepareContext, ServerDefinition } from './server-kind.js';
 import { ADMIN, DATABASE, sqlUrl } from './sql-accounts.js';
 
-export const MARIADB: ServerKind = {
+export const MARIADB: ServerDefinition = {
   variable: 'LOCKED_MARIADB_URL',
   program: 'mariadbd',
   packages: ['mariadb-server-core', 'mariadb-client-core'],
@@ -30,7 +30,7 @@ export const MARIADB: ServerKind = {
 const SMALL_LOG = '--innodb-log-file-size=8M';
 
 /** Statements that run at every start, before the server accepts connections. */
-export const SET_UP = [
+export const INIT_STATEMENTS = [
   `CREATE DATABASE IF NOT EXISTS ${DATABASE};`,
   `CREATE USER IF NOT EXISTS ${ADMIN.username} IDENTIFIED BY '${ADMIN.password}';`,
   `GRANT ALL ON *.* TO ${ADMIN.username} WITH GRANT OPTION;`,
@@ -42,11 +42,11 @@ function getInitFilePath(folder: string): string {
   return join(folder, INIT_FILE);
 }
 
-async function prepare({ program, folder, write, run }: Place): Promise<void> {
+async function prepare({ program, folder, write, run }: PrepareContext): Promise<void> {
   const data = join(folder, 'data');
   if (existsSync(data)) return;
-  await write(INIT_FILE, `${SET_UP.join('\n')}\n`);
-  await preparedOnce(program, data, () =>
+  await write(INIT_FILE, `${INIT_STATEMENTS.join('\n')}\n`);
+  await prepareOnce(program, data, () =>
     run('mariadb-install-db', [
       ...['--no-defaults', `--datadir=${data}`, SMALL_LOG, '--skip-test-db'],
       // Without socket authentication, root could connect from this machine without a password.

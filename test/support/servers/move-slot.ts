@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis';
 import { ADMIN, type RedisServer } from './redis-server.js';
 
 /** The sorted keys of a half-migrated slot: those at the new master, and those left at the old one. */
-export interface HalfMoved {
+export interface HalfMigratedSlot {
   readonly moved: readonly string[];
   readonly left: readonly string[];
 }
@@ -20,7 +20,7 @@ export async function moveSlot(
   slot: number,
   from: RedisServer,
   to: RedisServer,
-  onHalfway?: (half: HalfMoved) => Promise<void>,
+  onHalfway?: (half: HalfMigratedSlot) => Promise<void>,
 ): Promise<void> {
   await from.administer((source) =>
     to.administer(async (target) => {

@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { SET_UP } from './mariadb-kind.js';
+import { INIT_STATEMENTS } from './mariadb-kind.js';
 import { locate } from './programs.js';
-import type { ProgramKind } from './server-kind.js';
+import type { ProgramDefinition } from './server-kind.js';
 import { ServerProgram } from './server-program.js';
 import { ADMIN, sqlUrl } from './sql-accounts.js';
 import type { Server } from './start-server.js';
@@ -19,13 +19,13 @@ const commonArguments = (folder: string): string[] => [
   `--datadir=${join(folder, 'data')}`,
 ];
 
-const MYSQL: ProgramKind = {
+const MYSQL: ProgramDefinition = {
   program: 'mysqld',
   packages: [],
   ready: /ready for connections/,
   async prepare({ program, folder, write }) {
     if (existsSync(join(folder, 'data'))) return;
-    await write('set-up.sql', SET_UP.join('\n'));
+    await write('set-up.sql', INIT_STATEMENTS.join('\n'));
     await run(program, [...commonArguments(folder), '--initialize']);
   },
   arguments: (port, folder) => [

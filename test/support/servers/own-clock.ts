@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { provide } from './programs.js';
+import { findOrInstall } from './programs.js';
 
 const TRIPLETS: Partial<Record<NodeJS.Architecture, string>> = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' };
 const FOLDER = TRIPLETS[process.arch] ?? process.arch;
@@ -15,7 +15,7 @@ type RefreshMode =
   | 'each second';
 
 /** Fakes the wall clock of the processes that are started with `environment`. Their monotonic clock is not affected. */
-export class OwnClock {
+export class FakeWallClock {
   private constructor(
     private readonly file: string,
     private readonly refreshMode: RefreshMode,
@@ -24,10 +24,10 @@ export class OwnClock {
   }
 
   /** @param file a dedicated file in which the clock stores its offset */
-  static async make(file: string, refreshMode: RefreshMode = 'at once'): Promise<OwnClock> {
-    const found = await provide({ program: 'faketime', packages: ['faketime'], files: [LIBRARY] }, process.env);
+  static async create(file: string, refreshMode: RefreshMode = 'at once'): Promise<FakeWallClock> {
+    const found = await findOrInstall({ program: 'faketime', packages: ['faketime'], files: [LIBRARY] }, process.env);
     if (!found) throw new Error('This test needs libfaketime to change clocks (Debian: apt-get install faketime).');
-    return new OwnClock(file, refreshMode);
+    return new FakeWallClock(file, refreshMode);
   }
 
   get environment(): NodeJS.ProcessEnv {

@@ -1,9 +1,9 @@
-import { provide } from './programs.js';
-import type { ProgramKind } from './server-kind.js';
+import { findOrInstall } from './programs.js';
+import type { ProgramDefinition } from './server-kind.js';
 import { ServerProgram } from './server-program.js';
 
 /** A server dedicated to one spec, which may kill, pause or restart it. */
-export abstract class OwnServer {
+export abstract class DedicatedServer {
   readonly host = '127.0.0.1';
 
   protected constructor(private readonly server: ServerProgram) {}
@@ -12,8 +12,8 @@ export abstract class OwnServer {
    * @throws Error that names what to install if the program is unavailable. A container cannot be controlled in this
    * way.
    */
-  protected static async launch(kind: ProgramKind, env: NodeJS.ProcessEnv = process.env): Promise<ServerProgram> {
-    const program = await provide(kind, env);
+  protected static async launch(kind: ProgramDefinition, env: NodeJS.ProcessEnv = process.env): Promise<ServerProgram> {
+    const program = await findOrInstall(kind, env);
     if (program) return await ServerProgram.start(program, kind);
     throw new Error(
       `This test kills or reconfigures servers, so it needs ${kind.program} installed on this machine ` +
@@ -26,8 +26,8 @@ export abstract class OwnServer {
   }
 
   /** Resolves when the server process exits, for any reason. */
-  get ended(): Promise<unknown> {
-    return this.server.ended;
+  get exited(): Promise<unknown> {
+    return this.server.exited;
   }
 
   /** Kills the server with SIGKILL. Replies in flight are lost. */

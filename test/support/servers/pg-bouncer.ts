@@ -1,5 +1,5 @@
-import { provide } from './programs.js';
-import type { Place, ProgramKind } from './server-kind.js';
+import { findOrInstall } from './programs.js';
+import type { PrepareContext, ProgramDefinition } from './server-kind.js';
 import { ServerProgram } from './server-program.js';
 import { DATABASE, LOCKER } from './sql-accounts.js';
 import type { SqlServer } from './sql-server.js';
@@ -23,7 +23,7 @@ export async function startPgBouncer(
   { config = {} }: PgBouncerOptions = {},
 ): Promise<PgBouncer> {
   const definition = createDefinition(`host=${host} port=${port}`, { ...DEFAULTS, ...config });
-  const program = await provide(definition, process.env);
+  const program = await findOrInstall(definition, process.env);
   if (!program)
     throw new Error(`This test needs PgBouncer (Debian: apt-get install ${definition.packages.join(' ')}).`);
   const bouncer = await ServerProgram.start(program, definition);
@@ -42,8 +42,8 @@ const DEFAULTS = {
 
 const FILE = 'pgbouncer.ini';
 
-function createDefinition(server: string, config: Readonly<Record<string, string>>): ProgramKind {
-  const prepare = async ({ port, write }: Place): Promise<void> => {
+function createDefinition(server: string, config: Readonly<Record<string, string>>): ProgramDefinition {
+  const prepare = async ({ port, write }: PrepareContext): Promise<void> => {
     // In plain text: a hash would let clients log in to PgBouncer, but not PgBouncer to the server.
     const users = await write('users.txt', `"${LOCKER.username}" "${LOCKER.password}"\n`);
     const settings = { ...config, listen_port: port, auth_file: users };

@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { preparedOnce } from './prepared-data.js';
-import type { Place, ServerKind } from './server-kind.js';
+import { prepareOnce } from './prepared-data.js';
+import type { PrepareContext, ServerDefinition } from './server-kind.js';
 import { ADMIN, DATABASE, sqlUrl } from './sql-accounts.js';
 
-export const POSTGRES: ServerKind = {
+export const POSTGRES: ServerDefinition = {
   variable: 'LOCKED_POSTGRES_URL',
   program: 'postgres',
   packages: ['postgresql'],
@@ -31,10 +31,10 @@ function dataFolder(folder: string): string {
   return join(folder, 'data');
 }
 
-async function prepare({ program, folder, write, run }: Place): Promise<void> {
+async function prepare({ program, folder, write, run }: PrepareContext): Promise<void> {
   const data = dataFolder(folder);
   if (existsSync(data)) return;
-  await preparedOnce(program, data, async () => {
+  await prepareOnce(program, data, async () => {
     const password = await write('password', ADMIN.password);
     await run(join(dirname(program), 'initdb'), [
       ...['-D', data, '--no-sync', '--encoding=UTF8', '--locale=C'],

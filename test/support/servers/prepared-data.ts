@@ -14,7 +14,7 @@ const FOLDER = process.env['LOCKED_PREPARED_DATA'];
  *
  * @param program the program that creates the folder. It serves as the cache key.
  */
-export async function preparedOnce(program: string, data: string, prepare: () => Promise<void>): Promise<void> {
+export async function prepareOnce(program: string, data: string, prepare: () => Promise<void>): Promise<void> {
   if (!FOLDER) {
     await prepare();
     return;

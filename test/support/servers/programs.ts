@@ -2,19 +2,19 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
-import type { ProgramKind } from './server-kind.js';
+import type { ProgramDefinition } from './server-kind.js';
 
 /** Where to find a program, and which packages provide it. */
-export type Findable = Pick<ProgramKind, 'program' | 'packages' | 'files' | 'folders'>;
+export type ProgramLookup = Pick<ProgramDefinition, 'program' | 'packages' | 'files' | 'folders'>;
 
 /** Returns the full path of a program. Installs the program first if that is necessary, possible and allowed. */
-export async function provide(definition: Findable, env: NodeJS.ProcessEnv): Promise<string | undefined> {
+export async function findOrInstall(definition: ProgramLookup, env: NodeJS.ProcessEnv): Promise<string | undefined> {
   return (
     find(definition, env) ?? ((await installPackages(definition.packages, env)) ? find(definition, env) : undefined)
   );
 }
 
-function find({ program, files = [], folders }: Findable, env: NodeJS.ProcessEnv): string | undefined {
+function find({ program, files = [], folders }: ProgramLookup, env: NodeJS.ProcessEnv): string | undefined {
   return files.every((file) => existsSync(file)) ? locate(program, env, folders) : undefined;
 }
 

@@ -1,5 +1,5 @@
 import { Cluster } from 'ioredis';
-import type { HalfMoved } from './move-slot.js';
+import type { HalfMigratedSlot } from './move-slot.js';
 import { RedisCluster } from './redis-cluster.js';
 import { LOCKER, type RedisServer } from './redis-server.js';
 import { withRedis } from '../clients/with-redis.js';
@@ -24,8 +24,8 @@ describe('RedisCluster', () => {
     tag: string,
   ): Promise<{ keys: string[]; slot: number; from: RedisServer; to: RedisServer }> {
     const keys = [1, 2, 3].map((n) => `lock:{${tag}}:${n}`);
-    const slot = await cluster.slotOf(keys[0]!);
-    const from = await cluster.ownerOf(slot);
+    const slot = await cluster.getSlot(keys[0]!);
+    const from = await cluster.getSlotOwner(slot);
     for (const key of keys) await client.set(key, `value of ${key}`, 'PX', 60_000);
     return { keys, slot, from, to: cluster.nodes.find((node) => node !== from)! };
   }
@@ -54,7 +54,7 @@ describe('RedisCluster', () => {
   it('moves a slot with its keys, and lets the test inspect the half-migrated state', async () => {
     const { keys, slot, from, to } = await populateSlot('moved');
     const [first, , third] = keys as [string, string, string];
-    const observed: (HalfMoved | string)[] = [];
+    const observed: (HalfMigratedSlot | string)[] = [];
     await cluster.moveSlot(slot, from, to, async (half) => {
       const touch = ['EVAL', `return redis.call('EXISTS', KEYS[1])`, '2', first, third] as const;
       observed.push(half, await callNode(from, 'GET', third), await callNode(from, 'GET', first));
@@ -67,7 +67,7 @@ describe('RedisCluster', () => {
       `MOVED ${slot} ${from.host}:${from.port}`,
       expect.stringContaining('TRYAGAIN'),
     ]);
-    expect(await cluster.ownerOf(slot)).toBe(to);
+    expect(await cluster.getSlotOwner(slot)).toBe(to);
     for (const node of cluster.nodes.filter((other) => other !== to)) {
       expect(await callNode(node, 'GET', first)).toBe(`MOVED ${slot} ${to.host}:${to.port}`);
     }

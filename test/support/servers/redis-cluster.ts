@@ -1,8 +1,8 @@
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { askUntil } from '../timing/ask-until.js';
-import { moveSlot, type HalfMoved } from './move-slot.js';
+import { pollUntil } from '../timing/ask-until.js';
+import { moveSlot, type HalfMigratedSlot } from './move-slot.js';
 import { ADMIN, LOCKER, type RedisConfig, startRedis, type RedisServer } from './redis-server.js';
-import { orStop, startTogether, stopAll } from './start-together.js';
+import { stopOnFailure, startTogether, stopAll } from './start-together.js';
 
 const SLOTS = 16_384;
 const MASTERS = 3;
@@ -20,7 +20,7 @@ export class RedisCluster {
     const nodes = await startTogether(
       busPorts.map((busPort) => startRedis({ config: { ...clusterSettings(busPort), ...config } })),
     );
-    return orStop(nodes, async () => {
+    return stopOnFailure(nodes, async () => {
       await formCluster(nodes, busPorts);
       const cluster = new RedisCluster(nodes);
       await cluster.untilServing();
@@ -43,12 +43,12 @@ export class RedisCluster {
     await Promise.all(this.nodes.map((node) => untilNodeServes(node, this.nodes.length)));
   }
 
-  slotOf(key: string): Promise<number> {
+  getSlot(key: string): Promise<number> {
     return this.#node(0).administer((redis) => redis.cluster('KEYSLOT', key));
   }
 
   /** Returns the master that serves the slot, according to the first node. */
-  async ownerOf(slot: number): Promise<RedisServer> {
+  async getSlotOwner(slot: number): Promise<RedisServer> {
     const ranges = await this.#node(0).administer((redis) => redis.cluster('SLOTS'));
     const port = ranges.find(([first, last]) => first <= slot && slot <= last)?.[2]?.[1];
     const owner = this.nodes.find((node) => node.port === port);
@@ -61,7 +61,7 @@ export class RedisCluster {
     slot: number,
     from: RedisServer,
     to: RedisServer,
-    onHalfway?: (half: HalfMoved) => Promise<void>,
+    onHalfway?: (half: HalfMigratedSlot) => Promise<void>,
   ): Promise<void> {
     await moveSlot(this.nodes, slot, from, to, onHalfway);
   }
@@ -110,7 +110,7 @@ async function formCluster(nodes: readonly RedisServer[], busPorts: readonly num
 
 function untilNodeServes(node: RedisServer, masters: number): Promise<void> {
   return node.administer((redis) =>
-    askUntil(`the cluster serves all slots at port ${node.port}`, async () => {
+    pollUntil(`the cluster serves all slots at port ${node.port}`, async () => {
       const info = await redis.cluster('INFO');
       return info.includes('cluster_state:ok') && info.includes(`cluster_known_nodes:${masters}`);
     }),

@@ -7,7 +7,7 @@ export class RedisPool {
   readonly #all: Promise<RedisServer>[] = [];
   readonly #idle: RedisServer[] = [];
 
-  async take(): Promise<RedisServer> {
+  async acquire(): Promise<RedisServer> {
     const idle = this.#idle.pop();
     if (idle) return idle;
     const started = startRedis();
@@ -15,7 +15,7 @@ export class RedisPool {
     return await started;
   }
 
-  async giveBack(server: RedisServer): Promise<void> {
+  async release(server: RedisServer): Promise<void> {
     await server.administer((admin) => admin.flushall());
     this.#idle.push(server);
   }

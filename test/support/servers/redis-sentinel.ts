@@ -1,7 +1,7 @@
-import { askUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/ask-until.js';
 import { ADMIN, LOCKER, startRedis, type RedisServer } from './redis-server.js';
 import { SentinelServer } from './sentinel-server.js';
-import { orStop, startTogether, stopAll } from './start-together.js';
+import { stopOnFailure, startTogether, stopAll } from './start-together.js';
 
 /**
  * The time after which each Sentinel considers an unresponsive master down. It is short, but longer than the delays of
@@ -31,8 +31,10 @@ export class RedisSentinel {
     const master = await startRedis({ config: SETTINGS });
     const replica = startRedis({ config: { ...SETTINGS, replicaof: `${master.host} ${master.port}` } });
     const servers = await startTogether([Promise.resolve(master), replica]);
-    const sentinels = await orStop(servers, () => startTogether(DOWN_AFTER_MS.map(() => SentinelServer.start())));
-    return orStop([...sentinels, ...servers], async () => {
+    const sentinels = await stopOnFailure(servers, () =>
+      startTogether(DOWN_AFTER_MS.map(() => SentinelServer.start())),
+    );
+    return stopOnFailure([...sentinels, ...servers], async () => {
       await Promise.all(
         sentinels.map((sentinel, index) => sentinel.watch(MASTER_NAME, master, DOWN_AFTER_MS[index] ?? 0)),
       );
@@ -63,7 +65,7 @@ export class RedisSentinel {
   async failOver(): Promise<{ killed: RedisServer; master: RedisServer }> {
     const killed = await this.master();
     await killed.kill();
-    await askUntil('the Sentinels report another master', async () => (await this.master()) !== killed);
+    await pollUntil('the Sentinels report another master', async () => (await this.master()) !== killed);
     return { killed, master: await this.master() };
   }
 
@@ -71,7 +73,7 @@ export class RedisSentinel {
    * Resolves when the replica is linked to the master, and every Sentinel knows both servers and the other Sentinels.
    */
   async untilReady(): Promise<void> {
-    await askUntil('the replica is linked to the master, and the Sentinels know the topology', async () => {
+    await pollUntil('the replica is linked to the master, and the Sentinels know the topology', async () => {
       const ready = await Promise.all(this.sentinels.map((sentinel) => this.#knowsTopology(sentinel)));
       return ready.every(Boolean);
     });

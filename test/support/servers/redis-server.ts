@@ -1,8 +1,8 @@
 import type { Redis } from 'ioredis';
-import { LEAST_RIGHTS } from './least-rights.js';
-import { OwnServer } from './own-server.js';
-import type { ServerKind } from './server-kind.js';
-import { SERVER_KINDS } from './server-kinds.js';
+import { LEAST_PRIVILEGES } from './least-rights.js';
+import { DedicatedServer } from './own-server.js';
+import type { ServerDefinition } from './server-kind.js';
+import { SERVER_DEFINITIONS } from './server-kinds.js';
 import { withRedis } from '../clients/with-redis.js';
 
 /**
@@ -23,11 +23,11 @@ export interface RedisOptions {
 }
 
 /** A Redis server dedicated to one spec. */
-export class RedisServer extends OwnServer {
+export class RedisServer extends DedicatedServer {
   static async start(options: RedisOptions = {}, env: NodeJS.ProcessEnv = process.env): Promise<RedisServer> {
     const { config = {}, environment } = options;
     return new RedisServer(
-      await OwnServer.launch({ ...createDefinition({ ...DEFAULTS, ...config }), environment }, env),
+      await DedicatedServer.launch({ ...createDefinition({ ...DEFAULTS, ...config }), environment }, env),
     );
   }
 
@@ -63,9 +63,9 @@ const DEFAULTS: RedisConfig = {
   appendfsync: 'no',
 };
 
-function createDefinition(config: RedisConfig): ServerKind {
-  const { redis } = SERVER_KINDS;
+function createDefinition(config: RedisConfig): ServerDefinition {
+  const { redis } = SERVER_DEFINITIONS;
   const settings = Object.entries(config).flatMap(([name, value]) => [`--${name}`, value]);
-  const user = ['--user', LOCKER.username, 'on', `>${LOCKER.password}`, ...LEAST_RIGHTS];
+  const user = ['--user', LOCKER.username, 'on', `>${LOCKER.password}`, ...LEAST_PRIVILEGES];
   return { ...redis, arguments: (port, folder) => [...redis.arguments(port, folder), ...settings, ...user] };
 }

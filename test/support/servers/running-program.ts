@@ -4,7 +4,7 @@ import { signalTree } from '../processes/signal-tree.js';
 /** A running child process, together with its own children. */
 export interface RunningProgram {
   /** Resolves when the process exits, for any reason. */
-  readonly ended: Promise<unknown>;
+  readonly exited: Promise<unknown>;
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void;
   /** Kills the process with SIGKILL, and resolves when it has exited. Safe to call twice. */
   kill(): Promise<void>;
@@ -16,7 +16,7 @@ export interface Account {
 }
 
 /** Where a program runs, and as which user. The default is the current user. */
-export interface Setting {
+export interface SpawnOptions {
   readonly folder: string;
   readonly account?: Account | undefined;
   /** Variables to add to the environment of this process. */
@@ -30,7 +30,7 @@ export interface Setting {
 export async function runProgram(
   program: string,
   args: readonly string[],
-  options: Setting,
+  options: SpawnOptions,
   ready: RegExp,
 ): Promise<RunningProgram> {
   const child = launch(program, args, options);
@@ -38,7 +38,7 @@ export async function runProgram(
   const output = await collectOutput(child, ready);
   if (!ready.test(output)) throw new Error(`${program} exited before it was ready. Output:\n${output}`);
   return {
-    ended,
+    exited: ended,
     signal: (signal) => signalTree(child, signal),
     kill: async () => {
       signalTree(child, 'SIGKILL');
@@ -54,7 +54,7 @@ export async function runProgram(
 export async function runToEnd(
   program: string,
   args: readonly string[],
-  options: Setting,
+  options: SpawnOptions,
   input?: string,
 ): Promise<void> {
   const child = launch(program, args, options, input);
@@ -62,11 +62,11 @@ export async function runToEnd(
   if (child.exitCode !== 0) throw new Error(`${program} failed. Output:\n${output}`);
 }
 
-function launch(program: string, args: readonly string[], options: Setting, input = ''): Child {
+function launch(program: string, args: readonly string[], options: SpawnOptions, input = ''): Child {
   const { folder, account, environment } = options;
   const env = { ...process.env, ...environment };
   const child = spawn(program, args, { cwd: folder, stdio: 'pipe', env, ...account });
-  endWithUs(child, folder);
+  killOnParentExit(child, folder);
   // The program may exit without reading its input. Its own output then explains why.
   child.stdin.on('error', () => undefined).end(input);
   return child;
@@ -96,7 +96,7 @@ const WATCHDOG_SCRIPT = 'read _; kill -STOP "$0"; kill -9 "$0" $(cat "/proc/$0/t
  * Kills the program and removes its folder when this process exits, even after a kill. A watchdog shell detects the
  * exit when its stdin pipe closes.
  */
-export function endWithUs(child: ChildProcess, folder: string): void {
+export function killOnParentExit(child: ChildProcess, folder: string): void {
   const watchdog = spawn('/bin/sh', ['-c', WATCHDOG_SCRIPT, String(child.pid), folder], {
     stdio: ['pipe', 'ignore', 'ignore'],
   });

@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Redis } from 'ioredis';
-import { OwnServer } from './own-server.js';
+import { DedicatedServer } from './own-server.js';
 import { ADMIN, type RedisServer } from './redis-server.js';
-import type { ServerKind } from './server-kind.js';
-import { SERVER_KINDS } from './server-kinds.js';
+import type { ServerDefinition } from './server-kind.js';
+import { SERVER_DEFINITIONS } from './server-kinds.js';
 import type { ServerProgram } from './server-program.js';
 import { withRedis } from '../clients/with-redis.js';
 
@@ -20,7 +20,7 @@ const FAST_INTERVALS = ['INFO-PERIOD', 100, 'PUBLISH-PERIOD', 100, 'ASK-PERIOD',
 type Report = Readonly<Record<string, string>>;
 
 /** A single Redis Sentinel process. */
-export class SentinelServer extends OwnServer {
+export class SentinelServer extends DedicatedServer {
   readonly #password: string | undefined;
 
   private constructor(server: ServerProgram, password: string | undefined) {
@@ -30,7 +30,7 @@ export class SentinelServer extends OwnServer {
 
   /** @param password the password that clients must send. By default, none is required. */
   static async start({ password }: { password?: string } = {}): Promise<SentinelServer> {
-    return new SentinelServer(await OwnServer.launch(createDefinition(password)), password);
+    return new SentinelServer(await DedicatedServer.launch(createDefinition(password)), password);
   }
 
   /** Starts monitoring a master. The Sentinel discovers the replicas and the other Sentinels through it. */
@@ -58,7 +58,7 @@ export class SentinelServer extends OwnServer {
   }
 
   #withClient<T>(work: (redis: Redis) => Promise<T>): Promise<T> {
-    const url = new URL(SERVER_KINDS.redis.url(this.port));
+    const url = new URL(SERVER_DEFINITIONS.redis.url(this.port));
     url.password = this.#password ?? '';
     return withRedis(url.href, work);
   }
@@ -67,9 +67,9 @@ export class SentinelServer extends OwnServer {
 /**
  * A Sentinel needs a config file for its state. The file starts empty, and `watch()` configures the master at runtime.
  */
-function createDefinition(password: string | undefined): ServerKind {
+function createDefinition(password: string | undefined): ServerDefinition {
   return {
-    ...SERVER_KINDS.redis,
+    ...SERVER_DEFINITIONS.redis,
     ready: /Sentinel ID is/,
     prepare: ({ folder }) => writeFile(join(folder, 'sentinel.conf'), '', { flag: 'a' }),
     arguments: (port, folder) => [

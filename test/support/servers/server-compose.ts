@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { promisify } from 'node:util';
-import type { ServerKind } from './server-kind.js';
+import type { ServerDefinition } from './server-kind.js';
 import type { Server } from './start-server.js';
 
 const execute = promisify(execFile);
@@ -10,7 +10,11 @@ const execute = promisify(execFile);
  * Starts a service from docker-compose.yml, with a unique project name and a free port. Returns undefined without
  * Docker.
  */
-export async function startService(docker: string, name: string, definition: ServerKind): Promise<Server | undefined> {
+export async function startService(
+  docker: string,
+  name: string,
+  definition: ServerDefinition,
+): Promise<Server | undefined> {
   const env = { ...process.env, [`${name.toUpperCase()}_PORT`]: '0' };
   const project = `nestjs-locked-${randomUUID()}`;
   const compose = (...args: string[]) => execute(docker, ['compose', '--project-name', project, ...args], { env });

@@ -1,5 +1,5 @@
 /** Describes how to start a program that listens on a loopback port. */
-export interface ProgramKind {
+export interface ProgramDefinition {
   readonly program: string;
   /** The Debian packages that provide the program. */
   readonly packages: readonly string[];
@@ -14,7 +14,7 @@ export interface ProgramKind {
   /** Matches the output that shows that the program is ready. */
   readonly ready: RegExp;
   /** Creates the files that the program needs in its folder, unless they already exist. */
-  prepare?(context: Place): Promise<void>;
+  prepare?(context: PrepareContext): Promise<void>;
   /** Returns the arguments for an instance that listens on this loopback port and writes only to `folder`. */
   arguments(port: number, folder: string): string[];
   /** Called after each start, when the program is ready. */
@@ -25,7 +25,7 @@ export interface ProgramKind {
  * Describes how to obtain a server: from the environment, a local program or Docker. All three give the same URL
  * format.
  */
-export interface ServerKind extends ProgramKind {
+export interface ServerDefinition extends ProgramDefinition {
   /** The environment variable that holds the URL of an existing server. */
   readonly variable: string;
   /**
@@ -37,7 +37,7 @@ export interface ServerKind extends ProgramKind {
 }
 
 /** The context in which an instance is prepared before it starts. */
-export interface Place {
+export interface PrepareContext {
   /** The full path of the program. */
   readonly program: string;
   readonly port: number;

@@ -1,11 +1,11 @@
 import { MARIADB } from './mariadb-kind.js';
 import { POSTGRES } from './postgres-kind.js';
-import type { ServerKind } from './server-kind.js';
-import { zookeeperKind } from './zookeeper-kind.js';
+import type { ServerDefinition } from './server-kind.js';
+import { createZookeeperDefinition } from './zookeeper-kind.js';
 
-export type KindName = keyof typeof SERVER_KINDS;
+export type ServerName = keyof typeof SERVER_DEFINITIONS;
 
-export const SERVER_KINDS = {
+export const SERVER_DEFINITIONS = {
   redis: {
     variable: 'LOCKED_REDIS_URL',
     program: 'redis-server',
@@ -20,5 +20,5 @@ export const SERVER_KINDS = {
   },
   postgres: POSTGRES,
   mariadb: MARIADB,
-  zookeeper: zookeeperKind(),
-} satisfies Record<string, ServerKind>;
+  zookeeper: createZookeeperDefinition(),
+} satisfies Record<string, ServerDefinition>;

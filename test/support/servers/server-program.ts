@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { SERVER_DATA } from './in-memory.js';
 import { runProgram, runToEnd, type Account, type RunningProgram } from './running-program.js';
-import type { ProgramKind } from './server-kind.js';
-import { orStop } from './start-together.js';
+import type { ProgramDefinition } from './server-kind.js';
+import { stopOnFailure } from './start-together.js';
 
 /** Another process may take the free port before the server does. */
 const ATTEMPTS = 3;
@@ -16,14 +16,14 @@ const NOBODY: Account = { uid: 65_534, gid: 65_534 };
 export class ServerProgram {
   private constructor(
     private readonly program: string,
-    private readonly definition: ProgramKind,
+    private readonly definition: ProgramDefinition,
     readonly port: number,
     private readonly folder: string,
     private running: RunningProgram,
   ) {}
 
   /** Starts the server on a free loopback port, with a new data folder. */
-  static async start(program: string, definition: ProgramKind): Promise<ServerProgram> {
+  static async start(program: string, definition: ProgramDefinition): Promise<ServerProgram> {
     for (let attempt = 1; ; attempt++) {
       const folder = await mkdtemp(join(SERVER_DATA, 'nestjs-locked-server-'));
       try {
@@ -37,8 +37,8 @@ export class ServerProgram {
   }
 
   /** Resolves when the server process exits, for any reason. */
-  get ended(): Promise<unknown> {
-    return this.running.ended;
+  get exited(): Promise<unknown> {
+    return this.running.exited;
   }
 
   /** Kills the server with SIGKILL. Its data folder is kept. */
@@ -66,7 +66,12 @@ export class ServerProgram {
   }
 }
 
-async function run(program: string, definition: ProgramKind, port: number, folder: string): Promise<RunningProgram> {
+async function run(
+  program: string,
+  definition: ProgramDefinition,
+  port: number,
+  folder: string,
+): Promise<RunningProgram> {
   const account = definition.refusesRoot && process.getuid?.() === 0 ? NOBODY : undefined;
   const setOwner = async (path: string): Promise<void> => {
     if (account) await chown(path, account.uid, account.gid);
@@ -85,6 +90,6 @@ async function run(program: string, definition: ProgramKind, port: number, folde
   const { environment } = definition;
   const options = { folder, account, environment };
   const running = await runProgram(program, definition.arguments(port, folder), options, definition.ready);
-  await orStop([{ stop: () => running.kill() }], () => definition.started?.(folder, port));
+  await stopOnFailure([{ stop: () => running.kill() }], () => definition.started?.(folder, port));
   return running;
 }

@@ -1,6 +1,6 @@
 import { MARIADB } from './mariadb-kind.js';
 import { POSTGRES } from './postgres-kind.js';
-import type { ServerKind } from './server-kind.js';
+import type { ServerDefinition } from './server-kind.js';
 import { DATABASE, LOCKER } from './sql-accounts.js';
 
 export type SqlEngine = 'postgres' | 'mariadb';
@@ -18,21 +18,21 @@ export interface SqlOptions {
 
 /** The differences between the SQL servers. */
 interface Engine {
-  readonly kind: ServerKind;
+  readonly definition: ServerDefinition;
   /** Converts a setting to command-line arguments. */
   setting(name: string, value: string): string[];
   /** The setting that disables syncing to disk. */
   readonly withoutSync: Readonly<Record<string, string>>;
   /** Statements that create the locker user, and revoke the privileges that all users have by default. */
-  readonly admitLocker: readonly string[];
+  readonly createLockerUser: readonly string[];
 }
 
 export const ENGINES: Readonly<Record<SqlEngine, Engine>> = {
   postgres: {
-    kind: POSTGRES,
+    definition: POSTGRES,
     setting: (name, value) => ['-c', `${name}=${value}`],
     withoutSync: { fsync: 'off' },
-    admitLocker: [
+    createLockerUser: [
       `REVOKE ALL ON DATABASE ${DATABASE} FROM PUBLIC`,
       `REVOKE ALL ON SCHEMA public FROM PUBLIC`,
       `CREATE ROLE ${LOCKER.username} LOGIN PASSWORD '${LOCKER.password}'`,
@@ -41,16 +41,19 @@ export const ENGINES: Readonly<Record<SqlEngine, Engine>> = {
     ],
   },
   mariadb: {
-    kind: MARIADB,
+    definition: MARIADB,
     setting: (name, value) => [`--${name}=${value}`],
     withoutSync: { 'debug-no-sync': 'on' },
-    admitLocker: [`CREATE USER ${LOCKER.username} IDENTIFIED BY '${LOCKER.password}'`],
+    createLockerUser: [`CREATE USER ${LOCKER.username} IDENTIFIED BY '${LOCKER.password}'`],
   },
 };
 
 /** Returns the definition of a server of this engine with custom settings. */
-export function kindWith(engine: SqlEngine, { config, syncs = false, environment }: SqlOptions = {}): ServerKind {
-  const { kind, setting, withoutSync } = ENGINES[engine];
+export function createSqlDefinition(
+  engine: SqlEngine,
+  { config, syncs = false, environment }: SqlOptions = {},
+): ServerDefinition {
+  const { definition: kind, setting, withoutSync } = ENGINES[engine];
   const settings = Object.entries({ ...(syncs ? {} : withoutSync), ...config }).flatMap(([name, value]) =>
     setting(name, value),
   );

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { askUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/ask-until.js';
 import { startMariadb, startPostgres, startSqlServer, type SqlServer } from './sql-server.js';
-import { orStop } from './start-together.js';
+import { stopOnFailure } from './start-together.js';
 import { withSql, type Query } from '../clients/with-sql.js';
 
 const DENIED = /denied|must be owner/;
@@ -91,7 +91,7 @@ describe.each(['postgres', 'mariadb'] as const)('startSqlServer(%s)', (engine) =
 
   it('is isolated from other servers, and leaves no files or processes after stop()', async () => {
     const other = await { postgres: startPostgres, mariadb: startMariadb }[engine]();
-    const { file, pids } = await orStop([other], async () => {
+    const { file, pids } = await stopOnFailure([other], async () => {
       await other.createTable('CREATE TABLE held (name VARCHAR(9))', 'held');
       await asLocker((query) => query(`INSERT INTO held VALUES ('theirs')`), other.url);
       expect(await asLocker((query) => query(`SELECT * FROM held WHERE name = 'theirs'`))).toEqual([]);
@@ -102,7 +102,7 @@ describe.each(['postgres', 'mariadb'] as const)('startSqlServer(%s)', (engine) =
     other.signal('SIGSTOP');
     await other.stop();
     expect(existsSync(dirname(dirname(file)))).toBe(false);
-    await askUntil('all server processes have exited', async () => !pids.some(isAlive));
+    await pollUntil('all server processes have exited', async () => !pids.some(isAlive));
     expect(await asLocker((query) => query('SELECT 1 AS one'))).toEqual([{ one: 1 }]);
   });
 

@@ -1,12 +1,12 @@
-import { OwnServer } from './own-server.js';
+import { DedicatedServer } from './own-server.js';
 import type { ServerProgram } from './server-program.js';
 import { ADMIN, LOCKER, sqlUrl } from './sql-accounts.js';
-import { ENGINES, kindWith, type SqlEngine, type SqlOptions } from './sql-engines.js';
-import { orStop } from './start-together.js';
+import { ENGINES, createSqlDefinition, type SqlEngine, type SqlOptions } from './sql-engines.js';
+import { stopOnFailure } from './start-together.js';
 import { withSql, type Query } from '../clients/with-sql.js';
 
 /** A PostgreSQL or MariaDB server dedicated to one spec. */
-export class SqlServer extends OwnServer {
+export class SqlServer extends DedicatedServer {
   private constructor(
     readonly engine: SqlEngine,
     server: ServerProgram,
@@ -15,8 +15,8 @@ export class SqlServer extends OwnServer {
   }
 
   static async start(engine: SqlEngine, options?: SqlOptions): Promise<SqlServer> {
-    const server = new SqlServer(engine, await OwnServer.launch(kindWith(engine, options)));
-    await orStop([server], () => server.#createLockerUser());
+    const server = new SqlServer(engine, await DedicatedServer.launch(createSqlDefinition(engine, options)));
+    await stopOnFailure([server], () => server.#createLockerUser());
     return server;
   }
 
@@ -53,7 +53,7 @@ export class SqlServer extends OwnServer {
 
   async #createLockerUser(): Promise<void> {
     await this.administer(async (query) => {
-      for (const statement of ENGINES[this.engine].admitLocker) await query(statement);
+      for (const statement of ENGINES[this.engine].createLockerUser) await query(statement);
     });
   }
 

@@ -1,8 +1,8 @@
-import type { ServerKind } from './server-kind.js';
-import { SERVER_KINDS, type KindName } from './server-kinds.js';
+import type { ServerDefinition } from './server-kind.js';
+import { SERVER_DEFINITIONS, type ServerName } from './server-kinds.js';
 import { ServerProgram } from './server-program.js';
 import { startService } from './server-compose.js';
-import { locate, provide } from './programs.js';
+import { locate, findOrInstall } from './programs.js';
 
 /** A server dedicated to one spec, or an external one named by an environment variable. */
 export interface Server {
@@ -17,12 +17,12 @@ export interface Server {
  * Compose. This can take a minute, so use `beforeAll(…, 120_000)`.
  * @throws Error that names what to install if none of these works, because a test must fail rather than be skipped
  */
-export async function startServer(name: KindName, env: NodeJS.ProcessEnv = process.env): Promise<Server> {
-  const definition: ServerKind = SERVER_KINDS[name];
+export async function startServer(name: ServerName, env: NodeJS.ProcessEnv = process.env): Promise<Server> {
+  const definition: ServerDefinition = SERVER_DEFINITIONS[name];
   const externalUrl = env[definition.variable];
   if (externalUrl) return { url: externalUrl, stop: () => Promise.resolve() };
 
-  const program = await provide(definition, env);
+  const program = await findOrInstall(definition, env);
   if (program) {
     const server = await ServerProgram.start(program, definition);
     return { url: definition.url(server.port), stop: () => server.stop() };

@@ -10,11 +10,11 @@ export async function startTogether<T extends Stoppable>(starts: readonly Promis
     if (result.status === 'fulfilled') started.push(result.value);
     else failures.push(result.reason);
   }
-  return orStop(started, () => (failures.length === 0 ? started : Promise.reject(failures[0] as Error)));
+  return stopOnFailure(started, () => (failures.length === 0 ? started : Promise.reject(failures[0] as Error)));
 }
 
 /** Runs a setup step for started servers, and stops them if it fails. */
-export async function orStop<T>(servers: readonly Stoppable[], work: () => T | Promise<T>): Promise<T> {
+export async function stopOnFailure<T>(servers: readonly Stoppable[], work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

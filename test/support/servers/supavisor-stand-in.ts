@@ -9,7 +9,7 @@ const AUTHENTICATION_SASL = Buffer.from('R\0\0\0\x17\0\0\0\x0a', 'latin1');
  * Supavisor refuses clients. According to its source code, it always uses SQLSTATE XX000, so only the message
  * identifies the cause.
  */
-export class SupavisorStandIn {
+export class FakeSupavisor {
   #refusals: string[] = [];
   #refused = 0;
 
@@ -24,8 +24,8 @@ export class SupavisorStandIn {
     });
   }
 
-  static async start(url: string): Promise<SupavisorStandIn> {
-    return new SupavisorStandIn(await TcpProxy.start(url));
+  static async start(url: string): Promise<FakeSupavisor> {
+    return new FakeSupavisor(await TcpProxy.start(url));
   }
 
   get url(): string {

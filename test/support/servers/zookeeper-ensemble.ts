@@ -1,5 +1,5 @@
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { askUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/ask-until.js';
 import { startTogether, stopAll } from './start-together.js';
 import { latency } from '../proxy/toxics.js';
 import { TcpProxy } from '../proxy/tcp-proxy.js';
@@ -38,10 +38,10 @@ export class ZookeeperEnsemble {
    * @param partitionable whether members can be isolated from each other. Each election then takes up to a second
    * longer.
    */
-  static async start({ partible = false } = {}): Promise<ZookeeperEnsemble> {
+  static async start({ partitionable = false } = {}): Promise<ZookeeperEnsemble> {
     const ports = await freePorts(2 * MEMBERS.length);
     const getPorts = (member: Member) => ports.slice(2 * (member - 1), 2 * member);
-    const pairs = partible ? PAIRS : [];
+    const pairs = partitionable ? PAIRS : [];
     const links = await Promise.all(
       pairs.map(async ({ from, to }) => ({
         ...{ from, to },
@@ -55,10 +55,10 @@ export class ZookeeperEnsemble {
     };
     const start = (member: Member): Promise<ZookeeperServer> => {
       const members = Object.fromEntries(MEMBERS.map((to) => [`server.${String(to)}`, getAddress(member, to)]));
-      return ZookeeperServer.start({ ...(partible ? STRICT_LIMITS : RELAXED_LIMITS), ...members }, member);
+      return ZookeeperServer.start({ ...(partitionable ? STRICT_LIMITS : RELAXED_LIMITS), ...members }, member);
     };
     const ensemble = new ZookeeperEnsemble(await startTogether(MEMBERS.map(start)), links);
-    await ensemble.complete();
+    await ensemble.untilAllServing();
     return ensemble;
   }
 
@@ -68,7 +68,7 @@ export class ZookeeperEnsemble {
 
   /** Waits until a leader is elected, and returns it. */
   async leader(): Promise<ZookeeperServer> {
-    await askUntil('a leader is elected', async () => (await this.#modes()).includes('leader'));
+    await pollUntil('a leader is elected', async () => (await this.#modes()).includes('leader'));
     return this.servers[(await this.#modes()).indexOf('leader')] ?? (await this.leader());
   }
 
@@ -78,8 +78,10 @@ export class ZookeeperEnsemble {
   }
 
   /** Resolves when all servers serve requests. */
-  async complete(): Promise<void> {
-    await askUntil('all servers serve requests', async () => (await this.#modes()).every((mode) => mode !== undefined));
+  async untilAllServing(): Promise<void> {
+    await pollUntil('all servers serve requests', async () =>
+      (await this.#modes()).every((mode) => mode !== undefined),
+    );
   }
 
   #modes(): Promise<(string | undefined)[]> {

@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { askUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/ask-until.js';
 import { JAVA_OPTIONS } from './java-options.js';
-import type { Place, ServerKind } from './server-kind.js';
+import type { PrepareContext, ServerDefinition } from './server-kind.js';
 
 const JAR = '/usr/share/java/zookeeper.jar';
 const CONFIG = 'zoo.cfg';
@@ -14,7 +14,7 @@ export const TICK_MS = 200;
 export type ZookeeperConfig = Readonly<Record<string, string>>;
 
 /** Returns the definition of one server. An ensemble member also needs the ensemble's settings and its member ID. */
-export function zookeeperKind(config: ZookeeperConfig = {}, member?: number): ServerKind {
+export function createZookeeperDefinition(config: ZookeeperConfig = {}, member?: number): ServerDefinition {
   return {
     variable: 'LOCKED_ZOOKEEPER_URL',
     program: 'java',
@@ -34,15 +34,19 @@ export function zookeeperKind(config: ZookeeperConfig = {}, member?: number): Se
       ...['org.apache.zookeeper.server.quorum.QuorumPeerMain', join(folder, CONFIG)],
     ],
     started: async (_, port) => {
-      await askUntil(`ZooKeeper serves requests on port ${port}`, async () =>
-        (await fourLetters(port, 'srvr')).includes('Mode'),
+      await pollUntil(`ZooKeeper serves requests on port ${port}`, async () =>
+        (await sendFourLetterCommand(port, 'srvr')).includes('Mode'),
       );
     },
     url: (port) => `zookeeper://127.0.0.1:${port}`,
   };
 }
 
-async function prepare({ port, folder, write }: Place, config: ZookeeperConfig, member?: number): Promise<void> {
+async function prepare(
+  { port, folder, write }: PrepareContext,
+  config: ZookeeperConfig,
+  member?: number,
+): Promise<void> {
   const settings: ZookeeperConfig = {
     tickTime: String(TICK_MS),
     dataDir: folder,
@@ -62,7 +66,10 @@ async function prepare({ port, folder, write }: Place, config: ZookeeperConfig, 
 }
 
 /** Sends a four-letter command and returns the reply, or an empty string if no server is listening. */
-export function fourLetters(port: number, command: 'srvr' | 'cons' | 'dump' | 'wchs' | 'mntr'): Promise<string> {
+export function sendFourLetterCommand(
+  port: number,
+  command: 'srvr' | 'cons' | 'dump' | 'wchs' | 'mntr',
+): Promise<string> {
   return new Promise((resolve) => {
     let reply = '';
     const socket = connect(port, '127.0.0.1').setEncoding('utf8').setTimeout(2_000);

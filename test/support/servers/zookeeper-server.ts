@@ -1,10 +1,10 @@
-import { OwnServer } from './own-server.js';
-import { fourLetters, type ZookeeperConfig, zookeeperKind } from './zookeeper-kind.js';
+import { DedicatedServer } from './own-server.js';
+import { sendFourLetterCommand, type ZookeeperConfig, createZookeeperDefinition } from './zookeeper-kind.js';
 
 /** A ZooKeeper server dedicated to one spec. */
-export class ZookeeperServer extends OwnServer {
+export class ZookeeperServer extends DedicatedServer {
   static async start(config?: ZookeeperConfig, member?: number): Promise<ZookeeperServer> {
-    return new ZookeeperServer(await OwnServer.launch(zookeeperKind(config, member)));
+    return new ZookeeperServer(await DedicatedServer.launch(createZookeeperDefinition(config, member)));
   }
 
   get address(): string {
@@ -17,6 +17,6 @@ export class ZookeeperServer extends OwnServer {
 
   /** Returns `standalone`, `leader` or `follower`, or undefined while the server is not serving requests. */
   async mode(): Promise<string | undefined> {
-    return /^Mode: (\w+)/m.exec(await fourLetters(this.port, 'srvr'))?.[1];
+    return /^Mode: (\w+)/m.exec(await sendFourLetterCommand(this.port, 'srvr'))?.[1];
   }
 }

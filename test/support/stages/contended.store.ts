@@ -1,8 +1,8 @@
-import { type Engine, SqlStage } from './sql.stage.js';
+import { type Engine, SqlFixture } from './sql.stage.js';
 import { LockFile } from './sqlite.lock-file.js';
-import { askUntil } from '../timing/ask-until.js';
-import { RedisStage } from './redis.stage.js';
-import { ZookeeperStage } from './zookeeper.stage.js';
+import { pollUntil } from '../timing/ask-until.js';
+import { RedisFixture } from './redis.stage.js';
+import { ZookeeperFixture } from './zookeeper.stage.js';
 
 /** The minimum session timeout of a server with a 200 ms tick. */
 const MIN_SESSION_MS = 400;
@@ -15,25 +15,25 @@ export interface StoredLease {
 }
 
 /** A backend on which processes contend, with direct access to its stored state. */
-export interface ContendedStore {
+export interface ContendedBackend {
   readonly url: string;
   /**
    * A URL with a long session timeout, for a client that must survive a machine stall. Only for session-based backends.
    */
-  readonly patientUrl?: string;
+  readonly longSessionUrl?: string;
   /** Resolves when the backend has recorded a waiter for the key. */
-  untilAwaited(key: string): Promise<void>;
+  untilHasWaiter(key: string): Promise<void>;
   stop(): Promise<void>;
 }
 
 /** A backend that stores an expiry time for each lease, rather than using sessions. */
-export interface LeasingStore extends ContendedStore {
+export interface LeaseBasedBackend extends ContendedBackend {
   lease(key: string): Promise<StoredLease>;
 }
 
-export const LEASING_STORES = {
-  async sqlite(): Promise<LeasingStore> {
-    const file = await LockFile.make();
+export const LEASE_BASED_BACKENDS = {
+  async sqlite(): Promise<LeaseBasedBackend> {
+    const file = await LockFile.create();
     const row = (key: string) =>
       file.rows(`SELECT expires_at, first_token, wanted_until FROM nestjs_locked WHERE name = '${key}'`)[0] ?? [];
     return {
@@ -42,49 +42,50 @@ export const LEASING_STORES = {
         const [endsAt, token] = row(key);
         return Promise.resolve({ endsAt: Number(endsAt), token: BigInt(token as number) });
       },
-      untilAwaited: (key) => askUntil(`${key} has a waiter`, () => Promise.resolve(Number(row(key)[2]) > Date.now())),
+      untilHasWaiter: (key) =>
+        pollUntil(`${key} has a waiter`, () => Promise.resolve(Number(row(key)[2]) > Date.now())),
       stop: () => file.remove(),
     };
   },
-  async redis(): Promise<LeasingStore> {
-    const fixture = await RedisStage.start();
+  async redis(): Promise<LeaseBasedBackend> {
+    const fixture = await RedisFixture.start();
     return {
       url: fixture.server.url,
       // Read the expiry first: if the token still belongs to the expected lease, then so does the expiry.
       lease: async (key) => {
         const endsAt = await fixture.admin.pexpiretime(`lock:${key}`);
-        return { endsAt, token: await fixture.tokenOf(key) };
+        return { endsAt, token: await fixture.getToken(key) };
       },
-      untilAwaited: (key) => fixture.untilQueued(key, 1),
+      untilHasWaiter: (key) => fixture.untilQueued(key, 1),
       stop: () => fixture.stop(),
     };
   },
   postgres: () => startSqlBackend('postgres'),
   mariadb: () => startSqlBackend('mariadb'),
-} satisfies Record<string, () => Promise<LeasingStore>>;
+} satisfies Record<string, () => Promise<LeaseBasedBackend>>;
 
-export const CONTENDED_STORES = {
-  ...LEASING_STORES,
-  async zookeeper(): Promise<ContendedStore> {
-    const fixture = await ZookeeperStage.start(MIN_SESSION_MS);
+export const CONTENDED_BACKENDS = {
+  ...LEASE_BASED_BACKENDS,
+  async zookeeper(): Promise<ContendedBackend> {
+    const fixture = await ZookeeperFixture.start(MIN_SESSION_MS);
     return {
       url: fixture.url,
-      patientUrl: `${fixture.server.url}?session=30s`,
-      untilAwaited: (key) => askUntil(`${key} has a waiter`, async () => (await fixture.queue(key)).length > 1),
+      longSessionUrl: `${fixture.server.url}?session=30s`,
+      untilHasWaiter: (key) => pollUntil(`${key} has a waiter`, async () => (await fixture.queue(key)).length > 1),
       stop: () => fixture.stop(),
     };
   },
-} satisfies Record<string, () => Promise<ContendedStore>>;
+} satisfies Record<string, () => Promise<ContendedBackend>>;
 
-async function startSqlBackend(engine: Engine): Promise<LeasingStore> {
-  const fixture = await SqlStage.start(engine);
+async function startSqlBackend(engine: Engine): Promise<LeaseBasedBackend> {
+  const fixture = await SqlFixture.start(engine);
   return {
     url: fixture.server.url,
     lease: async (key) => {
       const { expires_at: endsAt, first_token: token } = await fixture.row(key);
       return { endsAt: Number(endsAt), token: BigInt(token as string | number) };
     },
-    untilAwaited: (key) => fixture.untilAwaited(key),
+    untilHasWaiter: (key) => fixture.untilHasWaiter(key),
     stop: () => fixture.stop(),
   };
 }

@@ -1,11 +1,11 @@
-import { type Engine, SqlStage } from './sql.stage.js';
-import { askUntil } from '../timing/ask-until.js';
-import type { Stage } from './stage.js';
-import { RedisStage } from './redis.stage.js';
+import { type Engine, SqlFixture } from './sql.stage.js';
+import { pollUntil } from '../timing/ask-until.js';
+import type { ServerFixture } from './stage.js';
+import { RedisFixture } from './redis.stage.js';
 
 /** A backend whose release hands the key to the next waiter with a provisional grant. */
-export interface HandoffStage {
-  readonly stage: Stage & Pick<RedisStage, 'stop'>;
+export interface HandoffFixture {
+  readonly fixture: ServerFixture & Pick<RedisFixture, 'stop'>;
   readonly url: string;
   /** The longest time that a provisional grant lasts. */
   readonly provisionalMs: number;
@@ -15,26 +15,26 @@ export interface HandoffStage {
 
 export const HANDOFF_BACKENDS = ['postgres', 'mariadb', 'redis'] as const;
 
-export function startHandoffStage(name: (typeof HANDOFF_BACKENDS)[number]): Promise<HandoffStage> {
+export function startHandoffFixture(name: (typeof HANDOFF_BACKENDS)[number]): Promise<HandoffFixture> {
   return name === 'redis' ? startRedisFixture() : startSqlFixture(name);
 }
 
-async function startRedisFixture(): Promise<HandoffStage> {
-  const fixture = await RedisStage.start();
+async function startRedisFixture(): Promise<HandoffFixture> {
+  const fixture = await RedisFixture.start();
   const untilQueued = async (key: string, count: number): Promise<void> => {
     await fixture.untilQueued(key, count);
-    await fixture.untilHeard(key);
+    await fixture.untilWaitersSubscribed(key);
   };
-  return { stage: fixture, url: fixture.server.url, provisionalMs: 5_000, untilQueued };
+  return { fixture, url: fixture.server.url, provisionalMs: 5_000, untilQueued };
 }
 
-async function startSqlFixture(engine: Engine): Promise<HandoffStage> {
-  const fixture = await SqlStage.start(engine);
+async function startSqlFixture(engine: Engine): Promise<HandoffFixture> {
+  const fixture = await SqlFixture.start(engine);
   const untilQueued = async (key: string, count: number): Promise<void> => {
     await fixture.untilQueued(key, count);
     if (engine === 'mariadb') return;
     const countListeners = (): Promise<number> => fixture.count(`query LIKE 'LISTEN%'`, 'pg_stat_activity');
-    await askUntil('the waiters have run LISTEN', async () => (await countListeners()) >= count);
+    await pollUntil('the waiters have run LISTEN', async () => (await countListeners()) >= count);
   };
-  return { stage: fixture, url: fixture.server.url, provisionalMs: 2_500, untilQueued };
+  return { fixture, url: fixture.server.url, provisionalMs: 2_500, untilQueued };
 }

@@ -8,19 +8,19 @@ import {
   type LockBackend,
 } from '../../../lib/core/contract/backend.js';
 import { isLockError } from '../../../lib/core/contract/errors.js';
-import { askUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/ask-until.js';
 import { type RedisServer, startRedis } from '../servers/redis-server.js';
 import { startTogether, stopAll } from '../servers/start-together.js';
 
 /** Three independent Redis servers for one test, and quorum backends that connect to all of them. */
-export class QuorumStage {
+export class QuorumFixture {
   readonly key = randomUUID();
   readonly #clients: LockBackend[] = [];
 
   private constructor(readonly servers: readonly RedisServer[]) {}
 
-  static async open(): Promise<QuorumStage> {
-    return new QuorumStage(await startTogether([startRedis(), startRedis(), startRedis()]));
+  static async open(): Promise<QuorumFixture> {
+    return new QuorumFixture(await startTogether([startRedis(), startRedis(), startRedis()]));
   }
 
   client(): LockBackend {
@@ -35,23 +35,23 @@ export class QuorumStage {
     return server;
   }
 
-  ask(client: LockBackend, overrides: Partial<AcquireRequest> = {}): Promise<Hold | Busy> {
+  tryAcquire(client: LockBackend, overrides: Partial<AcquireRequest> = {}): Promise<Hold | Busy> {
     const { signal } = new AbortController();
     const defaults = { key: this.key, owner: randomUUID(), leaseMs: 10_000, turns: 5, mode: 'exclusive' as const };
     return client.acquire({ ...defaults, mayWait: false, signal, ...overrides });
   }
 
-  async granted(client: LockBackend, overrides?: Partial<AcquireRequest>): Promise<Hold> {
-    const result = await this.ask(client, overrides);
+  async acquireOrFail(client: LockBackend, overrides?: Partial<AcquireRequest>): Promise<Hold> {
+    const result = await this.tryAcquire(client, overrides);
     if (isBusy(result)) throw new Error('Expected a grant, but the key is busy.');
     return result;
   }
 
   /** Retries until the key is granted. A client needs some time to notice that a server was killed or restarted. */
-  async grantedAtLast(client: LockBackend): Promise<Hold> {
+  async acquireEventually(client: LockBackend): Promise<Hold> {
     let hold: Hold | undefined;
-    await askUntil('the key is granted', async () => {
-      const result = await this.ask(client).catch((error: unknown) => {
+    await pollUntil('the key is granted', async () => {
+      const result = await this.tryAcquire(client).catch((error: unknown) => {
         if (isLockError(error)) return undefined;
         throw error;
       });
@@ -63,7 +63,7 @@ export class QuorumStage {
   }
 
   /** Returns the value of the lock's key on one server. */
-  lockOn(number: 1 | 2 | 3): Promise<string | null> {
+  getLockValue(number: 1 | 2 | 3): Promise<string | null> {
     return this.server(number).administer((redis) => redis.get(`lock:${this.key}`));
   }
 

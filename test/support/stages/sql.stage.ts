@@ -12,11 +12,11 @@ import { createPgPoolOpener } from '../../../lib/backends/sql/postgres/pg.driver
 import { createServerDialect } from '../../../lib/backends/sql/config/server.options.js';
 import { parseServerUrl } from '../../../lib/backends/sql/config/sql.url.js';
 import type { BackendFixture } from '../../../lib/testing/index.js';
-import { askUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/ask-until.js';
 import type { SqlOptions } from '../servers/sql-engines.js';
 import { SqlServer } from '../servers/sql-server.js';
-import { type SqlPool, sqlPool } from '../clients/with-sql.js';
-import { Stage } from './stage.js';
+import { type SqlPool, createSqlPool } from '../clients/with-sql.js';
+import { ServerFixture } from './stage.js';
 
 export type Engine = 'postgres' | 'mariadb';
 
@@ -27,23 +27,23 @@ export async function createLockTables(server: SqlServer, table = 'nestjs_locked
 }
 
 /** A dedicated SQL server with the lock tables, and an admin pool for inspecting the stored state. */
-export class SqlStage extends Stage {
+export class SqlFixture extends ServerFixture {
   readonly #admin: SqlPool;
   #tables = 0;
 
   private constructor(readonly server: SqlServer) {
     super(server.url);
-    this.#admin = sqlPool(server.adminUrl);
+    this.#admin = createSqlPool(server.adminUrl);
   }
 
-  static async start(engine: Engine, options?: SqlOptions): Promise<SqlStage> {
-    const fixture = new SqlStage(await SqlServer.start(engine, options));
+  static async start(engine: Engine, options?: SqlOptions): Promise<SqlFixture> {
+    const fixture = new SqlFixture(await SqlServer.start(engine, options));
     await createLockTables(fixture.server);
     return fixture;
   }
 
   locker(target: string | TypeOrmOptions = this.server.url): Locker {
-    return this.lockerOn(typeorm(typeof target === 'string' ? { url: target } : target));
+    return this.createLocker(typeorm(typeof target === 'string' ? { url: target } : target));
   }
 
   sql(statement: string, values?: unknown[]): Promise<Record<string, unknown>[]> {
@@ -55,37 +55,37 @@ export class SqlStage extends Stage {
   }
 
   /** Returns the first token of the current hold. */
-  async tokenOf(key: string): Promise<bigint> {
+  async getToken(key: string): Promise<bigint> {
     return BigInt(((await this.row(key))['first_token'] ?? 0) as string | number);
   }
 
   /** Resolves when the key has a waiter. */
-  untilAwaited(key: string): Promise<void> {
-    return askUntil(`${key} has a waiter`, () => this.isAwaited(key));
+  untilHasWaiter(key: string): Promise<void> {
+    return pollUntil(`${key} has a waiter`, () => this.hasWaiter(key));
   }
 
   /** Returns the entries in the `owner` column of an exclusive lock: the holder first, then the queue. */
-  async names(key: string): Promise<readonly string[]> {
+  async ownerEntries(key: string): Promise<readonly string[]> {
     const { owner } = (await this.row(key)) as { readonly owner?: string | null };
     return (owner ?? '').split('|').slice(0, -1);
   }
 
   /** Resolves when exactly `count` waiters are queued for the key. */
   untilQueued(key: string, count: number): Promise<void> {
-    return askUntil(
+    return pollUntil(
       `${String(count)} waiters are queued for ${key}`,
-      async () => (await this.names(key)).length === count + 1,
+      async () => (await this.ownerEntries(key)).length === count + 1,
     );
   }
 
   /** Checks whether the key has a queue entry or an unexpired wait marker. */
-  async isAwaited(key: string): Promise<boolean> {
+  async hasWaiter(key: string): Promise<boolean> {
     const { owner, wanted_until: wantedUntil } = await this.row(key);
     return /\|./.test(String(owner)) || Number(wantedUntil) > Date.now();
   }
 
   /** Counts the keys whose row has an expiry time: held keys, and keys that stay locked after their release. */
-  held(): Promise<number> {
+  countHeld(): Promise<number> {
     return this.count('expires_at > 0');
   }
 
@@ -124,7 +124,7 @@ export class SqlStage extends Stage {
    * Successive `open()` calls rotate between a URL, an application's pool and a TypeORM data source. All three must
    * behave as one backend.
    */
-  async fixture(): Promise<BackendFixture> {
+  async createConformanceFixture(): Promise<BackendFixture> {
     const { engine, url } = this.server;
     const table = `locks_${this.#tables++}`;
     await createLockTables(this.server, table);
@@ -151,7 +151,7 @@ export class SqlStage extends Stage {
   }
 
   async stop(): Promise<void> {
-    await this.endAll();
+    await this.closeClients();
     await this.#admin.end();
     await this.server.stop();
   }

@@ -13,7 +13,7 @@ import { DEFAULT_SQLITE_DRIVER, type SqliteEngineName, sqliteEngine } from '../c
 interface LockFileOptions {
   readonly engine?: SqliteEngineName;
   /** The parent of the lock file's temporary folder. */
-  readonly within?: string;
+  readonly parentFolder?: string;
 }
 
 /** The URL scheme with which `openBackend` selects each engine. */
@@ -31,7 +31,10 @@ export class LockFile {
     this.path = join(folder, 'locks.db');
   }
 
-  static async make({ engine = DEFAULT_SQLITE_DRIVER, within = tmpdir() }: LockFileOptions = {}): Promise<LockFile> {
+  static async create({
+    engine = DEFAULT_SQLITE_DRIVER,
+    parentFolder: within = tmpdir(),
+  }: LockFileOptions = {}): Promise<LockFile> {
     return new LockFile(await mkdtemp(join(within, 'nestjs-locked-sqlite-')), engine);
   }
 
@@ -41,13 +44,13 @@ export class LockFile {
   }
 
   open(): LockBackend {
-    const backend = this.at(this.path);
+    const backend = this.openAt(this.path);
     this.#opened.push(backend);
     return backend;
   }
 
   /** Creates a backend for another file, with the same engine. The caller must close it. */
-  at(path: string): LockBackend {
+  openAt(path: string): LockBackend {
     return new SqlBackend(this.#dialect(path));
   }
 
@@ -105,14 +108,14 @@ export class LockFile {
 
 let nextOwnerId = 0;
 
-export function request(overrides: Partial<AcquireRequest> = {}): AcquireRequest {
+export function createAcquireRequest(overrides: Partial<AcquireRequest> = {}): AcquireRequest {
   const { signal } = new AbortController();
   const owner = `owner-${nextOwnerId++}`;
   return { key: 'order', owner, leaseMs: 60_000, turns: 1, mode: 'exclusive', mayWait: false, signal, ...overrides };
 }
 
-export async function granted(backend: LockBackend, overrides?: Partial<AcquireRequest>): Promise<Hold> {
-  const result = await backend.acquire(request(overrides));
+export async function acquireOrFail(backend: LockBackend, overrides?: Partial<AcquireRequest>): Promise<Hold> {
+  const result = await backend.acquire(createAcquireRequest(overrides));
   if (isBusy(result)) throw new Error('Expected a grant, but the key is busy.');
   return result;
 }

@@ -7,13 +7,13 @@ import { TcpProxy } from '../proxy/tcp-proxy.js';
  * The base of fixtures with a dedicated server. Tracks lockers, processes and proxies, and closes them in reverse
  * order.
  */
-export abstract class Stage {
+export abstract class ServerFixture {
   readonly #cleanups: (() => Promise<unknown>)[] = [];
 
   protected constructor(private readonly backendUrl: string) {}
 
   /** Creates a Locker on its own backend instance, as a separate process would have. */
-  protected lockerOn(backend: LockBackend): Locker {
+  protected createLocker(backend: LockBackend): Locker {
     const locker = new Locker(backend);
     this.#cleanups.push(() => locker.close({ drain: 0 }));
     return locker;
@@ -32,7 +32,7 @@ export abstract class Stage {
   }
 
   /** Closes everything in reverse order of creation, so that a client closes before the proxy that it uses. */
-  protected async endAll(): Promise<void> {
+  protected async closeClients(): Promise<void> {
     for (const cleanup of this.#cleanups.splice(0).reverse()) await cleanup();
   }
 }

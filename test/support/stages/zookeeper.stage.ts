@@ -1,13 +1,13 @@
 import { zookeeper, type ZookeeperLockOptions } from '../../../lib/backends/zookeeper/index.js';
 import type { LockBackend, Locker } from '../../../lib/core/index.js';
-import { askUntil } from '../timing/ask-until.js';
-import { Stage } from './stage.js';
+import { pollUntil } from '../timing/ask-until.js';
+import { ServerFixture } from './stage.js';
 import { ZookeeperAdmin } from '../clients/zookeeper-admin.js';
-import { fourLetters, type ZookeeperConfig } from '../servers/zookeeper-kind.js';
+import { sendFourLetterCommand, type ZookeeperConfig } from '../servers/zookeeper-kind.js';
 import { ZookeeperServer } from '../servers/zookeeper-server.js';
 
 /** A ZooKeeper server, its lock clients, and an admin client for inspecting the stored state. */
-export class ZookeeperStage extends Stage {
+export class ZookeeperFixture extends ServerFixture {
   readonly #opened: LockBackend[] = [];
 
   private constructor(
@@ -19,9 +19,9 @@ export class ZookeeperStage extends Stage {
   }
 
   /** @param sessionMs the session timeout of the lock clients */
-  static async start(sessionMs: number, config?: ZookeeperConfig): Promise<ZookeeperStage> {
+  static async start(sessionMs: number, config?: ZookeeperConfig): Promise<ZookeeperFixture> {
     const server = await ZookeeperServer.start(config);
-    return new ZookeeperStage(server, await ZookeeperAdmin.connect(server.address), sessionMs);
+    return new ZookeeperFixture(server, await ZookeeperAdmin.connect(server.address), sessionMs);
   }
 
   get url(): string {
@@ -29,7 +29,7 @@ export class ZookeeperStage extends Stage {
   }
 
   locker(target: string | ZookeeperLockOptions = this.url): Locker {
-    return this.lockerOn(zookeeper(typeof target === 'string' ? { url: target } : target));
+    return this.createLocker(zookeeper(typeof target === 'string' ? { url: target } : target));
   }
 
   /** Creates a backend without a Locker. `stop()` closes it. */
@@ -48,7 +48,7 @@ export class ZookeeperStage extends Stage {
 
   /** Resolves when the key's queue has exactly `length` nodes, including the holder's. */
   untilQueued(key: string, length: number): Promise<void> {
-    return askUntil(`the queue of ${key} has ${length} nodes`, async () => (await this.queue(key)).length === length);
+    return pollUntil(`the queue of ${key} has ${length} nodes`, async () => (await this.queue(key)).length === length);
   }
 
   /** Returns the paths of the lock nodes of all keys. */
@@ -58,16 +58,18 @@ export class ZookeeperStage extends Stage {
 
   /** Counts the sessions that own ephemeral nodes. */
   async sessions(): Promise<number> {
-    return Number(/Sessions with Ephemerals \((\d+)\)/.exec(await fourLetters(this.server.port, 'dump'))?.[1]);
+    return Number(
+      /Sessions with Ephemerals \((\d+)\)/.exec(await sendFourLetterCommand(this.server.port, 'dump'))?.[1],
+    );
   }
 
   /** Counts the watches that are registered on the server. */
   async watches(): Promise<number> {
-    return Number(/Total watches:(\d+)/.exec(await fourLetters(this.server.port, 'wchs'))?.[1]);
+    return Number(/Total watches:(\d+)/.exec(await sendFourLetterCommand(this.server.port, 'wchs'))?.[1]);
   }
 
   async stop(): Promise<void> {
-    await this.endAll();
+    await this.closeClients();
     for (const backend of this.#opened.splice(0)) await backend.close?.();
     await this.admin.close();
     await this.server.stop();

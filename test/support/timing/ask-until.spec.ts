@@ -1,9 +1,9 @@
-import { askUntil } from './ask-until.js';
+import { pollUntil } from './ask-until.js';
 
 describe('pollUntil', () => {
   it('polls again after an error', async () => {
     let polls = 0;
-    await askUntil('the server is up', async () => {
+    await pollUntil('the server is up', async () => {
       if (++polls === 1) throw new Error('ECONNREFUSED');
       return true;
     });
@@ -12,7 +12,7 @@ describe('pollUntil', () => {
 
   it('fails on a failed assertion, even if the next poll would pass', async () => {
     let polls = 0;
-    const polling = askUntil('the server is up', async () => {
+    const polling = pollUntil('the server is up', async () => {
       expect(++polls).toBe(2);
       return true;
     });

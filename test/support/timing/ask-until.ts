@@ -7,7 +7,7 @@ const POLL_INTERVAL_MS = 10;
  * for a failed `expect`, which is rethrown immediately.
  * @throws Error with the description on timeout. If the last poll threw an error, that error is the cause.
  */
-export async function askUntil(
+export async function pollUntil(
   description: string,
   condition: () => Promise<boolean>,
   timeoutMs = 20_000,

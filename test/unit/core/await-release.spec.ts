@@ -1,11 +1,11 @@
 import { lockChannels } from '../../../lib/core/index.js';
-import { hear } from '../../support/hear.js';
+import { subscribeTo } from '../../support/hear.js';
 import { delayReply } from './support/faulty-store.js';
-import { failure, LEASE, NO_LEAKS, Stage, watch } from './support/stage.js';
+import { failure, LEASE, NO_LEAKS, Fixture, watch } from './support/stage.js';
 
 describe('awaitRelease: false', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
 
   test('returns the result before the backend replies to the release', async () => {
     fixture.backend.next.release = [delayReply(500)];
@@ -25,7 +25,7 @@ describe('awaitRelease: false', () => {
 
   test('reports a loss that only the release detects as a background error', async () => {
     const errors: unknown[] = [];
-    const stop = hear(lockChannels.trouble, ({ error }) => errors.push(error));
+    const stop = subscribeTo(lockChannels.trouble, ({ error }) => errors.push(error));
     fixture.backend.next.release = [async () => false as never];
     await fixture.locker.using('k', { awaitRelease: false }, () => undefined);
     await fixture.clock.advance(1);

@@ -1,11 +1,11 @@
 import { blackhole, fails, never, type Operation } from './support/faulty-store.js';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { isBusy, LockBackendError, Locker, type ReleaseRequest } from '../../../lib/core/index.js';
-import { LEASE, Stage, watch } from './support/stage.js';
+import { LEASE, Fixture, watch } from './support/stage.js';
 
 describe('waiting while the backend fails', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
 
   test('R08: failed or missing wake-up notifications delay a waiter by at most about a third of the lease', async () => {
     for (const fault of [
@@ -13,9 +13,9 @@ describe('waiting while the backend fails', () => {
       () => Promise.reject(new Error('connection lost')),
       blackhole,
     ]) {
-      fixture = new Stage();
+      fixture = new Fixture();
       fixture.backend.always.freed = fault;
-      const theirs = await fixture.other().acquire('k');
+      const theirs = await fixture.createLocker().acquire('k');
       const waiting = watch(fixture.locker.acquire('k'));
       await fixture.clock.advance(50);
       await theirs.release();
@@ -37,7 +37,7 @@ describe('waiting while the backend fails', () => {
   });
 
   test('R14: reports a timeout if the backend replied busy and only its last reply is late', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     fixture.backend.next.acquire = [undefined, blackhole];
     const waiting = watch(fixture.locker.acquire('k', { wait: '1s' }));
     await fixture.clock.advance(1_050);
@@ -45,7 +45,7 @@ describe('waiting while the backend fails', () => {
   });
 
   test('R14: reports a backend error to a caller that arrived after the last reply', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     fixture.backend.next.acquire = [undefined, blackhole];
     const first = watch(fixture.locker.acquire('k', { wait: '5s' }));
     // The first caller got a busy reply. Wait for the next attempt, which gets no reply.
@@ -121,7 +121,7 @@ describe('waiting while the backend fails', () => {
   });
 
   test('R14: reports a backend error if a permanent error follows a busy reply', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     fixture.backend.next.acquire = [undefined, fails(new Error('boom'))];
     const waiting = watch(fixture.locker.acquire('k'));
     await fixture.clock.advance(5_000);

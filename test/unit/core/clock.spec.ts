@@ -3,8 +3,8 @@ import { setImmediate, setTimeout as pause } from 'node:timers/promises';
 import { Locker, systemClock } from '../../../lib/core/index.js';
 import { startWatchdog } from '../../../lib/core/util/watchdog.js';
 import { blockEventLoop } from '../../../lib/testing/conformance/rule-context.js';
-import { FaultyStore } from './support/faulty-store.js';
-import { gate, listenForWarnings, Stage } from './support/stage.js';
+import { FaultyBackend } from './support/faulty-store.js';
+import { gate, listenForWarnings, Fixture } from './support/stage.js';
 
 const countTimers = (): number => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
 
@@ -31,7 +31,7 @@ describe('systemClock', () => {
   });
 
   test('R30: renews the longest lease about three times per lease, not in a hot loop', async () => {
-    const fixture = new Stage();
+    const fixture = new Fixture();
     await fixture.locker.acquire('k', { lease: '24h' });
     await fixture.clock.advance(86_400_000);
     expect(fixture.backend.count('renew')).toBeLessThanOrEqual(4);
@@ -39,7 +39,7 @@ describe('systemClock', () => {
 
   test('R28: keeps the process alive for a waiter, but not for a held or released lease', async () => {
     const before = countTimers();
-    const backend = new FaultyStore(systemClock);
+    const backend = new FaultyBackend(systemClock);
     const renewed = gate();
     backend.always.renew = (apply) => (renewed.open(), apply());
     const locker = new Locker(backend);

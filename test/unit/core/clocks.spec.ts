@@ -1,14 +1,14 @@
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { Locker, LockLostError, type UsingOptions } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
-import { delayReply, blackhole, fails, FaultyStore } from './support/faulty-store.js';
-import { LEASE, Stage, watch } from './support/stage.js';
+import { delayReply, blackhole, fails, FaultyBackend } from './support/faulty-store.js';
+import { LEASE, Fixture, watch } from './support/stage.js';
 
 const HOUR = 3_600_000;
 
 describe('wall clock jumps and machine sleep', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
 
   test('F08: a forward jump causes one extra renewal and no loss', async () => {
     const lease = await fixture.locker.acquire('k');
@@ -81,11 +81,11 @@ describe('wall clock jumps and machine sleep', () => {
   test('F09: after sleeping past its lease, a holder learns from the backend that the key was taken', async () => {
     const memory = new MemoryBackend(fixture.clock);
     const sleepingClock = new FakeClock();
-    const mine = new Locker(new FaultyStore(sleepingClock, memory), { clock: sleepingClock });
+    const mine = new Locker(new FaultyBackend(sleepingClock, memory), { clock: sleepingClock });
     const lease = await mine.acquire('k');
     sleepingClock.sleep(60_000);
     fixture.clock.block(60_000);
-    const next = await new Locker(new FaultyStore(fixture.clock, memory), { clock: fixture.clock }).acquire('k');
+    const next = await new Locker(new FaultyBackend(fixture.clock, memory), { clock: fixture.clock }).acquire('k');
     expect(() => {
       lease.assertHeld();
     }).toThrow(LockLostError);
@@ -121,13 +121,13 @@ describe('wall clock jumps and machine sleep', () => {
 
   test('F09: discards a grant that expired during a sleep while its reply was in flight', async () => {
     const sleepingClock = new FakeClock();
-    const backend = new FaultyStore(sleepingClock, new MemoryBackend(fixture.clock));
+    const backend = new FaultyBackend(sleepingClock, new MemoryBackend(fixture.clock));
     backend.next.acquire = [delayReply(200)];
     const mine = watch(new Locker(backend, { clock: sleepingClock }).acquire('k', { wait: '1m' }));
     await sleepingClock.advance(100);
     sleepingClock.sleep(60_000);
     fixture.clock.block(60_000);
-    const other = new Locker(new FaultyStore(fixture.clock, backend.real), { clock: fixture.clock });
+    const other = new Locker(new FaultyBackend(fixture.clock, backend.real), { clock: fixture.clock });
     const theirs = await other.acquire('k');
     await sleepingClock.advance(100);
     expect(mine.state).toBe('pending');
@@ -153,7 +153,7 @@ describe('wall clock jumps and machine sleep', () => {
       [LEASE.safe - 1, true],
       [LEASE.safe, false],
     ] as const) {
-      fixture = new Stage();
+      fixture = new Fixture();
       const lease = await fixture.locker.acquire('k');
       fixture.clock.sleep(asleepMs);
       const assertHeld = () => lease.assertHeld();

@@ -1,12 +1,12 @@
 import { LockBackendError, LockShutdownError } from '../../../lib/core/index.js';
 import { delayRequest, blackhole, fails } from './support/faulty-store.js';
-import { failure, gate, listenForWarnings, NO_LEAKS, Stage, watch } from './support/stage.js';
+import { failure, gate, listenForWarnings, NO_LEAKS, Fixture, watch } from './support/stage.js';
 
 describe('shutdown', () => {
-  let fixture: Stage;
+  let fixture: Fixture;
   let warnings: ReturnType<typeof listenForWarnings>;
   beforeEach(() => {
-    fixture = new Stage();
+    fixture = new Fixture();
     warnings = listenForWarnings();
   });
   afterEach(() => {
@@ -19,7 +19,7 @@ describe('shutdown', () => {
     const work = watch(fixture.locker.using('k', () => open.opened.then(() => 'done')));
     await fixture.settle();
     const waiting = watch(fixture.locker.acquire('k'));
-    await fixture.other().acquire('theirs');
+    await fixture.createLocker().acquire('theirs');
     const waitingForRemoteHolder = watch(fixture.locker.acquire('theirs'));
     await fixture.settle();
     const closed = watch(fixture.locker.close());
@@ -97,7 +97,7 @@ describe('shutdown', () => {
   });
 
   test('closes immediately if there are waiters but no holders', async () => {
-    await fixture.other().acquire('theirs');
+    await fixture.createLocker().acquire('theirs');
     const waiting = watch(fixture.locker.acquire('theirs'));
     await fixture.settle();
     const closed = watch(fixture.locker.close());
@@ -202,7 +202,7 @@ describe('shutdown', () => {
   });
 
   test('quiesce() caps the wait of current and new waiters, and still grants locks', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     const early = watch(fixture.locker.acquire('k', { wait: '1h' }));
     const short = watch(fixture.locker.acquire('k', { wait: '1s' }));
     await fixture.locker.acquire('mine');

@@ -1,13 +1,13 @@
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { currentLease, findCurrentLease, Locker } from '../../../lib/core/index.js';
-import { failure, LEASE, Stage } from './support/stage.js';
+import { failure, LEASE, Fixture } from './support/stage.js';
 
 describe('currentLease', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
 
   test('returns the innermost lease, or the lease for a key with or without its namespace, and throws if there is none', async () => {
-    const locker = fixture.other({ namespace: 'shop' });
+    const locker = fixture.createLocker({ namespace: 'shop' });
     expect(() => currentLease()).toThrow(
       /^currentLease\(\) found no lease\. Call it inside a @Locked method or a using\(\) callback/,
     );

@@ -1,11 +1,11 @@
-import { FaultyStore } from './support/faulty-store.js';
+import { FaultyBackend } from './support/faulty-store.js';
 import { Locker } from '../../../lib/core/index.js';
-import { Stage } from './support/stage.js';
+import { Fixture } from './support/stage.js';
 
 describe('two processes that contend for one key', () => {
   /** Runs `workers` loops that acquire the key again as soon as they release it, until the monotonic time `until`. */
   async function saturate(
-    fixture: Stage,
+    fixture: Fixture,
     locker: Locker,
     workers: number,
     until: number,
@@ -23,8 +23,8 @@ describe('two processes that contend for one key', () => {
   }
 
   test('100 callers in one process leave a single caller in another at least one grant per second', async () => {
-    const fixture = new Stage();
-    const remoteBackend = new FaultyStore(fixture.clock, fixture.real);
+    const fixture = new Fixture();
+    const remoteBackend = new FaultyBackend(fixture.clock, fixture.real);
     const counts = { local: 0, remote: 0 };
     const until = 10_000;
     const all = Promise.all([

@@ -1,10 +1,10 @@
 import type { CallOptions, Lease } from '../../../lib/core/index.js';
 import { delayRequest, blackhole } from './support/faulty-store.js';
-import { gate, LEASE, NO_LEAKS, Stage, watch } from './support/stage.js';
+import { gate, LEASE, NO_LEAKS, Fixture, watch } from './support/stage.js';
 
 describe('local handover', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
 
   /** Starts `count` concurrent callers that each hold the key for `holdMs`. Returns their tokens in grant order. */
   async function runCallers(count: number, options: CallOptions = {}, holdMs = 0): Promise<bigint[]> {
@@ -58,7 +58,7 @@ describe('local handover', () => {
       [4_900, 1],
       [4_901, 2],
     ] as const) {
-      fixture = new Stage({ handOver: { time: '1h' } });
+      fixture = new Fixture({ handOver: { time: '1h' } });
       fixture.backend.always.renew = blackhole;
       const first = await fixture.locker.acquire('k');
       const second = watch(fixture.locker.acquire('k'));
@@ -80,7 +80,7 @@ describe('local handover', () => {
 
   test('is skipped after a sleep that the hold may not have survived, even if `maxHold` ends the turn first', async () => {
     for (const asleepMs of [2_000, 3_600_000]) {
-      fixture = new Stage();
+      fixture = new Fixture();
       await fixture.locker.acquire('k', { maxHold: 20 });
       const next = watch(fixture.locker.acquire('k'));
       fixture.clock.sleep(asleepMs);
@@ -123,7 +123,7 @@ describe('local handover', () => {
     await fixture.settle();
     expect(fixture.backend.count('release')).toBe(0);
     second.assertHeld();
-    expect(await fixture.other().tryAcquire('k')).toBeUndefined();
+    expect(await fixture.createLocker().tryAcquire('k')).toBeUndefined();
     expect(first.state).toBe('released');
     expect(second.token).toBe(first.token + 1n);
   });
@@ -188,7 +188,7 @@ describe('local handover', () => {
     await fixture.clock.advance(10);
     expect(done.value).toBe('ticked');
     expect(await fixture.locker.tryAcquire('k')).toBeUndefined();
-    const waiting = watch(fixture.other().acquire('k', { wait: '2m' }));
+    const waiting = watch(fixture.createLocker().acquire('k', { wait: '2m' }));
     await fixture.clock.advance(59_989);
     expect(await fixture.locker.tryAcquire('k')).toBeUndefined();
     expect(waiting.state).toBe('pending');

@@ -12,25 +12,25 @@ import {
   LockUsageError,
   type TickEvent,
 } from '../../../lib/core/index.js';
-import { hear } from '../../support/hear.js';
-import { delayReply, fails, FaultyStore, replyLost } from './support/faulty-store.js';
-import { failure, gate, Stage, watch } from './support/stage.js';
+import { subscribeTo } from '../../support/hear.js';
+import { delayReply, fails, FaultyBackend, replyLost } from './support/faulty-store.js';
+import { failure, gate, Fixture, watch } from './support/stage.js';
 
 const MINUTE = 60_000;
 const minutely = every(MINUTE);
 
 describe('scheduled jobs', () => {
-  let fixture: Stage;
+  let fixture: Fixture;
   let start: number;
   let tickEvents: [string, number, number][];
   let warnings: string[];
   let unsubscribe: () => void;
 
   beforeEach(() => {
-    fixture = new Stage();
+    fixture = new Fixture();
     start = fixture.clock.wall();
     [tickEvents, warnings] = [[], []];
-    unsubscribe = hear<TickEvent>(lockChannels.tick, ({ what, tick, count }) => {
+    unsubscribe = subscribeTo<TickEvent>(lockChannels.tick, ({ what, tick, count }) => {
       tickEvents.push([what, (Number(tick) - start) / MINUTE, count]);
     });
     jest.spyOn(process, 'emitWarning').mockImplementation((message) => void warnings.push(String(message)));
@@ -48,14 +48,14 @@ describe('scheduled jobs', () => {
       wall: () => clock.wall() + aheadMs,
       setTimer: (callback, delayMs) => clock.setTimer(callback, delayMs),
     };
-    return new Locker(new FaultyStore(skewedClock, fixture.real), { clock: skewedClock });
+    return new Locker(new FaultyBackend(skewedClock, fixture.real), { clock: skewedClock });
   }
 
   const toMinutes = (tick: Date): number => (Number(tick) - start) / MINUTE;
 
   /** Simulates a crash: the process's renewals, releases and job record writes no longer reach the backend. */
   function kill(locker: Locker): void {
-    Object.assign((locker.backend as FaultyStore).always, {
+    Object.assign((locker.backend as FaultyBackend).always, {
       renew: () => new Promise(() => undefined),
       release: () => new Promise(() => undefined),
       replaceMark: () => new Promise(() => undefined),
@@ -114,7 +114,7 @@ describe('scheduled jobs', () => {
   test('does not start a run if stepDown() is called while the start is being recorded', async () => {
     const processA = startProcess();
     await fixture.clock.advance(MINUTE);
-    const { next } = processA.backend as FaultyStore;
+    const { next } = processA.backend as FaultyBackend;
     next.replaceMark = [
       async (apply) => {
         const reply = await apply();
@@ -248,7 +248,7 @@ describe('scheduled jobs', () => {
     const ended = gate();
     const run = watch(locker.job('report', minutely).ring(() => ended.opened));
     await fixture.clock.advance(10);
-    const { always } = locker.backend as FaultyStore;
+    const { always } = locker.backend as FaultyBackend;
     always.replaceMark = always.renew = fails(new Error('connection lost'));
     ended.open();
     await fixture.clock.advance(20_000);
@@ -269,7 +269,7 @@ describe('scheduled jobs', () => {
     const ended = gate();
     const first = watch(processA.job('report', minutely).ring(() => ended.opened));
     await fixture.clock.advance(10);
-    (processA.backend as FaultyStore).always.renew = fails(new Error('connection lost'));
+    (processA.backend as FaultyBackend).always.renew = fails(new Error('connection lost'));
     const second = watch(processB.job('report', minutely).ring(() => gate().opened));
     await fixture.clock.advance(15_000);
     expect(second.state).toBe('pending');
@@ -286,7 +286,7 @@ describe('scheduled jobs', () => {
     const locker = startProcess();
     await fixture.clock.advance(MINUTE);
     let runs = 0;
-    (locker.backend as FaultyStore).always.renew = fails(new Error('connection lost'));
+    (locker.backend as FaultyBackend).always.renew = fails(new Error('connection lost'));
     const run = watch(
       locker.job('report', minutely).ring(async ({ signal }) => {
         if (++runs > 1) return;
@@ -302,7 +302,7 @@ describe('scheduled jobs', () => {
   test('runs a tick only once when replies to job record writes are lost', async () => {
     const locker = startProcess();
     await fixture.clock.advance(MINUTE);
-    (locker.backend as FaultyStore).next.replaceMark = [replyLost, replyLost];
+    (locker.backend as FaultyBackend).next.replaceMark = [replyLost, replyLost];
     let runs = 0;
     const run = watch(locker.job('report', minutely).ring(() => runs++));
     await fixture.clock.advance(10_000);
@@ -354,7 +354,7 @@ describe('scheduled jobs', () => {
   test('acquires the lock again if it was lost before the run could start', async () => {
     const locker = startProcess();
     await fixture.clock.advance(MINUTE);
-    const { always } = locker.backend as FaultyStore;
+    const { always } = locker.backend as FaultyBackend;
     always.replaceMark = always.renew = fails(new Error('connection lost'));
     const states: string[] = [];
     const run = watch(locker.job('report', minutely).ring(({ state }) => states.push(state)));
@@ -392,7 +392,7 @@ describe('scheduled jobs', () => {
     }
     await fixture.clock.advance(45_000);
     const last = startProcess();
-    (last.backend as FaultyStore).next.replaceMark = [fails(new Error('connection lost'))];
+    (last.backend as FaultyBackend).next.replaceMark = [fails(new Error('connection lost'))];
     const ring = watch(last.job('report', minutely).ring(() => undefined));
     await fixture.clock.advance(5_000);
     expect(ring.state).toBe('done');
@@ -414,7 +414,7 @@ describe('scheduled jobs', () => {
   test('records a finished run before closing the backend, even after the lease has expired', async () => {
     const locker = startProcess();
     await fixture.clock.advance(MINUTE);
-    const { always } = locker.backend as FaultyStore;
+    const { always } = locker.backend as FaultyBackend;
     void locker.job('report', minutely).ring(() => {
       always.replaceMark = always.renew = fails(new Error('connection lost'));
     });
@@ -433,7 +433,7 @@ describe('scheduled jobs', () => {
   test('takes over the run of a process that starts and crashes while the job record is being created', async () => {
     const [processA, processB] = [startProcess(), startProcess()];
     await fixture.clock.advance(MINUTE);
-    (processB.backend as FaultyStore).next.readMark = [delayReply(100)];
+    (processB.backend as FaultyBackend).next.readMark = [delayReply(100)];
     let runs = 0;
     const start = watch(processB.job('report', minutely).catchUp(0, () => runs++));
     void processA.job('report', minutely).ring(() => {
@@ -446,7 +446,7 @@ describe('scheduled jobs', () => {
 
   test('retries creating the job record after a backend error', async () => {
     const locker = startProcess();
-    (locker.backend as FaultyStore).next.replaceMark = [fails(new Error('connection lost'))];
+    (locker.backend as FaultyBackend).next.replaceMark = [fails(new Error('connection lost'))];
     const start = watch(locker.job('report', minutely).catchUp(0, () => undefined));
     await fixture.clock.advance(2_000);
     expect(start.state).toBe('done');
@@ -460,7 +460,7 @@ describe('scheduled jobs', () => {
       await fixture.clock.advance(1_000);
       for (const locker of [processA, processB]) void locker.job('report', every(1_000)).ring(() => long.opened);
     }
-    const backends = [processA, processB].map((locker) => locker.backend as FaultyStore);
+    const backends = [processA, processB].map((locker) => locker.backend as FaultyBackend);
     const countReads = (): number => backends.reduce((sum, backend) => sum + backend.count('readMark'), 0);
     const before = countReads();
     long.open();
@@ -505,7 +505,7 @@ describe('scheduled jobs', () => {
     const closed = watch(fixture.locker.close());
     await fixture.clock.advance(5_000);
     expect(closed.state).toBe('done');
-    void fixture.other().job('report', minutely).ring(work);
+    void fixture.createLocker().job('report', minutely).ring(work);
     await fixture.clock.advance(5_000);
     expect(runs).toBe(1);
   });
@@ -513,7 +513,7 @@ describe('scheduled jobs', () => {
   test('reports an error from the callback even if the lease was lost first', async () => {
     const fault = new Error('callback failed');
     const backgroundErrors: unknown[] = [];
-    const unsubscribeFromErrors = hear(lockChannels.trouble, ({ error }) => void backgroundErrors.push(error));
+    const unsubscribeFromErrors = subscribeTo(lockChannels.trouble, ({ error }) => void backgroundErrors.push(error));
     await fixture.clock.advance(MINUTE);
     fixture.backend.always.renew = fails(new Error('connection lost'));
     const ring = watch(

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { LockKeyError, MAX_KEY_BYTES } from '../../../lib/core/index.js';
 import { sortInLockOrder, toStoreKey } from '../../../lib/core/contract/key.js';
-import { casesOf } from '../../support/rounds.js';
+import { propertyRuns } from '../../support/rounds.js';
 
 describe('keys', () => {
   test('rejects empty, overlong and non-string keys, control characters and lone surrogates', () => {
@@ -48,7 +48,7 @@ describe('keys', () => {
         expect(names.get(bytes) ?? JSON.stringify([space, key])).toBe(JSON.stringify([space, key]));
         names.set(bytes, JSON.stringify([space, key]));
       }),
-      casesOf(10_000),
+      propertyRuns(10_000),
     );
   });
 

@@ -1,14 +1,14 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { lockChannels, Locker } from '../../../lib/core/index.js';
-import { hear } from '../../support/hear.js';
+import { subscribeTo } from '../../support/hear.js';
 import { delayReply, blackhole, fails } from './support/faulty-store.js';
 import { SessionBackend } from './support/session-backend.js';
-import { failure, NO_LEAKS, Stage, watch } from './support/stage.js';
+import { failure, NO_LEAKS, Fixture, watch } from './support/stage.js';
 
 describe('late replies and races', () => {
-  let fixture: Stage;
+  let fixture: Fixture;
   beforeEach(() => {
-    fixture = new Stage();
+    fixture = new Fixture();
   });
 
   test('releases a grant that arrives during shutdown before closing the backend', async () => {
@@ -23,7 +23,7 @@ describe('late replies and races', () => {
   });
 
   test('polls the backend soon after a wake-up subscription fails, not after a third of the lease', async () => {
-    const holder = await fixture.other().acquire('k');
+    const holder = await fixture.createLocker().acquire('k');
     fixture.backend.always.freed = fails(new Error('cannot subscribe'));
     const waiting = watch(fixture.locker.acquire('k', { lease: '1h', wait: '10s' }));
     await fixture.clock.advance(1_000);
@@ -33,7 +33,7 @@ describe('late replies and races', () => {
   });
 
   test('sends abandon if the waiter aborts after a wake-up, while its acquire request is in flight', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     fixture.backend.next.acquire = [undefined, delayReply(50)];
     fixture.backend.next.freed = [() => Promise.resolve() as Promise<never>];
     const controller = new AbortController();
@@ -47,7 +47,7 @@ describe('late replies and races', () => {
   });
 
   test('sends no abandon if the waiter aborts while it waits for a wake-up', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     const controller = new AbortController();
     const waiting = watch(fixture.locker.acquire('k', { signal: controller.signal }));
     await fixture.settle();
@@ -58,7 +58,7 @@ describe('late replies and races', () => {
   });
 
   test('a late wake-up from an earlier attempt does not keep shutdown from waking the next waiter', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     fixture.backend.next.freed = [delayReply(60)];
     const first = new AbortController();
     const aborted = watch(fixture.locker.acquire('k', { signal: first.signal }));
@@ -107,9 +107,9 @@ describe('late replies and races', () => {
   });
 
   test('rejects every waiter when a listener on the refused channel aborts one of them', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     const controller = new AbortController();
-    const stop = hear(lockChannels.refused, () => {
+    const stop = subscribeTo(lockChannels.refused, () => {
       controller.abort();
     });
     const signals = [undefined, controller.signal, undefined, undefined];

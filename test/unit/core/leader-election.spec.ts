@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { jest } from '@jest/globals';
 import type { Lease } from '../../../lib/core/index.js';
 import { lockChannels, LockOptionsError, LockShutdownError, LockUsageError } from '../../../lib/core/index.js';
-import { hear } from '../../support/hear.js';
+import { subscribeTo } from '../../support/hear.js';
 import { fails } from './support/faulty-store.js';
-import { failure, Stage, watch } from './support/stage.js';
+import { failure, Fixture, watch } from './support/stage.js';
 
 /** A leader callback that runs until its signal aborts. */
 async function leadUntilAborted({ signal }: Lease): Promise<void> {
@@ -12,18 +12,18 @@ async function leadUntilAborted({ signal }: Lease): Promise<void> {
 }
 
 describe('leader election', () => {
-  let fixture: Stage;
+  let fixture: Fixture;
   let warnings: string[];
 
   beforeEach(() => {
-    fixture = new Stage();
+    fixture = new Fixture();
     warnings = [];
     jest.spyOn(process, 'emitWarning').mockImplementation((message) => void warnings.push(String(message)));
   });
   afterEach(() => jest.restoreAllMocks());
 
   test('one of two processes leads, and the other takes over when it steps down', async () => {
-    const [processA, processB] = [fixture.locker, fixture.other()];
+    const [processA, processB] = [fixture.locker, fixture.createLocker()];
     const leading = watch(processA.lead('feed', leadUntilAborted));
     await fixture.clock.advance(10);
     const waiting = watch(processB.lead('feed', leadUntilAborted));
@@ -54,11 +54,11 @@ describe('leader election', () => {
     fixture.locker.stepDown();
     await fixture.clock.advance(20_000);
     expect(abortReason).toBeInstanceOf(LockShutdownError);
-    expect(await fixture.other().tryAcquire('feed')).toBeUndefined();
+    expect(await fixture.createLocker().tryAcquire('feed')).toBeUndefined();
     finish();
     await fixture.clock.advance(0);
     expect(leading.state).toBe('done');
-    expect(await fixture.other().tryAcquire('feed')).toBeDefined();
+    expect(await fixture.createLocker().tryAcquire('feed')).toBeDefined();
   });
 
   test.each([
@@ -73,7 +73,7 @@ describe('leader election', () => {
         return work();
       });
       await fixture.clock.advance(500);
-      expect(await (await fixture.other().tryAcquire('feed'))?.release()).toEqual({ released: true });
+      expect(await (await fixture.createLocker().tryAcquire('feed'))?.release()).toEqual({ released: true });
       for (let i = 0; i < 1_000; i++) await fixture.clock.advance(100);
       const delays = terms.slice(1).map((at, i) => Math.round((at - terms[i]!) / 100) / 10);
       expect(delays.slice(0, 7)).toEqual([1, 2, 4, 8, 16, 30, 30]);
@@ -86,7 +86,10 @@ describe('leader election', () => {
   test('reports an error thrown after stepDown() as a background error', async () => {
     const fault = new Error('could not write the last page');
     const backgroundErrors: unknown[] = [];
-    const unsubscribe = hear(lockChannels.trouble, ({ label, error }) => void backgroundErrors.push(label, error));
+    const unsubscribe = subscribeTo(
+      lockChannels.trouble,
+      ({ label, error }) => void backgroundErrors.push(label, error),
+    );
     const leading = fixture.locker.lead('feed', { label: 'news' }, async (lease) => {
       await leadUntilAborted(lease);
       throw fault;
@@ -110,7 +113,7 @@ describe('leader election', () => {
     ],
   ])('reports no error when a leader ends on shutdown with %s', async (_how, work) => {
     const backgroundErrors: unknown[] = [];
-    const unsubscribe = hear(lockChannels.trouble, ({ error }) => void backgroundErrors.push(error));
+    const unsubscribe = subscribeTo(lockChannels.trouble, ({ error }) => void backgroundErrors.push(error));
     const leading = fixture.locker.lead('feed', work);
     await fixture.clock.advance(10);
     await fixture.locker.close();
@@ -120,7 +123,7 @@ describe('leader election', () => {
   });
 
   test('does not start the callback if stepDown() is called at the moment of the grant', async () => {
-    const unsubscribe = hear(lockChannels.granted, () => {
+    const unsubscribe = subscribeTo(lockChannels.granted, () => {
       fixture.locker.stepDown();
     });
     let terms = 0;
@@ -132,7 +135,7 @@ describe('leader election', () => {
     await fixture.clock.advance(100);
     unsubscribe();
     expect([terms, leading.state]).toEqual([0, 'done']);
-    expect(await fixture.other().tryAcquire('feed')).toBeDefined();
+    expect(await fixture.createLocker().tryAcquire('feed')).toBeDefined();
   });
 
   test('stays leader after one failed renewal', async () => {

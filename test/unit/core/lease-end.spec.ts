@@ -1,10 +1,10 @@
 import { isLockError, LockLostError } from '../../../lib/core/index.js';
 import { delayReply, delayRequest, blackhole, fails, pause, replyLost } from './support/faulty-store.js';
-import { failure, gate, LEASE, Stage, watch } from './support/stage.js';
+import { failure, gate, LEASE, Fixture, watch } from './support/stage.js';
 
 describe('lease expiry, loss and release', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
 
   test('F21: without replies, the lease becomes suspect and its signal aborts one safety margin before the deadline', async () => {
     const lease = await fixture.locker.acquire('k');
@@ -99,10 +99,10 @@ describe('lease expiry, loss and release', () => {
   test('F02: releasing a stale lease does not release the lock of the next holder', async () => {
     const stale = await fixture.locker.acquire('k');
     fixture.clock.block(LEASE.ms);
-    const next = await fixture.other().acquire('k');
+    const next = await fixture.createLocker().acquire('k');
     expect(await stale.release()).toEqual({ released: false, reason: 'expired' });
     await fixture.settle();
-    expect(await fixture.other().tryAcquire('k')).toBeUndefined();
+    expect(await fixture.createLocker().tryAcquire('k')).toBeUndefined();
     expect(next.token).toBeGreaterThan(stale.token);
   });
 

@@ -1,5 +1,5 @@
 import { type CallOptions, detached, type Locker, LockUsageError } from '../../../lib/core/index.js';
-import { failure, NO_LEAKS, Stage, watch } from './support/stage.js';
+import { failure, NO_LEAKS, Fixture, watch } from './support/stage.js';
 
 /** Acquires the keys in nested `using()` calls, in the given order. */
 async function nest(locker: Locker, keys: readonly string[], options: CallOptions = {}): Promise<void> {
@@ -8,9 +8,9 @@ async function nest(locker: Locker, keys: readonly string[], options: CallOption
 }
 
 describe('lock order check', () => {
-  let fixture: Stage;
+  let fixture: Fixture;
   let locker: Locker;
-  beforeEach(() => ({ locker } = fixture = new Stage()));
+  beforeEach(() => ({ locker } = fixture = new Fixture()));
 
   test('rejects the opposite order even without contention, and the message names both call sites but no key', async () => {
     await locker.using('cat', { label: 'pet:<name>' }, () =>
@@ -111,7 +111,7 @@ describe('lock order check', () => {
   });
 
   test('treats the same key on another backend as another lock, and checks the order across backends', async () => {
-    const [shop, ledger] = [locker, new Stage().locker];
+    const [shop, ledger] = [locker, new Fixture().locker];
     await shop.using('a', () => ledger.using('b', () => undefined));
     await nest(shop, ['b', 'a']);
     await nest(ledger, ['b', 'a']);
@@ -132,7 +132,7 @@ describe('lock order check', () => {
       process.env['NODE_ENV'] = environment;
     });
     const lockInBothOrders = async (checkOrder?: boolean): Promise<void> => {
-      const configuredLocker = new Stage({ checkOrder }).locker;
+      const configuredLocker = new Fixture({ checkOrder }).locker;
       await nest(configuredLocker, ['a', 'b']);
       await nest(configuredLocker, ['b', 'a']);
     };
@@ -144,15 +144,15 @@ describe('lock order check', () => {
       await lockInBothOrders();
       expect(await failure(lockInBothOrders(true))).toMatchObject({ code: 'LOCK_USAGE' });
       const wrong = 'yes' as unknown as boolean;
-      expect(() => new Stage({ checkOrder: wrong })).toThrow('Option `checkOrder` must be true or false.');
+      expect(() => new Fixture({ checkOrder: wrong })).toThrow('Option `checkOrder` must be true or false.');
     });
   });
 });
 
 describe('LockTimeoutError', () => {
   test('says that the caller held other locks, and lists their keys in the stack', async () => {
-    const fixture = new Stage({ checkOrder: false });
-    await fixture.other().acquire('c');
+    const fixture = new Fixture({ checkOrder: false });
+    await fixture.createLocker().acquire('c');
     const { locker } = fixture;
     const nested = watch(
       locker.using('a', { namespace: 'shop' }, () => locker.using('b', () => locker.acquire('c', { wait: '1s' }))),
@@ -170,9 +170,9 @@ describe('LockTimeoutError', () => {
   });
 
   test('does not mention released locks, or the awaited lock itself', async () => {
-    const fixture = new Stage();
+    const fixture = new Fixture();
     const { locker } = fixture;
-    await fixture.other().acquire('b');
+    await fixture.createLocker().acquire('b');
     const afterRelease = locker.using('a', async (lease) => {
       await lease.release();
       return await failure(locker.acquire('b', { wait: '1s' }));
@@ -187,8 +187,8 @@ describe('LockTimeoutError', () => {
   });
 
   test('lists at most five held keys', async () => {
-    const fixture = new Stage();
-    await fixture.other().acquire('z');
+    const fixture = new Fixture();
+    await fixture.createLocker().acquire('z');
     const keys = Array.from({ length: 8 }, (_, i) => String(i));
     const waiting = watch(fixture.locker.acquire([...keys, 'z'], { wait: '1s' }));
     await fixture.clock.advance(1_100);

@@ -1,12 +1,12 @@
 import { LockBusyError, LockTimeoutError } from '../../../lib/core/index.js';
 import { fails } from './support/faulty-store.js';
-import { failure, Stage, watch } from './support/stage.js';
+import { failure, Fixture, watch } from './support/stage.js';
 
 describe('onBusy', () => {
-  let fixture: Stage;
+  let fixture: Fixture;
   beforeEach(async () => {
-    fixture = new Stage();
-    await fixture.other().acquire('taken');
+    fixture = new Fixture();
+    await fixture.createLocker().acquire('taken');
   });
   const mustNotRun = (): string => {
     throw new Error('ran without the lock');

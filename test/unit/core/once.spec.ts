@@ -1,13 +1,13 @@
 import { type Lease, LockOptionsError, LockUsageError } from '../../../lib/core/index.js';
 import { delayReply, fails } from './support/faulty-store.js';
-import { failure, gate, Stage, watch } from './support/stage.js';
+import { failure, gate, Fixture, watch } from './support/stage.js';
 
 const MINUTE = 60_000;
 
 describe('locks.once', () => {
-  let fixture: Stage;
+  let fixture: Fixture;
   beforeEach(() => {
-    fixture = new Stage();
+    fixture = new Fixture();
   });
 
   test('runs the callback in one caller, while concurrent callers wait for it to finish', async () => {
@@ -16,14 +16,16 @@ describe('locks.once', () => {
       await ended.opened;
       return 'seeded';
     };
-    const all = [fixture.locker, fixture.locker, fixture.other()].map((locker) => watch(locker.once('seed', seed)));
+    const all = [fixture.locker, fixture.locker, fixture.createLocker()].map((locker) =>
+      watch(locker.once('seed', seed)),
+    );
     await fixture.clock.advance(30_000);
     expect(all.map(({ state }) => state)).toEqual(['pending', 'pending', 'pending']);
     ended.open();
     await fixture.clock.advance(5_000);
     expect(all.map(({ value }) => value).filter(Boolean)).toEqual(['seeded']);
     expect(all.map(({ state }) => state)).toEqual(['done', 'done', 'done']);
-    expect(await fixture.other().once('seed', () => 'again')).toBeUndefined();
+    expect(await fixture.createLocker().once('seed', () => 'again')).toBeUndefined();
   });
 
   test('rejects the key of a scheduled job, whose job record describes different work', async () => {
@@ -45,7 +47,7 @@ describe('locks.once', () => {
   test('a failed run rejects its own caller, and the next caller runs the callback', async () => {
     const fault = new Error('callback failed');
     const first = fixture.locker.once('seed', () => Promise.reject(fault));
-    const second = fixture.other().once('seed', () => 'seeded');
+    const second = fixture.createLocker().once('seed', () => 'seeded');
     expect(await failure(first)).toBe(fault);
     await fixture.clock.advance(5_000);
     expect(await second).toBe('seeded');

@@ -4,7 +4,7 @@ import { isLockError, Locker, LockOptionsError, parseDuration, type UsingOptions
 import { prepareJob, prepareLead, prepareOnce } from '../../../lib/core/recipes/recipe-options.js';
 import { prepareRefresh } from '../../../lib/core/recipes/refresh/refresh.options.js';
 import { failure } from './support/stage.js';
-import { casesOf } from '../../support/rounds.js';
+import { propertyRuns } from '../../support/rounds.js';
 
 const locker = new Locker(new MemoryBackend());
 const anything = fc.anything({
@@ -95,7 +95,7 @@ describe('options', () => {
         const option = getRejectedOption(() => locker.prepare(value as UsingOptions));
         if (option === undefined) expect(locker.prepare(value as UsingOptions).leaseMs).toBeGreaterThanOrEqual(150);
       }),
-      casesOf(2_000),
+      propertyRuns(2_000),
     );
     fc.assert(
       fc.property(fc.constantFrom(...OPTION_NAMES), anything, (name, value) => {
@@ -105,7 +105,7 @@ describe('options', () => {
           expect(['number', 'string', 'boolean', 'object', 'function']).toContain(typeof value);
         }
       }),
-      casesOf(5_000),
+      propertyRuns(5_000),
     );
   });
 
@@ -122,7 +122,7 @@ describe('options', () => {
           }
         },
       ),
-      casesOf(5_000),
+      propertyRuns(5_000),
     );
   });
 

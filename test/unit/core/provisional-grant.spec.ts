@@ -1,12 +1,12 @@
 import type { AcquireRequest, Hold } from '../../../lib/core/contract/backend.js';
 import { Locker } from '../../../lib/core/index.js';
-import { delayReply, blackhole, fails, FaultyStore } from './support/faulty-store.js';
-import { LEASE, Stage, watch } from './support/stage.js';
+import { delayReply, blackhole, fails, FaultyBackend } from './support/faulty-store.js';
+import { LEASE, Fixture, watch } from './support/stage.js';
 
 const PROVISIONAL_MS = 1_000;
 
 /** A custom backend that grants a short lease first, regardless of the requested length. */
-class ProvisionalBackend extends FaultyStore {
+class ProvisionalBackend extends FaultyBackend {
   sendsRenewal = false;
 
   protected override wrap(hold: Hold, request: AcquireRequest): Hold {
@@ -20,11 +20,11 @@ describe.each([
   ['grantedMs', false],
   ['grantedMs and renewal', true],
 ])('a provisional grant with Hold.%s', (_, sendsRenewal) => {
-  let fixture: Stage;
+  let fixture: Fixture;
   let backend: ProvisionalBackend;
   let locker: Locker;
   beforeEach(() => {
-    fixture = new Stage();
+    fixture = new Fixture();
     backend = Object.assign(new ProvisionalBackend(fixture.clock, fixture.real), { sendsRenewal });
     locker = new Locker(backend, { clock: fixture.clock });
   });

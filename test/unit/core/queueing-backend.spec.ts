@@ -1,20 +1,20 @@
 import { LockBackendError, Locker } from '../../../lib/core/index.js';
 import { delayRequest, blackhole, fails, replyLost } from './support/faulty-store.js';
-import { QueueingStore } from './support/queueing-store.js';
-import { NO_LEAKS, Stage, watch } from './support/stage.js';
+import { QueueingBackend } from './support/queueing-store.js';
+import { NO_LEAKS, Fixture, watch } from './support/stage.js';
 
 describe('a backend with its own queue', () => {
-  let fixture: Stage;
-  let backend: QueueingStore;
+  let fixture: Fixture;
+  let backend: QueueingBackend;
   let locker: Locker;
   beforeEach(() => {
-    fixture = new Stage();
-    backend = new QueueingStore(fixture.clock, fixture.real);
+    fixture = new Fixture();
+    backend = new QueueingBackend(fixture.clock, fixture.real);
     locker = new Locker(backend, { clock: fixture.clock });
   });
 
   test('uses one queue entry for all local waiters, and keeps it when the first waiter aborts', async () => {
-    const theirs = await fixture.other().acquire('k');
+    const theirs = await fixture.createLocker().acquire('k');
     const controller = new AbortController();
     const first = watch(locker.acquire('k', { signal: controller.signal }));
     const second = watch(locker.acquire('k', { wait: '10s' }));
@@ -79,7 +79,7 @@ describe('a backend with its own queue', () => {
   });
 
   test('removes the queue entry when the last local waiter times out', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     const waiting = watch(locker.acquire('k', { wait: '1s' }));
     await fixture.clock.advance(1_100);
     expect(waiting.error).toMatchObject({ code: 'LOCK_TIMEOUT' });
@@ -88,7 +88,7 @@ describe('a backend with its own queue', () => {
   });
 
   test('does not enqueue a caller that does not wait', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     expect(await locker.tryAcquire('k')).toBeUndefined();
     expect(backend.queued).toBe(0);
     backend.next.acquire = [blackhole];
@@ -98,7 +98,7 @@ describe('a backend with its own queue', () => {
   });
 
   test('enqueues again for a caller that arrives just after the last waiter aborted', async () => {
-    const theirs = await fixture.other().acquire('k');
+    const theirs = await fixture.createLocker().acquire('k');
     const controller = new AbortController();
     const first = watch(locker.acquire('k', { signal: controller.signal }));
     await fixture.settle();
@@ -117,7 +117,7 @@ describe('a backend with its own queue', () => {
       [1_000, 'done'],
       [3_000, 'failed'],
     ] as const) {
-      const theirs = await fixture.other().acquire('k');
+      const theirs = await fixture.createLocker().acquire('k');
       const waiting = watch(locker.acquire('k', { wait: '1m' }));
       await fixture.clock.advance(5_000);
       backend.always.acquire = transientFault;
@@ -151,7 +151,7 @@ describe('a backend with its own queue', () => {
   });
 
   test('after a long wait, schedules the first renewal from the grant, not from the request', async () => {
-    const theirs = await fixture.other().acquire('k');
+    const theirs = await fixture.createLocker().acquire('k');
     const waiting = watch(locker.acquire('k', { wait: '1h' }));
     await fixture.clock.advance(600_000);
     await theirs.release();

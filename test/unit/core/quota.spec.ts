@@ -1,9 +1,9 @@
 import { LockQuotaError } from '../../../lib/core/index.js';
-import { failure, NO_LEAKS, Stage } from './support/stage.js';
+import { failure, NO_LEAKS, Fixture } from './support/stage.js';
 
 describe('quota', () => {
   test('R15, F62: limits the number of held keys', async () => {
-    const fixture = new Stage({ quota: { held: 2 } });
+    const fixture = new Fixture({ quota: { held: 2 } });
     const one = await fixture.locker.acquire('one');
     const two = await fixture.locker.acquire('two');
     const message = expect.stringContaining('keys held or waited for in this process (limit 2)');
@@ -17,14 +17,14 @@ describe('quota', () => {
   });
 
   test('R15: limits the number of held keys under concurrent calls', async () => {
-    const fixture = new Stage({ quota: { held: 3 } });
+    const fixture = new Fixture({ quota: { held: 3 } });
     const all = await Promise.allSettled(Array.from({ length: 10 }, (_, i) => fixture.locker.acquire(String(i))));
     expect(all.filter((result) => result.status === 'fulfilled')).toHaveLength(3);
     expect(fixture.locker.counts()).toEqual({ held: 3, waiting: 0 });
   });
 
   test('R15: does not count a waiter for a locally held key as another key', async () => {
-    const fixture = new Stage({ quota: { held: 1 } });
+    const fixture = new Fixture({ quota: { held: 1 } });
     const first = await fixture.locker.acquire('k');
     const second = fixture.locker.acquire('k');
     await first.release();
@@ -32,9 +32,9 @@ describe('quota', () => {
   });
 
   test('R15: limits waiters per key and in total, and does not count rejected callers', async () => {
-    const fixture = new Stage({ quota: { waiting: 3, waitingPerKey: 2 } });
-    await fixture.other().acquire('a');
-    await fixture.other().acquire('b');
+    const fixture = new Fixture({ quota: { waiting: 3, waitingPerKey: 2 } });
+    await fixture.createLocker().acquire('a');
+    await fixture.createLocker().acquire('b');
     const controller = new AbortController();
     const wait = (key: string): Promise<unknown> => failure(fixture.locker.acquire(key, { signal: controller.signal }));
     const first = [wait('a'), wait('a')];
@@ -51,8 +51,8 @@ describe('quota', () => {
   });
 
   test('an undefined limit uses the default instead of disabling the limit', async () => {
-    const fixture = new Stage({ quota: { waitingPerKey: undefined } as never });
-    await fixture.other().acquire('k');
+    const fixture = new Fixture({ quota: { waitingPerKey: undefined } as never });
+    await fixture.createLocker().acquire('k');
     const all = Array.from({ length: 1_001 }, () => failure(fixture.locker.acquire('k', { wait: 10 })));
     await fixture.clock.advance(100);
     const codes = (await Promise.all(all)).map((error) => (error as LockQuotaError).code);

@@ -1,9 +1,9 @@
 import { detached, findCurrentLease, type Lease, LockUsageError } from '../../../lib/core/index.js';
-import { failure, gate, LEASE, NO_LEAKS, Stage } from './support/stage.js';
+import { failure, gate, LEASE, NO_LEAKS, Fixture } from './support/stage.js';
 
 describe('reentrancy', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
 
   test('F13: nested using() calls share one token, one acquire and one release', async () => {
     const { locker } = fixture;
@@ -144,7 +144,7 @@ describe('reentrancy', () => {
   });
 
   test('a Locker does not join the leases of another Locker', async () => {
-    const other = fixture.other();
+    const other = fixture.createLocker();
     await fixture.locker.using('k', async () => {
       expect(await failure(other.using('k', { wait: 0 }, () => 'never'))).toMatchObject({ code: 'LOCK_BUSY' });
       expect(await other.tryAcquire('k')).toBeUndefined();

@@ -1,9 +1,9 @@
 import { type Lease } from '../../../lib/core/index.js';
-import { failure, gate, LEASE, NO_LEAKS, Stage, watch } from './support/stage.js';
+import { failure, gate, LEASE, NO_LEAKS, Fixture, watch } from './support/stage.js';
 
 describe('concurrent reentrant calls on one lease', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
 
   test('R25: run one at a time, in arrival order', async () => {
     const log: string[] = [];

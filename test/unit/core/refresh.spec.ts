@@ -5,17 +5,17 @@ import {
   LockUsageError,
   type RefreshOptions,
 } from '../../../lib/core/index.js';
-import { hear } from '../../support/hear.js';
+import { subscribeTo } from '../../support/hear.js';
 import { FakeCache } from './support/fake-cache.js';
-import { blackhole, fails, FaultyStore, never, pause } from './support/faulty-store.js';
-import { failure, gate, listenForWarnings, Stage, watch } from './support/stage.js';
+import { blackhole, fails, FaultyBackend, never, pause } from './support/faulty-store.js';
+import { failure, gate, listenForWarnings, Fixture, watch } from './support/stage.js';
 
 const MINUTE = 60_000;
 const TIMES = { fresh: '5m', stale: '1h' } as const;
 const LOAD_MS = 200;
 
 describe('locks.refresh', () => {
-  let fixture: Stage;
+  let fixture: Fixture;
   let cache: FakeCache;
   /** Three lockers, each simulating one process. */
   let lockers: readonly Locker[];
@@ -25,13 +25,13 @@ describe('locks.refresh', () => {
   let unsubscribe: () => void;
 
   beforeEach(() => {
-    fixture = new Stage();
+    fixture = new Fixture();
     cache = new FakeCache(fixture.clock);
-    lockers = [fixture.locker, fixture.other(), fixture.other()];
+    lockers = [fixture.locker, fixture.createLocker(), fixture.createLocker()];
     loads = 0;
     warnings = listenForWarnings();
     backgroundErrors = [];
-    unsubscribe = hear(lockChannels.trouble, ({ error }) => backgroundErrors.push(error));
+    unsubscribe = subscribeTo(lockChannels.trouble, ({ error }) => backgroundErrors.push(error));
   });
   afterEach(() => {
     warnings.stop();
@@ -59,7 +59,7 @@ describe('locks.refresh', () => {
   describe('cache stampede prevention', () => {
     test('loads a missing value once, and returns it to all callers', async () => {
       const refused: unknown[] = [];
-      const stop = hear(lockChannels.refused, ({ code }) => refused.push(code));
+      const stop = subscribeTo(lockChannels.refused, ({ code }) => refused.push(code));
       const all = watch(refreshInAll(100));
       await advance(2 * LOAD_MS);
       expect(all.value).toEqual(Array.from({ length: 300 }, () => 'value 1'));
@@ -89,7 +89,7 @@ describe('locks.refresh', () => {
     });
 
     test('loads once despite clock skew, and when the load takes longer than the TTL of the value', async () => {
-      const behind = new Locker(new FaultyStore(fixture.clock, fixture.real), {
+      const behind = new Locker(new FaultyBackend(fixture.clock, fixture.real), {
         clock: {
           mono: () => fixture.clock.mono(),
           wall: () => fixture.clock.wall() - 10 * MINUTE,
@@ -142,8 +142,8 @@ describe('locks.refresh', () => {
     });
 
     test('is not delayed by a lock on the same key, or by a default `minHold`', async () => {
-      await fixture.other().acquire('rates');
-      lockers = [fixture.other({ minHold: '1m' }), fixture.other({ minHold: '1m' })];
+      await fixture.createLocker().acquire('rates');
+      lockers = [fixture.createLocker({ minHold: '1m' }), fixture.createLocker({ minHold: '1m' })];
       const all = watch(refreshInAll());
       await advance(2 * LOAD_MS);
       expect([all.value, loads]).toEqual([['value 1', 'value 1'], 1]);
@@ -215,7 +215,7 @@ describe('locks.refresh', () => {
 
   describe('loading without the lock', () => {
     test('each process loads once when the lock backend is unavailable', async () => {
-      const backends = lockers.map(() => new FaultyStore(fixture.clock, fixture.real));
+      const backends = lockers.map(() => new FaultyBackend(fixture.clock, fixture.real));
       for (const backend of backends) backend.always.acquire = fails(new Error('unavailable'));
       lockers = backends.map((backend) => new Locker(backend, { clock: fixture.clock }));
       const all = watch(refreshInAll(100));
@@ -244,7 +244,7 @@ describe('locks.refresh', () => {
     });
 
     test('each process loads separately and warns only once when the cache is not shared', async () => {
-      const backends = lockers.map(() => new FaultyStore(fixture.clock, fixture.real));
+      const backends = lockers.map(() => new FaultyBackend(fixture.clock, fixture.real));
       const processes = backends.map((backend) => ({
         locker: new Locker(backend, { clock: fixture.clock }),
         cache: new FakeCache(fixture.clock),

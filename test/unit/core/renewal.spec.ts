@@ -1,14 +1,14 @@
 import { renewTimeoutMs } from '../../../lib/core/contract/deadline.js';
 import { LockBackendError } from '../../../lib/core/index.js';
 import { delayReply, appliedButFails, blackhole, type Fault, fails } from './support/faulty-store.js';
-import { LEASE, listenForWarnings, NO_LEAKS, Stage } from './support/stage.js';
+import { LEASE, listenForWarnings, NO_LEAKS, Fixture } from './support/stage.js';
 
 /** The longest renewal interval: a third of the lease, plus 10 % jitter, rounded up to the next timer grid point. */
 const LATEST_RENEWAL_MS = (LEASE.ms / 3) * 1.1 + LEASE.ms / 250;
 
 describe('renewal', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
 
   const getRenewalTimes = (): number[] => fixture.backend.calls.filter((c) => c.operation === 'renew').map((c) => c.at);
 
@@ -75,7 +75,7 @@ describe('renewal', () => {
 
   test('is attempted at least three times before the lease is lost, whether it hangs or fails', async () => {
     for (const fault of [blackhole, fails(new Error('down'))]) {
-      fixture = new Stage();
+      fixture = new Fixture();
       fixture.backend.always.renew = fault;
       await fixture.locker.acquire('k');
       await fixture.clock.advance(60_000);

@@ -1,11 +1,11 @@
 import { lockChannels, LeaseSet, LockKeyError, LockUsageError } from '../../../lib/core/index.js';
 import { delayReply, blackhole, fails } from './support/faulty-store.js';
-import { hear } from '../../support/hear.js';
-import { failure, LEASE, NO_LEAKS, Stage, watch } from './support/stage.js';
+import { subscribeTo } from '../../support/hear.js';
+import { failure, LEASE, NO_LEAKS, Fixture, watch } from './support/stage.js';
 
 describe('locking several keys', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
   const getRequestedKeys = (operation: string): string[] =>
     fixture.backend.calls.filter((call) => call.operation === operation).map((call) => call.key);
 
@@ -53,9 +53,9 @@ describe('locking several keys', () => {
   });
 
   test('falls back to acquiring in order when one key is busy, and publishes no refused event', async () => {
-    const theirs = await fixture.other().acquire('b');
+    const theirs = await fixture.createLocker().acquire('b');
     const refusals: unknown[] = [];
-    const unsubscribe = hear(lockChannels.refused, (event) => refusals.push(event));
+    const unsubscribe = subscribeTo(lockChannels.refused, (event) => refusals.push(event));
     const waiting = watch(fixture.locker.acquire(['a', 'b', 'c'], { minHold: '1h' }));
     await fixture.settle();
     expect(getRequestedKeys('acquire')).toEqual(['a', 'b', 'c', 'a', 'b']);
@@ -68,7 +68,7 @@ describe('locking several keys', () => {
   });
 
   test('applies one `wait` to all keys', async () => {
-    const [a, b] = [await fixture.other().acquire('a'), await fixture.other().acquire('b')];
+    const [a, b] = [await fixture.createLocker().acquire('a'), await fixture.createLocker().acquire('b')];
     const waiting = watch(fixture.locker.acquire(['a', 'b'], { wait: '1s' }));
     await fixture.clock.advance(800);
     await a.release();
@@ -81,7 +81,7 @@ describe('locking several keys', () => {
   });
 
   test('releases the earlier keys when a key is busy and the caller does not wait', async () => {
-    await fixture.other().acquire('b');
+    await fixture.createLocker().acquire('b');
     expect(await fixture.locker.tryAcquire(['a', 'b', 'c'])).toBeUndefined();
     expect(getRequestedKeys('acquire')).toEqual(['a', 'b']);
     expect(await fixture.probeToken('a')).toBeDefined();
@@ -107,9 +107,9 @@ describe('locking several keys', () => {
   });
 
   test('acquires the keys one at a time when the waiter quota is too low for all of them', async () => {
-    const locker = fixture.other({ quota: { waiting: 2 } });
+    const locker = fixture.createLocker({ quota: { waiting: 2 } });
     const refusals: unknown[] = [];
-    const unsubscribe = hear(lockChannels.refused, (event) => refusals.push(event));
+    const unsubscribe = subscribeTo(lockChannels.refused, (event) => refusals.push(event));
     await using set = await locker.acquire(['a', 'b', 'c']);
     expect(set.leases).toHaveLength(3);
     unsubscribe();
@@ -140,7 +140,7 @@ describe('locking several keys', () => {
   });
 
   test('rejects and releases the other keys when a lease is lost while waiting for a later key', async () => {
-    const theirs = await fixture.other().acquire('b');
+    const theirs = await fixture.createLocker().acquire('b');
     fixture.backend.always.renew = blackhole;
     const waiting = watch(fixture.locker.acquire(['a', 'b'], { wait: '1h' }));
     await fixture.clock.advance(LEASE.ms);
@@ -169,7 +169,7 @@ describe('locking several keys', () => {
   });
 
   test('two transfers in opposite directions do not deadlock', async () => {
-    const other = fixture.other();
+    const other = fixture.createLocker();
     const transfer = (locker: typeof other, from: string, to: string) =>
       locker.using([from, to], { wait: '1h' }, () => fixture.settle());
     const all = watch(

@@ -1,13 +1,13 @@
 import { type Lease, lockChannels, Locker, LockOptionsError } from '../../../lib/core/index.js';
 import { toFencingTokens } from '../../../lib/fencing/to-fencing-tokens.js';
-import { hear } from '../../support/hear.js';
-import { failure, LEASE, NO_LEAKS, Stage, watch } from './support/stage.js';
+import { subscribeTo } from '../../support/hear.js';
+import { failure, LEASE, NO_LEAKS, Fixture, watch } from './support/stage.js';
 
 const SHARED = { mode: 'shared' } as const;
 
 describe('shared locks and semaphores', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
 
   const sleep = (ms: number): Promise<void> => new Promise((resolve) => fixture.clock.setTimer(resolve, ms));
   const getOperations = (): string[] => fixture.backend.calls.map(({ operation }) => operation);
@@ -39,7 +39,7 @@ describe('shared locks and semaphores', () => {
   });
 
   it('readers in several processes hold the key concurrently, and exclude a writer', async () => {
-    const [processA, processB, processC] = [fixture.locker, fixture.other(), fixture.other()];
+    const [processA, processB, processC] = [fixture.locker, fixture.createLocker(), fixture.createLocker()];
     const leases = await Promise.all([processA, processB].map((locker) => locker.acquire('k', SHARED)));
     expect(await processC.tryAcquire('k')).toBeUndefined();
     const writer = watch(processC.acquire('k'));
@@ -70,7 +70,7 @@ describe('shared locks and semaphores', () => {
   });
 
   it('a reader that follows readers that had to wait checks immediately for a waiting writer', async () => {
-    const writer = await fixture.other().acquire('k');
+    const writer = await fixture.createLocker().acquire('k');
     const waiting = [1, 2].map(() => fixture.locker.acquire('k', SHARED));
     await fixture.clock.advance(100);
     await writer.release();
@@ -85,7 +85,7 @@ describe('shared locks and semaphores', () => {
   });
 
   it('a steady stream of readers does not starve a writer', async () => {
-    const other = fixture.other();
+    const other = fixture.createLocker();
     const readers = createConcurrencyProbe(20);
     const stream: Promise<void>[] = [];
     const writer = watch(other.using('k', () => fixture.clock.mono()));
@@ -104,7 +104,7 @@ describe('shared locks and semaphores', () => {
 
   it('a reader that does not wait is refused immediately while a writer is waiting', async () => {
     const reader = await fixture.locker.acquire('k', SHARED);
-    const other = fixture.other();
+    const other = fixture.createLocker();
     const writer = watch(other.acquire('k'));
     await fixture.clock.advance(30);
     expect(await fixture.locker.tryAcquire('k', SHARED)).toBeUndefined();
@@ -149,9 +149,9 @@ describe('shared locks and semaphores', () => {
     ];
     for (const lease of leases) await lease.release();
     await fixture.clock.advance(290);
-    expect(await fixture.other().tryAcquire('k')).toBeUndefined();
+    expect(await fixture.createLocker().tryAcquire('k')).toBeUndefined();
     await fixture.clock.advance(20);
-    expect(await fixture.other().tryAcquire('k')).toBeDefined();
+    expect(await fixture.createLocker().tryAcquire('k')).toBeDefined();
   });
 
   describe('reentrancy', () => {
@@ -159,7 +159,7 @@ describe('shared locks and semaphores', () => {
       const readers = createConcurrencyProbe();
       const done = watch(
         fixture.locker.using('k', SHARED, async () => {
-          const writer = fixture.other().using('k', () => 'written');
+          const writer = fixture.createLocker().using('k', () => 'written');
           await sleep(100);
           await Promise.all([1, 2, 3].map(() => fixture.locker.using('k', SHARED, readers.work)));
           return { writer };
@@ -203,7 +203,7 @@ describe('shared locks and semaphores', () => {
   describe('with permits', () => {
     it('admits at most `permits` holders across all processes, and eventually serves all callers', async () => {
       const workers = createConcurrencyProbe();
-      const lockers = [fixture.locker, fixture.other(), fixture.other()];
+      const lockers = [fixture.locker, fixture.createLocker(), fixture.createLocker()];
       const all = Array.from({ length: 30 }, (_, i) =>
         lockers[i % 3]!.using('k', { permits: 5, wait: '1m' }, workers.work),
       );
@@ -242,9 +242,9 @@ describe('shared locks and semaphores', () => {
 
     it('publishes an event when another holder specifies fewer permits', async () => {
       const events: unknown[] = [];
-      const stop = hear(lockChannels.permits, (event) => events.push(event));
+      const stop = subscribeTo(lockChannels.permits, (event) => events.push(event));
       try {
-        const lowerLimit = await fixture.other().acquire('k', { permits: 2 });
+        const lowerLimit = await fixture.createLocker().acquire('k', { permits: 2 });
         await fixture.locker.using('k', { permits: 3, label: 'calls' }, () => undefined);
         await lowerLimit.release();
         await fixture.locker.using('k', { permits: 3 }, () => undefined);
@@ -269,15 +269,15 @@ describe('shared locks and semaphores', () => {
     });
 
     it('rejects shared locks and permits if the backend does not support them', async () => {
-      const backend = Object.assign(new Stage().backend, { shares: false });
+      const backend = Object.assign(new Fixture().backend, { shares: false });
       const locker = new Locker(backend);
       expect(await failure(locker.acquire('k', SHARED))).toBeInstanceOf(LockOptionsError);
       expect(await failure(locker.acquire('k', { permits: 2 }))).toMatchObject({ option: 'mode' });
     });
 
     it('`mode` and `permits` cannot be defaults for all locks', () => {
-      expect(() => new Stage(SHARED)).toThrow('Option `mode`');
-      expect(() => new Stage({ permits: 2 })).toThrow('Option `permits`');
+      expect(() => new Fixture(SHARED)).toThrow('Option `mode`');
+      expect(() => new Fixture({ permits: 2 })).toThrow('Option `permits`');
     });
   });
 

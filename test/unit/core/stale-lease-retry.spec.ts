@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { Lease, LeaseSet } from '../../../lib/core/index.js';
 import { delayReply } from './support/faulty-store.js';
-import { LEASE, Stage, watch } from './support/stage.js';
+import { LEASE, Fixture, watch } from './support/stage.js';
 
 describe('other work blocks the event loop between a grant and the start of its work', () => {
   test.each([
@@ -9,7 +9,7 @@ describe('other work blocks the event loop between a grant and the start of its 
     ['until just before the deadline', LEASE.safe + 1],
     ['longer than the lease', 2 * LEASE.ms],
   ])('for %s: using() acquires the key again', async (_, blockMs) => {
-    const { locker, clock } = new Stage();
+    const { locker, clock } = new Fixture();
     const blocking = locker.using('a', { onLost: 'return' }, () => clock.block(blockMs));
     const remainingMs = locker.using('b', { wait: 0 }, (lease) => lease.remainingMs);
     expect(await remainingMs).toBe(LEASE.safe);
@@ -18,7 +18,7 @@ describe('other work blocks the event loop between a grant and the start of its 
   });
 
   test('using() acquires all keys of a list again', async () => {
-    const { locker, clock } = new Stage();
+    const { locker, clock } = new Fixture();
     const getMinRemainingMs = ({ leases }: LeaseSet): number =>
       Math.min(...leases.map((lease: Lease) => lease.remainingMs));
     const blocking = locker.using(['a', 'b'], () => clock.block(0.6 * LEASE.ms));
@@ -27,14 +27,14 @@ describe('other work blocks the event loop between a grant and the start of its 
   });
 
   test('acquire() returns a new lease', async () => {
-    const { locker, clock } = new Stage();
+    const { locker, clock } = new Fixture();
     const blocking = locker.using('a', () => clock.block(0.6 * LEASE.ms));
     expect((await locker.acquire('b')).remainingMs).toBe(LEASE.safe);
     await blocking;
   });
 
   test('lead() starts its term with a new lease', async () => {
-    const fixture = new Stage();
+    const fixture = new Fixture();
     const { locker, clock } = fixture;
     const terms: number[] = [];
     const leading = ['a', 'b'].map((key) =>
@@ -49,7 +49,7 @@ describe('other work blocks the event loop between a grant and the start of its 
   });
 
   test('using() rejects without starting the callback if the retry is stale too and `wait` has expired', async () => {
-    const { locker, clock } = new Stage();
+    const { locker, clock } = new Fixture();
     const calls = ['a', 'b', 'c'].map((key) => locker.using(key, { wait: 0 }, () => clock.block(0.6 * LEASE.ms)));
     expect(await Promise.allSettled(calls)).toMatchObject([
       { status: 'fulfilled' },
@@ -59,7 +59,7 @@ describe('other work blocks the event loop between a grant and the start of its 
   });
 
   test('does not acquire a list again just because a slow backend has aged its first keys', async () => {
-    const { locker, clock, backend } = new Stage();
+    const { locker, clock, backend } = new Fixture();
     backend.always.acquire = backend.always.renew = delayReply(170);
     const using = watch(locker.using(['a', 'b', 'c', 'd', 'e', 'f'], { wait: 0, lease: 600 }, () => 'done'));
     await clock.advance(1_500);
@@ -67,7 +67,7 @@ describe('other work blocks the event loop between a grant and the start of its 
   });
 
   test('a reentrant call joins the outer lease, however little of it is left', async () => {
-    const { locker, clock, backend } = new Stage();
+    const { locker, clock, backend } = new Fixture();
     await locker.using('a', async (outer) => {
       clock.block(0.6 * LEASE.ms);
       expect(await locker.using('a', (inner) => inner.token)).toBe(outer.token);

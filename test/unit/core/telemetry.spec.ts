@@ -1,24 +1,24 @@
 import type { Channel } from 'node:diagnostics_channel';
-import { hear } from '../../support/hear.js';
+import { subscribeTo } from '../../support/hear.js';
 import { lockChannels, type LockEvents } from '../../../lib/core/index.js';
 import { blackhole, fails } from './support/faulty-store.js';
-import { failure, gate, LEASE, Stage } from './support/stage.js';
+import { failure, gate, LEASE, Fixture } from './support/stage.js';
 
 type ChannelName = keyof LockEvents;
 const CHANNEL_NAMES = Object.keys(lockChannels) as ChannelName[];
 
 describe('telemetry', () => {
-  let fixture: Stage;
+  let fixture: Fixture;
   let events: [ChannelName, object][];
   const unsubscribers: (() => void)[] = [];
 
   beforeEach(() => {
-    fixture = new Stage({ name: 'ledger' });
+    fixture = new Fixture({ name: 'ledger' });
     events = [];
     for (const name of CHANNEL_NAMES) {
       const record = (event: unknown): void => void events.push([name, event as object]);
       expect(lockChannels[name].name).toBe(`nestjs-locked:${name}`);
-      unsubscribers.push(hear(lockChannels[name] as Channel, record));
+      unsubscribers.push(subscribeTo(lockChannels[name] as Channel, record));
     }
   });
   afterEach(() => {
@@ -44,7 +44,7 @@ describe('telemetry', () => {
   });
 
   test('publishes every refusal with the error code that the caller received', async () => {
-    await fixture.other().acquire('secret');
+    await fixture.createLocker().acquire('secret');
     const label = 'x';
     await fixture.locker.tryAcquire('secret', { label });
     await failure(fixture.locker.acquire('secret', { label, signal: AbortSignal.abort() }));
@@ -142,7 +142,7 @@ describe('telemetry', () => {
 
   test('no event contains a key or an owner', async () => {
     await fixture.locker.using('secret', () => undefined);
-    await fixture.other().acquire('secret');
+    await fixture.createLocker().acquire('secret');
     await fixture.locker.tryAcquire('secret');
     fixture.backend.next.acquire = [fails(new Error('down'))];
     await failure(fixture.locker.acquire('secret'));

@@ -1,15 +1,15 @@
 import { LockBackendError } from '../../../lib/core/index.js';
 import { delayReply, appliedButFails, delayRequest, blackhole, fails, replyLost } from './support/faulty-store.js';
-import { failure, LEASE, listenForWarnings, NO_LEAKS, Stage, watch } from './support/stage.js';
+import { failure, LEASE, listenForWarnings, NO_LEAKS, Fixture, watch } from './support/stage.js';
 
 const createConnectionError = (): LockBackendError =>
   new LockBackendError('connection lost', { outcome: 'unknown', transient: true });
 
 describe('requests with an unknown outcome', () => {
-  let fixture: Stage;
+  let fixture: Fixture;
   let warnings: ReturnType<typeof listenForWarnings>;
   beforeEach(() => {
-    fixture = new Stage();
+    fixture = new Fixture();
     warnings = listenForWarnings();
   });
   afterEach(() => {
@@ -139,7 +139,7 @@ describe('requests with an unknown outcome', () => {
   test('R18, F24: a repeated release cannot free the next holder’s key', async () => {
     fixture.backend.next.release = [appliedButFails(createConnectionError()), fails(createConnectionError())];
     await fixture.locker.using('k', () => 'sold');
-    const next = await fixture.other().acquire('k');
+    const next = await fixture.createLocker().acquire('k');
     await fixture.clock.advance(1_000);
     expect(await fixture.locker.tryAcquire('k')).toBeUndefined();
     next.assertHeld();
@@ -223,7 +223,7 @@ describe('requests with an unknown outcome', () => {
   });
 
   test('R18: an abandon never removes the hold of another owner', async () => {
-    const theirs = await fixture.other().acquire('k');
+    const theirs = await fixture.createLocker().acquire('k');
     fixture.backend.next.acquire = [fails(new Error('boom'))];
     await failure(fixture.locker.acquire('k'));
     await fixture.settle();

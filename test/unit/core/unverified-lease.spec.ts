@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { delayReply } from './support/faulty-store.js';
-import { gate, LEASE, Stage, watch } from './support/stage.js';
+import { gate, LEASE, Fixture, watch } from './support/stage.js';
 
 const LOST = { code: 'LOCK_LOST' };
 
 describe('a lease that has expired without its timers having fired', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
 
   /** The machine sleeps past the deadline, and the backend drops the first requested key during the sleep. */
   async function sleepPastDeadline(): Promise<void> {
@@ -72,7 +72,7 @@ describe('a lease that has expired without its timers having fired', () => {
     const using = watch(locker.using(['a', 'b'], () => 'started'));
     await clock.advance(50);
     await sleepPastDeadline();
-    await fixture.other().acquire('a');
+    await fixture.createLocker().acquire('a');
     await clock.advance(1_000);
     expect([using.state, locker.counts().waiting]).toEqual(['pending', 1]);
   });
@@ -80,7 +80,7 @@ describe('a lease that has expired without its timers having fired', () => {
 
 test('a leader steps down no matter how soon after its grant stepDown() is called', async () => {
   for (let microtasks = 0; microtasks < 30; microtasks++) {
-    const fixture = new Stage();
+    const fixture = new Fixture();
     const leading = watch(
       fixture.locker.lead('k', async ({ signal }) => {
         if (!signal.aborted) await once(signal, 'abort');

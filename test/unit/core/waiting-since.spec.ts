@@ -1,6 +1,6 @@
 import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { Locker } from '../../../lib/core/index.js';
-import { askUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/ask-until.js';
 
 // A backend without a queue uses this time to find the oldest waiter.
 it('passes the same wait start time to every freed() call of one wait', async () => {
@@ -13,7 +13,7 @@ it('passes the same wait start time to every freed() call of one wait', async ()
   const before = performance.now();
   const waiting = waiter.acquire('k', { lease: 150, wait: '20s' });
   const after = performance.now();
-  await askUntil('the waiter has polled several times', () => Promise.resolve(startTimes.length > 2));
+  await pollUntil('the waiter has polled several times', () => Promise.resolve(startTimes.length > 2));
   await lease.release();
   await (await waiting).release();
   expect(new Set(startTimes).size).toBe(1);

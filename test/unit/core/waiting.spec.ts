@@ -1,11 +1,11 @@
 import { getEventListeners } from 'node:events';
-import { delayRequest, delayReply, blackhole, FaultyStore } from './support/faulty-store.js';
+import { delayRequest, delayReply, blackhole, FaultyBackend } from './support/faulty-store.js';
 import { Locker } from '../../../lib/core/index.js';
-import { failure, gate, LEASE, listenForWarnings, NO_LEAKS, Stage, watch } from './support/stage.js';
+import { failure, gate, LEASE, listenForWarnings, NO_LEAKS, Fixture, watch } from './support/stage.js';
 
 describe('waiting', () => {
-  let fixture: Stage;
-  beforeEach(() => (fixture = new Stage()));
+  let fixture: Fixture;
+  beforeEach(() => (fixture = new Fixture()));
 
   test('a locally held key is busy without a backend request, and waiters are not overtaken', async () => {
     const held = await fixture.locker.acquire('k');
@@ -21,7 +21,7 @@ describe('waiting', () => {
   });
 
   test('a key held by another process is busy after one attempt, with the remaining time from the backend', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     fixture.clock.block(1_000);
     const error = await failure(fixture.locker.acquire('k', { wait: 0 }));
     expect(error).toMatchObject({ code: 'LOCK_BUSY', remainingMs: 9_000, key: 'k', backend: 'memory' });
@@ -29,7 +29,7 @@ describe('waiting', () => {
   });
 
   test('times out after `wait`, with a final attempt at the end', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     fixture.clock.block(50);
     const waiting = watch(fixture.locker.acquire('k', { wait: '1s' }));
     await fixture.clock.advance(999);
@@ -43,7 +43,7 @@ describe('waiting', () => {
   });
 
   test('keeps polling the backend for the whole wait', async () => {
-    const theirs = await fixture.other().acquire('k');
+    const theirs = await fixture.createLocker().acquire('k');
     const waiting = watch(fixture.locker.acquire('k', { wait: '5m' }));
     await fixture.clock.advance(240_000);
     expect(waiting.state).toBe('pending');
@@ -54,7 +54,7 @@ describe('waiting', () => {
   });
 
   test('R08: a release in another process wakes the waiter immediately', async () => {
-    const theirs = await fixture.other().acquire('k');
+    const theirs = await fixture.createLocker().acquire('k');
     const waiting = watch(fixture.locker.acquire('k'));
     await fixture.clock.advance(50);
     await theirs.release();
@@ -63,7 +63,7 @@ describe('waiting', () => {
   });
 
   test('grants the key as soon as the lease of a crashed holder expires, and not before', async () => {
-    const crashedBackend = new FaultyStore(fixture.clock, fixture.real);
+    const crashedBackend = new FaultyBackend(fixture.clock, fixture.real);
     crashedBackend.always.renew = crashedBackend.always.release = blackhole;
     await new Locker(crashedBackend, { clock: fixture.clock }).acquire('k');
     const waiting = watch(fixture.locker.acquire('k', { lease: '24h' }));
@@ -74,7 +74,7 @@ describe('waiting', () => {
   });
 
   test('F07: an aborted waiter is rejected immediately, with the abort reason as the cause', async () => {
-    await fixture.other().acquire('k');
+    await fixture.createLocker().acquire('k');
     const controller = new AbortController();
     const waiting = watch(fixture.locker.acquire('k', { signal: controller.signal }));
     await fixture.clock.advance(100);
@@ -137,7 +137,7 @@ describe('waiting', () => {
   });
 
   test('keeps the same owner in the backend when the first local waiter aborts', async () => {
-    const theirs = await fixture.other().acquire('k');
+    const theirs = await fixture.createLocker().acquire('k');
     const controller = new AbortController();
     const first = watch(fixture.locker.acquire('k', { signal: controller.signal }));
     const second = watch(fixture.locker.acquire('k'));
@@ -153,7 +153,7 @@ describe('waiting', () => {
   });
 
   test('rejects only the first waiter when its `wait` expires', async () => {
-    const theirs = await fixture.other().acquire('k');
+    const theirs = await fixture.createLocker().acquire('k');
     const first = watch(fixture.locker.acquire('k', { wait: '1s' }));
     const second = watch(fixture.locker.acquire('k', { wait: '5s' }));
     await fixture.clock.advance(1_001);
@@ -202,7 +202,7 @@ describe('waiting', () => {
 
   test('F60: 1,000 aborted waiters share one acquire loop, leak nothing, and do not delay another process', async () => {
     const warnings = listenForWarnings();
-    const theirs = await fixture.other().acquire('k');
+    const theirs = await fixture.createLocker().acquire('k');
     const controller = new AbortController();
     const waiters = Array.from({ length: 1_000 }, () =>
       watch(fixture.locker.acquire('k', { signal: controller.signal, wait: '1h' })),
@@ -214,7 +214,7 @@ describe('waiting', () => {
     controller.abort();
     await fixture.settle();
     expect(waiters.every((waiter) => waiter.state === 'failed')).toBe(true);
-    const remoteWaiter = watch(fixture.other().acquire('k'));
+    const remoteWaiter = watch(fixture.createLocker().acquire('k'));
     await theirs.release();
     await fixture.settle();
     await remoteWaiter.value!.release();

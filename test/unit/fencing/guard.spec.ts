@@ -1,7 +1,7 @@
 import type Database from 'better-sqlite3';
 import { LeaseSet, LockLostError, LockOptionsError, LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
 import { type FenceExecutor, fenceTableDdl, type FencingToken, guard } from '../../../lib/fencing/index.js';
-import { newLocker } from '../../integration/fencing/fencing.fixture.js';
+import { createLocker } from '../../integration/fencing/fencing.fixture.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 
 const token = (storeKey: string, value: bigint, backend = 'redis'): FencingToken => ({
@@ -79,8 +79,8 @@ describe('guard', () => {
   });
 
   it('runs no SQL for a lease that is no longer held', async () => {
-    const lease = await newLocker().acquire('k');
-    const lost = await newLocker().acquire('l', { maxHold: 150 });
+    const lease = await createLocker().acquire('k');
+    const lost = await createLocker().acquire('l', { maxHold: 150 });
     const set = new LeaseSet([lease, lost]);
     await guard(set, execute, { engine: 'sqlite' });
     await new Promise((resolve) => lost.signal.addEventListener('abort', resolve));

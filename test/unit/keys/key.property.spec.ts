@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { LockKeyError, LockUsageError } from '../../../lib/core/contract/errors.js';
 import { compileKey, type CompiledKey, type DecoratedMethod } from '../../../lib/keys/index.js';
-import { casesOf } from '../../support/rounds.js';
+import { propertyRuns } from '../../support/rounds.js';
 
 /**
  * Strings that could cause key collisions or injection: paths, escapes, separators, brackets, control characters,
@@ -82,9 +82,9 @@ describe('key templates with arbitrary input', () => {
           }
         },
       ),
-      casesOf(10_000),
+      propertyRuns(10_000),
     );
-    expect(compared).toBeGreaterThan(casesOf(5_000).numRuns);
+    expect(compared).toBeGreaterThan(propertyRuns(5_000).numRuns);
   });
 
   it('either succeed or throw a LockKeyError or LockUsageError', () => {
@@ -93,7 +93,7 @@ describe('key templates with arbitrary input', () => {
         unlessRejected(() => compileKey(first, decorated).resolve(values));
         unlessRejected(() => compileKey(`k:<${['0', ...path].join('.')}>`, decorated).resolve(values));
       }),
-      casesOf(10_000),
+      propertyRuns(10_000),
     );
   });
 
@@ -103,7 +103,7 @@ describe('key templates with arbitrary input', () => {
         const key = unlessRejected(() => compileKey('a:<0>-<1>', decorated).resolve(values));
         expect(key ?? '').not.toMatch(/[\p{Cc}\p{Cs}]/u);
       }),
-      casesOf(2_000),
+      propertyRuns(2_000),
     );
   });
 });

@@ -9,7 +9,7 @@ import { findMemberParameters } from '../../../lib/keys/class.reader.js';
 import { type Parameter, readParameters } from '../../../lib/keys/parameter.reader.js';
 import { tokenize } from '../../../lib/keys/source.tokenizer.js';
 import { evaluate, evaluateMethod } from './evaluate.js';
-import { casesOf } from '../../support/rounds.js';
+import { propertyRuns } from '../../support/rounds.js';
 
 const formatParameters = (parameters: readonly Parameter[] | undefined): string | undefined =>
   parameters?.map(({ name, rest }) => (rest ? '...' : '') + (name ?? '{}')).join();
@@ -101,7 +101,7 @@ describe('reading parameters from source code', () => {
         const source = getSource(evaluateMethod(fill(member, parameters.source, value)));
         expect(formatParameters(readParameters(tokenize(source) ?? []))).toBe(parameters.shown);
       }),
-      casesOf(1_000),
+      propertyRuns(1_000),
     );
   });
 
@@ -126,9 +126,9 @@ describe('reading parameters from source code', () => {
           expect(formatParameters(findMemberParameters(tokenize(source) ?? [], 'pay', false))).toBe(parameters.shown);
         },
       ),
-      casesOf(1_500),
+      propertyRuns(1_500),
     );
-    expect(checkedCount).toBeGreaterThan(casesOf(500).numRuns);
+    expect(checkedCount).toBeGreaterThan(propertyRuns(500).numRuns);
   });
 
   // Uses real-world code. A method's own source is easy to parse, so it serves as the reference for the class reader.
@@ -176,7 +176,7 @@ describe('reading parameters from source code', () => {
           findMemberParameters(tokens, 'pay', false);
         }
       }),
-      casesOf(10_000),
+      propertyRuns(10_000),
     );
   });
 });

@@ -3,8 +3,8 @@ import { CronTime } from 'cron';
 import fc from 'fast-check';
 import { currentTick, LockOptionsError } from '../../../lib/core/index.js';
 import { createCronSchedule } from '../../../lib/nest/schedule/cron.schedule.js';
-import { casesOf } from '../../support/rounds.js';
-import { Stage } from '../core/support/stage.js';
+import { propertyRuns } from '../../support/rounds.js';
+import { Fixture } from '../core/support/stage.js';
 
 const HOUR = 3_600_000;
 const utc = (text: string): number => Date.parse(`${text}Z`);
@@ -43,7 +43,7 @@ describe('createCronSchedule', () => {
         expect(lastDue(next)).toBe(next);
         expect(lastDue(next - 1)).not.toBe(next);
       }),
-      casesOf(1_000),
+      propertyRuns(1_000),
     );
   });
 
@@ -88,7 +88,7 @@ describe('createCronSchedule', () => {
     'runs each tick of %s once in Berlin on %s, regardless of when a process started',
     async (expression, day, expected) => {
       const from = utc(`${day}00:00`) - 90 * 60_000;
-      const fixture = new Stage();
+      const fixture = new Fixture();
       fixture.clock.jumpWall(from - fixture.clock.wall());
       const schedule = createCronSchedule(expression, { timeZone: 'Europe/Berlin' });
       // The processes start before the change, during the repeated or skipped hour, and after it.
@@ -96,7 +96,7 @@ describe('createCronSchedule', () => {
       const work = (): number => runs.push(currentTick().getTime());
       const processes = [0, 1.75, 2.25, 2.75, 3.5].map((hours) => {
         const fireTimes = cronFireTimes(expression, 'Europe/Berlin', from + hours * HOUR);
-        const job = fixture.other().job('settle', schedule);
+        const job = fixture.createLocker().job('settle', schedule);
         return { startsAt: from + hours * HOUR, job, fireTimes, next: fireTimes.next().value as number };
       });
       for (let at = from; at < from + 5 * HOUR; at += 5 * 60_000) {

@@ -2,7 +2,7 @@ import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { OwnClock } from '../../../support/servers/own-clock.js';
+import { FakeWallClock } from '../../../support/servers/own-clock.js';
 import { type BackendDefinition, defineBackend, type BackendKind, type Disruption } from './backend-kind.js';
 
 const HOUR_MS = 3_600_000;
@@ -50,7 +50,7 @@ export function withOwnClock<S extends { stop(): Promise<void> }>(
 
 interface ClockFixture<S> {
   readonly inner: S;
-  readonly clock: OwnClock;
+  readonly clock: FakeWallClock;
   hours: number;
   stop(): Promise<void>;
 }
@@ -61,7 +61,7 @@ async function startWithOwnClock<S extends { stop(): Promise<void> }>(
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-clock-'));
   // The server may run as another user, which must be able to read the clock file.
   await chmod(folder, 0o755);
-  const clock = await OwnClock.make(join(folder, 'clock'), definition.hasThreads ? 'each second' : 'at once');
+  const clock = await FakeWallClock.create(join(folder, 'clock'), definition.hasThreads ? 'each second' : 'at once');
   const inner = await definition.start(clock.environment);
   return {
     ...{ inner, clock, hours: 0 },

@@ -1,15 +1,15 @@
 import { MAX_WAITER_TTL_MS } from '../../../../lib/backends/redis/lua/lock.script.js';
-import { RedisStage } from '../../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../../support/stages/redis.stage.js';
 import { type BackendDefinition, defineBackend } from './backend-kind.js';
 
-export const redisDefinition: BackendDefinition<RedisStage> = {
+export const redisDefinition: BackendDefinition<RedisFixture> = {
   name: 'redis',
   leaseMs: 300,
   hasProxy: true,
-  start: (environment) => RedisStage.start(undefined, environment),
+  start: (environment) => RedisFixture.start(undefined, environment),
   url: ({ server }) => server.url,
   server: ({ server }) => server,
-  residue: (fixture) => fixture.leftovers(),
+  residue: (fixture) => fixture.leftoverKeys(),
   queue: {
     provisionalMs: MAX_WAITER_TTL_MS,
     entries: async ({ admin }, keys) => {
@@ -50,6 +50,6 @@ export const redisDefinition: BackendDefinition<RedisStage> = {
 export const redisBackend = defineBackend(redisDefinition);
 
 /** Reads the server's wall clock. */
-export async function readRedisClock({ admin }: RedisStage): Promise<number> {
+export async function readRedisClock({ admin }: RedisFixture): Promise<number> {
   return Number((await admin.time())[0]) * 1_000;
 }

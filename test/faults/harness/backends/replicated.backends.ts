@@ -1,4 +1,4 @@
-import { leftovers } from '../../../support/clients/leftovers.js';
+import { listLeftoverKeys } from '../../../support/clients/leftovers.js';
 import { RedisSentinel } from '../../../support/servers/redis-sentinel.js';
 import { ZookeeperEnsemble } from '../../../support/servers/zookeeper-ensemble.js';
 import { defineBackend } from './backend-kind.js';
@@ -9,7 +9,7 @@ export const redisSentinelBackend = defineBackend<RedisSentinel>({
   ...{ name: 'redis', leaseMs: 1_000, hasProxy: false, isVariant: true },
   start: () => RedisSentinel.start(),
   url: ({ url }) => url,
-  residue: async (sentinel) => await leftovers(await sentinel.master()),
+  residue: async (sentinel) => await listLeftoverKeys(await sentinel.master()),
   disruptions: {
     F44: async (sentinel) => {
       const { killed } = await sentinel.failOver();
@@ -24,7 +24,7 @@ export const redisSentinelBackend = defineBackend<RedisSentinel>({
 /** Three servers with a quorum of two. */
 export const zookeeperEnsembleBackend = defineBackend<ZookeeperEnsemble>({
   ...{ name: 'zookeeper', leaseMs: 2_000, hasProxy: false, isVariant: true },
-  start: () => ZookeeperEnsemble.start({ partible: true }),
+  start: () => ZookeeperEnsemble.start({ partitionable: true }),
   url: ({ url }, sessionMs) => `${url}?session=${sessionMs}ms`,
   residue: async (ensemble) => await withAdmin(await ensemble.leader(), listLockNodes),
   disruptions: {
@@ -33,14 +33,14 @@ export const zookeeperEnsembleBackend = defineBackend<ZookeeperEnsemble>({
       await leader.kill();
       return async () => {
         await leader.restart('kept');
-        await ensemble.complete();
+        await ensemble.untilAllServing();
       };
     },
     F45: async (ensemble) => {
       ensemble.isolate(await ensemble.follower());
       return async () => {
         await ensemble.heal();
-        await ensemble.complete();
+        await ensemble.untilAllServing();
       };
     },
   },

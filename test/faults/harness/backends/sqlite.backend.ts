@@ -6,7 +6,7 @@ class SqliteFixture {
   private constructor(readonly file: LockFile) {}
 
   static async start(): Promise<SqliteFixture> {
-    return new SqliteFixture(await LockFile.make({ within: IN_MEMORY }));
+    return new SqliteFixture(await LockFile.create({ parentFolder: IN_MEMORY }));
   }
 
   stop(): Promise<void> {

@@ -1,4 +1,4 @@
-import { isWhole } from '../../../support/rounds.js';
+import { IS_FULL_RUN } from '../../../support/rounds.js';
 import type { HistoryEvent } from '../history/event.js';
 import { check } from './check.js';
 import type { RuleName } from './rule.js';
@@ -249,7 +249,7 @@ describe('the checker', () => {
   });
 
   it('checks a long history in one pass', () => {
-    const grants = isWhole ? 250_000 : 50_000;
+    const grants = IS_FULL_RUN ? 250_000 : 50_000;
     const events: HistoryEvent[] = [];
     for (let n = 0; n < grants; n++) {
       const call = { call: `c${n}`, key: `k${n % 7}` };

@@ -1,5 +1,5 @@
 import { type LockBackend, type Lease, Locker, LockLostError } from 'nestjs-locked/core';
-import { storeOf } from '../../../support/clients/store-of.js';
+import { backendFromUrl } from '../../../support/clients/store-of.js';
 import { type Recorder, toSharedTime } from '../history/recorder.js';
 import type { HeldLease } from './held-lease.js';
 import { DecisionClock } from './decision.clock.js';
@@ -20,7 +20,7 @@ export class Locks {
   }
 
   static async open(config: WorkerConfig, recorder: Recorder): Promise<Locks> {
-    return new Locks(await storeOf(config.url), recorder, config);
+    return new Locks(await backendFromUrl(config.url), recorder, config);
   }
 
   async acquire(key: string, signal: AbortSignal): Promise<HeldLease> {

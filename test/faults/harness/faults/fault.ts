@@ -1,4 +1,4 @@
-import type { OwnClock } from '../../../support/servers/own-clock.js';
+import type { FakeWallClock } from '../../../support/servers/own-clock.js';
 import type { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import type { Excuse } from '../checker/excuses.js';
 import type { HistoryEvent } from '../history/event.js';
@@ -16,7 +16,7 @@ export interface FaultContext {
   readonly proxies: readonly TcpProxy[];
   readonly leaseMs: number;
   /** The wall clock of each worker, by slot. Empty unless the fault sets `ownClocks`. */
-  readonly clocks: readonly OwnClock[];
+  readonly clocks: readonly FakeWallClock[];
   /** Sleeps for a random time between `from` and `to` leases. */
   waitLeases(from: number, to?: number): Promise<void>;
   /** Picks a random element. */

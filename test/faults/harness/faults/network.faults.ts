@@ -11,7 +11,7 @@ import {
   slowClose,
 } from '../../../support/proxy/toxics.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
-import { eachWay } from '../../../support/proxy/toxic.js';
+import { inBothDirections } from '../../../support/proxy/toxic.js';
 import { type Fault, type FaultContext, withDisruption, withProxy } from './fault.js';
 
 /** Returns how many chunks or connections a fault has affected so far. */
@@ -21,8 +21,8 @@ type HitCounter = () => number;
 function countChunks(proxy: TcpProxy): HitCounter {
   let chunks = 0;
   proxy.add(
-    eachWay(() => ({
-      take: (arrival) => {
+    inBothDirections(() => ({
+      transform: (arrival) => {
         if ('chunk' in arrival) chunks++;
         return [arrival];
       },
@@ -33,8 +33,8 @@ function countChunks(proxy: TcpProxy): HitCounter {
 
 /** Counts the connections that end from now on. */
 function countClosedConnections(proxy: TcpProxy): HitCounter {
-  const before = proxy.ended;
-  return () => proxy.ended - before;
+  const before = proxy.closedCount;
+  return () => proxy.closedCount - before;
 }
 
 /** Creates a fault that disturbs the network of one worker, or of all workers, and then heals it. */
@@ -68,11 +68,11 @@ const networkFault = (
 /** Ways to break a connection: a cut, a reset, a cut mid-message, a close on one side only, and a delayed close. */
 const CONNECTION_FAILURES: readonly ((proxy: TcpProxy, context: FaultContext) => void)[] = [
   (proxy) => proxy.cut(),
-  (proxy) => proxy.strike(resetPeer({ ms: 5 })),
-  (proxy, { random }) => proxy.strike(limitData({ bytes: 1 + Math.floor(random() * 400) })),
-  (proxy, { pick }) => proxy.strike(halfOpen({ believer: pick(['client', 'server'] as const) })),
+  (proxy) => proxy.applyToExisting(resetPeer({ ms: 5 })),
+  (proxy, { random }) => proxy.applyToExisting(limitData({ bytes: 1 + Math.floor(random() * 400) })),
+  (proxy, { pick }) => proxy.applyToExisting(halfOpen({ openSide: pick(['client', 'server'] as const) })),
   (proxy) => {
-    proxy.strike(slowClose({ delayMs: 50 }));
+    proxy.applyToExisting(slowClose({ delayMs: 50 }));
     proxy.cut();
   },
 ];
@@ -147,7 +147,7 @@ export const networkFaults: readonly Fault[] = [
       proxy.cut();
       await waitLeases(0.5, 2);
       proxy.retarget(backend.url(leaseMs));
-      const { accepted } = newAddress;
+      const { acceptedCount: accepted } = newAddress;
       await newAddress.close();
       return accepted;
     },

@@ -55,7 +55,8 @@ export const queueFaults: readonly Fault[] = [
     'all connections of a process become half-open after a handoff',
     'hold',
     // Each connection stays open on one side permanently. New connections work.
-    (proxy, { pick }) => proxy.strike(() => halfOpen({ believer: pick(['client', 'client', 'server'] as const) })()),
+    (proxy, { pick }) =>
+      proxy.applyToExisting(() => halfOpen({ openSide: pick(['client', 'client', 'server'] as const) })()),
   ),
   atHandoff(
     'F74',

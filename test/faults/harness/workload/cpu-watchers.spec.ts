@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readHistory } from '../history/read-history.js';
-import { askUntil } from '../../../support/timing/ask-until.js';
+import { pollUntil } from '../../../support/timing/ask-until.js';
 
 const STALL_MS = 300;
 
@@ -17,8 +17,8 @@ it('a CPU watcher records a stall, and exits when the harness disconnects', asyn
     execArgv: [],
   });
   try {
-    await askUntil('the watcher has started', () => Promise.resolve(existsSync(history)));
-    await askUntil('the watcher has recorded a stall', async () => {
+    await pollUntil('the watcher has started', () => Promise.resolve(existsSync(history)));
+    await pollUntil('the watcher has recorded a stall', async () => {
       watcher.kill('SIGSTOP');
       await sleep(STALL_MS);
       watcher.kill('SIGCONT');

@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { endWithUs } from '../../../support/servers/running-program.js';
+import { killOnParentExit } from '../../../support/servers/running-program.js';
 import type { Recorder } from '../history/recorder.js';
 import type { RegisterServer, RegisterRequest } from './register-server.js';
 import type { AtHandoff, WorkerCommand, WorkerConfig } from './worker-config.js';
@@ -49,7 +49,7 @@ export class WorkerProcess {
       execArgv: [],
       env: { ...process.env, NODE_OPTIONS: '', ...environment },
     });
-    endWithUs(child, dirname(config.history));
+    killOnParentExit(child, dirname(config.history));
     const worker = new WorkerProcess(config.process, child, registers, recorder);
     const first = await Promise.race([once(child, 'message'), worker.ended]);
     if (!first) throw new Error(`Worker ${config.process} exited during startup.`);

@@ -1,6 +1,6 @@
 /** The entry point of a worker process. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { seeded } from '../../../support/random.js';
+import { createSeededRandom } from '../../../support/random.js';
 import { Recorder } from '../history/recorder.js';
 import type { RegisterReply } from './register-server.js';
 import { Call } from './call.js';
@@ -15,7 +15,7 @@ const config = JSON.parse(process.argv[2] ?? '') as WorkerConfig;
 const recorder = new Recorder(config.history, config.process);
 const registers = new RegisterClient();
 const trap = new HandoffTrap();
-const random = seeded(config.seed);
+const random = createSeededRandom(config.seed);
 let { profile } = config;
 let calls = 0;
 let isClosing = false;

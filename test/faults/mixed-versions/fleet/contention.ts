@@ -2,11 +2,11 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { boundOfRounds, rounds } from '../../../support/rounds.js';
+import { timeoutForRounds, rounds } from '../../../support/rounds.js';
 import type { Caller, Worker } from './worker.js';
 
 /** Limits only a run in which a worker starves. Other runs end as soon as every worker has had its turns. */
-const TIMEOUT_MS = boundOfRounds(45_000);
+const TIMEOUT_MS = timeoutForRounds(45_000);
 
 type LogEntry = { readonly worker: string; readonly role: Caller['role'] } & (
   | { readonly type: 'enter'; readonly token: string }

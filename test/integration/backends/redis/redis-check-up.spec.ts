@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { redis, type RedisLockOptions } from '../../../../lib/backends/redis/index.js';
 import { LockBackendError } from '../../../../lib/core/index.js';
-import { LEAST_RIGHTS } from '../../../support/servers/least-rights.js';
+import { LEAST_PRIVILEGES } from '../../../support/servers/least-rights.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 
 /** Pings once, as LockModule does at startup. */
@@ -69,7 +69,7 @@ describe('redis: startup checks', () => {
 
   it('require exactly the privileges that SECURITY.md lists', async () => {
     const documented = (await readFile('SECURITY.md', 'utf8')).match(/(?<=[\s`])[+~&-]@?[a-z][a-z:*|-]*(?=[\s`])/g);
-    expect(new Set(documented)).toEqual(new Set([...LEAST_RIGHTS, '~lock:shop:*', '~nestjs-locked:*lock:shop:*']));
+    expect(new Set(documented)).toEqual(new Set([...LEAST_PRIVILEGES, '~lock:shop:*', '~nestjs-locked:*lock:shop:*']));
   });
 
   it("pass for a user that can access only its own namespace's keys", async () => {

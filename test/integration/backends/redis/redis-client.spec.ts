@@ -4,10 +4,10 @@ import { Locker } from '../../../../lib/core/index.js';
 import { redis } from '../../../../lib/backends/redis/index.js';
 import type { NodeRedis } from '../../../../lib/backends/redis/client/node-redis.client.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
-import { leftovers } from '../../../support/clients/leftovers.js';
+import { listLeftoverKeys } from '../../../support/clients/leftovers.js';
 import { RedisPool } from '../../../support/servers/redis-pool.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
-import { AT_ONCE, everyThird } from '../../../support/rounds.js';
+import { CONCURRENT_RUNNER, thirdInQuickRun } from '../../../support/rounds.js';
 
 const servers = new RedisPool();
 afterAll(() => servers.stop());
@@ -15,7 +15,7 @@ afterAll(() => servers.stop());
 describeLockBackend(
   'redis, user-provided ioredis clients with a key prefix',
   async () => {
-    const server = await servers.take();
+    const server = await servers.acquire();
     await server.administer((admin) => admin.call('ACL', 'SETUSER', 'locker', '~app:*'));
     const clients: Redis[] = [];
     return {
@@ -26,19 +26,19 @@ describeLockBackend(
       },
       close: async () => {
         await Promise.all(clients.map((client) => client.quit()));
-        await servers.giveBack(server);
+        await servers.release(server);
       },
       residue: () =>
         server.administer(async (admin) => (await admin.keys('*')).filter((key) => !key.includes(':floor')).length),
     };
   },
-  everyThird(0, AT_ONCE),
+  thirdInQuickRun(0, CONCURRENT_RUNNER),
 );
 
 describeLockBackend(
   'redis, minimal privileges, node-redis clients',
   async () => {
-    const server = await servers.take();
+    const server = await servers.acquire();
     const clients: NodeRedis[] = [];
     return {
       open: () => {
@@ -50,12 +50,12 @@ describeLockBackend(
       },
       close: async () => {
         await Promise.all(clients.map((client) => client.close()));
-        await servers.giveBack(server);
+        await servers.release(server);
       },
-      residue: async () => (await leftovers(server)).length,
+      residue: async () => (await listLeftoverKeys(server)).length,
     };
   },
-  everyThird(1, AT_ONCE),
+  thirdInQuickRun(1, CONCURRENT_RUNNER),
 );
 
 it('supports marks with both ioredis and node-redis clients', async () => {

@@ -1,8 +1,8 @@
 import { redis } from '../../../../lib/backends/redis/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
-import { everyThird } from '../../../support/rounds.js';
+import { thirdInQuickRun } from '../../../support/rounds.js';
 import { RedisCluster } from '../../../support/servers/redis-cluster.js';
-import { leftovers } from '../../../support/clients/leftovers.js';
+import { listLeftoverKeys } from '../../../support/clients/leftovers.js';
 
 describe('redis on a cluster', () => {
   let cluster: RedisCluster;
@@ -24,9 +24,9 @@ describe('redis on a cluster', () => {
         // On a cluster, the backend rejects a key that contains } but has no hash tag.
         open: () => redis({ url: cluster.url, keyOf: (key) => `lock:${encodeURIComponent(key)}` }),
         close: () => Promise.resolve(),
-        residue: async () => (await Promise.all(cluster.nodes.map(leftovers))).flat().length,
+        residue: async () => (await Promise.all(cluster.nodes.map(listLeftoverKeys))).flat().length,
       };
     },
-    everyThird(1),
+    thirdInQuickRun(1),
   );
 });

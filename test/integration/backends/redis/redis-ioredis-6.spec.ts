@@ -2,10 +2,10 @@ import * as ioredis6 from 'ioredis-6';
 import { openRedis } from '../../../../lib/backends/redis/redis.options.js';
 import type { Ioredis } from '../../../../lib/backends/redis/client/redis.connections.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
-import { leftovers } from '../../../support/clients/leftovers.js';
+import { listLeftoverKeys } from '../../../support/clients/leftovers.js';
 import { RedisCluster } from '../../../support/servers/redis-cluster.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
-import { everyThird } from '../../../support/rounds.js';
+import { thirdInQuickRun } from '../../../support/rounds.js';
 
 const driver = ioredis6 as unknown as Ioredis;
 
@@ -22,7 +22,7 @@ describe('ioredis 6', () => {
     return {
       open: () => openRedis({ url: server.url }, driver),
       close: () => Promise.resolve(),
-      residue: async () => (await leftovers(server)).length,
+      residue: async () => (await listLeftoverKeys(server)).length,
     };
   });
 
@@ -33,9 +33,9 @@ describe('ioredis 6', () => {
       return {
         open: () => openRedis({ url: cluster.url, keyOf: (key) => `lock:${encodeURIComponent(key)}` }, driver),
         close: () => Promise.resolve(),
-        residue: async () => (await Promise.all(cluster.nodes.map(leftovers))).flat().length,
+        residue: async () => (await Promise.all(cluster.nodes.map(listLeftoverKeys))).flat().length,
       };
     },
-    everyThird(2),
+    thirdInQuickRun(2),
   );
 });

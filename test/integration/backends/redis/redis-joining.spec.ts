@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { redis } from '../../../../lib/backends/redis/index.js';
 import { type Hold, isBusy } from '../../../../lib/core/contract/backend.js';
-import { RedisStage } from '../../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../../support/stages/redis.stage.js';
 
 describe('redis: joining a shared hold', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
 
   beforeAll(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
   }, 120_000);
   afterAll(() => fixture.stop());
 

@@ -1,6 +1,6 @@
-import { askUntil } from '../../../support/timing/ask-until.js';
+import { pollUntil } from '../../../support/timing/ask-until.js';
 import { monitorRedis } from '../../../support/clients/monitor-redis.js';
-import { RedisStage } from '../../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../../support/stages/redis.stage.js';
 
 const DAY_MS = 86_400_000;
 const OPTIONS = { lease: 3_000, wait: 10_000 };
@@ -12,10 +12,10 @@ interface ScriptCall {
 }
 
 describe('redis: the keys of a lock', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
 
   beforeEach(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
   }, 120_000);
 
   afterEach(() => fixture.stop());
@@ -57,7 +57,7 @@ describe('redis: the keys of a lock', () => {
   it('R16: only the token floor remains after a lock is released, and it expires after a day', async () => {
     await exerciseAllPaths();
     // The record of the last gap expires on its own.
-    await askUntil('only the token floor remains', async () => (await fixture.leftovers()).length === 0);
+    await pollUntil('only the token floor remains', async () => (await fixture.leftoverKeys()).length === 0);
     const [floor = '', ...more] = await fixture.admin.keys('*');
     expect([floor, more]).toEqual(['nestjs-locked:floor{lock:order}', []]);
     const ttlMs = await fixture.admin.pttl(floor);

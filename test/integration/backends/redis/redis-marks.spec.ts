@@ -2,18 +2,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { redis } from '../../../../lib/backends/redis/index.js';
 import { isBusy, type LockBackend } from '../../../../lib/core/contract/backend.js';
 import type { MarkStore } from '../../../../lib/core/contract/marks.js';
-import { RedisStage } from '../../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../../support/stages/redis.stage.js';
 
 const LEASE_MS = 200;
 const MARK = 'nestjs-locked:mark{lock:order}';
 
 describe('redis: the mark of a key', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
   let backend: LockBackend;
   let marks: MarkStore;
 
   beforeAll(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
     backend = redis({ url: fixture.server.url });
     marks = backend.marks!;
   }, 120_000);

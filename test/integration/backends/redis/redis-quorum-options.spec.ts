@@ -2,8 +2,8 @@ import { Redis } from 'ioredis';
 import { redisQuorum, type RedisQuorumOptions } from '../../../../lib/backends/redis/index.js';
 import { isBusy } from '../../../../lib/core/contract/backend.js';
 import { LockOptionsError } from '../../../../lib/core/contract/errors.js';
-import { askUntil } from '../../../support/timing/ask-until.js';
-import { QuorumStage } from '../../../support/stages/quorum-stage.js';
+import { pollUntil } from '../../../support/timing/ask-until.js';
+import { QuorumFixture } from '../../../support/stages/quorum-stage.js';
 
 const server = (port: number) => ({ url: `redis://user:canary@127.0.0.1:${String(port)}` });
 const THREE_SERVERS = [server(1), server(2), server(3)];
@@ -38,7 +38,7 @@ describe('redisQuorum', () => {
   });
 
   it('warns about a server that may evict locks, and identifies it', async () => {
-    const fixture = await QuorumStage.open();
+    const fixture = await QuorumFixture.open();
     const warnings: string[] = [];
     const quorum = redisQuorum(
       fixture.servers.map(({ url }) => ({ url })),
@@ -49,7 +49,7 @@ describe('redisQuorum', () => {
       await second?.administer((redis) => redis.config('SET', 'maxmemory-policy', 'allkeys-lru'));
       await second?.administer((redis) => redis.config('SET', 'maxmemory', '100mb'));
       await quorum.ping();
-      await askUntil('the warning', () => Promise.resolve(warnings.length > 0));
+      await pollUntil('the warning', () => Promise.resolve(warnings.length > 0));
       await quorum.ping();
       expect(warnings).toEqual([expect.stringMatching(/^node 2 \(127\.0\.0\.1:\d+\): .*allkeys-lru/)]);
     } finally {
@@ -59,7 +59,7 @@ describe('redisQuorum', () => {
   });
 
   it("uses the user's clients and `keyOf`, and leaves the clients open and unchanged", async () => {
-    const fixture = await QuorumStage.open();
+    const fixture = await QuorumFixture.open();
     const clients = fixture.servers.map(({ url }) => new Redis(url));
     try {
       const listeners = () => clients.map((client) => client.eventNames().map((name) => client.listenerCount(name)));
@@ -69,7 +69,7 @@ describe('redisQuorum', () => {
         clients.map((client) => ({ client })),
         { keyOf: (key) => `lock:mine:${key}` },
       );
-      expect(isBusy(await fixture.ask(quorum, { key: 'k' }))).toBe(false);
+      expect(isBusy(await fixture.tryAcquire(quorum, { key: 'k' }))).toBe(false);
       expect(await clients[0]?.get('lock:mine:k')).toMatch(/^\d+\.5\./);
       await quorum.close?.();
       expect(listeners()).toEqual(before);

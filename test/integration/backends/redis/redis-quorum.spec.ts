@@ -1,7 +1,7 @@
 import { redisQuorum } from '../../../../lib/backends/redis/index.js';
 import { LockBackendError } from '../../../../lib/core/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
-import { AT_ONCE } from '../../../support/rounds.js';
+import { CONCURRENT_RUNNER } from '../../../support/rounds.js';
 import { RedisPool } from '../../../support/servers/redis-pool.js';
 import type { RedisServer } from '../../../support/servers/redis-server.js';
 import { retryOnStall, TimingFailure } from '../../../support/timing/retry-on-stall.js';
@@ -17,17 +17,17 @@ afterAll(() => pool.stop());
 describeLockBackend(
   'redis quorum',
   async () => {
-    const servers = await Promise.all([pool.take(), pool.take(), pool.take()]);
+    const servers = await Promise.all([pool.acquire(), pool.acquire(), pool.acquire()]);
     return {
       leaseMs: LEASE_MS,
       open: () => redisQuorum(servers.map(({ url }) => ({ url }))),
       close: async () => {
-        await Promise.all(servers.map((server) => pool.giveBack(server)));
+        await Promise.all(servers.map((server) => pool.release(server)));
       },
       residue: async () => (await Promise.all(servers.map(countLeftoverKeys))).reduce((a, b) => a + b),
     };
   },
-  { ...AT_ONCE, it: (name, rule) => AT_ONCE.it(name, () => retryTimeouts(rule)) },
+  { ...CONCURRENT_RUNNER, it: (name, rule) => CONCURRENT_RUNNER.it(name, () => retryTimeouts(rule)) },
 );
 
 /** The quorum reports late replies as a transient error. */

@@ -1,7 +1,7 @@
 import { redis } from '../../../../lib/backends/redis/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
-import { leftovers } from '../../../support/clients/leftovers.js';
-import { everyThird } from '../../../support/rounds.js';
+import { listLeftoverKeys } from '../../../support/clients/leftovers.js';
+import { thirdInQuickRun } from '../../../support/rounds.js';
 import { RedisSentinel } from '../../../support/servers/redis-sentinel.js';
 
 describe('redis through Sentinel', () => {
@@ -20,9 +20,9 @@ describe('redis through Sentinel', () => {
       return {
         open: () => redis({ url: sentinel.url }),
         close: () => Promise.resolve(),
-        residue: async () => (await leftovers(master)).length,
+        residue: async () => (await listLeftoverKeys(master)).length,
       };
     },
-    everyThird(0),
+    thirdInQuickRun(0),
   );
 });

@@ -1,11 +1,11 @@
 import { jest } from '@jest/globals';
-import { RedisStage } from '../../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../../support/stages/redis.stage.js';
 
 describe('redis: the privilege to subscribe', () => {
-  let fixture: RedisStage;
+  let fixture: RedisFixture;
 
   beforeAll(async () => {
-    fixture = await RedisStage.start();
+    fixture = await RedisFixture.start();
   }, 120_000);
   afterAll(() => fixture.stop());
 
@@ -18,7 +18,7 @@ describe('redis: the privilege to subscribe', () => {
     await fixture.untilQueued('order', 1);
     await fixture.admin.call('ACL', 'SETUSER', username, '&nestjs-locked:wake:*');
     await fixture.admin.call('CLIENT', 'KILL', 'USER', username);
-    await fixture.untilHeard('order');
+    await fixture.untilWaitersSubscribed('order');
     await lease.release();
     await (await waiting).release();
     warnings.mockRestore();

@@ -1,7 +1,7 @@
 import { redis } from '../../../../lib/backends/redis/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { RedisPool } from '../../../support/servers/redis-pool.js';
-import { AT_ONCE } from '../../../support/rounds.js';
+import { CONCURRENT_RUNNER } from '../../../support/rounds.js';
 
 const servers = new RedisPool();
 afterAll(() => servers.stop());
@@ -9,15 +9,15 @@ afterAll(() => servers.stop());
 describeLockBackend(
   'redis, minimal privileges',
   async () => {
-    const server = await servers.take();
+    const server = await servers.acquire();
     return {
       open: () => redis({ url: server.url }),
-      close: () => servers.giveBack(server),
+      close: () => servers.release(server),
       residue: () =>
         server.administer(async (admin) => (await admin.keys('*')).filter((key) => !key.includes(':floor')).length),
     };
   },
-  AT_ONCE,
+  CONCURRENT_RUNNER,
 );
 
 it('supports marks', () => {

@@ -4,7 +4,7 @@ import { mysql } from '../../../../lib/backends/sql/mysql/index.js';
 import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statements.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { startMysql } from '../../../support/servers/mysql-server.js';
-import { AT_ONCE } from '../../../support/rounds.js';
+import { CONCURRENT_RUNNER } from '../../../support/rounds.js';
 import type { Server } from '../../../support/servers/start-server.js';
 
 /** The other specs run on MariaDB, which accepts some SQL that MySQL rejects. */
@@ -50,6 +50,6 @@ describe('MySQL 8', () => {
       const options = { url: server.url, table: `locks_${tables++}`, createTable: true };
       return Promise.resolve({ open: () => mysql(options), close: () => Promise.resolve() });
     },
-    AT_ONCE,
+    CONCURRENT_RUNNER,
   );
 });

@@ -1,7 +1,7 @@
 import { isGrant } from '../../../../lib/backends/sql/table/lock-table.js';
 import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statements.js';
 import { toShortName } from '../../../../lib/backends/sql/mysql/owner-column.js';
-import { SqlStage } from '../../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../../support/stages/sql.stage.js';
 
 const LEASE_MS = 10_000;
 const HOUR_MS = 3_600_000;
@@ -12,10 +12,10 @@ const PARAMS = { key: 'k', name: NAME, entry: `${NAME}|`, turns: 1, leaseMs: LEA
 /** A statement's clock is fixed when it starts. If it then waits for the table, later statements can finish first. */
 describe('mariadb: delayed statements', () => {
   const { acquire, renew } = mysqlStatements('nestjs_locked', 'nestjs_locked_marks');
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start('mariadb');
+    fixture = await SqlFixture.start('mariadb');
   }, 120_000);
 
   beforeEach(async () => {

@@ -1,10 +1,10 @@
-import { SqlStage } from '../../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../../support/stages/sql.stage.js';
 
 describe('mariadb: an uncontended key', () => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start('mariadb');
+    fixture = await SqlFixture.start('mariadb');
   }, 120_000);
   afterAll(() => fixture.stop());
 

@@ -3,9 +3,9 @@ import { isGrant, type LockTable } from '../../../../lib/backends/sql/table/lock
 import { PreparedStatements } from '../../../../lib/backends/sql/postgres/postgres.pool.js';
 import { postgresStatements } from '../../../../lib/backends/sql/postgres/postgres.statements.js';
 import { systemClock } from '../../../../lib/core/util/clock.js';
-import { askUntil } from '../../../support/timing/ask-until.js';
+import { pollUntil } from '../../../support/timing/ask-until.js';
 import { withSql } from '../../../support/clients/with-sql.js';
-import { SqlStage } from '../../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../../support/stages/sql.stage.js';
 
 const LEASE_MS = 60_000;
 const WAIT_MARKER = { ttlMs: LEASE_MS, refreshBelowMs: LEASE_MS };
@@ -14,13 +14,13 @@ const FUTURE_TOKEN = 9_100_000_000_000_001n;
 const STATEMENTS = Object.entries(postgresStatements('"nestjs_locked"', true));
 
 describe('postgres: short statements for an uncontended key', () => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
   let table: LockTable;
   let other: LockTable;
   let now: number;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start('postgres');
+    fixture = await SqlFixture.start('postgres');
   }, 120_000);
   beforeEach(async () => {
     [table, other] = await Promise.all([fixture.table(), fixture.table()]);
@@ -80,7 +80,7 @@ describe('postgres: short statements for an uncontended key', () => {
       await contender('BEGIN');
       await contender(`INSERT INTO nestjs_locked VALUES ('k', 'bob|', 1, 1, ${Date.now() + LEASE_MS}, 0)`);
       const taken = take();
-      await askUntil(
+      await pollUntil(
         'the statement waits for the row',
         async () => (await fixture.count('NOT granted', 'pg_locks')) > 0,
       );

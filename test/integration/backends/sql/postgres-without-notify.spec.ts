@@ -1,4 +1,4 @@
-import { SqlStage } from '../../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../../support/stages/sql.stage.js';
 
 /** The cases in which pg_notify is unavailable, with the SQL that sets up and reverts each. */
 const CASES: readonly (readonly [string, setUp: string, revert: string])[] = [
@@ -15,10 +15,10 @@ const CASES: readonly (readonly [string, setUp: string, revert: string])[] = [
 ];
 
 describe('postgres: a server without pg_notify', () => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start('postgres');
+    fixture = await SqlFixture.start('postgres');
   }, 120_000);
 
   afterAll(() => fixture.stop());
@@ -31,7 +31,7 @@ describe('postgres: a server without pg_notify', () => {
       const [holder, waiter] = [fixture.locker(options), fixture.locker({ ...options, listen: false })];
       const lease = await holder.acquire(key, { lease: 30_000 });
       const waiting = waiter.acquire(key, { wait: 10_000 });
-      await fixture.untilAwaited(key);
+      await fixture.untilHasWaiter(key);
       expect(await lease.release()).toEqual({ released: true });
       expect(await (await waiting).release()).toEqual({ released: true });
       // Only the holder warns, because the waiter has chosen polling with `listen: false`.

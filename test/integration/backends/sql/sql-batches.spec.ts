@@ -2,7 +2,7 @@ import { DataSource } from 'typeorm';
 import { type Grant, isGrant, type LockTable } from '../../../../lib/backends/sql/table/lock-table.js';
 import type { SqlOptions } from '../../../support/servers/sql-engines.js';
 import { withSql } from '../../../support/clients/with-sql.js';
-import { type Engine, SqlStage } from '../../../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../../../support/stages/sql.stage.js';
 
 const LEASE_MS = 60_000;
 const TURNS = 10;
@@ -24,11 +24,11 @@ const SERVERS: [string, Engine, SqlOptions][] = [
 describe.each(SERVERS)('%s: batching of keys that wait for a connection', (_, engine, options) => {
   /** The first token of each grant, by owner and key. */
   const firstTokens = new Map<string, bigint>();
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
   let table: LockTable;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start(engine, options);
+    fixture = await SqlFixture.start(engine, options);
   }, 120_000);
   beforeEach(async () => {
     table = await fixture.table();
@@ -77,7 +77,7 @@ describe.each(SERVERS)('%s: batching of keys that wait for a connection', (_, en
       const before = await countWrites();
       expect(await runBatched<unknown>(operation, () => keys.map((key) => operation(key)))).not.toContain(undefined);
       expect((await countWrites()) - before).toBeLessThan(keys.length);
-      expect(await fixture.held()).toBe(operation === take ? FILLER_KEYS.length + keys.length : 0);
+      expect(await fixture.countHeld()).toBe(operation === take ? FILLER_KEYS.length + keys.length : 0);
     }
   });
 
@@ -172,10 +172,10 @@ describe.each(SERVERS)('%s: batching of keys that wait for a connection', (_, en
       dropBatchReply(),
       Promise.all(FILLER_KEYS.map((key) => locker.acquire(key))),
     ]);
-    expect(await fixture.held()).toBe(FILLER_KEYS.length);
+    expect(await fixture.countHeld()).toBe(FILLER_KEYS.length);
     const [, results] = await Promise.all([dropBatchReply(), Promise.all(leases.map((lease) => lease.release()))]);
     expect(results).toEqual(FILLER_KEYS.map(() => ({ released: true })));
-    expect(await fixture.held()).toBe(0);
+    expect(await fixture.countHeld()).toBe(0);
   });
 
   it('does not delay other keys while a transaction locks one row', async () => {
@@ -197,7 +197,7 @@ describe.each(SERVERS)('%s: batching of keys that wait for a connection', (_, en
     await fixture.sql(`ALTER TABLE nestjs_locked ADD CHECK (name <> 'refused')`);
     const results = await runBatched(take, () => [take('refused').catch((error: unknown) => error)]);
     expect(results).toMatchObject([engine === 'postgres' ? { code: '23514' } : { sqlState: '23000' }]);
-    expect(await fixture.held()).toBe(FILLER_KEYS.length);
+    expect(await fixture.countHeld()).toBe(FILLER_KEYS.length);
   });
 
   it('grants each key exactly once when two clients request the same new keys in opposite order', async () => {
@@ -223,7 +223,7 @@ it.each([
 ])(
   'mariadb: does not batch if the server %s',
   async (_, config) => {
-    const fixture = await SqlStage.start('mariadb', { config });
+    const fixture = await SqlFixture.start('mariadb', { config });
     try {
       const locker = fixture.locker();
       await Promise.all(FILLER_KEYS.map((key) => locker.using(key, () => undefined)));
@@ -239,7 +239,7 @@ it.each([
 );
 
 it("mariadb: ignores the application's `typeCast` and `nestTables` options", async () => {
-  const fixture = await SqlStage.start('mariadb');
+  const fixture = await SqlFixture.start('mariadb');
   try {
     const typeCast = (_: unknown, read: () => unknown): unknown => {
       const value = read();

@@ -9,7 +9,7 @@ import { sqliteDriver } from '../../../support/clients/sqlite-engines.js';
 describe('the marks table', () => {
   let file: LockFile;
   beforeEach(async () => {
-    file = await LockFile.make();
+    file = await LockFile.create();
   });
   afterEach(() => file.remove());
 

@@ -8,14 +8,14 @@ import {
   type TypeOrmOptions,
 } from '../../../../lib/backends/typeorm/index.js';
 import { Locker } from '../../../../lib/core/index.js';
-import { granted, request } from '../../../support/stages/sqlite.lock-file.js';
-import { type Engine, SqlStage } from '../../../support/stages/sql.stage.js';
+import { acquireOrFail, createAcquireRequest } from '../../../support/stages/sqlite.lock-file.js';
+import { type Engine, SqlFixture } from '../../../support/stages/sql.stage.js';
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => {
-  let fixture: SqlStage;
+  let fixture: SqlFixture;
 
   beforeAll(async () => {
-    fixture = await SqlStage.start(engine);
+    fixture = await SqlFixture.start(engine);
   }, 120_000);
 
   afterAll(() => fixture.stop());
@@ -41,10 +41,10 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => 
     const connection = { type: engine, host, port: Number(port), username, password, database: 'locked' } as const;
     const dataSource = new DataSource(toDataSourceOptions(url));
     await withBackend({ url }, async (one) => {
-      const hold = await granted(one, { key: 'same' });
+      const hold = await acquireOrFail(one, { key: 'same' });
       for (const other of [{ connection }, { dataSource }, { connection: { type: engine, url } as never }]) {
         await withBackend(other, async (two) => {
-          expect(await two.acquire(request({ key: 'same' }))).toMatchObject({ busy: true });
+          expect(await two.acquire(createAcquireRequest({ key: 'same' }))).toMatchObject({ busy: true });
         });
       }
       expect(await hold.release({ used: 1 })).toBe(true);
@@ -60,7 +60,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => 
     const work = dataSource.transaction(async (manager) => {
       await manager.query('SELECT 1');
       const lease = await locker.acquire('nested');
-      expect(await fixture.tokenOf('nested')).toBe(lease.token);
+      expect(await fixture.getToken('nested')).toBe(lease.token);
       await lease.release();
       throw new Error('roll back');
     });
@@ -87,7 +87,9 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => 
     );
     const withCreateTable = { url: fixture.server.adminUrl, table: 'other_locks', createTable: true };
     await Promise.all(
-      [1, 2, 3].map(() => withBackend(withCreateTable, (backend) => granted(backend, { key: String(Math.random()) }))),
+      [1, 2, 3].map(() =>
+        withBackend(withCreateTable, (backend) => acquireOrFail(backend, { key: String(Math.random()) })),
+      ),
     );
     await withBackend({ url: fixture.server.adminUrl, table: 'other_locks' }, (backend) => backend.ping());
     // The CREATE privilege is not needed if the table exists.
@@ -144,7 +146,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => 
       await dataSource.runMigrations();
       expect((await dataSource.driver.createSchemaBuilder().log()).upQueries).toEqual([]);
       await withBackend({ dataSource }, async (backend) => {
-        const hold = await granted(backend, { key: 'migrated' });
+        const hold = await acquireOrFail(backend, { key: 'migrated' });
         const row = await dataSource.getRepository(lockEntity(engine)).findOneByOrFail({});
         expect(BigInt(row.firstToken)).toBe(hold.first);
         expect(String(row.name)).toBe('migrated');
@@ -197,13 +199,13 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => 
 
 describe('mariadb: charsets', () => {
   it("treats a key as the same bytes regardless of the connection's charset", async () => {
-    const fixture = await SqlStage.start('mariadb');
+    const fixture = await SqlFixture.start('mariadb');
     try {
       const { hostname: host, port, username, password } = new URL(fixture.server.url);
       const connection = { type: 'mariadb', host, port: Number(port), username, password, database: 'locked' } as const;
       const [one, two] = [typeorm({ connection }), typeorm({ connection: { ...connection, charset: 'latin1' } })];
-      await granted(one, { key: 'café' });
-      expect(await two.acquire(request({ key: 'café' }))).toMatchObject({ busy: true });
+      await acquireOrFail(one, { key: 'café' });
+      expect(await two.acquire(createAcquireRequest({ key: 'café' }))).toMatchObject({ busy: true });
       for (const backend of [one, two]) await backend.close?.();
     } finally {
       await fixture.stop();
@@ -213,7 +215,7 @@ describe('mariadb: charsets', () => {
 
 describe('postgres: schemas', () => {
   it("uses the `schema` option, or else the DataSource's schema", async () => {
-    const fixture = await SqlStage.start('postgres');
+    const fixture = await SqlFixture.start('postgres');
     try {
       await fixture.sql('CREATE SCHEMA shop');
       const { adminUrl: url } = fixture.server;
@@ -224,7 +226,7 @@ describe('postgres: schemas', () => {
       ];
       for (const backendOptions of options) {
         const backend = typeorm(backendOptions);
-        const hold = await granted(backend);
+        const hold = await acquireOrFail(backend);
         expect(await fixture.sql('SELECT owner FROM shop.nestjs_locked WHERE owner IS NOT NULL')).toHaveLength(1);
         await hold.release({ used: 1 });
         await backend.close?.();

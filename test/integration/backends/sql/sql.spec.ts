@@ -1,14 +1,14 @@
 import { describeLockBackend } from '../../../../lib/testing/index.js';
-import { AT_ONCE } from '../../../support/rounds.js';
-import { type Engine, SqlStage } from '../../../support/stages/sql.stage.js';
+import { CONCURRENT_RUNNER } from '../../../support/rounds.js';
+import { type Engine, SqlFixture } from '../../../support/stages/sql.stage.js';
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s', (engine) => {
-  let database: SqlStage;
+  let database: SqlFixture;
 
   beforeAll(async () => {
-    database = await SqlStage.start(engine);
+    database = await SqlFixture.start(engine);
   }, 120_000);
   afterAll(() => database.stop());
 
-  describeLockBackend(engine, () => database.fixture(), AT_ONCE);
+  describeLockBackend(engine, () => database.createConformanceFixture(), CONCURRENT_RUNNER);
 });

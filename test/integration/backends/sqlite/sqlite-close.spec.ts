@@ -1,13 +1,13 @@
 import type { LockBackend } from '../../../../lib/core/contract/backend.js';
 import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
-import { granted, LockFile, request } from '../../../support/stages/sqlite.lock-file.js';
+import { acquireOrFail, LockFile, createAcquireRequest } from '../../../support/stages/sqlite.lock-file.js';
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: close()', (engine) => {
   let file: LockFile;
   let backend: LockBackend;
 
   beforeEach(async () => {
-    file = await LockFile.make({ engine });
+    file = await LockFile.create({ engine });
     backend = file.open();
   });
 
@@ -18,12 +18,12 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: close()', (engine) => {
     const otherConnection = file.connect();
     try {
       otherConnection.exec('BEGIN IMMEDIATE');
-      const acquiring = backend.acquire(request());
+      const acquiring = backend.acquire(createAcquireRequest());
       await backend.close?.();
       otherConnection.exec('ROLLBACK');
       await expect(acquiring).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied' });
       // A later call reopens the file and finds the key free.
-      await granted(backend);
+      await acquireOrFail(backend);
     } finally {
       otherConnection.close();
     }
@@ -31,7 +31,7 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: close()', (engine) => {
 
   it('rejects a call that is waiting for the file to open', async () => {
     // oxlint-disable-next-line jest/valid-expect -- awaited below
-    const acquiring = expect(backend.acquire(request())).rejects.toMatchObject({ outcome: 'not-applied' });
+    const acquiring = expect(backend.acquire(createAcquireRequest())).rejects.toMatchObject({ outcome: 'not-applied' });
     await backend.close?.();
     await acquiring;
   });

@@ -1,6 +1,6 @@
 import { EDGE_CASE_KEYS } from '../../../../lib/testing/conformance/edge-case-keys.js';
 import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
-import { LockFile, granted, request } from '../../../support/stages/sqlite.lock-file.js';
+import { LockFile, acquireOrFail, createAcquireRequest } from '../../../support/stages/sqlite.lock-file.js';
 
 const COUNT = 10_000;
 
@@ -21,13 +21,13 @@ function generateKeys(): string[] {
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: edge-case keys', (engine) => {
   it(`stores ${COUNT} keys without a collision`, async () => {
-    const file = await LockFile.make({ engine });
+    const file = await LockFile.create({ engine });
     const [one, two] = [file.open(), file.open()];
     const keys = generateKeys();
-    for (const key of keys) await granted(one, { key });
+    for (const key of keys) await acquireOrFail(one, { key });
     expect(file.count('owner IS NOT NULL')).toBe(COUNT);
     expect(new Set(file.rows('SELECT name FROM nestjs_locked').flat())).toEqual(new Set(keys));
-    for (const key of keys) expect(await two.acquire(request({ key }))).toMatchObject({ busy: true });
+    for (const key of keys) expect(await two.acquire(createAcquireRequest({ key }))).toMatchObject({ busy: true });
     await file.remove();
   }, 60_000);
 });

@@ -9,7 +9,7 @@ import {
   typeorm,
 } from '../../../../lib/backends/typeorm/index.js';
 import { SQLITE_DRIVER_NAMES, SQLITE_ENGINES, sqliteDriver } from '../../../support/clients/sqlite-engines.js';
-import { LockFile, granted, request } from '../../../support/stages/sqlite.lock-file.js';
+import { LockFile, acquireOrFail, createAcquireRequest } from '../../../support/stages/sqlite.lock-file.js';
 
 describe('sqlite: options', () => {
   const invalidCases: [description: string, create: () => unknown, option: string, message: RegExp][] = [
@@ -97,15 +97,16 @@ describe('sqlite: options', () => {
   );
 
   it('accepts relative and absolute URLs, `table` and `synchronous`', async () => {
-    const file = await LockFile.make();
+    const file = await LockFile.create();
     const backends = [
       typeorm({ url: `sqlite:${file.path}?table=own&synchronous=full` }),
       typeorm({ url: `sqlite://${file.path}`, table: 'own' }),
       typeorm({ url: `sqlite:${relative(process.cwd(), file.path)}`, table: 'own' }),
       sqlite({ file: file.path, table: 'own' }),
     ];
-    await granted(backends[0]!);
-    for (const other of backends.slice(1)) expect(await other.acquire(request())).toMatchObject({ busy: true });
+    await acquireOrFail(backends[0]!);
+    for (const other of backends.slice(1))
+      expect(await other.acquire(createAcquireRequest())).toMatchObject({ busy: true });
     for (const backend of backends) await backend.close?.();
     await file.remove();
   });
@@ -115,7 +116,7 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: an unusable file', (engine) => {
   let file: LockFile;
 
   beforeEach(async () => {
-    file = await LockFile.make({ engine });
+    file = await LockFile.create({ engine });
   });
 
   afterEach(() => file.remove());
@@ -133,15 +134,19 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: an unusable file', (engine) => {
   ];
 
   it.each(unusableFiles)('reports %s as a permanent error that was not applied', async (_case, arrange, message) => {
-    const backend = file.at(await arrange());
+    const backend = file.openAt(await arrange());
     const expected = { code: 'LOCK_BACKEND', outcome: 'not-applied', transient: false };
     await expect(backend.ping()).rejects.toMatchObject({ ...expected, message: expect.stringMatching(message) });
-    await expect(backend.acquire(request())).rejects.toMatchObject({ ...expected, key: 'order', backend: 'sqlite' });
+    await expect(backend.acquire(createAcquireRequest())).rejects.toMatchObject({
+      ...expected,
+      key: 'order',
+      backend: 'sqlite',
+    });
     await backend.close?.();
   });
 
   it('does not create a missing folder', async () => {
-    const backend = file.at(join(file.folder, 'no', 'locks.db'));
+    const backend = file.openAt(join(file.folder, 'no', 'locks.db'));
     await expect(backend.ping()).rejects.toThrow(/folder of the lock file does not exist/);
     await mkdir(join(file.folder, 'no'));
     await backend.ping();
@@ -151,7 +156,7 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: an unusable file', (engine) => {
   it('throws if rows cannot be written', async () => {
     await file.open().ping();
     file.execute("CREATE TRIGGER full BEFORE INSERT ON nestjs_locked BEGIN SELECT RAISE(ABORT, 'no'); END");
-    await expect(file.open().acquire(request())).rejects.toMatchObject({
+    await expect(file.open().acquire(createAcquireRequest())).rejects.toMatchObject({
       code: 'LOCK_BACKEND',
       outcome: 'not-applied',
     });
@@ -181,7 +186,7 @@ describe.each(SQLITE_DRIVER_NAMES)("sqlite on %s: the application's own DataSour
   let file: LockFile;
 
   beforeEach(async () => {
-    file = await LockFile.make({ engine });
+    file = await LockFile.create({ engine });
   });
 
   afterEach(() => file.remove());
@@ -193,7 +198,7 @@ describe.each(SQLITE_DRIVER_NAMES)("sqlite on %s: the application's own DataSour
     await backend.ping();
     const hold = await dataSource.transaction(async (manager) => {
       await manager.query('SELECT 1');
-      return await granted(backend);
+      return await acquireOrFail(backend);
     });
     const rolledBack = dataSource.transaction(async (manager) => {
       await manager.query('SELECT count(*) FROM app_locks');
@@ -220,7 +225,7 @@ describe.each(SQLITE_DRIVER_NAMES)("sqlite on %s: the application's own DataSour
     await dataSource.runMigrations();
     expect((await dataSource.driver.createSchemaBuilder().log()).upQueries).toEqual([]);
 
-    const hold = await granted(file.open());
+    const hold = await acquireOrFail(file.open());
     const row = await dataSource.getRepository(lockEntity('better-sqlite3')).findOneByOrFail({ name: 'order' });
     expect(BigInt(row.firstToken)).toBe(hold.first);
 

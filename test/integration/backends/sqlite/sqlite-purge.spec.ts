@@ -1,13 +1,13 @@
 import { jest } from '@jest/globals';
 import { PurgeScheduler } from '../../../../lib/backends/sql/purge-scheduler.js';
 import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
-import { LockFile, granted } from '../../../support/stages/sqlite.lock-file.js';
+import { LockFile, acquireOrFail } from '../../../support/stages/sqlite.lock-file.js';
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: idle rows', (engine) => {
   let file: LockFile;
 
   beforeEach(async () => {
-    file = await LockFile.make({ engine });
+    file = await LockFile.create({ engine });
   });
 
   afterEach(async () => {
@@ -16,10 +16,10 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: idle rows', (engine) => {
 
   it('R16: are purged in slices after a day, while held, reserved and recent rows remain', async () => {
     const backend = file.open();
-    for (let i = 0; i < 450; i++) await (await granted(backend, { key: `idle ${i}` })).release({ used: 1 });
-    await granted(backend, { key: 'held' });
-    await (await granted(backend, { key: 'kept' })).release({ used: 1, keepMs: 60_000 });
-    await (await granted(backend, { key: 'young' })).release({ used: 1 });
+    for (let i = 0; i < 450; i++) await (await acquireOrFail(backend, { key: `idle ${i}` })).release({ used: 1 });
+    await acquireOrFail(backend, { key: 'held' });
+    await (await acquireOrFail(backend, { key: 'kept' })).release({ used: 1, keepMs: 60_000 });
+    await (await acquireOrFail(backend, { key: 'young' })).release({ used: 1 });
     file.execute("UPDATE nestjs_locked SET last_token = last_token - 86400e6 - 1e6 WHERE name <> 'young'");
 
     const table = await file.table();

@@ -4,7 +4,7 @@ import { LockFile } from '../../../support/stages/sqlite.lock-file.js';
 
 describe.each(SQLITE_ENGINES)('on %s', (engine) => {
   describeLockBackend('sqlite', async () => {
-    const file = await LockFile.make({ engine });
+    const file = await LockFile.create({ engine });
     return {
       open: () => file.open(),
       close: () => file.remove(),

@@ -8,9 +8,9 @@ import {
   isBusy,
   type LockBackend,
 } from '../../../../lib/core/contract/backend.js';
-import { askUntil } from '../../../support/timing/ask-until.js';
+import { pollUntil } from '../../../support/timing/ask-until.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
-import { handshakesOf } from '../../../support/proxy/zookeeper-messages.js';
+import { countHandshakes } from '../../../support/proxy/zookeeper-messages.js';
 import { ZookeeperServer } from '../../../support/servers/zookeeper-server.js';
 
 let key: string;
@@ -35,7 +35,7 @@ describe('zookeeper: close()', () => {
   beforeEach(async () => {
     key = randomUUID();
     proxy = await TcpProxy.start(server.url);
-    handshakes = handshakesOf(proxy);
+    handshakes = countHandshakes(proxy);
     other = zookeeper({ url: `${server.url}?session=2s` });
   });
 
@@ -77,7 +77,7 @@ describe('zookeeper: close()', () => {
       const backend = zookeeper({ url: `${proxy.url}?session=2s` });
       const acquiring = backend.acquire(request()).then(isBusy, () => undefined);
       if (when === 'in the next tick') await setImmediate();
-      if (when === 'while connecting') await askUntil('the handshake starts', () => Promise.resolve(handshakes() > 0));
+      if (when === 'while connecting') await pollUntil('the handshake starts', () => Promise.resolve(handshakes() > 0));
       await backend.close?.();
       await acquiring;
       expect(isBusy(await other.acquire(request()))).toBe(false);

@@ -3,11 +3,11 @@ import client from 'node-zookeeper-client';
 import { openZookeeper } from '../../../../lib/backends/zookeeper/zookeeper.options.js';
 import type { LockBackend } from '../../../../lib/core/contract/backend.js';
 import { Locker } from '../../../../lib/core/index.js';
-import { askUntil } from '../../../support/timing/ask-until.js';
+import { pollUntil } from '../../../support/timing/ask-until.js';
 import { listenForWarnings } from '../../../unit/core/support/stage.js';
 import { ZookeeperAdmin } from '../../../support/clients/zookeeper-admin.js';
-import { answerWith } from '../../../support/proxy/zookeeper-messages.js';
-import { ZookeeperStage } from '../../../support/stages/zookeeper.stage.js';
+import { injectError } from '../../../support/proxy/zookeeper-messages.js';
+import { ZookeeperFixture } from '../../../support/stages/zookeeper.stage.js';
 
 const SESSION_MS = 2_000;
 const UNIMPLEMENTED = -6;
@@ -15,11 +15,11 @@ const UNIMPLEMENTED = -6;
 const RECLAIM_MS = 10_000;
 
 describe('zookeeper: znodes and sessions on the server', () => {
-  let fixture: ZookeeperStage;
+  let fixture: ZookeeperFixture;
   let key: string;
 
   beforeAll(async () => {
-    fixture = await ZookeeperStage.start(SESSION_MS, { maxSessionTimeout: '4000' });
+    fixture = await ZookeeperFixture.start(SESSION_MS, { maxSessionTimeout: '4000' });
   }, 120_000);
   beforeEach(() => {
     key = randomUUID();
@@ -31,7 +31,7 @@ describe('zookeeper: znodes and sessions on the server', () => {
     const [ownNode, ...others] = await fixture.queue(key);
     expect(others).toEqual([]);
     expect(ownNode).toMatch(new RegExp(`^/locks/${key}/_c_[0-9a-f-]{36}-lock-\\d{10}$`));
-    expect(lease.token).toBe((await fixture.admin.czxidOf(ownNode as string)) << 12n);
+    expect(lease.token).toBe((await fixture.admin.getCzxid(ownNode as string)) << 12n);
     await lease.release();
     expect(await fixture.queue(key)).toEqual([]);
   });
@@ -63,7 +63,7 @@ describe('zookeeper: znodes and sessions on the server', () => {
   it("recreates a key's node after the server has removed it as unused", async () => {
     const locker = fixture.locker();
     const { token } = await locker.using(key, (lease) => Promise.resolve(lease));
-    await askUntil(
+    await pollUntil(
       'the server has removed the node',
       async () => !(await fixture.admin.children('/locks')).includes(key),
       RECLAIM_MS,
@@ -78,16 +78,16 @@ describe('zookeeper: znodes and sessions on the server', () => {
     const lease = await locker.acquire(key);
     expect(await fixture.admin.children('/locks')).toContain(key);
     await lease.release();
-    await askUntil('the node is removed', async () => !(await fixture.admin.children('/locks')).includes(key));
+    await pollUntil('the node is removed', async () => !(await fixture.admin.children('/locks')).includes(key));
   });
 
   it("tries a container only once if the server lacks support, and then removes a key's node on the last release", async () => {
     const proxy = await fixture.proxy();
-    const countRequests = answerWith(proxy, 'createContainer', UNIMPLEMENTED);
+    const countRequests = injectError(proxy, 'createContainer', UNIMPLEMENTED);
     const locker = fixture.locker(proxy.url);
     for (const name of [key, `${key}-2`]) await locker.using(name, () => Promise.resolve());
     expect(countRequests()).toBe(1);
-    await askUntil(
+    await pollUntil(
       'both nodes are gone',
       async () => !(await fixture.admin.children('/locks')).some((name) => name.startsWith(key)),
       RECLAIM_MS,
@@ -132,9 +132,9 @@ describe('zookeeper: znodes and sessions on the server', () => {
 
   it('needs no write permission above the chroot', async () => {
     const [above, chroot] = [`/above-${key}`, `/above-${key}/ours`];
-    await fixture.admin.make(above);
-    await fixture.admin.make(chroot);
-    await fixture.admin.allow(above, 'r');
+    await fixture.admin.createPath(above);
+    await fixture.admin.createPath(chroot);
+    await fixture.admin.setPermissions(above, 'r');
     const lease = await fixture.locker(fixture.url.replace('?', `${chroot}?`)).acquire(key);
     expect(await fixture.admin.children(`${chroot}/locks/${key}`)).toHaveLength(1);
     await lease.release();
@@ -145,7 +145,7 @@ describe('zookeeper: znodes and sessions on the server', () => {
     const lease = await fixture.locker(url('shop:canary')).acquire('order');
     const owner = await ZookeeperAdmin.connect(fixture.server.address, 'shop:canary');
     for (const path of await owner.tree(`/secured-${key}`))
-      expect(await owner.access(path)).toEqual([expect.stringMatching(/^digest:shop:\S+ 31$/)]);
+      expect(await owner.getAcl(path)).toEqual([expect.stringMatching(/^digest:shop:\S+ 31$/)]);
     await owner.close();
     for (const other of [url('shop:wrong'), fixture.url.replace('?', `/secured-${key}?`)]) {
       const attempt = fixture.locker(other).tryAcquire('order');

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { zookeeper } from '../../../../lib/backends/zookeeper/index.js';
 import type { LockBackend } from '../../../../lib/core/contract/backend.js';
 import { type BackendFixture, describeLockBackend } from '../../../../lib/testing/index.js';
-import { AT_ONCE, some } from '../../../support/rounds.js';
+import { CONCURRENT_RUNNER, firstInQuickRun } from '../../../support/rounds.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { ZookeeperEnsemble } from '../../../support/servers/zookeeper-ensemble.js';
 import { TICK_MS } from '../../../support/servers/zookeeper-kind.js';
@@ -43,7 +43,7 @@ it('supports marks and shared locks', () => {
 });
 
 /** Each conformance rule uses its own chroot. */
-describe.each(some([ZookeeperServer, ZookeeperEnsemble]))('%p', (topology) => {
+describe.each(firstInQuickRun([ZookeeperServer, ZookeeperEnsemble]))('%p', (topology) => {
   let deployment: ZookeeperServer | ZookeeperEnsemble;
 
   beforeAll(async () => {
@@ -52,5 +52,5 @@ describe.each(some([ZookeeperServer, ZookeeperEnsemble]))('%p', (topology) => {
   afterAll(() => deployment.stop());
 
   const servers = () => (deployment instanceof ZookeeperServer ? [deployment] : deployment.servers);
-  describeLockBackend('zookeeper', () => createFixture(servers()), AT_ONCE);
+  describeLockBackend('zookeeper', () => createFixture(servers()), CONCURRENT_RUNNER);
 });

@@ -1,7 +1,7 @@
 import type { Dialect, LockTable, RowSnapshot } from '../../../../lib/backends/sql/table/lock-table.js';
 import { diagnose } from '../../../../lib/sql-common/diagnosis.js';
 import { SqlBackend } from '../../../../lib/backends/sql/sql.backend.js';
-import { request } from '../../../support/stages/sqlite.lock-file.js';
+import { createAcquireRequest } from '../../../support/stages/sqlite.lock-file.js';
 
 /** A table with a shared row on which every update loses to a concurrent one. */
 function createContendedTable(): LockTable {
@@ -26,7 +26,7 @@ it('reports a shared key as busy, before the operation times out, if every updat
   };
   const backend = new SqlBackend(dialect);
   const startedAt = performance.now();
-  expect(await backend.acquire(request({ mode: 'shared' }))).toEqual({ busy: true, remainingMs: 0 });
+  expect(await backend.acquire(createAcquireRequest({ mode: 'shared' }))).toEqual({ busy: true, remainingMs: 0 });
   expect(performance.now() - startedAt).toBeGreaterThan(900);
   await backend.close();
 });

@@ -1,5 +1,5 @@
 import { PollSchedule } from '../../../../lib/backends/sql/waiting/poll-schedule.js';
-import { seeded } from '../../../support/random.js';
+import { createSeededRandom } from '../../../support/random.js';
 
 const HELD_MS = 30;
 const PROCESSES = 4;
@@ -14,7 +14,7 @@ interface Waiter {
 
 /** Simulates processes that request one key again right after releasing it. Returns the holders, in order. */
 function simulateGrants(count: number): number[] {
-  const random = seeded(1);
+  const random = createSeededRandom(1);
   const granted: number[] = [];
   const waiters: Waiter[] = [];
   const wait = (process: number, at: number): unknown =>

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { RECIPES } from '../../../../lib/backends/zookeeper/recipe/lock-node.js';
 import { hasWaiters, getQueuePosition } from '../../../../lib/backends/zookeeper/recipe/queue.js';
-import { casesOf } from '../../../support/rounds.js';
+import { propertyRuns } from '../../../support/rounds.js';
 
 const NAMES = RECIPES.mutex;
 
@@ -73,7 +73,7 @@ describe("a key's queue in ZooKeeper", () => {
           expect(hasWaiters(names.toReversed(), NAMES)).toBe(holders.length < names.length);
         }
       }),
-      casesOf(10_000),
+      propertyRuns(10_000),
     );
   });
 

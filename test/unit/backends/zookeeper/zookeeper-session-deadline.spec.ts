@@ -1,5 +1,5 @@
 import { SessionDeadline } from '../../../../lib/backends/zookeeper/session/session-deadline.js';
-import { seeded } from '../../../support/random.js';
+import { createSeededRandom } from '../../../support/random.js';
 
 const SESSION_MS = 10_000;
 
@@ -83,7 +83,7 @@ describe('SessionDeadline', () => {
   });
 
   it("always precedes the leader's expiry, for random write times and any moment of partition", () => {
-    const random = seeded(7);
+    const random = createSeededRandom(7);
     let minMarginMs = Infinity;
     for (let run = 0; run < 2_000; run++) {
       const everyMs = (SESSION_MS / 4) * (0.1 + 0.9 * random());

@@ -9,9 +9,9 @@ import {
   setRequestId,
   encodeRequest,
 } from '../../../../lib/backends/zookeeper/client/wire.js';
-import { answerTo } from '../../../support/proxy/zookeeper-messages.js';
+import { buildReply } from '../../../support/proxy/zookeeper-messages.js';
 
-const createReply = (body: Buffer): Reply => new Reply(answerTo(7, { body }));
+const createReply = (body: Buffer): Reply => new Reply(buildReply(7, { body }));
 
 describe('ZooKeeper requests', () => {
   it('contain the length, request ID and operation code, followed by the body', () => {
@@ -36,7 +36,7 @@ describe('ZooKeeper requests', () => {
 
 describe('ZooKeeper replies', () => {
   it('contain the request ID, zxid and error code', () => {
-    const { id, zxid, code } = new Reply(answerTo(2 ** 31 - 1, { zxid: 2n ** 62n + 1n, error: -101 }));
+    const { id, zxid, code } = new Reply(buildReply(2 ** 31 - 1, { zxid: 2n ** 62n + 1n, error: -101 }));
     expect({ id, zxid, code }).toEqual({ id: 2 ** 31 - 1, zxid: 2n ** 62n + 1n, code: -101 });
   });
 

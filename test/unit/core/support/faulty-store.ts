@@ -78,7 +78,7 @@ export interface Grant {
 }
 
 /** Wraps a backend (the memory backend by default), records every call, and injects faults into chosen calls. */
-export class FaultyStore implements LockBackend {
+export class FaultyBackend implements LockBackend {
   readonly name = 'memory';
   readonly waits: boolean = false;
   readonly shares = true;
@@ -138,7 +138,7 @@ export class FaultyStore implements LockBackend {
   }
 
   /** Returns the grant that contains `token`. */
-  grantOf(key: string, token: bigint): Grant | undefined {
+  findGrant(key: string, token: bigint): Grant | undefined {
     return this.#grants.findLast(
       (grant) => grant.key === key && token >= grant.first && token - grant.first < grant.count,
     );

@@ -1,15 +1,15 @@
 import type { AcquireRequest, Busy, Hold } from '../../../../lib/core/contract/backend.js';
 import { isBusy } from '../../../../lib/core/contract/backend.js';
-import { FaultyStore } from './faulty-store.js';
+import { FaultyBackend } from './faulty-store.js';
 
 /**
  * A backend with its own queue, like ZooKeeper: a waiting acquire settles only on a grant or when its signal aborts.
  */
-export class QueueingStore extends FaultyStore {
+export class QueueingBackend extends FaultyBackend {
   override readonly waits = true;
   queued = 0;
   /** Set when the process has been killed, so that its acquires stop waiting. */
-  isGone = false;
+  isKilled = false;
 
   override async acquire(request: AcquireRequest): Promise<Hold | Busy> {
     this.queued++;
@@ -19,7 +19,7 @@ export class QueueingStore extends FaultyStore {
         if (!isBusy(reply) || !request.mayWait || request.signal.aborted) return reply;
         request.onQueued?.();
         await this.#waitUntilFree(request, reply.remainingMs);
-        if (this.isGone) return reply;
+        if (this.isKilled) return reply;
       }
     } finally {
       this.queued--;

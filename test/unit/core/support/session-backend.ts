@@ -1,8 +1,8 @@
 import type { AcquireRequest, Hold, HoldWatcher } from '../../../../lib/core/contract/backend.js';
-import { FaultyStore } from './faulty-store.js';
+import { FaultyBackend } from './faulty-store.js';
 
 /** A backend whose holds last as long as its session. Holds are not renewed: the test moves `deadline` instead. */
-export class SessionBackend extends FaultyStore {
+export class SessionBackend extends FaultyBackend {
   deadline = Infinity;
   /** The session timeout, in ms. */
   lengthMs = 10_000;

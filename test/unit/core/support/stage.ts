@@ -3,16 +3,16 @@ import { runInThisContext } from 'node:vm';
 import { MemoryBackend } from '../../../../lib/backends/memory/index.js';
 import { Locker, type LockerOptions } from '../../../../lib/core/index.js';
 import { FakeClock } from '../../../../lib/testing/fakes/fake-clock.js';
-import { FaultyStore } from './faulty-store.js';
+import { FaultyBackend } from './faulty-store.js';
 
 /** The timing of the default 10 s lease. The holder's deadline is at 9.9 s, and the lease counts as lost at 8.9 s. */
 export const LEASE = { ms: 10_000, deadline: 9_900, margin: 1_000, safe: 8_900 } as const;
 
 /** A Locker on a fault-injecting memory backend, with a clock that only advances when the test advances it. */
-export class Stage {
+export class Fixture {
   readonly clock = new FakeClock();
   readonly real = new MemoryBackend(this.clock);
-  readonly backend = new FaultyStore(this.clock, this.real);
+  readonly backend = new FaultyBackend(this.clock, this.real);
   readonly locker: Locker;
 
   constructor(options: LockerOptions = {}) {
@@ -20,13 +20,13 @@ export class Stage {
   }
 
   /** Creates a Locker that simulates another process on the same backend. */
-  other(options: LockerOptions = {}): Locker {
-    return new Locker(new FaultyStore(this.clock, this.real), { clock: this.clock, ...options });
+  createLocker(options: LockerOptions = {}): Locker {
+    return new Locker(new FaultyBackend(this.clock, this.real), { clock: this.clock, ...options });
   }
 
   /** Acquires and releases `key` from another process. Returns the token, or `undefined` if the key is held. */
   async probeToken(key: string): Promise<bigint | undefined> {
-    const lease = await this.other().tryAcquire(key);
+    const lease = await this.createLocker().tryAcquire(key);
     await lease?.release();
     return lease?.token;
   }
