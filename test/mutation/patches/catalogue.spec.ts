@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { piecesOf, readMutants } from '../../../scripts/support/mutants.mjs';
+import { splitPattern, readMutants } from '../../../scripts/support/mutants.mjs';
 
 const run = promisify(execFile);
 
@@ -28,7 +28,7 @@ describe('the catalogue of mutants', () => {
     await run('git', ['apply', '--check', patch]);
     const texts = [readFileSync(spec, 'utf8'), ...RULES];
     const isThere = (piece: string): boolean => texts.some((text) => text.includes(piece));
-    expect(piecesOf(pattern).filter((piece) => !isThere(piece))).toEqual([]);
+    expect(splitPattern(pattern).filter((piece) => !isThere(piece))).toEqual([]);
   });
 
   it.each(BUGS)('%s has a mutant, and a test of that name that notices it', (bug) => {
