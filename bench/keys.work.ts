@@ -1,6 +1,6 @@
 import { Locker } from 'nestjs-locked/core';
 import type { Metrics } from './support/benchmark.js';
-import { backendFromUrl } from '../test/support/clients/store-of.js';
+import { backendFromUrl } from '../test/support/clients/backend-from-url.js';
 import { countPairs, keyName, timePairs } from './support/pairs.js';
 
 export interface KeysOptions {

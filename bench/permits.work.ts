@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isLockError, Locker } from 'nestjs-locked/core';
 import { monotonicMs } from './support/monotonic.js';
-import { backendFromUrl } from '../test/support/clients/store-of.js';
+import { backendFromUrl } from '../test/support/clients/backend-from-url.js';
 
 export interface PermitOptions {
   readonly url: string;

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type CallOptions, Locker } from 'nestjs-locked/core';
 import { monotonicMs } from './support/monotonic.js';
-import { backendFromUrl } from '../test/support/clients/store-of.js';
+import { backendFromUrl } from '../test/support/clients/backend-from-url.js';
 import { waitForStart } from './support/start-barrier.js';
 
 export interface ReadersOptions {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isLockError } from 'nestjs-locked/core';
-import { selectDemo } from './demos/shows.js';
+import { selectDemo } from './demos/select-demo.js';
 
 const demo = selectDemo(process.argv);
 

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ServerName } from '../../test/support/servers/server-kinds.js';
+import type { ServerName } from '../../test/support/servers/server-definitions.js';
 import { startServer } from '../../test/support/servers/start-server.js';
 
 /** Runs `work` with the URL of a temporary backend, and cleans up afterwards. */

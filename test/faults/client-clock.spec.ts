@@ -1,6 +1,6 @@
 import { Locker } from '../../lib/core/index.js';
 import { loadBackend } from '../../lib/backends/backend.loader.js';
-import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/stages/contended.store.js';
+import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/fixtures/contended-backends.js';
 
 const HOUR = 3_600_000;
 const LEASE_MS = 20_000;

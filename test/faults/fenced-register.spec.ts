@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { on, once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fenceTableDdl } from '../../lib/fencing/index.js';
-import { type Engine, SqlFixture } from '../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../support/fixtures/sql.fixture.js';
 import { signalTree } from '../support/processes/signal-tree.js';
 import { rounds } from '../support/rounds.js';
 

@@ -1,10 +1,10 @@
 import { keyHash } from '../../lib/backends/sql/waiting/wake-registry.js';
 import type { Lease } from '../../lib/core/index.js';
-import { SqlFixture } from '../support/stages/sql.stage.js';
-import { pollUntil } from '../support/timing/ask-until.js';
+import { SqlFixture } from '../support/fixtures/sql.fixture.js';
+import { pollUntil } from '../support/timing/poll-until.js';
 import type { TcpProxy } from '../support/proxy/tcp-proxy.js';
 import { withSql } from '../support/clients/with-sql.js';
-import { RedisFixture } from '../support/stages/redis.stage.js';
+import { RedisFixture } from '../support/fixtures/redis.fixture.js';
 
 const LONG_LEASE = { lease: '60s', wait: '60s' } as const;
 const FORGED_TOKEN = 9_000_000_000_000_000n;

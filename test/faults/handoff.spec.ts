@@ -1,6 +1,6 @@
 import type { Contender, WorkRun } from '../support/processes/contender.js';
 import { blackhole } from '../support/proxy/toxics.js';
-import { HANDOFF_BACKENDS, type HandoffFixture, startHandoffFixture } from '../support/stages/handoff.stage.js';
+import { HANDOFF_BACKENDS, type HandoffFixture, startHandoffFixture } from '../support/fixtures/handoff.fixture.js';
 
 const WAIT = { wait: '60s' } as const;
 

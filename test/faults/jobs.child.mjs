@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import pg from 'pg';
 import { currentTick, every, lockChannels, Locker, systemClock } from 'nestjs-locked/core';
 import { guard } from 'nestjs-locked/fencing';
-import { openBackend } from '../support/processes/open-store.mjs';
+import { openBackend } from '../support/processes/open-backend.mjs';
 
 const [url, databaseUrl, ...numbers] = process.argv.slice(2);
 const [period, lease, clockOffsetMs] = numbers.map(Number);

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fenceTableDdl } from '../../lib/fencing/index.js';
-import { SqlFixture } from '../support/stages/sql.stage.js';
+import { SqlFixture } from '../support/fixtures/sql.fixture.js';
 import { childPids, watchCpuWait } from '../support/timing/stall-monitor.js';
 import { createSeededRandom } from '../support/random.js';
 import { timeoutForRounds, rounds, SEED, firstInQuickRun } from '../support/rounds.js';
-import { CONTENDED_BACKENDS, type ContendedBackend } from '../support/stages/contended.store.js';
+import { CONTENDED_BACKENDS, type ContendedBackend } from '../support/fixtures/contended-backends.js';
 
 const CHILD = join(process.cwd(), 'test/faults/jobs.child.mjs');
 /** For a longer run: `JOB_TICKS=1000 npx jest test/faults/jobs`. */

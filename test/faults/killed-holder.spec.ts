@@ -3,7 +3,7 @@ import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js
 import { timeoutForRounds, rounds } from '../support/rounds.js';
 import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
 import { childPids, watchCpuWait } from '../support/timing/stall-monitor.js';
-import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/stages/contended.store.js';
+import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/fixtures/contended-backends.js';
 
 const ROUNDS = rounds('killedHolders');
 const WAIT_MS = 5_000;

@@ -1,7 +1,7 @@
 // Child process of leaders.spec.ts: a leader election candidate. While it is the leader, it reports this every 2 ms.
 // Usage: node leaders.child.mjs <backend URL>
 import { Locker } from 'nestjs-locked/core';
-import { openBackend } from '../support/processes/open-store.mjs';
+import { openBackend } from '../support/processes/open-backend.mjs';
 
 /** Monotonic time in ms, comparable between the processes of this machine. */
 const now = () => Number(process.hrtime.bigint()) / 1e6;

@@ -2,8 +2,12 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type DedicatedBackend, DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../integration/security/stores.js';
-import { pollUntil } from '../support/timing/ask-until.js';
+import {
+  type DedicatedBackend,
+  DEDICATED_BACKEND_NAMES,
+  DEDICATED_BACKENDS,
+} from '../integration/security/dedicated-backends.js';
+import { pollUntil } from '../support/timing/poll-until.js';
 import { createSeededRandom } from '../support/random.js';
 import { timeoutForRounds, rounds, SEED, firstInQuickRun } from '../support/rounds.js';
 

@@ -3,11 +3,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { MemoryBackend } from '../../lib/backends/memory/index.js';
 import { type Hold, isBusy, type Lease, type LockBackend, Locker, type UsingOptions } from '../../lib/core/index.js';
 import { blockEventLoop } from '../../lib/testing/conformance/rule-context.js';
-import { ensureConnected } from '../support/clients/connected.js';
-import { QuorumFixture } from '../support/stages/quorum-stage.js';
-import { backendFromUrl } from '../support/clients/store-of.js';
-import { gate } from '../unit/core/support/stage.js';
-import { CONTENDED_BACKENDS } from '../support/stages/contended.store.js';
+import { ensureConnected } from '../support/clients/ensure-connected.js';
+import { QuorumFixture } from '../support/fixtures/quorum.fixture.js';
+import { backendFromUrl } from '../support/clients/backend-from-url.js';
+import { gate } from '../unit/core/support/fixture.js';
+import { CONTENDED_BACKENDS } from '../support/fixtures/contended-backends.js';
 
 /** Long enough for the SQL queue. ZooKeeper gets a session of the same length. */
 const LEASE_MS = 3_000;

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { loadBackend } from '../../lib/backends/backend.loader.js';
 import { type Hold, isBusy, type LockBackend } from '../../lib/core/contract/backend.js';
-import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/stages/contended.store.js';
-import { createAcquireRequest } from '../support/stages/sqlite.lock-file.js';
+import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/fixtures/contended-backends.js';
+import { createAcquireRequest } from '../support/fixtures/sqlite-lock-file.js';
 
 const SECOND_MS = 1_000;
 /** The tolerance for times that are reported in whole ms. */

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { pollUntil } from '../support/timing/ask-until.js';
-import { ensureConnected } from '../support/clients/connected.js';
+import { pollUntil } from '../support/timing/poll-until.js';
+import { ensureConnected } from '../support/clients/ensure-connected.js';
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 import { timeoutForRounds, rounds } from '../support/rounds.js';
 import { type LossyBackend, LOSSY_BACKENDS, OPERATIONS } from './lost-reply.backends.js';

@@ -1,8 +1,8 @@
-import { type Engine, SqlFixture } from '../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../support/fixtures/sql.fixture.js';
 import type { LostRepliesOptions } from '../support/proxy/lost-reply.toxic.js';
 import { containsRequest, containsSuccessReply } from '../support/proxy/zookeeper-messages.js';
-import { RedisFixture } from '../support/stages/redis.stage.js';
-import { ZookeeperFixture } from '../support/stages/zookeeper.stage.js';
+import { RedisFixture } from '../support/fixtures/redis.fixture.js';
+import { ZookeeperFixture } from '../support/fixtures/zookeeper.fixture.js';
 
 /** Long enough to reconnect and renew in time, even on a busy machine. */
 const LEASE_MS = 3_000;

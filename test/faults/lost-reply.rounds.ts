@@ -1,5 +1,5 @@
 import type { Lease, Locker } from '../../lib/core/index.js';
-import { pollUntil } from '../support/timing/ask-until.js';
+import { pollUntil } from '../support/timing/poll-until.js';
 import type { TcpProxy } from '../support/proxy/tcp-proxy.js';
 import type { LossyBackend, Operation } from './lost-reply.backends.js';
 

@@ -3,7 +3,7 @@ import { serializeMetadata } from '../../lib/core/recipes/refresh/cache.metadata
 import { type RedisServer, startRedis } from '../support/servers/redis-server.js';
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 import { timeoutForRounds, rounds, firstInQuickRun } from '../support/rounds.js';
-import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/stages/contended.store.js';
+import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/fixtures/contended-backends.js';
 import { type RequestResult, RefreshFleet } from './refresh.fleet.js';
 
 /** The number of callers in each of the four processes. */

@@ -1,6 +1,6 @@
 import { Contender } from '../support/processes/contender.js';
 import { timeoutForRounds, rounds } from '../support/rounds.js';
-import { CONTENDED_BACKENDS, type ContendedBackend } from '../support/stages/contended.store.js';
+import { CONTENDED_BACKENDS, type ContendedBackend } from '../support/fixtures/contended-backends.js';
 
 const ROUNDS = rounds('pausedHolders');
 const LEASE_MS = 150;

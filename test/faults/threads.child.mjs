@@ -1,7 +1,7 @@
 // Worker thread or child process of threads.spec.ts. It locks one key repeatedly, and reports its owner IDs and tokens.
 import { parentPort, workerData } from 'node:worker_threads';
 import { Locker } from 'nestjs-locked/core';
-import { openBackend } from '../support/processes/open-store.mjs';
+import { openBackend } from '../support/processes/open-backend.mjs';
 
 const TURNS = 20;
 const { url } = workerData ?? { url: process.argv[2] };

@@ -2,7 +2,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { LockFile } from '../support/stages/sqlite.lock-file.js';
+import { LockFile } from '../support/fixtures/sqlite-lock-file.js';
 import { SQLITE_ENGINES } from '../support/clients/sqlite-engines.js';
 
 const CHILD = join(process.cwd(), 'test/faults/threads.child.mjs');

@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { pollUntil } from '../support/timing/ask-until.js';
-import { ensureConnected } from '../support/clients/connected.js';
-import { untilLost } from '../support/lost.js';
+import { pollUntil } from '../support/timing/poll-until.js';
+import { ensureConnected } from '../support/clients/ensure-connected.js';
+import { untilLost } from '../support/until-lost.js';
 import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
-import { type Engine, SqlFixture } from '../support/stages/sql.stage.js';
-import { RedisFixture } from '../support/stages/redis.stage.js';
-import { ZookeeperFixture } from '../support/stages/zookeeper.stage.js';
+import { type Engine, SqlFixture } from '../support/fixtures/sql.fixture.js';
+import { RedisFixture } from '../support/fixtures/redis.fixture.js';
+import { ZookeeperFixture } from '../support/fixtures/zookeeper.fixture.js';
 
 const LEASE_MS = 900;
 /** The timeout of one backend call. */

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setImmediate, setTimeout as pause } from 'node:timers/promises';
 import type { Locker } from '../../lib/core/index.js';
-import { RedisFixture } from '../support/stages/redis.stage.js';
+import { RedisFixture } from '../support/fixtures/redis.fixture.js';
 
 /** How long the server delays its reply, so that the process is blocked before the reply arrives. */
 const REPLY_DELAY_MS = 100;

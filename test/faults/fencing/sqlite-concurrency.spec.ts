@@ -3,7 +3,7 @@ import type { DataSource, EntityManager } from 'typeorm';
 import { LockUsageError, StaleTokenError, type Lease } from '../../../lib/core/index.js';
 import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeorm/index.js';
 import { fenceTableDdl } from '../../../lib/fencing/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
 import { SQLITE_DRIVER_NAMES } from '../../support/clients/sqlite-engines.js';
 import {

@@ -56,7 +56,7 @@ export const SEPARATE_SPECS: readonly SeparateSpecs[] = [
   {
     id: 'F50',
     description: 'the server is configured to evict keys',
-    specs: { redis: 'test/integration/backends/redis/redis-check-up.spec.ts' },
+    specs: { redis: 'test/integration/backends/redis/redis-startup-checks.spec.ts' },
   },
   { id: 'F52', specs: { sqlite: 'test/faults/sqlite/sqlite-busy.spec.ts' } },
   {

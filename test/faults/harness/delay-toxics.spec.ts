@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { createSeededRandom } from '../../support/random.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { EchoFixture, recordTraffic, sendAndReceive } from '../../support/proxy/echo.stage.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { EchoFixture, recordTraffic, sendAndReceive } from '../../support/proxy/echo.fixture.js';
 import { bandwidth, latency, packetLoss, slicer, slowClose } from '../../support/proxy/toxics.js';
 
 describe('proxy toxics that delay data', () => {

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FakeWallClock } from '../../support/servers/own-clock.js';
+import { FakeWallClock } from '../../support/servers/fake-wall-clock.js';
 import { createSeededRandom } from '../../support/random.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { check } from './checker/check.js';

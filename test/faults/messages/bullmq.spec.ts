@@ -4,7 +4,7 @@ import { Test } from '@nestjs/testing';
 import { type Job, Queue } from 'bullmq';
 import { Locked, LockModule, LockService, LockUsageError, LockBusyError, postponeWhenBusy } from 'nestjs-locked';
 import { type Server, startServer } from '../../support/servers/start-server.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 const QUEUE = 'payments';
 const runs: { order: string; attemptsMade: number }[] = [];

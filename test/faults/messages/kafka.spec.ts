@@ -3,7 +3,7 @@ import { jest } from '@jest/globals';
 import { type Admin, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
 import type { Broker } from '../../support/brokers/broker.js';
 import { startKafka } from '../../support/brokers/kafka.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { allProcessed, type ConsumerConfig, type Order, orders, TEST_TIMEOUT_MS, useFleet } from './fleet.js';
 
 /** The shortest session that a broker accepts by default. */

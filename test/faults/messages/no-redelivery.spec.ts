@@ -17,7 +17,7 @@ beforeAll(async () => {
   mosquitto = await startMosquitto();
 }, 2 * TEST_TIMEOUT_MS);
 afterEach(async () => {
- await client.close();
+  await client.close();
 });
 afterAll(() => Promise.all([nats.stop(), mosquitto.stop()]));
 

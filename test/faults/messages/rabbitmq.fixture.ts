@@ -1,7 +1,7 @@
 import { type Channel, type ChannelModel, connect } from 'amqplib';
 import type { Broker } from '../../support/brokers/broker.js';
 import { startRabbitMq } from '../../support/brokers/rabbitmq.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { type ConsumerConfig, type Order, TEST_TIMEOUT_MS, useFleet } from './fleet.js';
 
 /** Gives each test of the file a Fleet, and a RabbitMQ queue with a dead-letter queue. */

@@ -6,8 +6,8 @@ import {
   type DedicatedBackend,
   DEDICATED_BACKEND_NAMES,
   DEDICATED_BACKENDS,
-} from '../../integration/security/stores.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+} from '../../integration/security/dedicated-backends.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { stopAll } from '../../support/servers/start-together.js';
 import { contend, type Contention, findStaleToken } from './fleet/contention.js';
@@ -39,7 +39,7 @@ beforeAll(async () => {
   await build();
   released = await Project.fromTarball(getTarballPath('3d77914'));
   await released.copy(WORKER_SCRIPT);
-  await released.copy('test/support/processes/open-store.mjs');
+  await released.copy('test/support/processes/open-backend.mjs');
 }, 300_000);
 afterAll(() => released.remove());
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/stores.js';
-import { COUNTER_SCRIPT, runCounterProcesses, expectNoStarvation } from '../../support/processes/count-together.js';
+import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
+import { COUNTER_SCRIPT, runCounterProcesses, expectNoStarvation } from '../../support/processes/counter-processes.js';
 import { halfInQuickRun, rounds } from '../../support/rounds.js';
 import { Project } from '../../package/released/project.js';
 import { getTarballPath, worksInFirstRelease } from '../../package/released/releases.js';

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { Operation } from '../../unit/core/support/faulty-store.js';
+import type { Operation } from '../../unit/core/support/faulty-backend.js';
 
 /** The lock options of a call. Durations are in ms. */
 export interface CallOptions {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../lib/core/util/clock.js';
 import { isLockError, type Lease, LockLostError, type LostReason } from '../../../lib/core/index.js';
-import type { Grant } from '../../unit/core/support/faulty-store.js';
+import type { Grant } from '../../unit/core/support/faulty-backend.js';
 import type { CallOptions } from './commands.js';
 import type { MemoryClient } from './memory-client.js';
 import { MAX_LATENCY_MS } from './network.js';

@@ -1,8 +1,8 @@
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import { Locker } from '../../../lib/core/index.js';
 import type { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
-import { FaultyBackend, type Operation } from '../../unit/core/support/faulty-store.js';
-import { QueueingBackend } from '../../unit/core/support/queueing-store.js';
+import { FaultyBackend, type Operation } from '../../unit/core/support/faulty-backend.js';
+import { QueueingBackend } from '../../unit/core/support/queueing-backend.js';
 import type { CommandOf } from './commands.js';
 import { Network, type CallObserver } from './network.js';
 import type { ModelClient } from './model-runner.js';

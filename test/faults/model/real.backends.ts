@@ -1,10 +1,10 @@
 import { redis } from '../../../lib/backends/redis/index.js';
 import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
-import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
-import { LockFile } from '../../support/stages/sqlite.lock-file.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
-import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
+import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
+import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
 import type { RealBackend } from './real.model.js';
 
 const SESSION_MS = 1_000;

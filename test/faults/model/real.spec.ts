@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { generateCommands } from './commands.js';
 import { RealModel, REAL_PARAMETERS, type RealBackend } from './real.model.js';
 import { REAL_BACKENDS } from './real.backends.js';

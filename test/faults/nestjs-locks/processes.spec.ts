@@ -1,5 +1,5 @@
-import { runCounterProcesses } from '../../support/processes/count-together.js';
-import { MARK_STORE_FIXTURES } from '../../support/clients/marked-stores.js';
+import { runCounterProcesses } from '../../support/processes/counter-processes.js';
+import { MARK_STORE_FIXTURES } from '../../support/clients/mark-store-fixtures.js';
 import { timeoutForRounds, halfInQuickRun, rounds } from '../../support/rounds.js';
 
 const CHILD = 'test/support/processes/marks-counter.child.mjs';

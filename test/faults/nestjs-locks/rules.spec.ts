@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MarkLocks } from '../../../lib/nest/nestjs-locks/mark-locks.js';
 import { EDGE_CASE_KEYS } from '../../../lib/testing/conformance/edge-case-keys.js';
-import { MARK_STORE_FIXTURES, type MarkStoreFixture } from '../../support/clients/marked-stores.js';
+import { MARK_STORE_FIXTURES, type MarkStoreFixture } from '../../support/clients/mark-store-fixtures.js';
 
 const CALLERS = 32;
 /** A lease that does not expire during a test. */

@@ -1,6 +1,6 @@
 import { MAX_WAITER_TTL_MS } from '../../../lib/backends/redis/lua/lock.script.js';
 import type { RedisLockOptions } from '../../../lib/backends/redis/index.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 const HOUR_MS = 3_600_000;
 const WAITERS_KEY = 'nestjs-locked:waiters{lock:order}';

@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { RedisBackend } from '../../../lib/backends/redis/redis.backend.js';
-import { createAcquireRequest } from '../../support/stages/sqlite.lock-file.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { createAcquireRequest } from '../../support/fixtures/sqlite-lock-file.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { runNode } from '../../support/processes/run-node.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 /** Half of the time that core allows for closing a backend. */
 const CLOSED_WITHIN_MS = 1_000;

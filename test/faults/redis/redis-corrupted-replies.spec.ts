@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import type { Lease } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 /** Corrupts the token of a grant. The reply keeps its length and its owner. */
 const corrupt = (chunk: Buffer): Buffer =>

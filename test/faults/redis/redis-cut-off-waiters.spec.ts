@@ -1,5 +1,5 @@
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 const CUT_OFF_WAITERS = 2;
 /** A waiter counts as alive for the length of the lease that it requested. */

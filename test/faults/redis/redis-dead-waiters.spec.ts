@@ -1,6 +1,6 @@
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 /**
  * The lease is long enough for a busy machine to keep 1,000 waiters alive. An entry that expired early would falsify

@@ -1,5 +1,5 @@
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 /** F43 behind a single address: the connection stays open, but the server has become a replica. */
 describe('redis: the server is demoted', () => {

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Lease } from '../../../lib/core/index.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 const LEASE_MS = 600;
 const OPTIONS = { lease: LEASE_MS, wait: 20_000 };

@@ -1,5 +1,5 @@
 import type { ClientSettings, ContentionResult } from '../../support/lock-clients/lock-process.js';
-import { LockProcessPool } from '../../support/lock-clients/lock-processes.js';
+import { LockProcessPool } from '../../support/lock-clients/lock-process-pool.js';
 import { rounds, firstInQuickRun } from '../../support/rounds.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 

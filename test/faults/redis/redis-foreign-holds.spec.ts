@@ -1,12 +1,12 @@
 import { Redis } from 'ioredis';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import type { ClientSettings, LockProcess } from '../../support/lock-clients/lock-process.js';
-import { LockProcessPool } from '../../support/lock-clients/lock-processes.js';
+import { LockProcessPool } from '../../support/lock-clients/lock-process-pool.js';
 import { monitorRedis } from '../../support/clients/monitor-redis.js';
 import { oneInQuickRun } from '../../support/rounds.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
-import { untilWaitersSubscribed } from '../../support/clients/until-heard.js';
+import { untilWaitersSubscribed } from '../../support/clients/until-waiters-subscribed.js';
 
 const FOREIGN_CLIENTS: readonly Omit<ClientSettings, 'url'>[] = [
   { client: 'redlock', retryMs: 50 },

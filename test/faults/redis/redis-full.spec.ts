@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Lease, Locker } from '../../../lib/core/index.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 const LEASE_MS = 2_000;
 const OPTIONS = { lease: LEASE_MS, wait: 20_000, handOver: false } as const;

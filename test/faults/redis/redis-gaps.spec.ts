@@ -1,7 +1,7 @@
 import { Redis } from 'ioredis';
 import { redis, type RedisLockOptions } from '../../../lib/backends/redis/index.js';
 import { Locker } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 

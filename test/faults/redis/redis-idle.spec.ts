@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Locker } from '../../../lib/core/index.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 const OPTIONS = { lease: 10_000, wait: 60_000 };
 /** The measurement window. It is longer than two poll intervals. */

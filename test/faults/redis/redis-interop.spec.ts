@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClientSettings } from '../../support/lock-clients/lock-process.js';
-import { LockProcessPool } from '../../support/lock-clients/lock-processes.js';
+import { LockProcessPool } from '../../support/lock-clients/lock-process-pool.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 
 const WORKERS = 2;

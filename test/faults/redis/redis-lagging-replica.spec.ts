@@ -1,6 +1,6 @@
 import { Locker } from '../../../lib/core/index.js';
 import { redis } from '../../../lib/backends/redis/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { ADMIN, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 

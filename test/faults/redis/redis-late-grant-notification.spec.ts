@@ -1,5 +1,5 @@
 import { Redis, type RedisOptions } from 'ioredis';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 const OPTIONS = { lease: 10_000, wait: 20_000, handOver: false } as const;
 

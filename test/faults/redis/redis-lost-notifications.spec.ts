@@ -1,8 +1,8 @@
 import type { Locker } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 const LEASE_MS = 1_500;
 /** A waiter polls every third of its lease, even if it receives notifications. */

@@ -3,10 +3,10 @@ import { randomUUID } from 'node:crypto';
 import { Redis } from 'ioredis';
 import { redis } from '../../../lib/backends/redis/index.js';
 import { type Lease, LockBackendError, type Locker } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
-import { ensureConnected } from '../../support/clients/connected.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
 
 const OPTIONS = { lease: 3_000, wait: 5_000 };
 

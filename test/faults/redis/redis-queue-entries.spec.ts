@@ -1,5 +1,5 @@
 import type { Locker } from '../../../lib/core/index.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 const WAITERS_KEY = 'nestjs-locked:waiters{lock:order}';
 /** The waiters' options. A waiter counts as alive for one lease after its last poll. */

@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
 import { type Lease, Locker } from '../../../lib/core/index.js';
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { listLeftoverKeys } from '../../support/clients/leftovers.js';
-import { QuorumFixture } from '../../support/stages/quorum-stage.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { listLeftoverKeys } from '../../support/clients/leftover-keys.js';
+import { QuorumFixture } from '../../support/fixtures/quorum.fixture.js';
 import { LOCKER } from '../../support/servers/redis-server.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 

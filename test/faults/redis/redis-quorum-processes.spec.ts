@@ -1,8 +1,8 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { QuorumFixture } from '../../support/stages/quorum-stage.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { QuorumFixture } from '../../support/fixtures/quorum.fixture.js';
 import { LOCKER, type RedisServer } from '../../support/servers/redis-server.js';
 import { runNode } from '../../support/processes/run-node.js';
 

@@ -1,7 +1,7 @@
 import { Redis } from 'ioredis';
 import { createKeyNames } from '../../../lib/backends/redis/protocol/key-names.js';
 import { LockOperations } from '../../../lib/backends/redis/protocol/lock.operations.js';
-import { QuorumFixture } from '../../support/stages/quorum-stage.js';
+import { QuorumFixture } from '../../support/fixtures/quorum.fixture.js';
 
 const MINUTE_MS = 60_000;
 

@@ -4,8 +4,8 @@ import { Locker } from 'nestjs-locked/core';
 import { redisQuorum } from 'nestjs-locked/redis';
 import { isBusy } from '../../../lib/core/contract/backend.js';
 import { LockBackendError } from '../../../lib/core/contract/errors.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { QuorumFixture } from '../../support/stages/quorum-stage.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { QuorumFixture } from '../../support/fixtures/quorum.fixture.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { ADMIN, LOCKER, type RedisServer } from '../../support/servers/redis-server.js';
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
 import { redis } from '../../../lib/backends/redis/index.js';
 import { ADMIN, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 describe('redis with minReplicas', () => {
   let master: RedisServer;

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Lease, Locker } from '../../../lib/core/index.js';
 import { redis } from '../../../lib/backends/redis/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { RedisSentinel } from '../../support/servers/redis-sentinel.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 const LEASE_MS = 3_000;
 const OPTIONS = { lease: LEASE_MS, wait: 20_000 };

@@ -1,5 +1,5 @@
 import type { Contender } from '../../support/processes/contender.js';
-import { RedisFixture } from '../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 

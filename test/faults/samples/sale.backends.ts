@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { DedicatedServer } from '../../support/servers/own-server.js';
+import type { DedicatedServer } from '../../support/servers/dedicated-server.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import { ShopDatabase } from '../../support/clients/shop-database.js';
 import type { SqlEngine } from '../../support/servers/sql-engines.js';

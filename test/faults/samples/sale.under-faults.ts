@@ -1,4 +1,4 @@
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { flashSale, type SaleRun } from '../../support/processes/flash-sale.js';
 import { createSeededRandom } from '../../support/random.js';
 import type { SaleTotals } from '../../support/clients/shop-database.js';

@@ -1,6 +1,6 @@
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { runNode } from '../../support/processes/run-node.js';
-import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/stores.js';
+import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
 
 interface Report {
   readonly waiterCode: string;

@@ -1,10 +1,10 @@
 import { runNode } from '../../support/processes/run-node.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import {
   type DedicatedBackend,
   DEDICATED_BACKEND_NAMES,
   DEDICATED_BACKENDS,
-} from '../../integration/security/stores.js';
+} from '../../integration/security/dedicated-backends.js';
 import { rounds } from '../../support/rounds.js';
 
 /** For a longer run: `LOCKED_LEAK_CYCLES=100000 npx jest test/faults/security/leaks`. */

@@ -1,11 +1,11 @@
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { isLockError, type Lease, Locker } from '../../../lib/core/index.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { ensureConnected } from '../../support/clients/connected.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { createSeededRandom } from '../../support/random.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { type DedicatedBackend, DEDICATED_BACKENDS } from '../../integration/security/stores.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { type DedicatedBackend, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
 
 /** The number of corrupted replies per backend, of all kinds together. For a longer run, set `LOCKED_FLIPS=5000`. */
 const ATTEMPTS = Number(process.env['LOCKED_FLIPS'] ?? rounds('corruptedReplies'));

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SqlFixture } from '../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { isLockError } from '../../../lib/core/contract/errors.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 

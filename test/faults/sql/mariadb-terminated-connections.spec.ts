@@ -1,4 +1,4 @@
-import { SqlFixture } from '../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
 
 describe('mariadb: the server terminates connections', () => {
   let fixture: SqlFixture;

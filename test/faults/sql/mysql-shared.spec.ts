@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { typeorm } from '../../../lib/backends/typeorm/index.js';
-import { SqlFixture } from '../../support/stages/sql.stage.js';
-import { acquireOrFail } from '../../support/stages/sqlite.lock-file.js';
+import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { acquireOrFail } from '../../support/fixtures/sqlite-lock-file.js';
 
 const SHARED_REQUEST = { key: 'catalog', mode: 'shared', leaseMs: 60_000 } as const;
 

@@ -5,8 +5,8 @@ import { Client } from 'pg';
 import type { PgClient } from '../../../lib/backends/sql/postgres/postgres.pool.js';
 import { WakeChannel } from '../../../lib/backends/sql/postgres/wake-channel.js';
 import { keyHash } from '../../../lib/backends/sql/waiting/wake-registry.js';
-import { SqlFixture } from '../../support/stages/sql.stage.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { startPgBouncer } from '../../support/servers/pg-bouncer.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 

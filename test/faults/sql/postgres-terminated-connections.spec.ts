@@ -1,4 +1,4 @@
-import { SqlFixture } from '../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { fatalError } from '../../support/proxy/postgres-error.js';
 
 /** ReadyForQuery, idle. */

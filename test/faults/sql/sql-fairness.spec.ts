@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Locker, type UsingOptions } from '../../../lib/core/index.js';
-import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { ensureConnected } from '../../support/clients/connected.js';
+import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import { latency } from '../../support/proxy/toxics.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
-import { backendFromUrl } from '../../support/clients/store-of.js';
+import { backendFromUrl } from '../../support/clients/backend-from-url.js';
 
 /** The number of waiters that fit into a key's row, in addition to the holder. */
 const CAPACITY = { postgres: 54, mariadb: 4 };

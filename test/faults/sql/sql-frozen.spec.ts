@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Locker } from '../../../lib/core/index.js';
-import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { runNode } from '../../support/processes/run-node.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 

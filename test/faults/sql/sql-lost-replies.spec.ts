@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Locker } from '../../../lib/core/index.js';
-import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { rounds } from '../../support/rounds.js';
-import { ensureConnected } from '../../support/clients/connected.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
 
 const OPTIONS = { lease: 3_000, wait: 5_000 };
 const ROUNDS = rounds('lostSqlReplies');

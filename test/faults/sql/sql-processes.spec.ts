@@ -1,5 +1,5 @@
-import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
-import { COUNTER_SCRIPT, runCounterProcesses, expectNoStarvation } from '../../support/processes/count-together.js';
+import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { COUNTER_SCRIPT, runCounterProcesses, expectNoStarvation } from '../../support/processes/counter-processes.js';
 import { timeoutForRounds, oneInQuickRun, rounds } from '../../support/rounds.js';
 
 const PROCESSES = 4;

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { PROVISIONAL_GRANT_MS } from '../../../lib/backends/sql/table/lock-row.js';
 import { type Lease, LockError, type Locker } from '../../../lib/core/index.js';
-import { ensureConnected } from '../../support/clients/connected.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import { latency } from '../../support/proxy/toxics.js';
-import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 
 const LEASE_MS = 20_000;
 const SHORT_MS = 1_000;

@@ -1,6 +1,6 @@
 import { OPERATION_TIMEOUT_MS } from '../../../lib/core/contract/deadline.js';
-import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 /** F40: the server is killed, as in a power failure, and restarts with its data. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: kill -9 of the server and a restart', (engine) => {

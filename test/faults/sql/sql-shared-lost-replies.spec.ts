@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Lease, Locker } from '../../../lib/core/index.js';
-import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
-import { ensureConnected } from '../../support/clients/connected.js';
+import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 
 const PERMIT = { permits: 2, lease: 3_000, wait: 5_000 };

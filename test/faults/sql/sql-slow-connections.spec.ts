@@ -1,4 +1,4 @@
-import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { latency } from '../../support/proxy/toxics.js';
 import { isGrant } from '../../../lib/backends/sql/table/lock-table.js';
 

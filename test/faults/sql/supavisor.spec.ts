@@ -1,6 +1,6 @@
 import { typeorm } from '../../../lib/backends/typeorm/index.js';
-import { SqlFixture } from '../../support/stages/sql.stage.js';
-import { FakeSupavisor } from '../../support/servers/supavisor-stand-in.js';
+import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { FakeSupavisor } from '../../support/servers/fake-supavisor.js';
 
 const TRANSIENT_ERRORS = [
   '(EMAXCONN) max client connections reached, limit: 200',

@@ -1,4 +1,4 @@
-import { LockFile } from '../../support/stages/sqlite.lock-file.js';
+import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
 import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: an operation that found the file busy', (engine) => {

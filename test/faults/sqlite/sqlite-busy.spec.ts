@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LockFile, acquireOrFail, createAcquireRequest } from '../../support/stages/sqlite.lock-file.js';
+import { LockFile, acquireOrFail, createAcquireRequest } from '../../support/fixtures/sqlite-lock-file.js';
 import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { DEFAULT_SQLITE_DRIVER, SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';

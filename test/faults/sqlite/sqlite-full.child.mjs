@@ -1,6 +1,6 @@
 // Acquires new keys until the backend fails, then prints the granted keys and the error. A file size limit simulates a
 // full disk.
-import { openBackend } from '../../support/processes/open-store.mjs';
+import { openBackend } from '../../support/processes/open-backend.mjs';
 
 const backend = await openBackend(process.argv[2]);
 const { signal } = new AbortController();

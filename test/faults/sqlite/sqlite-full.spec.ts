@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { LockFile } from '../../support/stages/sqlite.lock-file.js';
+import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
 import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 
 const execute = promisify(execFile);

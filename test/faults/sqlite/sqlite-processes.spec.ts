@@ -1,5 +1,5 @@
-import { LockFile } from '../../support/stages/sqlite.lock-file.js';
-import { COUNTER_SCRIPT, runCounterProcesses, expectNoStarvation } from '../../support/processes/count-together.js';
+import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
+import { COUNTER_SCRIPT, runCounterProcesses, expectNoStarvation } from '../../support/processes/counter-processes.js';
 import { timeoutForRounds, rounds, firstInQuickRun } from '../../support/rounds.js';
 import { HAS_BETTER_SQLITE3 } from '../../support/clients/sqlite-engines.js';
 

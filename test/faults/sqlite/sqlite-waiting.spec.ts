@@ -5,7 +5,7 @@ import { WakeFiles } from '../../../lib/backends/sql/sqlite/wake-files.js';
 import { Contender } from '../../support/processes/contender.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
-import { LockFile, acquireOrFail, createAcquireRequest } from '../../support/stages/sqlite.lock-file.js';
+import { LockFile, acquireOrFail, createAcquireRequest } from '../../support/fixtures/sqlite-lock-file.js';
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: waking waiters', (engine) => {
   const ROUNDS = 200;

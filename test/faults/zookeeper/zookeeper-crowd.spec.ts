@@ -1,8 +1,8 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { isLockError } from '../../../lib/core/contract/errors.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 
 const SESSION_MS = 6_000;

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import type { Locker } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { ensureConnected } from '../../support/clients/connected.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import type { Contender } from '../../support/processes/contender.js';
 import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import type { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
-import { EnsembleFixture } from '../../support/stages/zookeeper-ensemble.stage.js';
+import { EnsembleFixture } from '../../support/fixtures/zookeeper-ensemble.fixture.js';
 
 const SESSION_MS = 6_000;
 const PROCESSES = 3;

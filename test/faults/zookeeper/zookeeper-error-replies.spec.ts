@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { isBusy } from '../../../lib/core/contract/backend.js';
 import type { Locker } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { untilLost } from '../../support/lost.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { untilLost } from '../../support/until-lost.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { injectError, containsRequest, createErrorFilter } from '../../support/proxy/zookeeper-messages.js';
-import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
+import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
 
 const SESSION_MS = 2_000;
 const SYSTEM_ERROR = -1;

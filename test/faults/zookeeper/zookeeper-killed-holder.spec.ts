@@ -1,9 +1,9 @@
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { randomUUID } from 'node:crypto';
-import { TICK_MS } from '../../support/servers/zookeeper-kind.js';
+import { TICK_MS } from '../../support/servers/zookeeper-definition.js';
 import type { Contender } from '../../support/processes/contender.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
-import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
+import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 
 const SESSION_MS = 1_500;

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { type Locker } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { ensureConnected } from '../../support/clients/connected.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import type { Direction } from '../../support/proxy/toxic.js';
 import { cutAtByte } from '../../support/proxy/toxics.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { containsRequest } from '../../support/proxy/zookeeper-messages.js';
-import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
+import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
 
 const BYTES_APART = rounds('bytesBetweenCuts');
 

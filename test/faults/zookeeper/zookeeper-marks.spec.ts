@@ -3,7 +3,7 @@ import { CODES } from '../../../lib/backends/zookeeper/client/raw-client.js';
 import type { LockBackend } from '../../../lib/core/index.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { injectError, containsRequest, containsSuccessReply } from '../../support/proxy/zookeeper-messages.js';
-import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
+import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
 
 describe('zookeeper: marks', () => {
   let fixture: ZookeeperFixture;

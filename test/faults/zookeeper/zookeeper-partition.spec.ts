@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { EnsembleFixture } from '../../support/stages/zookeeper-ensemble.stage.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { EnsembleFixture } from '../../support/fixtures/zookeeper-ensemble.fixture.js';
 
 const SESSION_MS = 3_000;
 /** For the clients that continue on the majority side. Their sessions must outlast a leader election. */

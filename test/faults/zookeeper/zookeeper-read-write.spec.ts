@@ -1,7 +1,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { LockProcess } from '../../support/lock-clients/lock-process.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';

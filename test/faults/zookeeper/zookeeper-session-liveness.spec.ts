@@ -3,8 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type AcquireRequest, isBusy } from '../../../lib/core/contract/backend.js';
 import { Locker } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { untilLost } from '../../support/lost.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { untilLost } from '../../support/until-lost.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
@@ -16,7 +16,7 @@ import {
   splitMessages,
   overrideSessionTimeout,
 } from '../../support/proxy/zookeeper-messages.js';
-import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
+import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
 
 const SESSION_MS = 3_000;
 /** The server's tick time. */

@@ -4,14 +4,14 @@ import { createServer, type Server } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { type Locker, lockChannels } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { subscribeTo } from '../../support/hear.js';
-import { untilLost } from '../../support/lost.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { subscribeTo } from '../../support/subscribe-to.js';
+import { untilLost } from '../../support/until-lost.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { latency } from '../../support/proxy/toxics.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { containsRequest, countHandshakes } from '../../support/proxy/zookeeper-messages.js';
-import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
+import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
 
 const SESSION_MS = 1_500;
 

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
-import { TICK_MS } from '../../support/servers/zookeeper-kind.js';
+import { TICK_MS } from '../../support/servers/zookeeper-definition.js';
 import { containsRequest, containsSuccessReply } from '../../support/proxy/zookeeper-messages.js';
-import { ZookeeperFixture } from '../../support/stages/zookeeper.stage.js';
+import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
 
 const SESSION_MS = 1_500;
 const EXCLUSIVE = { lease: 10_000, wait: 30_000 };

@@ -1,8 +1,8 @@
 import type { LockTable } from '../../../lib/backends/sql/table/lock-table.js';
 import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
-import { LockFile } from '../../support/stages/sqlite.lock-file.js';
-import { type Engine, SqlFixture } from '../../support/stages/sql.stage.js';
+import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
+import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 
 /** A SQL backend under test, with direct access to its lock table. */
 export interface SqlBackendFixture {

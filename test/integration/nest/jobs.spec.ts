@@ -14,7 +14,7 @@ import {
   LockUsageError,
   memory,
 } from 'nestjs-locked';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 @Module({})
 class Root {}

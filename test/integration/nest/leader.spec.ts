@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type DynamicModule, Injectable, Module, Scope } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Leader, type LeaderOptions, type Lease, LockModule, LockService, memory } from 'nestjs-locked';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 const events: string[] = [];
 

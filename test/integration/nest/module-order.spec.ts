@@ -11,7 +11,7 @@ import {
 import { NestFactory } from '@nestjs/core';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { Leader, type Lease, Locked, LockModule, LockService, memory } from 'nestjs-locked';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 const events: string[] = [];
 

@@ -1,5 +1,5 @@
 import { lockChannels } from 'nestjs-locked';
-import { subscribeTo } from '../../support/hear.js';
+import { subscribeTo } from '../../support/subscribe-to.js';
 
 /** Resolves with the error code of the next failed acquisition, as published on the `refused` channel. */
 export function nextRefusal(): Promise<string> {

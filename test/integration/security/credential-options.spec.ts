@@ -5,7 +5,7 @@ import { sqlite, typeorm } from '../../../lib/backends/typeorm/index.js';
 import { isLockError } from '../../../lib/core/contract/errors.js';
 import type { LockBackend } from '../../../lib/core/index.js';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { exerciseBackend, listLeaks, type Attempt } from './attempt.js';
+import { exerciseBackend, listLeaks, type Attempt } from './exercise-backend.js';
 import { SECRETS, findLeaks } from './canary.js';
 import { LogRecorder } from './log.recorder.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';

@@ -1,12 +1,12 @@
 import { SERVER_DATA } from '../../support/servers/in-memory.js';
-import { listLeftoverKeys } from '../../support/clients/leftovers.js';
+import { listLeftoverKeys } from '../../support/clients/leftover-keys.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import { LOCKER } from '../../support/servers/sql-accounts.js';
 import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
-import { sendFourLetterCommand } from '../../support/servers/zookeeper-kind.js';
+import { sendFourLetterCommand } from '../../support/servers/zookeeper-definition.js';
 import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
-import { LockFile } from '../../support/stages/sqlite.lock-file.js';
-import { SqlFixture } from '../../support/stages/sql.stage.js';
+import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
+import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
 
 /** A server or file that belongs to one spec. Its methods inspect it directly, without going through a backend. */
 export interface DedicatedBackend {

@@ -1,10 +1,10 @@
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { type Lease, Locker, LockKeyError, type LockBackend } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
-import { ensureConnected } from '../../support/clients/connected.js';
-import { failure } from '../../unit/core/support/stage.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
+import { failure } from '../../unit/core/support/fixture.js';
 import { createKeyFamilies, countPairs, INVALID_KEYS } from './hostile-keys.js';
-import { type DedicatedBackend, DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from './stores.js';
+import { type DedicatedBackend, DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from './dedicated-backends.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 
 const SEED = 20_260;

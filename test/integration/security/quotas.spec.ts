@@ -3,7 +3,7 @@ import request from 'supertest';
 import { Locked, LockService } from 'nestjs-locked';
 import { memory } from '../../../lib/backends/memory/index.js';
 import { type Lease, Locker, LockQuotaError } from '../../../lib/core/index.js';
-import { failure } from '../../unit/core/support/stage.js';
+import { failure } from '../../unit/core/support/fixture.js';
 import { serve } from '../nest/support.js';
 
 /** The default quotas. */

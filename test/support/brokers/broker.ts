@@ -1,5 +1,5 @@
 import { findOrInstall } from '../servers/programs.js';
-import type { ProgramDefinition } from '../servers/server-kind.js';
+import type { ProgramDefinition } from '../servers/server-definition.js';
 import { ServerProgram } from '../servers/server-program.js';
 
 /** A message broker on a free loopback port. */

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Locker } from '../../../lib/core/index.js';
-import { pollUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/poll-until.js';
 
 /**
  * Waits until the locker is connected to its backend. On a busy machine, the first connection can take longer than the

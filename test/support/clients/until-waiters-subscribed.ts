@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis';
-import { pollUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/poll-until.js';
 
 /**
  * Resolves when all waiters for the lock are subscribed to their wake-up notifications. Until then they poll, and Redis

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { JAVA_OPTIONS } from '../servers/java-options.js';
 import { findOrInstall } from '../servers/programs.js';
-import { findPythonWith } from './python-with.js';
+import { findPythonWith } from './find-python.js';
 
 const FOLDER = join(process.cwd(), 'test/support/lock-clients');
 

@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { selectDemo } from '../../../sample-app/demos/shows.js';
+import { selectDemo } from '../../../sample-app/demos/select-demo.js';
 
 /** Thrown by the mock of `process.exit`. */
 class Exit extends Error {

@@ -1,7 +1,7 @@
 // Acquires, watches and releases locks on one backend, on commands from its parent. Started by contender.ts.
 import { setTimeout as pause } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
-import { openBackend } from './open-store.mjs';
+import { openBackend } from './open-backend.mjs';
 
 const [url] = process.argv.slice(2);
 const backend = await openBackend(url);

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { MarkLocks } from '../../../dist/lib/nest/nestjs-locks/mark-locks.js';
 import { countInFile } from './count-in-file.mjs';
-import { openBackend } from './open-store.mjs';
+import { openBackend } from './open-backend.mjs';
 
 const LEASE_MS = 10_000;
 /** Twelve callers poll concurrently. The pause keeps the backend responsive for the holder. */

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
 import { countInFile } from './count-in-file.mjs';
-import { openBackend } from './open-store.mjs';
+import { openBackend } from './open-backend.mjs';
 
 const [url, counter] = process.argv.slice(2);
 const locks = new Locker(await openBackend(url), { lease: '5s', wait: '60s' });

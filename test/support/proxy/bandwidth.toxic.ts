@@ -1,4 +1,4 @@
-import { splitChunk } from './pieces.js';
+import { splitChunk } from './split-chunk.js';
 import { inBothDirections, type Toxic } from './toxic.js';
 
 /** The transfer time of one piece. Chunks are split, so that slow data arrives gradually. */

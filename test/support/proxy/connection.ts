@@ -1,9 +1,9 @@
 import { createConnection, type Socket } from 'node:net';
 import { reset } from './reset-socket.js';
 import { type Filter, createFilterTransform } from './filter.js';
-import { ProxyPipe } from './lane.js';
+import { ProxyPipe } from './pipe.js';
 import type { Packet, Direction, Toxic } from './toxic.js';
-import { MessageAssembler } from './whole-messages.js';
+import { MessageAssembler } from './message-assembler.js';
 
 const DIRECTIONS = ['toServer', 'toClient'] as const;
 

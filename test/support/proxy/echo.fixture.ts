@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createConnection, type Socket } from 'node:net';
 import { TcpProxy } from './tcp-proxy.js';
-import { EchoServer } from './echo.js';
+import { EchoServer } from './echo-server.js';
 
 /** An echo server, a proxy in front of it, and the proxy's clients. */
 export class EchoFixture {

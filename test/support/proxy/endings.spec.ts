@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
-import { pollUntil } from '../timing/ask-until.js';
-import { EchoFixture, nextErrorCode, RESET_OUTCOMES, recordTraffic, sendAndReceive } from './echo.stage.js';
+import { pollUntil } from '../timing/poll-until.js';
+import { EchoFixture, nextErrorCode, RESET_OUTCOMES, recordTraffic, sendAndReceive } from './echo.fixture.js';
 import { cutAtByte, halfOpen, limitData, resetPeer, timeout, withToxicity } from './toxics.js';
 
 describe('toxics that end connections', () => {

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { createSeededRandom } from '../random.js';
-import { pollUntil } from '../timing/ask-until.js';
-import { EchoFixture, nextErrorCode, RESET_OUTCOMES, recordTraffic, sendAndReceive } from './echo.stage.js';
+import { pollUntil } from '../timing/poll-until.js';
+import { EchoFixture, nextErrorCode, RESET_OUTCOMES, recordTraffic, sendAndReceive } from './echo.fixture.js';
 import { lostReplies } from './toxics.js';
 
 describe('lostReplies', () => {

@@ -1,6 +1,6 @@
 import { buildReply, splitMessages } from './zookeeper-messages.js';
-import { EchoFixture, receiveChunk } from './echo.stage.js';
-import { MessageAssembler } from './whole-messages.js';
+import { EchoFixture, receiveChunk } from './echo.fixture.js';
+import { MessageAssembler } from './message-assembler.js';
 
 const REPLIES = [buildReply(1), buildReply(2, { body: Buffer.from('a text') }), buildReply(3)];
 

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Packet, Ending, PacketTransform } from './toxic.js';
-import { type PacketReceiver, DelayQueue } from './valve.js';
-import type { MessageAssembler } from './whole-messages.js';
+import { type PacketReceiver, DelayQueue } from './delay-queue.js';
+import type { MessageAssembler } from './message-assembler.js';
 
 /** One direction of a connection. Passes the data and the end of one socket through the toxics, in order. */
 export class ProxyPipe {

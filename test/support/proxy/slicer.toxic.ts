@@ -1,5 +1,5 @@
 import { createSeededRandom } from '../random.js';
-import { splitChunk } from './pieces.js';
+import { splitChunk } from './split-chunk.js';
 import { inBothDirections, type Toxic } from './toxic.js';
 
 interface SlicerOptions {

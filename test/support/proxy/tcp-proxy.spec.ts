@@ -1,7 +1,7 @@
 import { once } from 'node:events';
-import { pollUntil } from '../timing/ask-until.js';
-import { EchoServer } from './echo.js';
-import { EchoFixture, nextErrorCode, receiveChunk, sendAndReceive } from './echo.stage.js';
+import { pollUntil } from '../timing/poll-until.js';
+import { EchoServer } from './echo-server.js';
+import { EchoFixture, nextErrorCode, receiveChunk, sendAndReceive } from './echo.fixture.js';
 import { latency, timeout } from './toxics.js';
 
 describe('TcpProxy', () => {

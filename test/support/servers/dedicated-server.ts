@@ -1,5 +1,5 @@
 import { findOrInstall } from './programs.js';
-import type { ProgramDefinition } from './server-kind.js';
+import type { ProgramDefinition } from './server-definition.js';
 import { ServerProgram } from './server-program.js';
 
 /** A server dedicated to one spec, which may kill, pause or restart it. */

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { prepareOnce } from './prepared-data.js';
-import type { PrepareContext, ServerDefinition } from './server-kind.js';
+import type { PrepareContext, ServerDefinition } from './server-definition.js';
 import { ADMIN, DATABASE, sqlUrl } from './sql-accounts.js';
 
 export const MARIADB: ServerDefinition = {

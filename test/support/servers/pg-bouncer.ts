@@ -1,5 +1,5 @@
 import { findOrInstall } from './programs.js';
-import type { PrepareContext, ProgramDefinition } from './server-kind.js';
+import type { PrepareContext, ProgramDefinition } from './server-definition.js';
 import { ServerProgram } from './server-program.js';
 import { DATABASE, LOCKER } from './sql-accounts.js';
 import type { SqlServer } from './sql-server.js';

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { prepareOnce } from './prepared-data.js';
-import type { PrepareContext, ServerDefinition } from './server-kind.js';
+import type { PrepareContext, ServerDefinition } from './server-definition.js';
 import { ADMIN, DATABASE, sqlUrl } from './sql-accounts.js';
 
 export const POSTGRES: ServerDefinition = {

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
-import type { ProgramDefinition } from './server-kind.js';
+import type { ProgramDefinition } from './server-definition.js';
 
 /** Where to find a program, and which packages provide it. */
 export type ProgramLookup = Pick<ProgramDefinition, 'program' | 'packages' | 'files' | 'folders'>;

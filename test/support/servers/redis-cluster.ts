@@ -1,5 +1,5 @@
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { pollUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/poll-until.js';
 import { moveSlot, type HalfMigratedSlot } from './move-slot.js';
 import { ADMIN, LOCKER, type RedisConfig, startRedis, type RedisServer } from './redis-server.js';
 import { stopOnFailure, startTogether, stopAll } from './start-together.js';

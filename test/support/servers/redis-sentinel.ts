@@ -1,4 +1,4 @@
-import { pollUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/poll-until.js';
 import { ADMIN, LOCKER, startRedis, type RedisServer } from './redis-server.js';
 import { SentinelServer } from './sentinel-server.js';
 import { stopOnFailure, startTogether, stopAll } from './start-together.js';

@@ -1,8 +1,8 @@
 import type { Redis } from 'ioredis';
-import { LEAST_PRIVILEGES } from './least-rights.js';
-import { DedicatedServer } from './own-server.js';
-import type { ServerDefinition } from './server-kind.js';
-import { SERVER_DEFINITIONS } from './server-kinds.js';
+import { LEAST_PRIVILEGES } from './least-privileges.js';
+import { DedicatedServer } from './dedicated-server.js';
+import type { ServerDefinition } from './server-definition.js';
+import { SERVER_DEFINITIONS } from './server-definitions.js';
 import { withRedis } from '../clients/with-redis.js';
 
 /**

@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Redis } from 'ioredis';
-import { DedicatedServer } from './own-server.js';
+import { DedicatedServer } from './dedicated-server.js';
 import { ADMIN, type RedisServer } from './redis-server.js';
-import type { ServerDefinition } from './server-kind.js';
-import { SERVER_DEFINITIONS } from './server-kinds.js';
+import type { ServerDefinition } from './server-definition.js';
+import { SERVER_DEFINITIONS } from './server-definitions.js';
 import type { ServerProgram } from './server-program.js';
 import { withRedis } from '../clients/with-redis.js';
 

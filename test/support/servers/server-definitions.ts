@@ -1,7 +1,7 @@
-import { MARIADB } from './mariadb-kind.js';
-import { POSTGRES } from './postgres-kind.js';
-import type { ServerDefinition } from './server-kind.js';
-import { createZookeeperDefinition } from './zookeeper-kind.js';
+import { MARIADB } from './mariadb-definition.js';
+import { POSTGRES } from './postgres-definition.js';
+import type { ServerDefinition } from './server-definition.js';
+import { createZookeeperDefinition } from './zookeeper-definition.js';
 
 export type ServerName = keyof typeof SERVER_DEFINITIONS;
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { SERVER_DATA } from './in-memory.js';
 import { runProgram, runToEnd, type Account, type RunningProgram } from './running-program.js';
-import type { ProgramDefinition } from './server-kind.js';
+import type { ProgramDefinition } from './server-definition.js';
 import { stopOnFailure } from './start-together.js';
 
 /** Another process may take the free port before the server does. */

@@ -1,6 +1,6 @@
-import { MARIADB } from './mariadb-kind.js';
-import { POSTGRES } from './postgres-kind.js';
-import type { ServerDefinition } from './server-kind.js';
+import { MARIADB } from './mariadb-definition.js';
+import { POSTGRES } from './postgres-definition.js';
+import type { ServerDefinition } from './server-definition.js';
 import { DATABASE, LOCKER } from './sql-accounts.js';
 
 export type SqlEngine = 'postgres' | 'mariadb';

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { pollUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/poll-until.js';
 import { startMariadb, startPostgres, startSqlServer, type SqlServer } from './sql-server.js';
 import { stopOnFailure } from './start-together.js';
 import { withSql, type Query } from '../clients/with-sql.js';

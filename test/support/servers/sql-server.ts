@@ -1,4 +1,4 @@
-import { DedicatedServer } from './own-server.js';
+import { DedicatedServer } from './dedicated-server.js';
 import type { ServerProgram } from './server-program.js';
 import { ADMIN, LOCKER, sqlUrl } from './sql-accounts.js';
 import { ENGINES, createSqlDefinition, type SqlEngine, type SqlOptions } from './sql-engines.js';

@@ -1,5 +1,5 @@
-import type { ServerDefinition } from './server-kind.js';
-import { SERVER_DEFINITIONS, type ServerName } from './server-kinds.js';
+import type { ServerDefinition } from './server-definition.js';
+import { SERVER_DEFINITIONS, type ServerName } from './server-definitions.js';
 import { ServerProgram } from './server-program.js';
 import { startService } from './server-compose.js';
 import { locate, findOrInstall } from './programs.js';

@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { pollUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/poll-until.js';
 import { JAVA_OPTIONS } from './java-options.js';
-import type { PrepareContext, ServerDefinition } from './server-kind.js';
+import type { PrepareContext, ServerDefinition } from './server-definition.js';
 
 const JAR = '/usr/share/java/zookeeper.jar';
 const CONFIG = 'zoo.cfg';

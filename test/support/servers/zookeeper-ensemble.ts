@@ -1,5 +1,5 @@
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { pollUntil } from '../timing/ask-until.js';
+import { pollUntil } from '../timing/poll-until.js';
 import { startTogether, stopAll } from './start-together.js';
 import { latency } from '../proxy/toxics.js';
 import { TcpProxy } from '../proxy/tcp-proxy.js';

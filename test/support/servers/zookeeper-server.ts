@@ -1,5 +1,5 @@
-import { DedicatedServer } from './own-server.js';
-import { sendFourLetterCommand, type ZookeeperConfig, createZookeeperDefinition } from './zookeeper-kind.js';
+import { DedicatedServer } from './dedicated-server.js';
+import { sendFourLetterCommand, type ZookeeperConfig, createZookeeperDefinition } from './zookeeper-definition.js';
 
 /** A ZooKeeper server dedicated to one spec. */
 export class ZookeeperServer extends DedicatedServer {

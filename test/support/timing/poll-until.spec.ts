@@ -1,4 +1,4 @@
-import { pollUntil } from './ask-until.js';
+import { pollUntil } from './poll-until.js';
 
 describe('pollUntil', () => {
   it('polls again after an error', async () => {

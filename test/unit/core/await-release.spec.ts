@@ -1,7 +1,7 @@
 import { lockChannels } from '../../../lib/core/index.js';
-import { subscribeTo } from '../../support/hear.js';
-import { delayReply } from './support/faulty-store.js';
-import { failure, LEASE, NO_LEAKS, Fixture, watch } from './support/stage.js';
+import { subscribeTo } from '../../support/subscribe-to.js';
+import { delayReply } from './support/faulty-backend.js';
+import { failure, LEASE, NO_LEAKS, Fixture, watch } from './support/fixture.js';
 
 describe('awaitRelease: false', () => {
   let fixture: Fixture;

@@ -1,7 +1,7 @@
-import { blackhole, fails, never, type Operation } from './support/faulty-store.js';
+import { blackhole, fails, never, type Operation } from './support/faulty-backend.js';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { isBusy, LockBackendError, Locker, type ReleaseRequest } from '../../../lib/core/index.js';
-import { LEASE, Fixture, watch } from './support/stage.js';
+import { LEASE, Fixture, watch } from './support/fixture.js';
 
 describe('waiting while the backend fails', () => {
   let fixture: Fixture;

@@ -3,8 +3,8 @@ import { setImmediate, setTimeout as pause } from 'node:timers/promises';
 import { Locker, systemClock } from '../../../lib/core/index.js';
 import { startWatchdog } from '../../../lib/core/util/watchdog.js';
 import { blockEventLoop } from '../../../lib/testing/conformance/rule-context.js';
-import { FaultyBackend } from './support/faulty-store.js';
-import { gate, listenForWarnings, Fixture } from './support/stage.js';
+import { FaultyBackend } from './support/faulty-backend.js';
+import { gate, listenForWarnings, Fixture } from './support/fixture.js';
 
 const countTimers = (): number => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
 

@@ -1,8 +1,8 @@
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { Locker, LockLostError, type UsingOptions } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
-import { delayReply, blackhole, fails, FaultyBackend } from './support/faulty-store.js';
-import { LEASE, Fixture, watch } from './support/stage.js';
+import { delayReply, blackhole, fails, FaultyBackend } from './support/faulty-backend.js';
+import { LEASE, Fixture, watch } from './support/fixture.js';
 
 const HOUR = 3_600_000;
 

@@ -1,6 +1,6 @@
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { currentLease, findCurrentLease, Locker } from '../../../lib/core/index.js';
-import { failure, LEASE, Fixture } from './support/stage.js';
+import { failure, LEASE, Fixture } from './support/fixture.js';
 
 describe('currentLease', () => {
   let fixture: Fixture;

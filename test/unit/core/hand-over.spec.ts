@@ -1,6 +1,6 @@
 import type { CallOptions, Lease } from '../../../lib/core/index.js';
-import { delayRequest, blackhole } from './support/faulty-store.js';
-import { gate, LEASE, NO_LEAKS, Fixture, watch } from './support/stage.js';
+import { delayRequest, blackhole } from './support/faulty-backend.js';
+import { gate, LEASE, NO_LEAKS, Fixture, watch } from './support/fixture.js';
 
 describe('local handover', () => {
   let fixture: Fixture;

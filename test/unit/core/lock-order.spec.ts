@@ -1,5 +1,5 @@
 import { type CallOptions, detached, type Locker, LockUsageError } from '../../../lib/core/index.js';
-import { failure, NO_LEAKS, Fixture, watch } from './support/stage.js';
+import { failure, NO_LEAKS, Fixture, watch } from './support/fixture.js';
 
 /** Acquires the keys in nested `using()` calls, in the given order. */
 async function nest(locker: Locker, keys: readonly string[], options: CallOptions = {}): Promise<void> {

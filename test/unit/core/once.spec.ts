@@ -1,6 +1,6 @@
 import { type Lease, LockOptionsError, LockUsageError } from '../../../lib/core/index.js';
-import { delayReply, fails } from './support/faulty-store.js';
-import { failure, gate, Fixture, watch } from './support/stage.js';
+import { delayReply, fails } from './support/faulty-backend.js';
+import { failure, gate, Fixture, watch } from './support/fixture.js';
 
 const MINUTE = 60_000;
 

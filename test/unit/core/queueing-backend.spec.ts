@@ -1,7 +1,7 @@
 import { LockBackendError, Locker } from '../../../lib/core/index.js';
-import { delayRequest, blackhole, fails, replyLost } from './support/faulty-store.js';
-import { QueueingBackend } from './support/queueing-store.js';
-import { NO_LEAKS, Fixture, watch } from './support/stage.js';
+import { delayRequest, blackhole, fails, replyLost } from './support/faulty-backend.js';
+import { QueueingBackend } from './support/queueing-backend.js';
+import { NO_LEAKS, Fixture, watch } from './support/fixture.js';
 
 describe('a backend with its own queue', () => {
   let fixture: Fixture;

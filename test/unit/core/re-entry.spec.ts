@@ -1,5 +1,5 @@
 import { detached, findCurrentLease, type Lease, LockUsageError } from '../../../lib/core/index.js';
-import { failure, gate, LEASE, NO_LEAKS, Fixture } from './support/stage.js';
+import { failure, gate, LEASE, NO_LEAKS, Fixture } from './support/fixture.js';
 
 describe('reentrancy', () => {
   let fixture: Fixture;

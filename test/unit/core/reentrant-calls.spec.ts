@@ -1,5 +1,5 @@
 import { type Lease } from '../../../lib/core/index.js';
-import { failure, gate, LEASE, NO_LEAKS, Fixture, watch } from './support/stage.js';
+import { failure, gate, LEASE, NO_LEAKS, Fixture, watch } from './support/fixture.js';
 
 describe('concurrent reentrant calls on one lease', () => {
   let fixture: Fixture;

@@ -5,10 +5,10 @@ import {
   LockUsageError,
   type RefreshOptions,
 } from '../../../lib/core/index.js';
-import { subscribeTo } from '../../support/hear.js';
+import { subscribeTo } from '../../support/subscribe-to.js';
 import { FakeCache } from './support/fake-cache.js';
-import { blackhole, fails, FaultyBackend, never, pause } from './support/faulty-store.js';
-import { failure, gate, listenForWarnings, Fixture, watch } from './support/stage.js';
+import { blackhole, fails, FaultyBackend, never, pause } from './support/faulty-backend.js';
+import { failure, gate, listenForWarnings, Fixture, watch } from './support/fixture.js';
 
 const MINUTE = 60_000;
 const TIMES = { fresh: '5m', stale: '1h' } as const;

@@ -1,8 +1,8 @@
 import { Locker, LockLostError } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
-import { delayReply, blackhole, fails } from './support/faulty-store.js';
+import { delayReply, blackhole, fails } from './support/faulty-backend.js';
 import { SessionBackend } from './support/session-backend.js';
-import { failure } from './support/stage.js';
+import { failure } from './support/fixture.js';
 
 describe('a backend with sessions', () => {
   let clock: FakeClock;

@@ -1,7 +1,7 @@
 import { type Lease, lockChannels, Locker, LockOptionsError } from '../../../lib/core/index.js';
 import { toFencingTokens } from '../../../lib/fencing/to-fencing-tokens.js';
-import { subscribeTo } from '../../support/hear.js';
-import { failure, LEASE, NO_LEAKS, Fixture, watch } from './support/stage.js';
+import { subscribeTo } from '../../support/subscribe-to.js';
+import { failure, LEASE, NO_LEAKS, Fixture, watch } from './support/fixture.js';
 
 const SHARED = { mode: 'shared' } as const;
 

@@ -1,6 +1,6 @@
 import { LockBackendError } from '../../../lib/core/index.js';
-import { delayReply, appliedButFails, delayRequest, blackhole, fails, replyLost } from './support/faulty-store.js';
-import { failure, LEASE, listenForWarnings, NO_LEAKS, Fixture, watch } from './support/stage.js';
+import { delayReply, appliedButFails, delayRequest, blackhole, fails, replyLost } from './support/faulty-backend.js';
+import { failure, LEASE, listenForWarnings, NO_LEAKS, Fixture, watch } from './support/fixture.js';
 
 const createConnectionError = (): LockBackendError =>
   new LockBackendError('connection lost', { outcome: 'unknown', transient: true });

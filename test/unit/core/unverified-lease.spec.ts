@@ -1,6 +1,6 @@
 import { once } from 'node:events';
-import { delayReply } from './support/faulty-store.js';
-import { gate, LEASE, Fixture, watch } from './support/stage.js';
+import { delayReply } from './support/faulty-backend.js';
+import { gate, LEASE, Fixture, watch } from './support/fixture.js';
 
 const LOST = { code: 'LOCK_LOST' };
 

@@ -1,6 +1,6 @@
 import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { Locker } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/ask-until.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 // A backend without a queue uses this time to find the oldest waiter.
 it('passes the same wait start time to every freed() call of one wait', async () => {

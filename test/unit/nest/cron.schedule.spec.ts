@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { currentTick, LockOptionsError } from '../../../lib/core/index.js';
 import { createCronSchedule } from '../../../lib/nest/schedule/cron.schedule.js';
 import { propertyRuns } from '../../support/rounds.js';
-import { Fixture } from '../core/support/stage.js';
+import { Fixture } from '../core/support/fixture.js';
 
 const HOUR = 3_600_000;
 const utc = (text: string): number => Date.parse(`${text}Z`);

@@ -22,8 +22,8 @@ function createDelivery(): Delivery {
 describe('an event in the backlog', () => {
   let locker: Locker;
   beforeAll(() => {
- Logger.overrideLogger(false);
-});
+    Logger.overrideLogger(false);
+  });
   beforeEach(() => {
     locker = new Locker(memory());
   });

@@ -2,7 +2,7 @@ import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FakeWallClock } from '../../../support/servers/own-clock.js';
+import { FakeWallClock } from '../../../support/servers/fake-wall-clock.js';
 import { type BackendDefinition, defineBackend, type BackendKind, type Disruption } from './backend-kind.js';
 
 const HOUR_MS = 3_600_000;

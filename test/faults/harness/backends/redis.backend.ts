@@ -1,5 +1,5 @@
 import { MAX_WAITER_TTL_MS } from '../../../../lib/backends/redis/lua/lock.script.js';
-import { RedisFixture } from '../../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../../support/fixtures/redis.fixture.js';
 import { type BackendDefinition, defineBackend } from './backend-kind.js';
 
 export const redisDefinition: BackendDefinition<RedisFixture> = {

@@ -1,4 +1,4 @@
-import { listLeftoverKeys } from '../../../support/clients/leftovers.js';
+import { listLeftoverKeys } from '../../../support/clients/leftover-keys.js';
 import { RedisSentinel } from '../../../support/servers/redis-sentinel.js';
 import { ZookeeperEnsemble } from '../../../support/servers/zookeeper-ensemble.js';
 import { defineBackend } from './backend-kind.js';

@@ -1,5 +1,5 @@
 import { PROVISIONAL_GRANT_MS, ENTRY_END } from '../../../../lib/backends/sql/table/lock-row.js';
-import { type Engine, createLockTables, SqlFixture } from '../../../support/stages/sql.stage.js';
+import { type Engine, createLockTables, SqlFixture } from '../../../support/fixtures/sql.fixture.js';
 import { LOCKER } from '../../../support/servers/sql-accounts.js';
 import { type BackendDefinition, defineBackend } from './backend-kind.js';
 

@@ -1,4 +1,4 @@
-import { LockFile } from '../../../support/stages/sqlite.lock-file.js';
+import { LockFile } from '../../../support/fixtures/sqlite-lock-file.js';
 import { IN_MEMORY } from '../../../support/servers/in-memory.js';
 import { defineBackend } from './backend-kind.js';
 

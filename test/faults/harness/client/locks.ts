@@ -1,5 +1,5 @@
 import { type LockBackend, type Lease, Locker, LockLostError } from 'nestjs-locked/core';
-import { backendFromUrl } from '../../../support/clients/store-of.js';
+import { backendFromUrl } from '../../../support/clients/backend-from-url.js';
 import { type Recorder, toSharedTime } from '../history/recorder.js';
 import type { HeldLease } from './held-lease.js';
 import { DecisionClock } from './decision.clock.js';

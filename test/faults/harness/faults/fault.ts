@@ -1,4 +1,4 @@
-import type { FakeWallClock } from '../../../support/servers/own-clock.js';
+import type { FakeWallClock } from '../../../support/servers/fake-wall-clock.js';
 import type { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import type { Excuse } from '../checker/excuses.js';
 import type { HistoryEvent } from '../history/event.js';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readHistory } from '../history/read-history.js';
-import { pollUntil } from '../../../support/timing/ask-until.js';
+import { pollUntil } from '../../../support/timing/poll-until.js';
 
 const STALL_MS = 300;
 

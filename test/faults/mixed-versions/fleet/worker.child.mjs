@@ -4,7 +4,7 @@ import { appendFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { currentTick, every, Locker } from 'nestjs-locked/core';
-import { openBackend } from '../../../support/processes/open-store.mjs';
+import { openBackend } from '../../../support/processes/open-backend.mjs';
 
 const [name, url, tickMs] = process.argv.slice(2);
 // No `lease`: the fleet runs with the default, which is long enough for the SQL backends to queue.

@@ -4,7 +4,7 @@ import { Locker } from '../../../../lib/core/index.js';
 import { redis } from '../../../../lib/backends/redis/index.js';
 import type { NodeRedis } from '../../../../lib/backends/redis/client/node-redis.client.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
-import { listLeftoverKeys } from '../../../support/clients/leftovers.js';
+import { listLeftoverKeys } from '../../../support/clients/leftover-keys.js';
 import { RedisPool } from '../../../support/servers/redis-pool.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 import { CONCURRENT_RUNNER, thirdInQuickRun } from '../../../support/rounds.js';

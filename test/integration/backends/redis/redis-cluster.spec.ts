@@ -2,7 +2,7 @@ import { redis } from '../../../../lib/backends/redis/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { thirdInQuickRun } from '../../../support/rounds.js';
 import { RedisCluster } from '../../../support/servers/redis-cluster.js';
-import { listLeftoverKeys } from '../../../support/clients/leftovers.js';
+import { listLeftoverKeys } from '../../../support/clients/leftover-keys.js';
 
 describe('redis on a cluster', () => {
   let cluster: RedisCluster;

@@ -2,7 +2,7 @@ import * as ioredis6 from 'ioredis-6';
 import { openRedis } from '../../../../lib/backends/redis/redis.options.js';
 import type { Ioredis } from '../../../../lib/backends/redis/client/redis.connections.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
-import { listLeftoverKeys } from '../../../support/clients/leftovers.js';
+import { listLeftoverKeys } from '../../../support/clients/leftover-keys.js';
 import { RedisCluster } from '../../../support/servers/redis-cluster.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 import { thirdInQuickRun } from '../../../support/rounds.js';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { redis } from '../../../../lib/backends/redis/index.js';
 import { type Hold, isBusy } from '../../../../lib/core/contract/backend.js';
-import { RedisFixture } from '../../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../../support/fixtures/redis.fixture.js';
 
 describe('redis: joining a shared hold', () => {
   let fixture: RedisFixture;

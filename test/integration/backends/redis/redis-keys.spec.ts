@@ -1,6 +1,6 @@
-import { pollUntil } from '../../../support/timing/ask-until.js';
+import { pollUntil } from '../../../support/timing/poll-until.js';
 import { monitorRedis } from '../../../support/clients/monitor-redis.js';
-import { RedisFixture } from '../../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../../support/fixtures/redis.fixture.js';
 
 const DAY_MS = 86_400_000;
 const OPTIONS = { lease: 3_000, wait: 10_000 };

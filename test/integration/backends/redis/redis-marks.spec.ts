@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { redis } from '../../../../lib/backends/redis/index.js';
 import { isBusy, type LockBackend } from '../../../../lib/core/contract/backend.js';
 import type { MarkStore } from '../../../../lib/core/contract/marks.js';
-import { RedisFixture } from '../../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../../support/fixtures/redis.fixture.js';
 
 const LEASE_MS = 200;
 const MARK = 'nestjs-locked:mark{lock:order}';

@@ -2,8 +2,8 @@ import { Redis } from 'ioredis';
 import { redisQuorum, type RedisQuorumOptions } from '../../../../lib/backends/redis/index.js';
 import { isBusy } from '../../../../lib/core/contract/backend.js';
 import { LockOptionsError } from '../../../../lib/core/contract/errors.js';
-import { pollUntil } from '../../../support/timing/ask-until.js';
-import { QuorumFixture } from '../../../support/stages/quorum-stage.js';
+import { pollUntil } from '../../../support/timing/poll-until.js';
+import { QuorumFixture } from '../../../support/fixtures/quorum.fixture.js';
 
 const server = (port: number) => ({ url: `redis://user:canary@127.0.0.1:${String(port)}` });
 const THREE_SERVERS = [server(1), server(2), server(3)];

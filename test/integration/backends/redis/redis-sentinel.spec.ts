@@ -1,6 +1,6 @@
 import { redis } from '../../../../lib/backends/redis/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
-import { listLeftoverKeys } from '../../../support/clients/leftovers.js';
+import { listLeftoverKeys } from '../../../support/clients/leftover-keys.js';
 import { thirdInQuickRun } from '../../../support/rounds.js';
 import { RedisSentinel } from '../../../support/servers/redis-sentinel.js';
 

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { redis, type RedisLockOptions } from '../../../../lib/backends/redis/index.js';
 import { LockBackendError } from '../../../../lib/core/index.js';
-import { LEAST_PRIVILEGES } from '../../../support/servers/least-rights.js';
+import { LEAST_PRIVILEGES } from '../../../support/servers/least-privileges.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 
 /** Pings once, as LockModule does at startup. */

@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { RedisFixture } from '../../../support/stages/redis.stage.js';
+import { RedisFixture } from '../../../support/fixtures/redis.fixture.js';
 
 describe('redis: the privilege to subscribe', () => {
   let fixture: RedisFixture;

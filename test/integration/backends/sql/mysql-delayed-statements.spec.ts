@@ -1,7 +1,7 @@
 import { isGrant } from '../../../../lib/backends/sql/table/lock-table.js';
 import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statements.js';
 import { toShortName } from '../../../../lib/backends/sql/mysql/owner-column.js';
-import { SqlFixture } from '../../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../../support/fixtures/sql.fixture.js';
 
 const LEASE_MS = 10_000;
 const HOUR_MS = 3_600_000;

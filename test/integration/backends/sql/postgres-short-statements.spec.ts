@@ -3,9 +3,9 @@ import { isGrant, type LockTable } from '../../../../lib/backends/sql/table/lock
 import { PreparedStatements } from '../../../../lib/backends/sql/postgres/postgres.pool.js';
 import { postgresStatements } from '../../../../lib/backends/sql/postgres/postgres.statements.js';
 import { systemClock } from '../../../../lib/core/util/clock.js';
-import { pollUntil } from '../../../support/timing/ask-until.js';
+import { pollUntil } from '../../../support/timing/poll-until.js';
 import { withSql } from '../../../support/clients/with-sql.js';
-import { SqlFixture } from '../../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../../support/fixtures/sql.fixture.js';
 
 const LEASE_MS = 60_000;
 const WAIT_MARKER = { ttlMs: LEASE_MS, refreshBelowMs: LEASE_MS };

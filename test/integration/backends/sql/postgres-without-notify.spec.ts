@@ -1,4 +1,4 @@
-import { SqlFixture } from '../../../support/stages/sql.stage.js';
+import { SqlFixture } from '../../../support/fixtures/sql.fixture.js';
 
 /** The cases in which pg_notify is unavailable, with the SQL that sets up and reverts each. */
 const CASES: readonly (readonly [string, setUp: string, revert: string])[] = [

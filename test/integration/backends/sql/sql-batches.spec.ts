@@ -2,7 +2,7 @@ import { DataSource } from 'typeorm';
 import { type Grant, isGrant, type LockTable } from '../../../../lib/backends/sql/table/lock-table.js';
 import type { SqlOptions } from '../../../support/servers/sql-engines.js';
 import { withSql } from '../../../support/clients/with-sql.js';
-import { type Engine, SqlFixture } from '../../../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../../../support/fixtures/sql.fixture.js';
 
 const LEASE_MS = 60_000;
 const TURNS = 10;

@@ -3,7 +3,7 @@ import { CreateMarks1767225600002, lockTableDdl, typeorm } from '../../../../lib
 import { sqlite } from '../../../../lib/backends/sql/sqlite/index.js';
 import { SqliteDialect } from '../../../../lib/backends/sql/sqlite/sqlite.dialect.js';
 import { startPostgres } from '../../../support/servers/sql-server.js';
-import { LockFile } from '../../../support/stages/sqlite.lock-file.js';
+import { LockFile } from '../../../support/fixtures/sqlite-lock-file.js';
 import { sqliteDriver } from '../../../support/clients/sqlite-engines.js';
 
 describe('the marks table', () => {

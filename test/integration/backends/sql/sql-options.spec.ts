@@ -8,8 +8,8 @@ import {
   type TypeOrmOptions,
 } from '../../../../lib/backends/typeorm/index.js';
 import { Locker } from '../../../../lib/core/index.js';
-import { acquireOrFail, createAcquireRequest } from '../../../support/stages/sqlite.lock-file.js';
-import { type Engine, SqlFixture } from '../../../support/stages/sql.stage.js';
+import { acquireOrFail, createAcquireRequest } from '../../../support/fixtures/sqlite-lock-file.js';
+import { type Engine, SqlFixture } from '../../../support/fixtures/sql.fixture.js';
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => {
   let fixture: SqlFixture;

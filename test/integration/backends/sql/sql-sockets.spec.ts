@@ -2,7 +2,7 @@ import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LOCKER } from '../../../support/servers/sql-accounts.js';
-import { type Engine, SqlFixture } from '../../../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../../../support/fixtures/sql.fixture.js';
 
 /** The URL formats of Cloud SQL and Prisma, which put the socket in a query parameter instead of the host. */
 describe.each<[Engine, setting: string, url: (folder: string, port: number) => string]>([

@@ -1,6 +1,6 @@
 import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { CONCURRENT_RUNNER } from '../../../support/rounds.js';
-import { type Engine, SqlFixture } from '../../../support/stages/sql.stage.js';
+import { type Engine, SqlFixture } from '../../../support/fixtures/sql.fixture.js';
 
 describe.each<Engine>(['postgres', 'mariadb'])('%s', (engine) => {
   let database: SqlFixture;

@@ -1,6 +1,6 @@
 import type { LockBackend } from '../../../../lib/core/contract/backend.js';
 import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
-import { acquireOrFail, LockFile, createAcquireRequest } from '../../../support/stages/sqlite.lock-file.js';
+import { acquireOrFail, LockFile, createAcquireRequest } from '../../../support/fixtures/sqlite-lock-file.js';
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: close()', (engine) => {
   let file: LockFile;

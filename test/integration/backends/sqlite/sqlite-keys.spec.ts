@@ -1,6 +1,6 @@
 import { EDGE_CASE_KEYS } from '../../../../lib/testing/conformance/edge-case-keys.js';
 import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
-import { LockFile, acquireOrFail, createAcquireRequest } from '../../../support/stages/sqlite.lock-file.js';
+import { LockFile, acquireOrFail, createAcquireRequest } from '../../../support/fixtures/sqlite-lock-file.js';
 
 const COUNT = 10_000;
 

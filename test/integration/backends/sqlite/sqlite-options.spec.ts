@@ -9,7 +9,7 @@ import {
   typeorm,
 } from '../../../../lib/backends/typeorm/index.js';
 import { SQLITE_DRIVER_NAMES, SQLITE_ENGINES, sqliteDriver } from '../../../support/clients/sqlite-engines.js';
-import { LockFile, acquireOrFail, createAcquireRequest } from '../../../support/stages/sqlite.lock-file.js';
+import { LockFile, acquireOrFail, createAcquireRequest } from '../../../support/fixtures/sqlite-lock-file.js';
 
 describe('sqlite: options', () => {
   const invalidCases: [description: string, create: () => unknown, option: string, message: RegExp][] = [

@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
 import { PurgeScheduler } from '../../../../lib/backends/sql/purge-scheduler.js';
 import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
-import { LockFile, acquireOrFail } from '../../../support/stages/sqlite.lock-file.js';
+import { LockFile, acquireOrFail } from '../../../support/fixtures/sqlite-lock-file.js';
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: idle rows', (engine) => {
   let file: LockFile;

@@ -1,6 +1,6 @@
 import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { SQLITE_ENGINES } from '../../../support/clients/sqlite-engines.js';
-import { LockFile } from '../../../support/stages/sqlite.lock-file.js';
+import { LockFile } from '../../../support/fixtures/sqlite-lock-file.js';
 
 describe.each(SQLITE_ENGINES)('on %s', (engine) => {
   describeLockBackend('sqlite', async () => {

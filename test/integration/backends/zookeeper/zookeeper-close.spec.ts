@@ -8,7 +8,7 @@ import {
   isBusy,
   type LockBackend,
 } from '../../../../lib/core/contract/backend.js';
-import { pollUntil } from '../../../support/timing/ask-until.js';
+import { pollUntil } from '../../../support/timing/poll-until.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { countHandshakes } from '../../../support/proxy/zookeeper-messages.js';
 import { ZookeeperServer } from '../../../support/servers/zookeeper-server.js';

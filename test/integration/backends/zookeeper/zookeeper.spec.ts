@@ -5,7 +5,7 @@ import { type BackendFixture, describeLockBackend } from '../../../../lib/testin
 import { CONCURRENT_RUNNER, firstInQuickRun } from '../../../support/rounds.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { ZookeeperEnsemble } from '../../../support/servers/zookeeper-ensemble.js';
-import { TICK_MS } from '../../../support/servers/zookeeper-kind.js';
+import { TICK_MS } from '../../../support/servers/zookeeper-definition.js';
 import { ZookeeperServer } from '../../../support/servers/zookeeper-server.js';
 
 const SESSION_MS = 2_500;

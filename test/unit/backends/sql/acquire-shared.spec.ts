@@ -1,7 +1,7 @@
 import type { Dialect, LockTable, RowSnapshot } from '../../../../lib/backends/sql/table/lock-table.js';
 import { diagnose } from '../../../../lib/sql-common/diagnosis.js';
 import { SqlBackend } from '../../../../lib/backends/sql/sql.backend.js';
-import { createAcquireRequest } from '../../../support/stages/sqlite.lock-file.js';
+import { createAcquireRequest } from '../../../support/fixtures/sqlite-lock-file.js';
 
 /** A table with a shared row on which every update loses to a concurrent one. */
 function createContendedTable(): LockTable {

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { zookeeper, type ZookeeperLockOptions } from '../../../../lib/backends/zookeeper/index.js';
 import { parseZookeeperUrl } from '../../../../lib/backends/zookeeper/zookeeper.url.js';
-import { realProcess } from '../../core/support/stage.js';
+import { realProcess } from '../../core/support/fixture.js';
 
 const LOOPBACK = { host: '127.0.0.1', port: 2181 };
 

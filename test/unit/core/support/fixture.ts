@@ -3,7 +3,7 @@ import { runInThisContext } from 'node:vm';
 import { MemoryBackend } from '../../../../lib/backends/memory/index.js';
 import { Locker, type LockerOptions } from '../../../../lib/core/index.js';
 import { FakeClock } from '../../../../lib/testing/fakes/fake-clock.js';
-import { FaultyBackend } from './faulty-store.js';
+import { FaultyBackend } from './faulty-backend.js';
 
 /** The timing of the default 10 s lease. The holder's deadline is at 9.9 s, and the lease counts as lost at 8.9 s. */
 export const LEASE = { ms: 10_000, deadline: 9_900, margin: 1_000, safe: 8_900 } as const;

@@ -1,6 +1,6 @@
 import type { AcquireRequest, Busy, Hold } from '../../../../lib/core/contract/backend.js';
 import { isBusy } from '../../../../lib/core/contract/backend.js';
-import { FaultyBackend } from './faulty-store.js';
+import { FaultyBackend } from './faulty-backend.js';
 
 /**
  * A backend with its own queue, like ZooKeeper: a waiting acquire settles only on a grant or when its signal aborts.
