@@ -28,11 +28,13 @@ afterAll(() => {
 });
 
 async function tryAll(urls: readonly string[]): Promise<Attempt[]> {
-  return await Promise.all(urls.map(async (url) => ({ name: url, seen: await exerciseBackend(url, recorder) })));
+  return await Promise.all(
+    urls.map(async (url) => ({ name: url, observations: await exerciseBackend(url, recorder) })),
+  );
 }
 
 function collectErrors(attempts: readonly Attempt[]): unknown[] {
-  return attempts.flatMap(({ observations: seen }) => Object.values(seen)).filter((value) => value instanceof Error);
+  return attempts.flatMap(({ observations }) => Object.values(observations)).filter((value) => value instanceof Error);
 }
 
 describe('credentials in a backend URL are never exposed', () => {

@@ -96,7 +96,12 @@ const ENTRY_POINTS: Readonly<Record<string, readonly [names: readonly string[], 
     "the module's shutdown": [
       ['wait', 'drain'],
       (options) =>
-        new LockShutdown(new Map(), { drain: () => undefined }, new ModulesContainer(), Object(options) as never),
+        new LockShutdown(
+          new Map(),
+          { drain: () => undefined, drainTimeouts: new Map() },
+          new ModulesContainer(),
+          Object(options) as never,
+        ),
     ],
     'memory()': [['singleProcess', 'clock'], (options) => memory(options as never)],
     'sqlite()': [['file', 'table', 'synchronous'], (options) => sqlite(options as never)],

@@ -128,7 +128,7 @@ describe('TLS certificates are verified unless the user opts out', () => {
     });
     try {
       const lockOnce = `
-        import { openBackend } from './test/support/processes/open-store.mjs';
+        import { openBackend } from './test/support/processes/open-backend.mjs';
         const store = await openBackend(process.argv[1]);
         await store.ping();
         await store.close();

@@ -6,7 +6,7 @@ import type { HandlerCall } from '../../../lib/nest/messages/lock-attempt.js';
 
 class Consumer {
   @EventPattern('paid')
-  onPaid(): void {}
+  onPaid(_event: unknown): void {}
 }
 
 /** An imitation of the context of an event on a transport without redelivery. */
