@@ -7,7 +7,7 @@ const FOLDER = 'test/mutation/patches';
 
 const KILLED_BY = /^Killed by: (\S+) -t (.+)$/m;
 
-/** @returns {{ id: string, name: string, patch: string, words: string, spec?: string, pattern?: string }[]} */
+/** @returns {{ id: string, name: string, patch: string, description: string, spec?: string, pattern?: string }[]} */
 export function readMutants() {
   return readdirSync(join(ROOT, FOLDER))
     .filter((file) => file.endsWith('.patch'))
@@ -16,8 +16,8 @@ export function readMutants() {
       const name = file.slice(0, -'.patch'.length);
       const [head = ''] = readFileSync(join(ROOT, FOLDER, file), 'utf8').split(/^diff --git /m);
       const [, spec, pattern] = KILLED_BY.exec(head) ?? [];
-      const words = head.replace(KILLED_BY, '').trim();
-      return { id: name.slice(0, name.indexOf('-')), name, patch: `${FOLDER}/${file}`, words, spec, pattern };
+      const description = head.replace(KILLED_BY, '').trim();
+      return { id: name.slice(0, name.indexOf('-')), name, patch: `${FOLDER}/${file}`, description, spec, pattern };
     });
 }
 

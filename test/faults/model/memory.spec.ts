@@ -65,10 +65,10 @@ describe('model: random commands and message orders for several processes on the
 
   const defects = { ...grantFaults, ...holdFaults };
   test.each<keyof typeof defects>([
-    'a repeated acquire finds itself busy',
-    'tokens start again with every hold',
-    'release does not look at the owner',
-    'leases never end',
+    'a retried acquire is refused as busy',
+    'tokens restart with every hold',
+    'release ignores the owner',
+    'leases never expire',
     'a release frees nothing',
     '`keepMs` is ignored',
   ])('detects a broken backend: %s', async (name) => {

@@ -84,7 +84,7 @@ export const grantFaults: Faults = {
     })),
     rules: ['leaves no abort listener on the request signal'],
   },
-  'a repeated acquire finds itself busy': {
+  'a retried acquire is refused as busy': {
     fault: clientFault((base) => ({ acquire: (request) => base.acquire({ ...request, owner: randomUUID() }) })),
     rules: [
       'returns the same tokens when an owner retries its request',
@@ -101,7 +101,7 @@ export const grantFaults: Faults = {
       'returns the same tokens for concurrent requests of one owner',
     ],
   },
-  'tokens start again with every hold': {
+  'tokens restart with every hold': {
     fault: holdFault(() => ({ first: 1n })),
     rules: [
       'never has two holders under heavy contention',

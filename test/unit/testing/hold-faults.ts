@@ -4,7 +4,7 @@ import { deadlineOf } from '../../../lib/core/contract/deadline.js';
 import { clientFault, type Faults, overrideHolds, holdFault, renew } from './fault.js';
 
 export const holdFaults: Faults = {
-  'release does not look at the owner': {
+  'release ignores the owner': {
     fault: clientFault((base) => {
       const last = new Map<string, Hold>();
       return {
@@ -20,7 +20,7 @@ export const holdFaults: Faults = {
       'abandon releases the hold of the given owner',
     ],
   },
-  'leases never end': {
+  'leases never expire': {
     fault: clientFault((base) => ({ acquire: (request) => base.acquire({ ...request, leaseMs: 86_400_000 }) })),
     rules: [
       'reports an accurate `remainingMs`, if it reports one',
