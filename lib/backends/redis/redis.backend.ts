@@ -31,7 +31,7 @@ export interface RedisSettings {
   readonly onWarning: (message: string) => void;
 }
 
-/** Enough for all the requests that one connection can have in flight. */
+/** Limits the size of `#pendingLeaves`. It is enough for all the requests that one connection can have in flight. */
 const MAX_PENDING_LEAVES = 10_000;
 
 /**
@@ -52,8 +52,8 @@ export class RedisBackend implements LockBackend, WakeListener {
   readonly #connections: RedisConnections;
   readonly #waiters = new YoungMap<string, RedisWaiter>();
   /**
-   * Abandoned owners whose `leave` has not succeeded yet. The driver may still deliver their acquire requests, however
-   * late, so `leave` is retried after every reconnect.
+   * Owners that gave up acquiring, and whose cleanup (`leave`: dequeue, release any grant) has not succeeded yet. The
+   * driver may still deliver their acquire requests much later, so `leave` is retried after every reconnect.
    */
   readonly #pendingLeaves = new Map<string, KeyNames>();
   #openOperations: LockOperations | undefined;

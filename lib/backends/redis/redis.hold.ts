@@ -10,7 +10,7 @@ interface Grant {
   readonly permits?: number | undefined;
 }
 
-/** A hold in Redis. The lock value proves ownership when the hold is renewed or released. */
+/** A lock granted by Redis. Renewals and the release send the granted lock value as proof of ownership. */
 export class RedisHold implements Hold {
   readonly first: bigint;
   readonly count: number;
@@ -29,7 +29,7 @@ export class RedisHold implements Hold {
     this.count = count;
     this.deadline = deadline;
     this.permits = permits;
-    // Only a shared lock without a permit limit can admit more local callers. Its encoded owner ends with `~`.
+    // Other callers in this process can only join a shared lock that has no permit limit. Its value ends with `~`.
     if (text.endsWith('~')) this.admits = () => operations.admits(names, text);
     this.#value = text;
   }

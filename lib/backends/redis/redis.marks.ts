@@ -3,8 +3,9 @@ import type { KeyNames } from './protocol/key-names.js';
 import type { LockOperations } from './protocol/lock.operations.js';
 
 /**
- * Stores each mark in a string key next to its lock. A mark outlives the lock and is removed only by its own expiry.
- * Like all data in Redis, it is only as durable as the server's `appendfsync` setting makes it.
+ * Stores each mark (a small compare-and-set record) in a string key next to its lock. A mark outlives the lock and is
+ * removed only by its own expiry. Like all data in Redis, it is only as durable as the server's `appendfsync` setting
+ * makes it.
  */
 export class RedisMarks implements MarkStore {
   readonly #operations: () => LockOperations;

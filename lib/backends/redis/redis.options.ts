@@ -38,7 +38,7 @@ const OPTIONS = [...TARGET_OPTIONS, ...SHARED_OPTIONS, 'compat', 'foreignRetry',
 
 /** The longest retry delay of redlock's default settings: 200 ms ± 100 ms of jitter. */
 const REDLOCK_RETRY_MS = 300;
-/** Added to the gap because another library's retry can be late by its round trip and timer delays. */
+/** Added to `foreignRetry`, because network and timer delays can make another library's retry late. */
 const GAP_MARGIN_MS = 10;
 
 /** Implements `redis()` with the given ioredis module. */

@@ -8,8 +8,8 @@ import { RedisHold } from './redis.hold.js';
 import type { WakeChannel } from './wake-channel.js';
 
 /**
- * The range of poll intervals for the first waiter while another library holds the key. That library sends no
- * notification.
+ * The range of poll intervals for the first waiter while another lock library holds the key. That library sends no
+ * notification when it releases the key.
  */
 const FOREIGN_LOCK_POLL_MS = [50, 250] as const;
 /** The range of poll intervals while this process is not subscribed to wake-up notifications. */
@@ -21,8 +21,8 @@ const POLL_ALIGNMENT_MS = 20;
  * This process's entry in the Redis queue of one key. The waiter polls after a third of the entry's TTL, which keeps
  * the entry alive, or when the current holder's lease expires. Usually a wake-up notification triggers a poll earlier.
  *
- * A notification is only a hint. The grant, its token and its deadline always come from the reply to a poll, which also
- * extends a provisional grant to the full lease.
+ * A notification is only a hint. The grant, its token and its deadline always come from the reply to a poll. If a
+ * release has already handed the key to this waiter for a short time, the poll extends that grant to the full lease.
  */
 export class RedisWaiter {
   readonly result: Promise<Hold | Busy>;
@@ -33,7 +33,7 @@ export class RedisWaiter {
   #removeAbortListener: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #isPolling = false;
-  /** Set if a poll is requested while another is in flight, whose reply may already be out of date. */
+  /** Set if a poll is requested while another is in flight. The reply to the earlier poll may be out of date. */
   #needsAnotherPoll = false;
   #isLeaving = false;
   #isSettled = false;
@@ -72,8 +72,8 @@ export class RedisWaiter {
   }
 
   /**
-   * The delay is capped at a third of the entry's TTL, even if a notification asks for more. Otherwise the entry could
-   * expire.
+   * Schedules the next poll. The delay is capped at a third of the queue entry's TTL, even if a notification requests a
+   * longer one. Otherwise the entry could expire.
    */
   schedulePoll(delayMs: number): void {
     if (this.#isSettled) return;

@@ -18,7 +18,7 @@ export interface WakeListener {
 const VERIFY_INTERVAL_MS = 10_000;
 const RESUBSCRIBE_DELAY_MS = 1_000;
 
-/** Only the owner is read. The time, length and tokens in the message are there for older releases. */
+/** Captures the owner that was granted a key. Only older versions of this library read the other fields. */
 const GRANT_MESSAGE = /^granted \d+ \d+ \d+\.\d+\.(.*)$/s;
 const POLL_MESSAGE = /^look (\d+) (.*)$/s;
 
@@ -52,8 +52,8 @@ export class WakeChannel {
   }
 
   /**
-   * The channel to store in queue entries, or an empty string if subscribing is denied. It ends with `COUNTED_SUFFIX`
-   * if the script can rely on the subscriber count to detect that this process has died.
+   * The channel name that waiters store in their queue entries, or an empty string if subscribing is denied. It ends
+   * with `COUNTED_SUFFIX` if the Lua lock script can rely on the subscriber count to detect that this process has died.
    */
   get address(): string {
     if (this.#isDenied) return '';
@@ -61,8 +61,9 @@ export class WakeChannel {
   }
 
   /**
-   * Periodically checks that the connection is still responsive. Called on every poll. The check subscribes again,
-   * which is idempotent. Unlike PING, it uses the connection that carries the messages even in a cluster.
+   * Checks that the connection still responds, at most once per `VERIFY_INTERVAL_MS`. Waiters call this on every poll.
+   * The check repeats SUBSCRIBE, which is idempotent. PING would not work, because a cluster client may send it on a
+   * different connection from the one that receives the messages.
    */
   verify(now: number): void {
     if (!this.#isSubscribed || now - this.#verifiedAt < VERIFY_INTERVAL_MS) return;

@@ -5,6 +5,10 @@
  * The fast path stops at the first operation that it cannot handle, before writing anything for it, and the rest of the
  * script continues from there. Both paths must behave identically.
  *
+ * An operation takes up to four Redis keys: `lock` stores the lock value (`<first token>.<count>.<owner>`), `floor` the
+ * last fencing token issued, `queue` the waiting order, and `waiters` each waiter's details. The owner is the random ID
+ * of an acquisition.
+ *
  * Keys, arguments and results are the same as in `lock.script.ts`:
  *
  * | operation | keys                        | arg1       | arg2        | arg3             | result           |

@@ -11,21 +11,21 @@ export const MAX_WAITER_TTL_MS = 5_000;
  *
  * Keys: those of all operations, in order. `renew` and `drop` take only the lock key, and `mark` takes only the mark
  * key. Every other operation takes four keys, starting at index `k`:
- * - `KEYS[k]` lock: a string, `<first token>.<count>.<owner>`
- * - `KEYS[k + 1]` floor: the last token issued, negated while the queue may have entries
+ * - `KEYS[k]` lock: the lock value, `<first token>.<count>.<owner>`. It names the holder and its fencing tokens
+ * - `KEYS[k + 1]` floor: the last fencing token issued, negated while the queue may have entries
  * - `KEYS[k + 2]` queue: a sorted set of the waiting owners, scored by arrival time
  * - `KEYS[k + 3]` waiters: a hash with each waiter's expiry, token count and wake-up channel
  *
  * Arguments: `ARGV[1]` consists of newline-terminated lines.
- * - Line 1: the caller's wake-up channel, or an empty line.
- * - Line 2: the length of the gap for other libraries in ms, or 0.
+ * - Line 1: the Pub/Sub channel on which the caller receives wake-up notifications, or an empty line.
+ * - Line 2: the length of a gap in ms, or 0 for no gaps. In a gap, a key is left free for other lock libraries.
  * - Then five lines per operation: its name and four arguments, which are empty if unused.
  *
  * Result: an array with one string per operation. It is `- <error>` if the operation failed, and otherwise as
  * documented at the operation. A READONLY error fails the whole call.
  *
- * A server that has reached `maxmemory` only rejects a script whose first write may use more memory. Releases and
- * renewals therefore start with DEL or PEXPIRE, so that they also work on a full server.
+ * A server that has reached `maxmemory` rejects a script only if the script's first write may use more memory. Releases
+ * and renewals therefore start with DEL or PEXPIRE, so that they also work on a full server.
  */
 export const SOURCE = `
 local redis, string, tonumber, KEYS = redis, string, tonumber, KEYS

@@ -1,6 +1,6 @@
 /**
- * The suffix of a wake-up channel whose subscriber PUBLISH can count. If the count is 0, the waiter's process is
- * considered dead.
+ * Ends the name of a wake-up channel if the subscriber count that PUBLISH returns is reliable for that channel. If the
+ * count is 0, the waiter's process is considered dead.
  */
 export const COUNTED_SUFFIX = ':counted';
 
@@ -16,13 +16,13 @@ export const COUNTED_SUFFIX = ':counted';
  * Invariants:
  * - A new request never overtakes a live waiter. If the key is free because a lease expired, the next request hands it
  *   off to the first waiter.
- * - A dead waiter delays the queue by at most its entry's TTL. It is skipped immediately if its counted channel has no
- *   subscriber.
+ * - A dead waiter delays the queue by at most its entry's TTL. It is skipped immediately if its channel ends with
+ *   `COUNTED_SUFFIX` and has no subscriber.
  * - Notifications are only hints. A waiter that misses one finds its grant at the next poll.
- * - The token floor is negative whenever the queue has live entries.
+ * - The `floor` key, which stores the last fencing token issued, is negative whenever the queue has live entries.
  *
- * With `foreignRetry`, a release periodically opens a gap instead of handing off, so that other libraries can acquire
- * the key.
+ * With the `foreignRetry` option, a release periodically leaves the key free for a short time (a gap) instead of
+ * handing it off, so that other lock libraries can acquire it.
  *
  * Keys: `queue` (the waiting owners in order of arrival), `waiters` (owner → `<expiry in ms>.<token count>.<channel>`;
  * the empty field holds the end of the latest gap), and `lock` and `floor` for a handoff. `queue` and `waiters` live at

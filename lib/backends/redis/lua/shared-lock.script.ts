@@ -1,14 +1,14 @@
 /**
- * The part of the lock script that implements shared locks (read-write locks) and permits (semaphores). A shared owner
- * ends with `~`, or with `~<permits>` if it has a permit limit.
+ * The part of the lock script that implements shared locks (read-write locks) and permits (semaphores). The owner ID of
+ * a shared lock ends with `~`, and that of a permit ends with `~<permit limit>`.
  *
- * Keys: the same four as in `lock.script.ts`. While a key is shared:
+ * Keys: `lock`, `floor`, `queue` and `waiters`, as described in `lock.script.ts`. While a key is shared:
  * - `lock` holds `<first token>.<count>.+` and expires with the last shared holder, so all other clients see the key as
  *   locked.
- * - The field `+` of `waiters` lists the holders, each as `<expiry in ms>.<first token>.<count>.<owner>;`.
+ * - The field `+` of the `waiters` hash lists the holders, each as `<expiry in ms>.<first token>.<count>.<owner>;`.
  *
  * Arguments and results are documented at each operation in {@link SHARED_LOCK_OPERATIONS}. As with exclusive locks,
- * releases and renewals start with a write that a full server accepts.
+ * releases and renewals start with a write that Redis accepts even after it has reached `maxmemory`.
  */
 export const SHARED_LOCK_SOURCE = `
 local SHARED_MARKER = '+'

@@ -2,7 +2,10 @@ import { PURGE_IDLE_MS, isSharedSql, isWriterWaitingSql, PURGE_SLICE_ROWS } from
 import type { RowStatus, SentAt, RowSnapshot } from './lock-table.js';
 import type { Columns, SqlTag } from './statement.js';
 
-/** Selects the last key of the slice that follows the key `after`. Returns no row for the final slice. */
+/**
+ * A purge scans the table in slices of `PURGE_SLICE_ROWS` rows. This statement selects the last key of the slice that
+ * follows the key `after`. It returns no row if fewer rows remain.
+ */
 export function sliceStatement(sql: SqlTag, table: string) {
   return sql('after')`
 SELECT ${{ to: 'name' }} FROM ${table} WHERE name > :after ORDER BY name LIMIT 1 OFFSET ${PURGE_SLICE_ROWS - 1}`;

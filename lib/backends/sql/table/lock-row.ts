@@ -1,11 +1,12 @@
 /*
- * The row protocol of the lock table. It is frozen: docs/internals/storage-formats.md specifies it, with the invariants between
- * these constants.
+ * The constants and SQL expressions that define a row of the lock table. The stored format must not change.
+ * docs/internals/storage-formats.md specifies it, including how these constants depend on each other.
  *
- * Wait markers. A waiter that has no queue entry writes an expiry time to `wanted_until`, and refreshes it while it
- * waits. A release that finds a live marker notifies the waiters, where the engine can, and starts the fairness delay.
- * All waiters of a key share this one value. It is odd for a writer (an exclusive waiter), and even for a reader or a
- * permit waiter.
+ * A wait marker records that a process is waiting for a key. A waiter that has no queue entry writes an expiry time to
+ * `wanted_until`, and refreshes it while it waits. A release that finds an unexpired (live) marker notifies the
+ * waiters, if the engine supports notifications. The releasing process also delays its own next attempt, so that a
+ * waiter can go first. All waiters of a key share this one value. It is odd for a writer (an exclusive waiter), and
+ * even for a reader or a permit waiter.
  *
  * - A marker only affects fairness and latency, never mutual exclusion.
  * - Every marker expires, so a crashed waiter delays other processes only for a limited time.
@@ -13,17 +14,17 @@
  *   keeps it fresh.
  */
 
-/** Terminates each name in an `owner` column that has a queue. */
+/** Ends each name when the `owner` column lists a holder and its queue: `holder|first|second|`. */
 export const ENTRY_END = '|';
 /**
- * The length of the provisional grant that a release makes to the first waiter in the queue. The waiter confirms it
- * with `acquire` before it starts work. It is longer than the timeout of one statement, and limits how long a dead
- * waiter blocks the queue.
+ * How long a release reserves the key for the first waiter in the queue (a provisional grant). The waiter confirms the
+ * grant with `acquire` before it starts work. This time is longer than the timeout of one statement, and limits how
+ * long a dead waiter blocks the queue.
  */
 export const PROVISIONAL_GRANT_MS = 2_500;
 /**
- * The most tokens in one grant. Tokens derive from the clock in µs, so a full grant runs only a few ms ahead of the
- * clock.
+ * The maximum number of fencing tokens in one grant. Tokens are based on the clock in µs, so even the last token of the
+ * largest grant is only a few ms ahead of the clock.
  */
 export const MAX_TURNS = 4096;
 
@@ -35,9 +36,9 @@ export const PURGE_IDLE_MS = 24 * 60 * 60 * 1000;
 /** The number of rows that one purge statement scans. */
 export const PURGE_SLICE_ROWS = 200;
 /**
- * The grace period: how long a wait marker stays live after the released key is taken again. The remaining waiters need
- * a moment to write the marker again, and a release in that gap would miss them. A longer period would delay the last
- * holder for waiters that have gone.
+ * The grace period: how long a wait marker stays live after the released key is acquired again. The remaining waiters
+ * need a moment to write the marker again, and a release during that time would not notice them. With a longer period,
+ * a holder could be delayed for waiters that are no longer waiting.
  */
 export const MARKER_GRACE_MS = 10;
 
@@ -52,16 +53,16 @@ export const SHARED_PREFIX = '~';
  */
 export const WRITER_MARKER = { ttlMs: 2_000, refreshBelowMs: 1_500 };
 /**
- * The longest TTL of a permit waiter's marker in a shared row. The markers of format 1 writers are longer, which tells
- * them apart.
+ * The longest TTL of a permit waiter's marker in a row with shared holders. Older versions without shared locks
+ * (storage format 1) write markers with a longer TTL, so the TTL distinguishes the two.
  */
 export const MAX_PERMIT_MARKER_MS = 1_200;
 /**
- * A live writer refreshes its marker before the TTL falls below this, so a marker with less left belongs to a writer
- * that has gone.
+ * A waiting writer refreshes its marker before the remaining TTL falls below this value. A marker with less time left
+ * therefore belongs to a writer that is no longer waiting.
  */
 export const STALE_WRITER_MARKER_MS = 1_250;
-/** A marker with no more than this left is only a grace period, and does not count as a waiting writer. */
+/** A marker with at most this many ms left is treated as a grace period, not as a waiting writer. */
 export const MIN_WRITER_MARKER_MS = 2 * MARKER_GRACE_MS;
 
 /** SQL: whether the current or most recent hold of the key is shared. */
@@ -70,8 +71,9 @@ export function isSharedSql(owner: string): string {
 }
 
 /**
- * SQL: whether a writer is waiting. Format 1 has only writers, and writes both odd and even markers. In a shared row,
- * its even markers are recognised by a TTL that is longer than any permit waiter's.
+ * SQL: whether a writer is waiting. An odd marker belongs to a writer. Older versions (storage format 1) have only
+ * writers, but write even markers too. In a row with shared holders, an even marker therefore also counts as a writer's
+ * if its TTL exceeds `MAX_PERMIT_MARKER_MS`.
  */
 export function isWriterWaitingSql(now: string, row = ''): string {
   const until = `${row}wanted_until`;
@@ -94,8 +96,8 @@ export function writerMarkerSql(until: string): string {
 }
 
 /**
- * SQL: the value of a reader's or permit waiter's marker, which is even. It keeps a live writer's marker or a later
- * expiry, because either may have been written since the row was read.
+ * SQL: the value of a reader's or permit waiter's marker, which is even. The stored marker is kept if it belongs to a
+ * waiting writer or expires later, because another waiter may have written it since the row was read.
  *
  * @param greatest the engine's name for the function that returns the largest of its arguments
  */
@@ -105,8 +107,8 @@ export function sharedMarkerSql(until: string, now: string, greatest = 'greatest
 }
 
 /**
- * SQL: the new `owner` column after a compare-and-swap. An empty holder list becomes NULL, unless a wait marker is
- * live: only waiters need to know that the key was shared.
+ * SQL: the new `owner` column after a compare-and-swap of the shared holders. An empty holder list (only
+ * `SHARED_PREFIX`) becomes NULL, unless a wait marker is live. Only waiters need to know that the key was shared.
  */
 export function ownerAfterSwapSql(owner: string, now: string): string {
   return `nullif(${owner}, CASE WHEN wanted_until <= ${now} THEN '${SHARED_PREFIX}' END)`;

@@ -36,12 +36,13 @@ export interface LockTable extends SharedLockTable {
   /** The marks table, on the same connection. */
   readonly marks: MarkStore & Pick<LockTable, 'purge'>;
   /**
-   * Grants the key unless another owner holds it. A retry by the same owner gets the same tokens, because the first
-   * reply may have been lost. A provisional grant is extended to the full lease.
+   * Grants the key with `turns` fencing tokens, unless another owner holds it. A retry by the same owner gets the same
+   * tokens, because the first reply may have been lost. If a release has already handed the key to this owner for a
+   * short time, that grant is extended to the full lease.
    *
-   * @param joinsQueue if the key is held, the statement that refuses the owner also adds it to the queue, provided
-   * there is room. With two statements, a process that takes the key in a loop could be between two holds every time
-   * the second one runs
+   * @param joinsQueue whether to add the owner to the queue if the key is held and the queue has room. One statement
+   * must both try to acquire and join. A separate join could miss every time, by running just when a process that locks
+   * the key in a loop has released it
    * @returns the grant, or the blocking row; `undefined` if the key was not granted and the row could not be read
    */
   acquire(
@@ -65,25 +66,24 @@ export interface LockTable extends SharedLockTable {
   /** Returns `undefined` if the key has no row, because it was never locked or was purged. */
   readStatus(key: string): Awaitable<RowStatus | undefined>;
   /**
-   * Records that a process is waiting for the key. It writes nothing if the wait marker is still fresh, or if `owner`
-   * is in the queue.
+   * Records that a process is waiting for the key, by writing a wait marker. It writes nothing if the stored marker is
+   * still fresh, or if `owner` is in the queue.
    *
    * @param owner given if the waiter may use the queue
-   * @returns the row that blocks the waiter; `undefined` if it should call `acquire` now, because the key is free, has
-   * been handed to
-   *   `owner`, or has room for `owner` in its queue
+   * @returns the row that blocks the waiter; `undefined` if the waiter should call `acquire` now, because the key is
+   * free, has been handed to `owner`, or has room for `owner` in its queue
    */
   waitExclusive(key: string, marker: WaitMarker, owner?: string): Awaitable<RowStatus | undefined>;
   /**
-   * Removes the owner from the queue, on engines that have one. After `false`, the owner was not queued, but may hold a
-   * grant.
+   * Removes the owner from the queue, on engines that have one. Returns `false` if the owner was not queued. The key
+   * may already have been handed to it.
    */
   dequeue?(key: string, owner: string): Awaitable<boolean>;
   /** Subscribes `wake` to the key's wake-up notifications. Spurious calls are possible. */
   listen(key: string, wake: WakeCallback): Listener;
   /**
-   * Deletes the idle rows in one slice after the key `after`. Returns the slice's last key, or `undefined` at the end
-   * of the table.
+   * Scans a limited number of rows after the key `after`, and deletes those that have long been idle. Returns the last
+   * key scanned, or `undefined` at the end of the table.
    */
   purge(after: string): Awaitable<string | undefined>;
   /** Checks that the table can be queried. */
@@ -121,15 +121,17 @@ interface SharedLockTable {
    * or expired since `snapshot` was read.
    */
   waitShared(key: string, snapshot: HolderColumns, ttlMs: number): Awaitable<boolean>;
-  /** For a writer that stops waiting for shared holders: shortens its marker to `graceMs`, and notifies the waiters. */
+  /**
+   * Called when a writer stops waiting for shared holders. Shortens its wait marker to `graceMs` and notifies waiters.
+   */
   expireWriterMarker(key: string, graceMs: number): Awaitable<void>;
 }
 
 /** The `owner` and `expires_at` columns of a row. */
 export interface HolderColumns {
   /**
-   * The exclusive holder with its queue, or the list of shared holders. Empty after a release, even if `minHold` keeps
-   * the key.
+   * The exclusive holder with its queue, or the list of shared holders. Empty after a release, even if the `minHold`
+   * option keeps the key locked.
    */
   readonly owner: string;
   /** By the database's clock, in ms since the epoch. */
@@ -138,7 +140,7 @@ export interface HolderColumns {
 
 /** The new shared holders of a key, and how to write them. */
 export interface HolderUpdate extends HolderColumns {
-  /** The number of tokens that joining holders may use; 0 if no holder joins. */
+  /** The number of fencing tokens to issue to the joining holders; 0 if no holder joins. */
   readonly turns: number;
   /** Whether the write must survive a server crash. */
   readonly isDurable: boolean;
@@ -183,7 +185,7 @@ export interface ReleaseParams {
   readonly used: number;
   /** Keeps the key unavailable for this many ms after the release (`minHold`). */
   readonly keepMs: number;
-  /** The owner of this process's next acquisition. A handoff appends it to the queue. */
+  /** The owner ID of this process's next acquisition. If the release hands the key to a waiter, this ID is queued. */
   readonly again?: string | undefined;
 }
 
@@ -195,9 +197,9 @@ export interface ReleaseResult {
 }
 
 /**
- * Receives a notification. It is only a hint: any database role can send one.
+ * Receives a wake-up notification. A notification is only a hint, because any database role can send one.
  *
- * @param grantee the owner that a release has handed the key to; without it the key may be free
+ * @param grantee the owner that a release has handed the key to. If it is omitted, the key may be free
  */
 export type WakeCallback = (grantee?: string) => void;
 

@@ -1,17 +1,18 @@
 /*
  * The queue of exclusive waiters on PostgreSQL, MySQL and MariaDB.
  *
- * The `owner` column lists the holder and then the waiters in arrival order: `holder|first|second|`. The statement that
- * refuses a waiter also appends its name. A release removes the holder's name, which hands the key to the first waiter
- * as a provisional grant. That waiter confirms the grant with `acquire` before it starts work.
+ * The `owner` column lists the holder and then the waiters in arrival order: `holder|first|second|`. An acquire
+ * statement that finds the key held appends the waiter's name. A release removes the holder's name, which hands the key
+ * to the first waiter for a short time (a provisional grant). That waiter confirms the grant with `acquire` before it
+ * starts work.
  *
  * Invariants:
  * - Only the first name holds the key. A handoff is one statement, so no other process can take the key in between.
  * - A crashed waiter blocks the queue for at most PROVISIONAL_GRANT_MS. A waiter that then takes the expired key drops
  *   the entries ahead of its own.
- * - Waiters that are not in the queue (it is full, their lease is short, or they want a shared lock) write a wait
- *   marker instead. A release that finds such a marker erases the queue and frees the key, so those waiters are not
- *   starved.
+ * - A waiter does not join the queue if the queue is full, its lease is short, or it wants a shared lock. It writes a
+ *   wait marker (an expiry time in `wanted_until`) instead. A release that finds such a marker erases the queue and
+ *   frees the key, so those waiters are not starved.
  *
  * The statements are in each engine's folder. docs/internals/storage-formats.md describes the stored data.
  */

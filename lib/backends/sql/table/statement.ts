@@ -3,7 +3,7 @@ export type Params<P extends string> = Readonly<Record<P, SqlValue>>;
 /** One result row. The type of a value depends on the driver and its settings. */
 export type Columns<C extends string> = Readonly<Record<C, unknown>>;
 
-/** A statement with named parameters `P` and named result columns `C`, for drivers that only know positions. */
+/** A statement with named parameters `P` and named result columns `C`, for drivers that identify both by position. */
 export interface Statement<P extends string = string, C extends string = string> {
   readonly text: string;
   readonly columns: readonly C[];
@@ -22,7 +22,8 @@ const PARAMETER = /(?<!:):(\w+)/g;
  *
  *     sql('key')`SELECT ${{ last: 'last_token' }} FROM locks WHERE name = :key`
  *
- * The arguments declare the parameters. An interpolated object is a select list, and its keys name the first result columns.
+ * The arguments declare the parameters. An interpolated object is a select list, and its keys name the first result
+ * columns.
  */
 export function sqlTag(placeholder: '$' | '?') {
   return <P extends string = never>(...declared: readonly P[]) =>

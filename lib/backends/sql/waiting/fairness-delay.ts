@@ -7,12 +7,12 @@ import { ExpiringMap } from '../../../core/util/expiring-map.js';
 /** The fixed part of the delay. */
 const BASE_DELAY_MS = 5;
 /**
- * The round trips that a waiter needs to be notified, read the row and acquire. The duration of the release estimates
- * one round trip.
+ * The number of round trips that a waiter needs to receive a notification, read the row and acquire the key. The
+ * duration of the release serves as the estimate of one round trip.
  */
 const ROUND_TRIPS = 4;
 const POLL_INTERVAL_MS = 1;
-/** For this long after a handoff, an attempt to acquire the key would almost certainly be refused. */
+/** For this long after this process hands a key to a waiter, an attempt to acquire it would almost certainly fail. */
 const JUST_QUEUED_MS = 5;
 
 interface Delay {
@@ -24,11 +24,13 @@ interface Delay {
  * Stops a process from immediately taking back a key that other processes are waiting for.
  *
  * The process that has just released a key is the first to know that it is free, so it would win every race and starve
- * the others. When a release finds a wait marker, this process therefore delays its next attempt on that key. It polls
- * the row, and continues as soon as the last token has grown, which proves that another process got the key.
+ * the others. When a release finds a wait marker (a value that waiters write to the key's row), this process therefore
+ * delays its next attempt on that key. It polls the row, and continues as soon as the row's last fencing token has
+ * increased, which proves that another process got the key.
  *
  * The delay is bounded by the time that a waiter needs to react: a few round trips plus one poll interval. It applies
- * once per release, so a crashed waiter cannot block the key. A handoff through the queue needs no delay.
+ * once per release, so a crashed waiter cannot block the key. No delay is needed if the release hands the key directly
+ * to a queued waiter.
  */
 export class FairnessDelay {
   readonly #delays = new ExpiringMap<Delay>();

@@ -2,7 +2,8 @@ import { WRITER_MARKER } from '../table/lock-row.js';
 import type { RowStatus, WaitMarker } from '../table/lock-table.js';
 
 /**
- * The base TTL of a wait marker. The marker of a crashed waiter causes one unnecessary notification and fairness delay.
+ * The base TTL of a wait marker, the value in a key's row that records that a process is waiting. If the waiter
+ * crashes, its marker causes one unnecessary notification, and delays the releasing process's next attempt once.
  */
 export const MARKER_TTL_MS = 5_000;
 /** The poll interval is this fraction of the elapsed time, so polling lengthens a wait by at most about an eighth. */
@@ -14,8 +15,8 @@ const MAX_INTERVAL_MS = 50;
 const OTHERS_FACTOR = 4;
 const OTHERS_MAX_INTERVAL_MS = 100;
 /**
- * For a key that is held for a long time, such as a leader's, the limit of the interval grows to this fraction of the
- * hold time.
+ * The oldest waiter's maximum interval is this fraction of how long it has seen the current hold, clamped to 50–1,000
+ * ms. This reduces polling for a key that is held for a long time, such as a leader's.
  */
 const LONG_HOLD_RATIO = 1 / 100;
 const LONG_HOLD_MAX_INTERVAL_MS = 1_000;
@@ -25,9 +26,9 @@ const MIN_REFRESH_MS = 10;
 /**
  * The poll intervals and wait markers of one waiter that cannot rely on notifications. Times are monotonic ms.
  *
- * A marker's TTL grows with the time waited. A waiter that finds a longer TTL than its own is not the oldest, so it
- * polls less often. Without this rule the newest waiter would poll most often, and two processes could pass a key back
- * and forth for seconds while the others starve.
+ * The longer a waiter has waited, the longer the TTL of the marker that it writes. A waiter that finds a longer TTL
+ * than its own is therefore not the oldest, and polls less often. Without this rule the newest waiter would poll most
+ * often, and two processes could pass a key back and forth for seconds while the others starve.
  */
 export class PollSchedule {
   #hold = { last: -1n, seenAt: 0 };
@@ -57,7 +58,7 @@ export class PollSchedule {
   }
 }
 
-/** Shortens a writer's marker if the row is shared, because it blocks new readers there. */
+/** Shortens an exclusive waiter's marker if the key has shared holders, because the marker then blocks new readers. */
 export function capMarkerForRow({ isShared }: RowStatus, marker: WaitMarker): WaitMarker {
   if (isShared !== true) return marker;
   return {

@@ -9,13 +9,14 @@ import { PollSchedule, MARKER_TTL_MS } from './poll-schedule.js';
  */
 export const FALLBACK_POLL_MS = 1_000;
 /**
- * A waiter that receives notifications only records that it is waiting, so its marker does not grow with the time
- * waited.
+ * The wait marker of a waiter that receives notifications. A marker is a value in the key's row that records that a
+ * process is waiting. Unlike a polling waiter's marker, this one has a fixed TTL, because it does not need to show
+ * which waiter is the oldest.
  */
 const LISTENER_MARKER: WaitMarker = { ttlMs: MARKER_TTL_MS, refreshBelowMs: MARKER_TTL_MS / 2 };
 /**
- * The TTL left on a withdrawn marker. A writer restarts its wait from time to time, and needs a moment to write the
- * marker again.
+ * How long a writer's (exclusive waiter's) marker stays valid after the writer stops waiting. It is not removed
+ * immediately, because a writer restarts its wait from time to time, and needs a moment to write the marker again.
  */
 const WITHDRAWN_MARKER_MS = 240;
 
@@ -27,14 +28,14 @@ export interface WaitStrategy {
    * @returns the blocking row; `undefined` if the waiter should try to acquire now
    */
   poll(marker: WaitMarker): Promise<PollResult | undefined>;
-  /** The waiter's name in the queue. A handoff to any other owner does not wake it. */
+  /** The waiter's name in the queue. The waiter is not woken when a release hands the key to another owner. */
   readonly owner?: string | undefined;
   /** Cleans up after an aborted wait. */
   cancel?(): Promise<void>;
 }
 
 export interface PollResult extends RowStatus {
-  /** Whether the next change of the row comes without a notification. */
+  /** Whether the waiter has to poll, because no notification will be sent for the next change of the row. */
   readonly mustPoll?: boolean;
 }
 
@@ -45,7 +46,7 @@ export function createExclusiveWait(key: string, run: RunOperation, owner: strin
     owner,
     poll: async (marker) => {
       const row = await run((table) => table.waitExclusive(key, marker, owner));
-      // A key that has just become free may have been shared.
+      // If no row is returned, the key may have just been released by shared holders, so assume that it was shared.
       isShared = row?.isShared !== false;
       return row;
     },
@@ -63,8 +64,8 @@ export async function withdrawWriterMarker(table: LockTable, key: string): Promi
 /**
  * Resolves when a notification arrives, the key may be available, or the signal aborts.
  *
- * It subscribes before it writes the wait marker, so no release is missed: the poll sees an earlier release, and a
- * later release finds the marker and notifies.
+ * It subscribes to notifications before it writes the wait marker, so no release is missed. The poll detects a release
+ * that happens before the marker is written, and any later release finds the marker and sends a notification.
  */
 export async function waitUntilFree(
   table: LockTable,

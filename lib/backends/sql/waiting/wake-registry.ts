@@ -26,8 +26,8 @@ export class WakeRegistry<Detail = never> {
 }
 
 /**
- * The hash that replaces a key in notifications, which other users can see: 32-bit FNV-1a over UTF-16 code units, in
- * hex. A collision only causes a spurious wake-up.
+ * Hashes a key for use in notifications, because other database users can see them. The hash is 32-bit FNV-1a over
+ * UTF-16 code units, in hex. A collision only causes a spurious wake-up.
  */
 export function keyHash(key: string): string {
   let hash = 0x811c9dc5;
