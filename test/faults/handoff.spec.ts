@@ -19,8 +19,8 @@ describe.each(HANDOFF_BACKENDS)('%s: handoff to a waiting process', (name) => {
 
   /** Queues B and C behind A. `release` hands the key to B, and returns both runs. */
   async function queueUp(startB: (b: Contender) => Promise<WorkRun>, urlOfB?: string) {
-    const { fixture: stage } = backend;
-    const [a, b, c] = await Promise.all([stage.contender(), stage.contender(urlOfB), stage.contender()]);
+    const { fixture } = backend;
+    const [a, b, c] = await Promise.all([fixture.contender(), fixture.contender(urlOfB), fixture.contender()]);
     // A first handoff opens B's connections and prepares its statements, as in a process that has been running for a
     // while.
     await a.acquire('warm-up', {});

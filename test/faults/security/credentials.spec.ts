@@ -40,9 +40,9 @@ function collectErrors(attempts: readonly Attempt[]): unknown[] {
 describe('credentials in a backend URL are never exposed', () => {
   it(`for ${MALFORMED.length} malformed URLs`, async () => {
     const attempts = await tryAll(MALFORMED);
-    expect(attempts.filter(({ observations: seen }) => !isLockError(seen['backend'])).map(({ name }) => name)).toEqual(
-      [],
-    );
+    expect(
+      attempts.filter(({ observations }) => !isLockError(observations['backend'])).map(({ name }) => name),
+    ).toEqual([]);
     expect(listLeaks(attempts)).toEqual([]);
   });
 
@@ -74,7 +74,7 @@ async function expectFailuresWithoutLeaks(ports: Ports): Promise<void> {
   const attempts = await tryAll(WELL_FORMED.map((shape) => shape(ports)));
   // Verify that every URL was really used, both by a `Locker` and by a Nest application.
   expect(
-    attempts.filter(({ observations: seen }) => !isLockError(seen['ping']) || !isLockError(seen['acquire'])),
+    attempts.filter(({ observations }) => !isLockError(observations['ping']) || !isLockError(observations['acquire'])),
   ).toEqual([]);
   expect(collectErrors(attempts).length).toBeGreaterThan(5 * attempts.length);
   expect(listLeaks(attempts)).toEqual([]);
