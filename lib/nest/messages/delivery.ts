@@ -67,7 +67,7 @@ export function findBrokerDelivery(host: ArgumentsHost): Delivery | undefined {
 }
 
 function getRpcContext(host: ArgumentsHost): object {
-  return Object(host.switchToRpc().getContext<unknown>()) as object;
+  return Object(host.getArgs<unknown[]>()[1]) as object;
 }
 
 /** One delivery of a message to this process. */

@@ -99,14 +99,15 @@ describe('locks over RPC', () => {
   });
 
   it('logs an event that fails on a busy lock, because its sender gets no reply', async () => {
-    const warn = jest.spyOn(Logger.prototype, 'warn').mockReturnValue(undefined);
+    const log = jest.spyOn(Logger.prototype, 'error');
+    const logged = new Promise((resolve) => log.mockImplementation(resolve));
     await locks.using('sku:lamp', async () => {
       await emit('shipped', 'lamp');
       await send('buy', 'chair');
     });
     expect(handled).toEqual([]);
-    expect(warn).toHaveBeenCalledWith(expect.objectContaining({ code: 'LOCK_BUSY', key: 'sku:lamp' }));
-    warn.mockRestore();
+    expect(await logged).toMatch(/1 message dropped.*\(LOCK_BUSY, key "sku:lamp"\)/);
+    log.mockRestore();
   });
 
   it("rejects `onBusy: 'skip'` on a message handler at startup", async () => {

@@ -97,7 +97,7 @@ describe('a credential in the options of a backend', () => {
       }),
     );
     expect(
-      attempts.filter(({ observations: seen }) => !Object.values(seen).some(isLockError)).map(({ name }) => name),
+      attempts.filter(({ observations }) => !Object.values(observations).some(isLockError)).map(({ name }) => name),
     ).toEqual([]);
     expect(listLeaks(attempts)).toEqual([]);
     expect([...logger.messages, ...logger.written].flatMap((entry) => findLeaks(entry))).toEqual([]);

@@ -20,8 +20,8 @@ export interface Attempt {
 
 /** Lists every place that exposes the secret, because a full list is more useful than the first failure. */
 export function listLeaks(attempts: readonly Attempt[]): string[] {
-  return attempts.flatMap(({ name, observations: seen }) =>
-    Object.entries(seen).flatMap(([operation, value]) =>
+  return attempts.flatMap(({ name, observations }) =>
+    Object.entries(observations).flatMap(([operation, value]) =>
       findLeaks(value).map((location) => `${name}: ${operation} ${location}`),
     ),
   );
@@ -57,11 +57,11 @@ export async function exerciseBackend(source: BackendSource, logger: LoggerServi
   const backend = typeof source === 'string' ? await getResultOrError(() => loadBackend(source)) : source;
   if (backend instanceof Error)
     return { backend, application: await getResultOrError(() => exerciseApplication(source, logger)) };
-  const [seen, applicationResult] = await Promise.all([
+  const [observations, applicationResult] = await Promise.all([
     exerciseLocker(backend as LockBackend),
     getResultOrError(() => exerciseApplication(source, logger)),
   ]);
-  return { ...seen, application: applicationResult };
+  return { ...observations, application: applicationResult };
 }
 
 async function exerciseLocker(backend: LockBackend): Promise<Observations> {

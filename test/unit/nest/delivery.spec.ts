@@ -14,7 +14,7 @@ function createDelivery(): Delivery {
   const context = {
     getType: () => 'rpc',
     getHandler: () => Reflect.get(Consumer.prototype, 'onPaid'),
-    switchToRpc: () => ({ getContext: () => undefined }),
+    getArgs: () => [],
   };
   return getDelivery(context as unknown as ExecutionContext)!;
 }

@@ -6,7 +6,12 @@ import { LockErrorInterceptor } from '../../../lib/nest/errors/lock-error.interc
 import { LocalNonHttpLockError, NonHttpLockError } from '../../../lib/nest/errors/non-http-error.js';
 
 const createContext = (type: string) =>
-  ({ getType: () => type, switchToHttp: () => ({ getResponse: () => undefined }) }) as unknown as ExecutionContext;
+  ({
+    getType: () => type,
+    getArgs: () => [],
+    getHandler: () => Object,
+    switchToHttp: () => ({ getResponse: () => undefined }),
+  }) as unknown as ExecutionContext;
 
 /** Passes an error through a handler's interceptor and then the global one, and returns the error that comes out. */
 async function interceptError(error: unknown, type: string): Promise<unknown> {
