@@ -82,10 +82,10 @@ describe('one ZooKeeper path shared by readers and writers in Node.js and Java',
     ['Curator', 3, 2],
   ])(
     'readers of both libraries share the key, a writer of %s waits for them, and later readers wait for the writer',
-    async (name, writerIndex, lateReaderIndex) => {
+    async (_name, writerIndex, lateReaderIndex) => {
       const [ours, curator] = fleet as [LockProcess, LockProcess];
       const [writer, late] = [fleet[writerIndex], fleet[lateReaderIndex]] as [LockProcess, LockProcess];
-      const key = `together-${name}`;
+      const key = `together-${String(writerIndex)}`;
       const untilQueued = (length: number): Promise<void> =>
         pollUntil(`${String(length)} nodes are queued`, async () => {
           return (await admin.children(`/shared/${key}`)).length === length;
