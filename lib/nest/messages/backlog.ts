@@ -1,12 +1,12 @@
 /*
  * Refusing an event that its broker cannot redeliver would lose it, so such events wait in the backlog instead.
  *
- * The backlog has a FIFO queue for each key. Only the first event of a queue acquires the lock, and it retries until
- * its handler starts. The next event then takes its place, in time for a local handover. This has three effects:
+ * The backlog has a FIFO queue for each key, or list of keys. Only the first event of a queue acquires the lock, and it
+ * retries until its handler starts. The next event then takes its place, in time for a local handover. As a result:
  *
- * - The events of a key start in the order of their arrival, also across a backend outage.
- * - An outage costs one retry loop per key, regardless of the number of events.
- * - The Locker sees one waiter per key, so a burst of events does not use up the quota of other callers.
+ * - The events of a queue start in the order of their arrival, also across a backend outage.
+ * - An outage costs one retry loop per queue, regardless of the number of events.
+ * - The Locker sees one waiter per queue, so a burst for one key does not use up the quota of other callers.
  */
 
 import { MAX_LEASE_MS } from '../../core/contract/deadline.js';

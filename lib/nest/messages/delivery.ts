@@ -5,7 +5,7 @@
  * interceptors and filters, which may settle the message themselves. If it is still unsettled a moment after they
  * have ended, the Delivery settles it. An event that the broker cannot redeliver waits in the backlog instead.
  *
- * A call is not a refusal once its handler or its `onBusy` function has started. The application settles that message.
+ * Once the handler or its `onBusy` function has started, the application is responsible for settling the message.
  */
 
 import type { ArgumentsHost, ExecutionContext } from '@nestjs/common';
@@ -95,7 +95,7 @@ export class Delivery {
   /**
    * Records that `copy` takes the place of `error` on its way to the filters.
    *
-   * @returns whether the error refused an event. Those are counted in the message log, and not logged one by one.
+   * @returns whether the error is an event's refusal. Such errors are counted in the message log, not logged separately.
    */
   followError(error: unknown, copy: unknown): boolean {
     const refusal = this.#refusalsByError.get(error);
@@ -159,7 +159,7 @@ export class Delivery {
       try {
         return await retainWhileWaiting(this.message, attempt);
       } catch (error) {
-        // If another handler has acked the event during the wait, only the backlog can save it.
+        // If another handler has acked the event during the wait, the broker will not redeliver it.
         const needsBacklog = this.isEvent && !isLimited && !this.#canRedeliver();
         if (progress.hasStarted || !needsBacklog) throw error;
       }
