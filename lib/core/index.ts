@@ -8,6 +8,7 @@ export type {
   LockBackend,
   LockMode,
   ReleaseRequest,
+  StoredHold,
   Wish,
 } from './contract/backend.js';
 export {

@@ -84,6 +84,11 @@ export interface LockBackend {
    */
   abandon(key: string, owner: string, wish?: Wish): Promise<void>;
   /**
+   * Reads the live holds on a key, and changes nothing. An empty list means that the key is free. Without this method,
+   * `Locker.inspect()` cannot tell a free key from one whose holder sends no heartbeats.
+   */
+  inspect?(key: string): Promise<readonly StoredHold[]>;
+  /**
    * Resolves when the backend replies. A backend with sessions must get the reply in the session of its holds, or first
    * notify those holds that their session has ended.
    */
@@ -145,6 +150,15 @@ export interface BusyHolder {
   readonly description: string;
   /** When the holder acquired the key. */
   readonly since?: Date | undefined;
+}
+
+/** A hold as the backend stores it. It never includes the owner ID, which authorises renewal and release. */
+export interface StoredHold {
+  readonly mode: LockMode;
+  /** Any fencing token from the hold's block, if the backend stores one. */
+  readonly token?: bigint | undefined;
+  /** The time left until the hold expires, in ms. `undefined` if it lasts as long as a session, or never expires. */
+  readonly remainingMs?: number | undefined;
 }
 
 /** Receives the state changes of a hold that lasts as long as a backend session. */

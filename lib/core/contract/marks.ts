@@ -17,6 +17,11 @@ export interface ReadMark {
  * - Acquiring, releasing or losing the lock on the same key does not affect the mark.
  */
 export interface MarkStore {
+  /**
+   * The length of the longest text that the backend can store, at least 1,000. Heartbeats use a larger limit to report
+   * more locks. Default: 1,000.
+   */
+  readonly maxLength?: number;
   /** Reads the mark of a key, together with the backend's current time. */
   read(key: string): Promise<ReadMark>;
   /**
@@ -29,5 +34,5 @@ export interface MarkStore {
   replace(key: string, expected: string | undefined, text: string, keepMs?: number): Promise<boolean>;
 }
 
-/** The maximum length of a mark that the core writes. The text is ASCII without control characters. */
+/** The length of a mark that every backend can store. The text is ASCII without control characters. */
 export const MAX_MARK_LENGTH = 1_000;
