@@ -77,7 +77,24 @@ export type { RefreshCache } from './recipes/refresh/refresh.cache.js';
 export type { RefreshOptions } from './recipes/refresh/refresh.options.js';
 export { LeaseSet } from './lease/lease-set.js';
 export { Locker } from './locker.js';
-export type { LockerOptions } from './locker-options.js';
+export type { LockerOptions, ReportingOptions } from './locker-options.js';
+export type { LockLogger } from './operations/incident-log.js';
+export type {
+  BlockingChain,
+  BlockingLink,
+  Gap,
+  HolderInfo,
+  JobInfo,
+  KeyScope,
+  ListOptions,
+  LockInfo,
+  LockInspection,
+  LockList,
+  ProcessInfo,
+  RevokeOptions,
+  RevokeResult,
+  WaiterInfo,
+} from './operations/lock-info.js';
 export type {
   CallOptions,
   ConfiguredLockOptions,
@@ -85,6 +102,7 @@ export type {
   JobOptions,
   LeadOptions,
   LockOptions,
+  LockRole,
   OnceOptions,
   Settings,
   Taken,

@@ -3,9 +3,21 @@ import { type Clock, systemClock } from './util/clock.js';
 import { DEFAULT_QUOTA, type Quota } from './lease/context.js';
 import { LockOptionsError } from './contract/errors.js';
 import type { ConfiguredLockOptions } from './contract/options.js';
+import type { LockLogger } from './operations/incident-log.js';
+
+/** How a process appears in `list()` and `inspect()`. */
+export interface ReportingOptions {
+  /** A name for this process, such as its pod or service, in at most 100 characters. Default: a random ID. */
+  readonly instance?: string | undefined;
+  /**
+   * Whether this process reports the locks that it has held or waited for longer than a second. Without these
+   * heartbeats, other processes cannot name or revoke its locks. Default: `true`.
+   */
+  readonly heartbeat?: boolean | undefined;
+}
 
 /** The options of a Locker: the defaults for all its locks, and its limits. */
-export interface LockerOptions extends ConfiguredLockOptions {
+export interface LockerOptions extends ConfiguredLockOptions, ReportingOptions {
   /** The name of this Locker in telemetry events. Default: `'default'`. */
   readonly name?: string | undefined;
   /** Limits on the number of held keys and waiting callers. */
@@ -15,6 +27,8 @@ export interface LockerOptions extends ConfiguredLockOptions {
    * unless `NODE_ENV` is `production`.
    */
   readonly checkOrder?: boolean | undefined;
+  /** Receives warnings about timeouts, lost leases and long holds, for example `console`. Default: no logging. */
+  readonly logger?: LockLogger | undefined;
   /** Replaces the system clock in tests. */
   readonly clock?: Clock | undefined;
 }
@@ -23,7 +37,7 @@ export interface LockerOptions extends ConfiguredLockOptions {
  * Options that are unsafe as defaults. For example, a default `onBusy: 'skip'` would skip calls whose authors do not
  * expect it.
  */
-const PER_CALL_OPTIONS = ['onBusy', 'onLost', 'awaitRelease', 'signal', 'label', 'permits'];
+const PER_CALL_OPTIONS = ['onBusy', 'onLost', 'awaitRelease', 'signal', 'label', 'method', 'permits'];
 
 /**
  * Validates the backend and the options that only a Locker has. Callers may not use TypeScript, so the types are
@@ -54,6 +68,15 @@ export function validateLockerOptions(backend: Partial<LockBackend> | undefined,
   if (typeof checkOrder !== 'boolean') throw new LockOptionsError('checkOrder', 'must be true or false.');
   if (typeof (clock as Clock | null)?.setTimer !== 'function')
     throw new LockOptionsError('clock', 'must be a Clock: an object with mono(), wall() and setTimer().');
+  validateReportingOptions(options);
+}
+
+function validateReportingOptions({ instance, heartbeat = true, logger }: LockerOptions): void {
+  if (instance !== undefined && (typeof instance !== 'string' || instance === '' || instance.length > 100))
+    throw new LockOptionsError('instance', 'must be a string of 1 to 100 characters.');
+  if (typeof heartbeat !== 'boolean') throw new LockOptionsError('heartbeat', 'must be true or false.');
+  if (logger !== undefined && typeof (logger as LockLogger | null)?.warn !== 'function')
+    throw new LockOptionsError('logger', 'must be an object with a warn() method.');
 }
 
 /** Validates the `quota` option and fills in the default for each missing limit. */

@@ -27,6 +27,17 @@ import type { Lease } from './lease/lease.js';
 import { LeaseSet } from './lease/lease-set.js';
 import type { InternalLease } from './lease/internal-lease.js';
 import { validateLockerOptions, type LockerOptions, parseQuota } from './locker-options.js';
+import type {
+  JobInfo,
+  KeyScope,
+  ListOptions,
+  LockInspection,
+  LockList,
+  RevokeOptions,
+  RevokeResult,
+} from './operations/lock-info.js';
+import { Operations } from './operations/operations.js';
+import { parseKey, parseListOptions, parsePrefix, parseRevocation } from './operations/operations.options.js';
 import { KeyQueueRegistry } from './queue/key-queue-registry.js';
 import type { LeaderWork } from './recipes/leader-election.js';
 import type { Job } from './recipes/once/job.js';
@@ -63,6 +74,7 @@ export class Locker {
   readonly #acquirer: Acquirer;
   readonly #recipes: RecipeRegistry;
   readonly #refresher: Refresher;
+  readonly #operations: Operations;
   #closing: Promise<void> | undefined;
 
   /** @throws LockOptionsError if an option is unknown or invalid */
@@ -71,13 +83,18 @@ export class Locker {
     options: LockerOptions = {},
   ) {
     validateLockerOptions(backend, options);
-    const { name = 'default', quota, clock: baseClock = systemClock, checkOrder, ...defaults } = options;
+    const { name = 'default', quota, clock: baseClock = systemClock, checkOrder, ...otherOptions } = options;
+    const { instance = this.id.slice(0, 8), heartbeat = true, logger, ...defaults } = otherOptions;
     const clock = new TimerQueue(baseClock);
+    const client = new BackendClient(backend, clock);
+    const reporting = { lockerId: this.id, instance, heartbeat, logger };
+    this.#operations = new Operations(client, clock, () => this.#queues.values(), reporting);
     this.name = name;
     this.#defaults = prepare(defaults);
     this.#context = {
       backend,
-      client: new BackendClient(backend, clock),
+      client,
+      incidents: this.#operations,
       waitStrategy: createWaitStrategy(backend),
       clock,
       telemetry: new Telemetry(clock, { locker: this.id, name, backend: backend.name }),
@@ -308,7 +325,9 @@ export class Locker {
    */
   job(key: string, schedule: Schedule, options?: JobOptions): Job {
     const settings = prepareJob(options, this.#defaults);
-    return this.#recipes.getOrCreateJob(key, toStoreKey(settings.namespace, key), settings, schedule);
+    const storeKey = toStoreKey(settings.namespace, key);
+    this.#operations.jobs.register({ key: storeKey, method: settings.method });
+    return this.#recipes.getOrCreateJob(key, storeKey, settings, schedule);
   }
 
   /**
@@ -320,6 +339,53 @@ export class Locker {
   async jobStatus(key: string, { namespace }: Pick<JobOptions, 'namespace'> = {}): Promise<JobStatus> {
     const storeKey = toStoreKey(prepare({ namespace }, this.#defaults).namespace, key);
     return toJobStatus(await new JobRecordRepository(this.#context, storeKey).read());
+  }
+
+  /**
+   * Lists the scheduled jobs of all processes, sorted by key. A job stays in the list until {@link forgetJob} removes it,
+   * even if no running process has it any more.
+   *
+   * @throws LockBackendError if the backend fails or does not respond
+   * @throws LockOptionsError if the backend does not support marks, such as a Redis quorum
+   */
+  async jobs(options: Omit<ListOptions, 'limit'> = {}): Promise<JobInfo[]> {
+    return await this.#operations.jobs.list(parsePrefix(options, this.#defaults));
+  }
+
+  /**
+   * Removes a job from the list that {@link jobs} shows, after it was deleted from the code. Its record of past runs
+   * stays. A process that still has the job adds it again.
+   *
+   * @returns whether the list contained the job
+   */
+  async forgetJob(key: string, scope: KeyScope = {}): Promise<boolean> {
+    return await this.#operations.jobs.forget(parseKey(key, scope, this.#defaults));
+  }
+
+  /**
+   * Lists the keys that any process holds or waits for, with their holders, waiters and blocking chains. The locks of
+   * other processes appear within 2 s. A backend failure does not throw: `gaps` says what the result could not see.
+   */
+  async list(options: ListOptions = {}): Promise<LockList> {
+    const { prefix, limit } = parseListOptions(options, this.#defaults);
+    return await this.#operations.inspector.list(prefix, limit);
+  }
+
+  /** Like {@link list}, for one key. It also finds a lock whose holder sends no heartbeats. */
+  async inspect(key: string, scope: KeyScope = {}): Promise<LockInspection> {
+    return await this.#operations.inspector.inspect(parseKey(key, scope, this.#defaults));
+  }
+
+  /**
+   * Ends one grant of a lock, in any process. The holder's `lease.signal` aborts with the reason `forced`, and its lease
+   * is no longer renewed. The key passes on when the holder's work has settled or its lease has run out, so two leases
+   * are never valid together. This method waits up to 2.5 s for the holder to confirm, but not for the key to be free.
+   *
+   * @throws LockBackendError if the backend fails, or has no marks table
+   * @throws LockUsageError if `token` names a shared holder, which needs `id`
+   */
+  async revoke(key: string, options: RevokeOptions): Promise<RevokeResult> {
+    return await this.#operations.revoker.revoke(parseRevocation(key, options, this.#defaults));
   }
 
   /** Returns how many leases this Locker currently holds, and how many of its callers are waiting. */
@@ -365,6 +431,7 @@ export class Locker {
   async #close(drainMs: number): Promise<void> {
     this.stepDown();
     await this.#queues.drain(drainMs);
+    this.#operations.close();
     await this.#context.client.close();
     this.#context.clock.close();
   }

@@ -9,7 +9,8 @@ const TABLES = {
     sources: 'the TypeORM migration CreateLocks1767225600000 or the SQL from lockTableDdl()',
   },
   marks: {
-    purpose: 'It is needed by `once`, by the store for @nestjs/locks, and by shared locks on MySQL and MariaDB.',
+    purpose:
+      'It is needed by `once`, by inspection and revoking, by the store for @nestjs/locks, and by shared locks on MySQL and MariaDB.',
     sources: 'the TypeORM migration CreateMarks1767225600002 or the SQL from markTableDdl()',
   },
 };

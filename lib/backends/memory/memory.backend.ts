@@ -1,5 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
-import type { AcquireRequest, Busy, Hold, LockBackend, ReleaseRequest, Wish } from '../../core/contract/backend.js';
+import type {
+  AcquireRequest,
+  Busy,
+  Hold,
+  LockBackend,
+  ReleaseRequest,
+  StoredHold,
+  Wish,
+} from '../../core/contract/backend.js';
 import { assertKnownOptions } from '../../core/contract/known-options.js';
 import { type Clock, systemClock } from '../../core/util/clock.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
@@ -120,6 +128,14 @@ export class MemoryBackend implements LockBackend {
     const hold =
       entry instanceof SharedHolders ? entry.findLive(owner, now)?.hold : entry?.owner === owner && entry.hold;
     if (hold) await hold.release({ used: hold.count });
+  }
+
+  inspect(key: string): Promise<StoredHold[]> {
+    const now = this.#clock.mono();
+    const entry = this.#getLiveEntry(key, now);
+    if (entry instanceof SharedHolders) return Promise.resolve(entry.describe(now));
+    const token = entry?.owner === undefined ? undefined : entry.hold.first;
+    return Promise.resolve(entry ? [{ mode: 'exclusive', token, remainingMs: entry.expiresAt - now }] : []);
   }
 
   ping(): Promise<void> {

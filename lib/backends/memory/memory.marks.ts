@@ -1,5 +1,5 @@
 import type { Clock } from '../../core/util/clock.js';
-import type { MarkStore, ReadMark } from '../../core/contract/marks.js';
+import { LONG_MARK_LENGTH, type MarkStore, type ReadMark } from '../../core/contract/marks.js';
 
 interface Mark {
   readonly text: string;
@@ -9,6 +9,7 @@ interface Mark {
 
 /** Keeps marks in memory. They are lost when the process exits. */
 export class MemoryMarks implements MarkStore {
+  readonly maxLength = LONG_MARK_LENGTH;
   readonly #clock: Pick<Clock, 'wall'>;
   readonly #marks = new Map<string, Mark>();
 

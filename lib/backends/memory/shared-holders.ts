@@ -1,4 +1,4 @@
-import type { Hold } from '../../core/contract/backend.js';
+import type { Hold, StoredHold } from '../../core/contract/backend.js';
 import { permitLimit, nextPermitAt, type SharedHolder } from '../../core/util/permits.js';
 
 interface HolderEntry extends SharedHolder {
@@ -34,6 +34,15 @@ export class SharedHolders {
   availableAt(permits: number, now: number): number {
     this.#removeExpired(now);
     return nextPermitAt([...this.#holders.values()], permits, now);
+  }
+
+  describe(now: number): StoredHold[] {
+    this.#removeExpired(now);
+    return [...this.#holders].map(([owner, { hold, endsAt }]) => ({
+      mode: 'shared',
+      token: typeof owner === 'string' ? hold.first : undefined,
+      remainingMs: endsAt - now,
+    }));
   }
 
   add(owner: string, holder: HolderEntry): void {

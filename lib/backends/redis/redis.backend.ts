@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import type { AcquireRequest, Busy, Hold, LockBackend, Wish } from '../../core/contract/backend.js';
+import type { AcquireRequest, Busy, Hold, LockBackend, StoredHold, Wish } from '../../core/contract/backend.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { isLockError, LockBackendError } from '../../core/contract/errors.js';
 import { YoungMap } from '../../core/util/young-map.js';
@@ -88,6 +88,10 @@ export class RedisBackend implements LockBackend, WakeListener {
 
   async abandon(key: string, owner: string, wish: Wish = { mode: 'exclusive' }): Promise<void> {
     await this.#leave(this.#getKeyNames(key), encodeOwner({ ...wish, owner }));
+  }
+
+  async inspect(key: string): Promise<StoredHold[]> {
+    return await this.#operations.inspect(this.#getKeyNames(key));
   }
 
   async ping(): Promise<void> {

@@ -1,4 +1,4 @@
-import type { MarkStore, ReadMark } from '../../core/contract/marks.js';
+import { LONG_MARK_LENGTH, type MarkStore, type ReadMark } from '../../core/contract/marks.js';
 import type { KeyNames } from './protocol/key-names.js';
 import type { LockOperations } from './protocol/lock.operations.js';
 
@@ -8,6 +8,7 @@ import type { LockOperations } from './protocol/lock.operations.js';
  * makes it.
  */
 export class RedisMarks implements MarkStore {
+  readonly maxLength = LONG_MARK_LENGTH;
   readonly #operations: () => LockOperations;
   readonly #getKeyNames: (key: string) => KeyNames;
 

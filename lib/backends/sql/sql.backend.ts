@@ -1,11 +1,12 @@
-import type { AcquireRequest, Busy, Hold, LockBackend, Wish } from '../../core/contract/backend.js';
+import type { AcquireRequest, Busy, Hold, LockBackend, StoredHold, Wish } from '../../core/contract/backend.js';
 import { systemClock } from '../../core/util/clock.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
-import type { MarkStore } from '../../core/contract/marks.js';
+import { LONG_MARK_LENGTH, type MarkStore } from '../../core/contract/marks.js';
 import { type Dialect, isGrant } from './table/lock-table.js';
 import { PROVISIONAL_GRANT_MS, MAX_TURNS } from './table/lock-row.js';
 import { acquireShared } from './shared-locks/acquire-shared.js';
 import { createReleaseChange } from './shared-locks/shared.hold.js';
+import { SharedHolderList } from './shared-locks/shared-holder-list.js';
 import { SharedRowUpdater } from './shared-locks/shared-row-updater.js';
 import { createSharedWait } from './shared-locks/shared-wait.js';
 import { SqlConnection } from './sql.connection.js';
@@ -24,6 +25,7 @@ export class SqlBackend implements LockBackend {
   readonly maxTurns = MAX_TURNS;
   readonly shares = true;
   readonly marks: MarkStore = {
+    maxLength: LONG_MARK_LENGTH,
     read: (key) => this.#connection.run((table) => table.marks.read(key), key),
     replace: (key, ...change) => this.#connection.run((table) => table.marks.replace(key, ...change), key),
   };
@@ -91,6 +93,14 @@ export class SqlBackend implements LockBackend {
       await table.release(key, owner, { used: MAX_TURNS, keepMs: 0 });
       await withdrawWriterMarker(table, key);
     });
+  }
+
+  async inspect(key: string): Promise<StoredHold[]> {
+    const row = await this.#connection.run((table) => table.readSnapshot(key, 'acquirer'), key);
+    if (!row || row.remainingMs <= 0) return [];
+    if (row.isShared === true) return SharedHolderList.fromRow(row).describe();
+    // A row without an owner was released, and is kept by `minHold`.
+    return [{ mode: 'exclusive', token: row.owner === '' ? undefined : row.firstToken, remainingMs: row.remainingMs }];
   }
 
   async ping(): Promise<void> {

@@ -1,8 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
-import type { AcquireRequest, Busy, Hold, LockBackend } from '../../core/contract/backend.js';
+import type { AcquireRequest, Busy, Hold, LockBackend, StoredHold } from '../../core/contract/backend.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { type Layout, LockParent } from './recipe/parent.js';
+import { toLockError } from './client/zookeeper.errors.js';
 import { Acquisition } from './recipe/acquisition.js';
+import { readHolds } from './recipe/read-holds.js';
 import type { SessionSettings } from './session/session.js';
 import { SessionManager } from './session/session-manager.js';
 import { MAX_TURNS } from './recipe/zookeeper.hold.js';
@@ -43,6 +45,15 @@ export class ZookeeperBackend implements LockBackend {
     const acquisition = this.#acquisitions.get(owner);
     if (acquisition) await acquisition.abandon();
     else await this.#getParent(key).removeOwnerNodes(this.#sessions.current, owner);
+  }
+
+  async inspect(key: string): Promise<StoredHold[]> {
+    const { path, names } = this.#getParent(key);
+    try {
+      return await readHolds(await this.#sessions.current.getConnection(), path, names);
+    } catch (error) {
+      throw toLockError(error, key);
+    }
   }
 
   async ping(): Promise<void> {

@@ -1,5 +1,5 @@
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
-import type { MarkStore, ReadMark } from '../../core/contract/marks.js';
+import { LONG_MARK_LENGTH, type MarkStore, type ReadMark } from '../../core/contract/marks.js';
 import { systemClock } from '../../core/util/clock.js';
 import type { Connection } from './client/connection.js';
 import { ensurePath } from './client/nodes.js';
@@ -35,6 +35,7 @@ interface FoundMark extends ReadMark {
  * could overwrite a mark that it has never seen.
  */
 export class ZookeeperMarks implements MarkStore {
+  readonly maxLength = LONG_MARK_LENGTH;
   readonly #sessions: SessionManager;
   readonly #pathOf: (key: string) => string;
 

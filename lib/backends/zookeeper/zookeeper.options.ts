@@ -3,6 +3,7 @@ import { assertKnownOptions } from '../../core/contract/known-options.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { checkDriverVersion } from '../../core/backend/driver-package.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
+import { isReservedKey } from '../../core/operations/record-keys.js';
 import { warn } from '../../core/util/warn.js';
 import { findPublicServers } from './public-servers.js';
 import { type Recipe, RECIPES } from './recipe/lock-node.js';
@@ -106,9 +107,11 @@ export function openZookeeper(
     root: rootPath,
     onWarning,
   };
-  const getLockPath = pathOf
-    ? (key: string) => joinPaths(chroot, validateLockPath(pathOf(key)))
-    : (key: string) => joinPaths(rootPath, `/${encodePathSegment(key)}`);
+  // The user's `pathOf` expects the user's keys. It could reject the library's own keys, or map them to one of theirs.
+  const getLockPath = (key: string): string =>
+    pathOf && !isReservedKey(key)
+      ? joinPaths(chroot, validateLockPath(pathOf(key)))
+      : joinPaths(rootPath, `/${encodePathSegment(key)}`);
   return new ZookeeperBackend(settings, { pathOf: getLockPath, names, containers, maxSequence });
 }
 

@@ -5,6 +5,7 @@ import {
   isBusy,
   type LockBackend,
   type ReleaseRequest,
+  type StoredHold,
   type Wish,
 } from '../contract/backend.js';
 import type { TimerQueue } from '../util/timer-queue.js';
@@ -146,6 +147,11 @@ export class BackendClient {
   replaceMark(key: string, expected: string | undefined, text: string, keepMs?: number): Promise<boolean> {
     const marks = this.#requireMarks(key);
     return this.#call('marks.replace', key, () => marks.replace(key, expected, text, keepMs));
+  }
+
+  /** Only for a backend that has `inspect`. */
+  inspect(key: string): Promise<readonly StoredHold[]> {
+    return this.#call('inspect', key, async () => (await this.backend.inspect?.(key)) ?? []);
   }
 
   ping(): Promise<void> {

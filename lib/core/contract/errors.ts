@@ -156,7 +156,7 @@ export class LockAbortedError extends LockError {
  * - `expired`: the lease could not be renewed in time
  * - `taken`: the backend no longer has this holder's lock, for example because it was deleted or has another holder
  * - `session`: the backend session ended
- * - `forced`: reserved for a forced release; no backend reports it
+ * - `forced`: the lease was ended with `revoke()`
  * - `maxHold`: the lock was held for longer than `maxHold`
  * - `shutdown`: the application shut down before the holder finished
  */
@@ -166,7 +166,7 @@ const LOSS_DESCRIPTIONS: Record<LostReason, string> = {
   expired: 'its lease could not be renewed in time',
   taken: 'the backend no longer holds it for this process',
   session: 'the backend session ended',
-  forced: 'it was released by force',
+  forced: 'it was revoked',
   maxHold: 'it was held longer than `maxHold` allows',
   shutdown: 'the application shut down before the holder finished',
 };

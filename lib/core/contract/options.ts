@@ -52,7 +52,15 @@ export interface LockOptions<D = Duration> {
   readonly handOver?: HandOver<D> | false | undefined;
   /** A key prefix that separates applications on the same backend: 1 to 64 letters, digits, `.`, `_`, `~` or `-`. */
   readonly namespace?: string | undefined;
+  /**
+   * Logs a warning if the lock is held for longer than this, at least 1 s. `false` turns the warning off. Leaders are
+   * exempt. Default: 1 min.
+   */
+  readonly warnAfter?: D | false | undefined;
 }
+
+/** The feature that uses a lock: leader election, a scheduled job, `once()`, or the load of a cache value. */
+export type LockRole = 'leader' | 'job' | 'once' | 'cache';
 
 /** The options of a single call. */
 export interface CallOptions extends LockOptions {
@@ -60,16 +68,24 @@ export interface CallOptions extends LockOptions {
   readonly signal?: AbortSignal | undefined;
   /** The name of this lock in telemetry. Events use it instead of the key, because keys have unbounded cardinality. */
   readonly label?: string | undefined;
+  /** Names the calling code in logs and in `list()`. Decorators default to the class and method. */
+  readonly method?: string | undefined;
 }
 
 /** Options of `lead()`. A candidate waits indefinitely, and a leader holds the lock for as long as it can. */
-export type LeadOptions = Pick<CallOptions, 'lease' | 'namespace' | 'label'>;
+export type LeadOptions = Pick<CallOptions, 'lease' | 'namespace' | 'label' | 'method'>;
 
 /** Options of a scheduled job, which runs once per tick. A job waits for its lock indefinitely. */
-export type JobOptions = Pick<CallOptions, 'lease' | 'minHold' | 'maxHold' | 'namespace' | 'label'>;
+export type JobOptions = Pick<
+  CallOptions,
+  'lease' | 'minHold' | 'maxHold' | 'warnAfter' | 'namespace' | 'label' | 'method'
+>;
 
 /** Options of `once()`. */
-export interface OnceOptions extends Pick<CallOptions, 'lease' | 'namespace' | 'label' | 'signal'> {
+export interface OnceOptions extends Pick<
+  CallOptions,
+  'lease' | 'warnAfter' | 'namespace' | 'label' | 'method' | 'signal'
+> {
   /** How long the completed run is remembered. After this time, the callback can run again. Default: forever. */
   readonly keep?: Duration | undefined;
 }
@@ -118,6 +134,9 @@ export interface Settings {
   readonly onLost: 'throw' | 'return';
   readonly awaitRelease: boolean;
   readonly signal: AbortSignal | undefined;
+  readonly warnAfterMs?: number;
+  readonly method?: string;
+  readonly role?: LockRole;
   /**
    * Marks a trial attempt, which the caller retries if it fails, so no `refused` event is published. The value is how
    * long to wait for the backend's reply, as a monotonic deadline in ms.

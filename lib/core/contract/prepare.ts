@@ -46,6 +46,13 @@ const OPTION_PARSERS: Readonly<Record<keyof UsingOptions, OptionParser>> = {
     if (typeof value === 'string') return { label: value };
     throw new LockOptionsError('label', 'must be a string.');
   },
+  method: (value) => {
+    if (typeof value === 'string') return { method: value };
+    throw new LockOptionsError('method', 'must be a string.');
+  },
+  warnAfter: (value) => ({
+    warnAfterMs: value === false ? Infinity : parseDuration('warnAfter', value, { min: 1_000 }),
+  }),
   onBusy: (value) => {
     if (value === 'throw' || value === 'skip') return { onBusy: value };
     if (typeof value === 'function') return { onBusy: value as UsingOptions['onBusy'] & {} };

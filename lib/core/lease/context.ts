@@ -2,6 +2,8 @@ import type { TimerQueue } from '../util/timer-queue.js';
 import type { LockOrderChecker } from '../diagnostics/lock-order.js';
 import type { BackendClient } from '../backend/backend-client.js';
 import type { WaitStrategy } from '../backend/wait-strategy.js';
+import type { LostReason } from '../contract/errors.js';
+import type { Settings } from '../contract/options.js';
 import type { Telemetry } from '../diagnostics/telemetry.js';
 
 /**
@@ -21,6 +23,14 @@ export interface Quota {
 
 export const DEFAULT_QUOTA: Quota = { held: 10_000, waiting: 10_000, waitingPerKey: 1_000 };
 
+/** Receives the events that heartbeats and logs need. */
+export interface IncidentListener<Lease = object> {
+  /** A key that had no holder or waiter in this Locker has one now. */
+  onKeyUsed(): void;
+  onTimeout(storeKey: string, settings: Settings, waitedMs: number): void;
+  onLost(lease: Lease, reason: LostReason): void;
+}
+
 /** The services and counters shared by all local queues and leases of one Locker. */
 export interface LockerContext {
   readonly backend: { readonly name: string };
@@ -28,6 +38,7 @@ export interface LockerContext {
   readonly waitStrategy: WaitStrategy;
   readonly clock: TimerQueue;
   readonly telemetry: Telemetry;
+  readonly incidents: IncidentListener;
   readonly quota: Quota;
   /** `undefined` if `checkOrder` is off, which is the default in production. */
   readonly order: LockOrderChecker | undefined;

@@ -1,4 +1,4 @@
-import type { LockMode } from '../contract/backend.js';
+import type { Hold, LockMode } from '../contract/backend.js';
 import type { LockerContext } from './context.js';
 import { detached } from './current-lease.js';
 import { type HolderHere, LockLostError, type LockShutdownError, type LostReason } from '../contract/errors.js';
@@ -23,14 +23,17 @@ export interface LeaseIssuer {
  */
 export class HeldLease extends BaseLease {
   readonly token: bigint;
+  /** The monotonic time at which the lease was issued. */
+  readonly grantedAt: number;
   readonly #monitor: HoldMonitor;
   readonly #issuer: LeaseIssuer;
-  readonly #grantedAt: number;
   readonly #isManual: boolean;
   readonly #maxHoldTimer: ClockTimer | undefined;
   lostReason: LostReason | undefined;
   #controller: AbortController | undefined;
   #isSignalUsed = false;
+  /** Set by {@link revokeGracefully}. `blocksKey` is true until the lease's turn on the hold has ended. */
+  #revocation: { readonly reason: string; blocksKey: boolean } | undefined;
 
   constructor(context: LockerContext, waiter: Waiter<HeldLease>, monitor: HoldMonitor, issuer: LeaseIssuer) {
     super(context, waiter.key, waiter.settings);
@@ -38,10 +41,10 @@ export class HeldLease extends BaseLease {
     this.#issuer = issuer;
     this.#isManual = waiter.isManual;
     this.token = monitor.nextToken();
-    this.#grantedAt = context.clock.mono();
+    this.grantedAt = context.clock.mono();
     context.counts.held++;
     if (this.settings.maxHoldMs < Infinity) {
-      this.#maxHoldTimer = context.clock.at(this.#grantedAt + this.settings.maxHoldMs, () => this.revoke('maxHold'));
+      this.#maxHoldTimer = context.clock.at(this.grantedAt + this.settings.maxHoldMs, () => this.revoke('maxHold'));
     }
   }
 
@@ -55,6 +58,25 @@ export class HeldLease extends BaseLease {
 
   get isReadLock(): boolean {
     return this.#monitor.isReadLock;
+  }
+
+  get hold(): Pick<Hold, 'first' | 'count'> {
+    const { first, count } = this.#monitor.hold;
+    return { first, count };
+  }
+
+  /** Identifies the grant that `revoke()` ends: this lease, or the hold that it shares with other readers. */
+  get grant(): object {
+    return this.isReadLock ? this.#monitor : this;
+  }
+
+  /** The monotonic time at which the key is released or expires, unless the hold is renewed. */
+  get heldUntil(): number {
+    return this.#monitor.heldUntil;
+  }
+
+  get revocationReason(): string | undefined {
+    return this.#revocation?.reason;
   }
 
   get state(): LeaseState {
@@ -96,8 +118,8 @@ export class HeldLease extends BaseLease {
    * lease was granted after that.
    */
   describeIfHeldSince(since: number): HolderHere | undefined {
-    if (this.#grantedAt > since) return undefined;
-    return { heldMs: this.context.clock.mono() - this.#grantedAt, byHand: this.#isManual };
+    if (this.grantedAt > since) return undefined;
+    return { heldMs: this.context.clock.mono() - this.grantedAt, byHand: this.#isManual };
   }
 
   /** Marks the lease as lost and aborts its signal. Does not release the hold or notify the issuer. */
@@ -106,6 +128,7 @@ export class HeldLease extends BaseLease {
     this.#markEnded();
     this.lostReason = reason;
     this.context.telemetry.lost(this.settings.label, this.token, reason);
+    this.context.incidents.onLost(this, reason);
     const error = this.#createLostError(reason);
     this.rejectReentrantWaiters(error);
     // The current async context may belong to another caller. The abort listeners must not inherit that caller's
@@ -115,9 +138,23 @@ export class HeldLease extends BaseLease {
 
   /** Ends the lease as lost although the hold is still valid, for example after `maxHold`. */
   revoke(reason: LostReason): void {
-    if (this.ended) return;
+    if (this.ended) {
+      void this.#endRevokedTurn();
+      return;
+    }
     this.markLost(reason);
     this.#issuer.endTurn(0, this).catch((error: unknown) => this.reportError(error));
+  }
+
+  /**
+   * Ends the lease as lost with the reason `forced`. Unlike {@link revoke}, it gives the work time to stop: the key stays
+   * locked until the holder releases the lease, or until the hold, which is no longer renewed, runs out.
+   */
+  revokeGracefully(reason: string): void {
+    if (this.ended) return;
+    this.#revocation = { reason, blocksKey: true };
+    this.#monitor.retire();
+    this.markLost('forced');
   }
 
   /** Aborts the signal to ask the holder to stop. The lease stays valid until the holder releases it. */
@@ -147,18 +184,28 @@ export class HeldLease extends BaseLease {
 
   protected end(): Promise<ReleaseResult> {
     const reason = this.lostReason;
-    if (reason) return Promise.resolve({ released: false, reason });
+    if (reason) return this.#endRevokedTurn().then(() => ({ released: false, reason }));
     this.#markEnded();
-    this.context.telemetry.released(this.settings.label, this.token, this.#grantedAt);
+    this.context.telemetry.released(this.settings.label, this.token, this.grantedAt);
     const { minHoldMs } = this.settings;
     const appliesMinHold = minHoldMs > 0 && !this.isUnused;
-    return this.#issuer.endTurn(appliesMinHold ? this.#grantedAt + minHoldMs - this.context.clock.mono() : 0, this);
+    return this.#issuer.endTurn(appliesMinHold ? this.grantedAt + minHoldMs - this.context.clock.mono() : 0, this);
   }
 
   #markEnded(): void {
     this.ended = true;
     this.context.counts.held--;
+    // `maxHold` also limits how long a revoked lease blocks the key.
+    if (!this.#revocation) this.#maxHoldTimer?.cancel();
+  }
+
+  /** Releases the key if {@link revokeGracefully} has kept it locked. */
+  async #endRevokedTurn(): Promise<void> {
+    if (!this.#revocation?.blocksKey) return;
+    this.#revocation.blocksKey = false;
     this.#maxHoldTimer?.cancel();
+    // If the hold has run out, the issuer may already be serving another caller.
+    if (!this.#monitor.isFinal) await this.#issuer.endTurn(0, this).catch((error: unknown) => this.reportError(error));
   }
 
   #createLostError(reason: LostReason): LockLostError {

@@ -55,6 +55,7 @@ export interface HoldListener {
  * - A late renewal reply never revives a lost or released hold.
  * - The monotonic clock can stop while the machine sleeps. If the wall clock gains more than the margin on it, the hold
  *   becomes suspect.
+ * - A retired hold is neither renewed nor handed over, and its deadline no longer moves.
  */
 export class HoldMonitor implements HoldWatcher {
   state: LeaseState = 'held';
@@ -78,6 +79,8 @@ export class HoldMonitor implements HoldWatcher {
   #renewalTimeout: ClockTimer | undefined;
   #renewAt: number;
   #failures = 0;
+  /** The final deadline of a retired hold. */
+  #retiredUntil: number | undefined;
   /**
    * The start of the period (`handOver.time`) in which local callers may get the hold without a request to the backend.
    */
@@ -113,7 +116,7 @@ export class HoldMonitor implements HoldWatcher {
    * suspicion.
    */
   suspected(cause: unknown): void {
-    if (this.isFinal) return;
+    if (this.isFinal || this.#retiredUntil !== undefined) return;
     this.#markSuspect(cause);
     this.#renew(this.clock.mono());
   }
@@ -132,7 +135,7 @@ export class HoldMonitor implements HoldWatcher {
 
   /** The backend itself advances the deadline of a session-based hold. */
   get #deadline(): number {
-    return this.hold.renew ? this.#renewedUntil : this.hold.deadline;
+    return this.#retiredUntil ?? (this.hold.renew ? this.#renewedUntil : this.hold.deadline);
   }
 
   /** The monotonic time at which the hold counts as lost unless it is renewed: `deadline − margin`. */
@@ -146,6 +149,11 @@ export class HoldMonitor implements HoldWatcher {
    */
   get mayBeHeldUntil(): number {
     return Math.max(this.safeUntil, this.#mayLastUntil);
+  }
+
+  /** The monotonic time at which the hold is released or expires, unless it is renewed. */
+  get heldUntil(): number {
+    return this.#deadline;
   }
 
   get remainingMs(): number {
@@ -207,6 +215,7 @@ export class HoldMonitor implements HoldWatcher {
       next.leaseMs === settings.leaseMs &&
       next.mode === settings.mode &&
       next.turns > 1 &&
+      this.#retiredUntil === undefined &&
       this.hasHalfLeft &&
       this.isSafe() &&
       this.state === 'held'
@@ -260,6 +269,19 @@ export class HoldMonitor implements HoldWatcher {
     this.#listener?.reportFailure(
       this.client.releaseAt(this.storeKey, this.hold, request, deadline, deadline + this.lengthMs),
     );
+  }
+
+  /**
+   * Stops renewing, but keeps the hold until it is released or reaches its current deadline. A session-based hold would
+   * never expire, so it is kept for at most one lease.
+   */
+  retire(): void {
+    if (this.isFinal) return;
+    this.#retiredUntil = Math.min(this.#deadline, this.clock.mono() + this.settings.leaseMs);
+    this.#renewAt = Infinity;
+    this.#renewalTimeout?.cancel();
+    this.#renewalTimeout = undefined;
+    this.#schedule();
   }
 
   /** Stops renewing because the local queue is releasing the hold. Later replies and events are ignored. */

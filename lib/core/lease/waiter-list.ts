@@ -86,6 +86,10 @@ export class WaiterList<Granted> {
     return this.#waiters.head;
   }
 
+  toArray(): Waiter<Granted>[] {
+    return [...this.#waiters];
+  }
+
   get size(): number {
     return this.#waiters.size;
   }
@@ -204,6 +208,8 @@ export class WaiterList<Granted> {
     if (!waiter.isWaiting) return;
     this.#remove(waiter);
     this.context.telemetry.refused(waiter.settings, error, waiter.since);
+    if (error instanceof LockTimeoutError)
+      this.context.incidents.onTimeout(this.storeKey, waiter.settings, error.waitedMs);
     waiter.reject(error);
   }
 

@@ -41,6 +41,10 @@ export class ExclusiveKeyQueue extends KeyQueue implements HoldListener, LeaseIs
     this.context.telemetry.suspect(this.#lease?.settings.label ?? '', error);
   }
 
+  get leases(): HeldLease[] {
+    return this.#lease ? [this.#lease] : [];
+  }
+
   revoke(reason: LostReason): void {
     this.#lease?.revoke(reason);
   }

@@ -35,8 +35,13 @@ export class KeyQueueRegistry {
         if (this.#queues.size === 0) this.#onEmpty?.();
       });
       this.#queues.set(name, queue);
+      this.context.incidents.onKeyUsed();
     }
     return queue;
+  }
+
+  values(): KeyQueue[] {
+    return this.#queues.values();
   }
 
   /** Shortens all current and future waits to at most `ms`. */

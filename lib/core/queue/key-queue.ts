@@ -7,7 +7,7 @@ import type { HeldLease } from '../lease/held-lease.js';
 import type { HoldMonitor } from '../lease/hold-monitor.js';
 import type { ReleaseResult } from '../lease/lease.js';
 import type { Settings } from '../contract/options.js';
-import { WaiterList } from '../lease/waiter-list.js';
+import { type Waiter, WaiterList } from '../lease/waiter-list.js';
 
 /** A shared result for local handovers. Creating a promise each time would be the most expensive part of a handover. */
 export const RELEASED: Promise<ReleaseResult> = Promise.resolve({ released: true });
@@ -36,7 +36,7 @@ export abstract class KeyQueue implements AcquireLoopListener {
 
   constructor(
     protected readonly context: LockerContext,
-    protected readonly storeKey: string,
+    readonly storeKey: string,
     private readonly onIdle: () => void,
   ) {
     // When a waiter leaves, wake the acquire loop: the first waiter may have changed, or the list may be empty.
@@ -87,6 +87,14 @@ export abstract class KeyQueue implements AcquireLoopListener {
     this.waiters.rejectAll(error);
     this.advance();
   }
+
+  /** Oldest first. */
+  get waitingCallers(): Waiter<HeldLease>[] {
+    return this.waiters.toArray();
+  }
+
+  /** The leases that are using a hold of this queue. */
+  abstract get leases(): HeldLease[];
 
   /** Revokes all live leases of this queue. */
   abstract revoke(reason: LostReason): void;

@@ -23,8 +23,12 @@ export class SharedKeyQueue extends KeyQueue {
   /** Whether the queue is asking the backend if more readers may join. */
   #isCheckingAdmission = false;
 
+  get leases(): HeldLease[] {
+    return [...this.#holds].flatMap(({ leases }) => [...leases]);
+  }
+
   revoke(reason: LostReason): void {
-    for (const { leases } of [...this.#holds]) for (const lease of [...leases]) lease.revoke(reason);
+    for (const lease of this.leases) lease.revoke(reason);
   }
 
   override onBusy(): void {

@@ -11,21 +11,25 @@ const NO_HAND_OVER = { turns: 1, handOverMs: 0 };
 const MAX_WAIT = { waitMs: MAX_LEASE_MS };
 
 export function prepareLead(options: unknown, defaults?: Settings): Settings {
-  if (options !== undefined) assertKnownOptions(options, ['lease', 'namespace', 'label']);
-  return { ...prepare(options, defaults), ...MAX_WAIT, ...NO_HOLD_LIMITS };
+  if (options !== undefined) assertKnownOptions(options, ['lease', 'namespace', 'label', 'method']);
+  return { ...prepare(options, defaults), ...MAX_WAIT, ...NO_HOLD_LIMITS, role: 'leader' };
 }
 
 export function prepareJob(options: unknown, defaults?: Settings): Settings {
-  if (options !== undefined) assertKnownOptions(options, ['lease', 'minHold', 'maxHold', 'namespace', 'label']);
-  return { ...prepare(options, defaults), ...MAX_WAIT, ...NO_HAND_OVER };
+  if (options !== undefined)
+    assertKnownOptions(options, ['lease', 'minHold', 'maxHold', 'warnAfter', 'namespace', 'label', 'method']);
+  return { ...prepare(options, defaults), ...MAX_WAIT, ...NO_HAND_OVER, role: 'job' };
 }
 
 export function prepareOnce(
   options: OnceOptions = {},
   defaults?: Settings,
 ): { readonly settings: Settings; readonly keepMs: number | undefined } {
-  assertKnownOptions(options, ['lease', 'namespace', 'label', 'signal', 'keep']);
+  assertKnownOptions(options, ['lease', 'warnAfter', 'namespace', 'label', 'method', 'signal', 'keep']);
   const { keep, ...lockOptions } = options;
   const keepMs = keep === undefined ? undefined : parseDuration('keep', keep, { min: 1 });
-  return { settings: { ...prepare(lockOptions, defaults), ...MAX_WAIT, ...NO_HOLD_LIMITS, ...NO_HAND_OVER }, keepMs };
+  return {
+    settings: { ...prepare(lockOptions, defaults), ...MAX_WAIT, ...NO_HOLD_LIMITS, ...NO_HAND_OVER, role: 'once' },
+    keepMs,
+  };
 }

@@ -89,7 +89,7 @@ export function Locked<
     const rule = withDecoratorContext(
       '@Locked',
       name,
-      () => new LockRule('@Locked', label, options as DecoratorOptions & TransactionOption),
+      () => new LockRule('@Locked', label, name, options as DecoratorOptions & TransactionOption),
     );
     const returns = getReturnKind(target, property, method as Method);
     if (rule.dataSource !== undefined && returns === 'observable') {

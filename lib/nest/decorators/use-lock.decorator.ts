@@ -30,7 +30,7 @@ export function UseLock(keyOf: ContextKey, options: UseLockOptions = {}): Method
   return (target: object, property?: string | symbol, descriptor?: PropertyDescriptor): void => {
     const onMethod = property !== undefined && descriptor !== undefined;
     const name = onMethod ? formatMethodName(target, property) : (target as { readonly name: string }).name;
-    const rule = withDecoratorContext('@UseLock', name, () => new LockRule('@UseLock', name, options));
+    const rule = withDecoratorContext('@UseLock', name, () => new LockRule('@UseLock', name, name, options));
     if (onMethod) registerMethodRule(target, property, rule);
     const handlerOrClass = onMethod ? (descriptor.value as object) : target;
     setHandlerLock(handlerOrClass, { rule, getKey: keyOf });

@@ -91,6 +91,7 @@ export class LockRule {
   constructor(
     readonly decorator: '@Locked' | '@UseLock',
     label: string,
+    method: string,
     {
       backend = DEFAULT_BACKEND,
       onBusy,
@@ -106,6 +107,7 @@ export class LockRule {
     this.#options = {
       ...options,
       label: options.label ?? label,
+      method: options.method ?? method,
       onBusy: typeof onBusy === 'function' ? 'throw' : onBusy,
     };
     this.mode = prepare(this.#options).mode;
@@ -118,6 +120,7 @@ export class LockRule {
       ...options,
       ...(onBusy === undefined ? {} : { onBusy }),
       label: this.#options.label,
+      method: this.#options.method,
     });
   }
 

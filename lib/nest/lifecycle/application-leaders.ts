@@ -44,7 +44,7 @@ export class ApplicationLeaders implements OnApplicationBootstrap {
       throw new LockUsageError(
         `${name} is a @Leader, but NestJS did not create its instance, or LockService was replaced. Provide the class with useClass.`,
       );
-    const election = locker.lead(key, options, (lease) => instance[property]?.(lease));
+    const election = locker.lead(key, { method: name, ...options }, (lease) => instance[property]?.(lease));
     election.catch((error: unknown) => {
       new Logger('nestjs-locked').error(error);
     });

@@ -2,6 +2,7 @@ import type { LockBackend } from '../../core/contract/backend.js';
 import type { Quota } from '../../core/lease/context.js';
 import type { ConfiguredDuration } from '../../core/contract/duration.js';
 import type { ConfiguredLockOptions } from '../../core/contract/options.js';
+import type { ReportingOptions } from '../../core/locker-options.js';
 
 /**
  * A backend URL such as `memory:` or `sqlite:./locks.db`, or the result of a backend factory such as `memory()` or
@@ -10,7 +11,7 @@ import type { ConfiguredLockOptions } from '../../core/contract/options.js';
 export type BackendSource = LockBackend | string;
 
 /** An entry of `backends` with its own lock defaults, which override those of the module. */
-export interface StoreOptions extends ConfiguredLockOptions {
+export interface StoreOptions extends ConfiguredLockOptions, ReportingOptions {
   readonly backend: BackendSource;
   /** Limits on the locks that this process holds or waits for in this backend. */
   readonly quota?: Partial<Quota> | undefined;
@@ -27,7 +28,7 @@ export interface ShutdownOptions {
 }
 
 /** Options of `LockModule.forRoot`: either `backend` or `backends`, and the defaults for every lock. */
-export interface LockModuleOptions extends ConfiguredLockOptions {
+export interface LockModuleOptions extends ConfiguredLockOptions, ReportingOptions {
   /** The backend that stores the locks. Required unless `backends` is set. */
   readonly backend?: BackendSource | undefined;
   /** Several backends by name, instead of `backend`. One must be named `default`. */

@@ -70,6 +70,16 @@ export class LockService {
   readonly refresh: Locker['refresh'];
   /** {@inheritDoc Locker.jobStatus} */
   readonly jobStatus: Locker['jobStatus'];
+  /** {@inheritDoc Locker.list} */
+  readonly list: Locker['list'];
+  /** {@inheritDoc Locker.inspect} */
+  readonly inspect: Locker['inspect'];
+  /** {@inheritDoc Locker.revoke} */
+  readonly revoke: Locker['revoke'];
+  /** {@inheritDoc Locker.jobs} */
+  readonly jobs: Locker['jobs'];
+  /** {@inheritDoc Locker.forgetJob} */
+  readonly forgetJob: Locker['forgetJob'];
   /** {@inheritDoc Locker.ping} */
   readonly ping: Locker['ping'];
 
@@ -89,6 +99,11 @@ export class LockService {
     this.once = locker.once.bind(locker);
     this.refresh = locker.refresh.bind(locker);
     this.jobStatus = locker.jobStatus.bind(locker);
+    this.list = locker.list.bind(locker);
+    this.inspect = locker.inspect.bind(locker);
+    this.revoke = locker.revoke.bind(locker);
+    this.jobs = locker.jobs.bind(locker);
+    this.forgetJob = locker.forgetJob.bind(locker);
     this.ping = locker.ping.bind(locker);
   }
 

@@ -63,7 +63,7 @@ export class LockerRegistry {
     // A backend without `close` is a memory backend. Reuse it, because a second instance would not see the locks of the
     // first.
     const backend = existing && !existing.close ? existing : await openBackend(source);
-    const locker = new Locker(backend, { ...options, name });
+    const locker = new Locker(backend, { logger: new Logger('nestjs-locked'), ...options, name });
     optionsByLocker.set(locker, options);
     return locker;
   }

@@ -1,6 +1,7 @@
 import type { BackendFixture } from './backend-fixture.js';
 import { freedRules } from './freed-rules.js';
 import { grantRules } from './grant-rules.js';
+import { inspectionRules } from './inspection-rules.js';
 import { leaseRules } from './lease-rules.js';
 import { markRules } from './mark-rules.js';
 import { queueEntryRules } from './queue-entry-rules.js';
@@ -31,6 +32,7 @@ const RULE_GROUPS: Readonly<Record<string, Rules>> = {
   'queue entries': queueEntryRules,
   shared: sharedRules,
   marks: markRules,
+  inspection: inspectionRules,
   general: generalRules,
 };
 

@@ -63,7 +63,9 @@ export const markRules: Rules = {
 
   'stores a text of the maximum length unchanged': withMarks(async ({ key }, marksA, marksB) => {
     const ascii = Array.from({ length: 95 }, (_, i) => String.fromCharCode(32 + i)).join('');
-    const text = ascii.repeat(11).slice(0, MAX_MARK_LENGTH);
+    const { maxLength = MAX_MARK_LENGTH } = marksA;
+    assert.ok(maxLength >= MAX_MARK_LENGTH, `maxLength must be at least ${String(MAX_MARK_LENGTH)}`);
+    const text = ''.padEnd(maxLength, ascii);
     assert.equal(await marksA.replace(key, undefined, text), true);
     assert.equal((await marksB.read(key)).text, text);
     assert.equal(await marksB.replace(key, text.toLowerCase(), 'a'), false);

@@ -77,6 +77,10 @@ export class FakeBackend implements LockBackend {
     return this.#memory.abandon(...args);
   }
 
+  inspect(key: string): ReturnType<MemoryBackend['inspect']> {
+    return this.#memory.inspect(key);
+  }
+
   ping(): Promise<void> {
     return this.#memory.ping();
   }

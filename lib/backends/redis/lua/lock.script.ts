@@ -194,6 +194,24 @@ function operations.mark(k, expected, new_text, ttl_ms)
   return '1 ' .. format_int(now_us) .. ' ' .. current
 end
 
+-- Describes the holds on a key, without their owners.
+-- Result:    '1', followed by ' <mode>,<first token>,<remaining ms>' for each hold. The token is 0 for a released or
+--            foreign lock, and the time is negative if the lock never expires
+function operations.inspect(k)
+  read_state(k)
+  if not lock_value then return '1' end
+  local holders = get_shared().list()
+  if not holders then
+    return '1 exclusive,' .. (string.match(lock_value, VALUE_PATTERN) or '0') .. ',' .. redis.call('PTTL', lock)
+  end
+  local reply = '1'
+  for _, entry in ipairs(holders) do
+    local first = string.sub(entry.owner, 1, 1) == '~' and '0' or entry.first
+    reply = reply .. ' shared,' .. first .. ',' .. format_int(entry.expires_at - math.floor(now_us / 1000))
+  end
+  return reply
+end
+
 -- Removes the owner's queue entry and releases any lock that it holds on the key.
 -- Arguments: owner, number of tokens used (empty = all)
 -- Result:    '1'

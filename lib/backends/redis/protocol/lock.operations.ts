@@ -1,4 +1,4 @@
-import type { AcquireRequest, ReleaseRequest } from '../../../core/contract/backend.js';
+import type { AcquireRequest, ReleaseRequest, StoredHold } from '../../../core/contract/backend.js';
 import { Batcher, type Operation } from './batcher.js';
 import { type TokenBlock, type LockValue, parseLockValue } from './lock-value.js';
 import type { KeyNames } from './key-names.js';
@@ -159,6 +159,10 @@ export class LockOperations {
     return this.#execute('grants', names, ['leave', owner, used ?? ''], parseBoolean);
   }
 
+  inspect(names: KeyNames): Promise<StoredHold[]> {
+    return this.#execute('releases', names, ['inspect'], parseInspectReply);
+  }
+
   /** Applies `change`, if given, and returns the current mark. Replicas acknowledge a change just like a grant. */
   mark(names: KeyNames, change?: MarkChange): Promise<MarkReply> {
     const keys = [names.companionKey('mark')];
@@ -263,6 +267,20 @@ function parseAcquireReply(reply: Reply, owner: string, sentAt: number): Acquire
   const [status, remainingMs = NaN, serverMicros = NaN, isHead] = reply.split(' ').map(Number);
   if (status !== 0 || !Number.isFinite(remainingMs + serverMicros)) throw createMalformedReplyError();
   return { granted: false, remainingMs, isHeadBehindForeignLock: isHead === 1, sentAt };
+}
+
+function parseInspectReply(reply: Reply): StoredHold[] {
+  const [status, ...holds] = reply.split(' ');
+  if (status !== '1') throw createMalformedReplyError();
+  return holds.map((hold) => {
+    const [, mode, token = '0', remainingMs] = /^(exclusive|shared),(\d+),(-?\d+)$/.exec(hold) ?? [];
+    if (mode !== 'exclusive' && mode !== 'shared') throw createMalformedReplyError();
+    return {
+      mode,
+      token: token === '0' ? undefined : BigInt(token),
+      remainingMs: Number(remainingMs) < 0 ? undefined : Number(remainingMs),
+    };
+  });
 }
 
 function parseMarkReply(reply: Reply): MarkReply {

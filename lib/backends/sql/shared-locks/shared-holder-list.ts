@@ -1,3 +1,4 @@
+import type { StoredHold } from '../../../core/contract/backend.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { permitLimit, nextPermitAt, type SharedHolder } from '../../../core/util/permits.js';
 import type { HolderColumns, RowSnapshot } from '../table/lock-table.js';
@@ -77,6 +78,11 @@ export class SharedHolderList {
   remainingMs(owner: string): number | undefined {
     const holder = this.entries.find((entry) => entry.owner === owner);
     return holder && holder.endsAt - this.now;
+  }
+
+  /** All shared holders of a row have the same tokens, so a token would not identify a holder. */
+  describe(): StoredHold[] {
+    return this.entries.map(({ endsAt }) => ({ mode: 'shared', remainingMs: endsAt - this.now }));
   }
 
   withHolder(owner: string, permits: number, leaseMs: number): SharedHolderList {

@@ -43,6 +43,10 @@ export class NodeNames {
     return match ? Number(match[1] ?? Infinity) : 1;
   }
 
+  isShared(name: string): boolean {
+    return this.#sharedPattern.test(name);
+  }
+
   parseSequence(name: string): number {
     return Number(this.#getSortKey(name));
   }

@@ -34,6 +34,18 @@ export function getQueuePosition(own: string, children: readonly string[], names
   return { blockers: [], permits: permits < requested ? permits : undefined };
 }
 
+/** Returns the znodes that hold the lock, by the rule of {@link getQueuePosition}. */
+export function getHolders(children: readonly string[], names: NodeNames): string[] {
+  const holders: string[] = [];
+  let limit = Infinity;
+  for (const name of names.sortBySequence(children)) {
+    limit = Math.min(limit, names.parsePermits(name));
+    if (holders.length >= limit) break;
+    holders.push(name);
+  }
+  return holders;
+}
+
 /**
  * Whether any znode in the queue is waiting. Grants follow the queue order, so it is enough to check the last znode.
  */

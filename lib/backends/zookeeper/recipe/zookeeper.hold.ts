@@ -10,6 +10,10 @@ import type { Session, SessionListener } from '../session/session.js';
 const TURN_BITS = 12n;
 export const MAX_TURNS = 2 ** Number(TURN_BITS);
 
+export function toFirstToken(czxid: bigint): bigint {
+  return czxid << TURN_BITS;
+}
+
 interface Grant {
   readonly czxid: bigint;
   readonly turns: number;
@@ -36,7 +40,7 @@ export class ZookeeperHold implements Hold, SessionListener {
     /** Called when the hold is released or lost. */
     private readonly onEnd: () => void,
   ) {
-    this.first = czxid << TURN_BITS;
+    this.first = toFirstToken(czxid);
     this.count = turns;
     this.permits = permits;
     this.grantedMs = session.validityMs;

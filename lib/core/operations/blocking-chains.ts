@@ -1,0 +1,85 @@
+/*
+ * Finds blocking chains and deadlocks in the wait-for graph. A holder points to the keys that it waits for, and a key
+ * points to its holders.
+ *
+ * A cycle alone does not prove a deadlock: a permit becomes free as soon as any one of its holders finishes. So this
+ * module first finds the keys that can never become free, and names only cycles among those keys.
+ */
+
+import type { BlockingChain, BlockingLink, HolderInfo, LockInfo } from './lock-info.js';
+
+type Locks = ReadonlyMap<string, LockInfo>;
+
+/** Returns the chains that include one of `keys`, and the cycles that those chains run into. Cycles come first. */
+export function findBlockingChains(locks: Locks, keys: ReadonlySet<string>): BlockingChain[] {
+  const stuck = findStuckKeys(locks);
+  const steps = new Map([...locks.values()].map((lock) => [lock.key, chooseStep(lock, stuck)]));
+  const awaited = new Set([...steps.values()].map(({ nextKey }) => nextKey));
+  const blocked = [...steps].filter(([, { nextKey }]) => nextKey !== undefined).map(([key]) => key);
+  // Chains start at keys that no holder waits for. The keys that remain unvisited are on cycles.
+  const starts = [...blocked.filter((key) => !awaited.has(key)), ...blocked.filter((key) => awaited.has(key))];
+  const visited = new Set<string>();
+  const chains: BlockingChain[] = [];
+  const cycles = new Map<string, BlockingChain>();
+  for (const start of starts) {
+    if (visited.has(start)) continue;
+    const { links, cycleStart } = follow(start, steps);
+    for (const { key } of links) visited.add(key);
+    if (!links.some(({ key }) => keys.has(key))) continue;
+    const cycle = links.slice(cycleStart ?? links.length);
+    if (cycleStart === undefined || !cycle.every(({ key }) => stuck.has(key))) {
+      if (links.length > 1) chains.push({ links, isCycle: false });
+      continue;
+    }
+    const cycleName = cycle
+      .map(({ key }) => key)
+      .sort()
+      .join('\n');
+    if (!cycles.has(cycleName)) cycles.set(cycleName, { links: cycle, isCycle: true });
+    if (cycleStart > 0) chains.push({ links: links.slice(0, cycleStart + 1), isCycle: false });
+  }
+  return [...cycles.values(), ...chains];
+}
+
+interface Step {
+  readonly holder: HolderInfo | undefined;
+  readonly nextKey: string | undefined;
+}
+
+/** Follows the steps to a holder that is not waiting, or until a key repeats. `cycleStart` is the index of that key. */
+function follow(start: string, steps: ReadonlyMap<string, Step>): { links: BlockingLink[]; cycleStart?: number } {
+  const links: BlockingLink[] = [];
+  const positions = new Map<string, number>();
+  for (let key: string | undefined = start; key !== undefined; key = steps.get(key)?.nextKey) {
+    const cycleStart = positions.get(key);
+    if (cycleStart !== undefined) return { links, cycleStart };
+    positions.set(key, links.length);
+    links.push({ key, holder: steps.get(key)?.holder });
+  }
+  return { links };
+}
+
+/** Picks the holder that best explains why the key is not free: a deadlocked one, else a waiting one, else the oldest. */
+function chooseStep({ holders }: LockInfo, stuck: ReadonlySet<string>): Step {
+  for (const holder of holders) {
+    const nextKey = holder.waitsFor.find((key) => stuck.has(key));
+    if (nextKey !== undefined) return { holder, nextKey };
+  }
+  const holder = holders.find(({ waitsFor }) => waitsFor.length > 0) ?? holders[0];
+  return { holder, nextKey: holder?.waitsFor[0] };
+}
+
+/** Starts with all keys, and removes those that can become free until none is left to remove. */
+function findStuckKeys(locks: Locks): Set<string> {
+  const stuck = new Set(locks.keys());
+  const isHolderStuck = ({ waitsFor }: HolderInfo): boolean => waitsFor.some((key) => stuck.has(key));
+  const isKeyStuck = ({ holders, unknownHolders }: LockInfo): boolean =>
+    holders.some(({ permits }) => permits !== undefined)
+      ? unknownHolders === 0 && holders.every(isHolderStuck)
+      : holders.some(isHolderStuck);
+  for (let size = Infinity; stuck.size < size;) {
+    size = stuck.size;
+    for (const lock of locks.values()) if (!isKeyStuck(lock)) stuck.delete(lock.key);
+  }
+  return stuck;
+}

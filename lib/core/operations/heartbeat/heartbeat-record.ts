@@ -1,0 +1,152 @@
+/*
+ * The heartbeat record: what one Locker holds and waits for. It is stored as JSON, so the field names must not change.
+ * All times are in ms since the Unix epoch, on the backend's clock.
+ */
+
+import type { LockMode } from '../../contract/backend.js';
+import type { LockRole } from '../../contract/options.js';
+import { isObject, parseVersionedJson, toAsciiJson } from '../record-text.js';
+
+/** A Locker writes a heartbeat at this interval, and reports the leases and waits that are at least this old. */
+export const HEARTBEAT_INTERVAL_MS = 1_000;
+/** A process whose last heartbeat is older than this counts as silent. */
+export const SILENT_AFTER_MS = 5_000;
+/** A record outlives its longest lease by this long. An empty record also reserves its slot for this long. */
+const RECORD_GRACE_MS = 60_000;
+/** The part of the length limit that stays free for revoke commands. */
+const COMMAND_RESERVE = 1 / 8;
+
+interface ReportedCall {
+  readonly key: string;
+  readonly mode: LockMode;
+  readonly method?: string | undefined;
+  readonly label?: string | undefined;
+  /** The number of callers. */
+  readonly count: number;
+  /** When the oldest caller got the lock, or began to wait. */
+  readonly since: number;
+}
+
+export type ReportedWait = ReportedCall;
+
+export interface ReportedHolder extends ReportedCall {
+  readonly id: string;
+  readonly token: string;
+  /** The hold's block of fencing tokens: the first token, and the number of tokens. */
+  readonly block: readonly [string, number];
+  readonly leaseMs: number;
+  readonly permits?: number | undefined;
+  readonly role?: LockRole | undefined;
+  readonly waitsFor?: readonly string[] | undefined;
+  /** The reason of a revocation. The process that calls `revoke()` adds it, as a command to the holder. */
+  readonly revoke?: string | undefined;
+  /** When the revoked hold ends at the latest. The holder adds it, as its confirmation. */
+  readonly endsAt?: number | undefined;
+}
+
+export interface Activity {
+  readonly holders: readonly ReportedHolder[];
+  readonly waits: readonly ReportedWait[];
+}
+
+export interface HeartbeatRecord extends Activity {
+  readonly v: 1;
+  /** The ID of the Locker that owns the slot. */
+  readonly locker: string;
+  /** Makes every text unique, because a backend treats an equal text as a retry. */
+  readonly sequence: number;
+  readonly host: string;
+  readonly pid: number;
+  readonly instance: string;
+  readonly at: number;
+  /** The number of holders and waits that did not fit. */
+  readonly omitted: number;
+}
+
+/**
+ * Returns the record with as many entries as fit, given that both lists are sorted oldest first. Holders and waits take
+ * turns, so that neither list can displace the other.
+ */
+export function fitRecord(record: HeartbeatRecord, maxLength: number): HeartbeatRecord {
+  const total = record.holders.length + record.waits.length;
+  const holders: ReportedHolder[] = [];
+  const waits: ReportedWait[] = [];
+  let room = maxLength * (1 - COMMAND_RESERVE) - toAsciiJson({ ...record, holders, waits, omitted: total }).length;
+  const addIfFits = <Entry extends object>(list: Entry[], entry: Entry | undefined): void => {
+    const length = entry ? toAsciiJson(entry).length + 1 : Infinity;
+    if (!entry || length > room) return;
+    list.push(entry);
+    room -= length;
+  };
+  for (let index = 0; index < Math.max(record.holders.length, record.waits.length); index++) {
+    addIfFits(holders, record.holders[index]);
+    addIfFits(waits, record.waits[index]);
+  }
+  return { ...record, holders, waits, omitted: record.omitted + total - holders.length - waits.length };
+}
+
+/** The record's time to live. A dead holder stays visible for as long as its lease blocks the key. */
+export function getRecordTtlMs({ holders }: Activity): number {
+  return Math.ceil(Math.max(0, ...holders.map(({ leaseMs }) => leaseMs))) + RECORD_GRACE_MS;
+}
+
+/** Returns `undefined` if the text is invalid or has another format version. Unknown fields are kept. */
+export function parseHeartbeat(text: string): HeartbeatRecord | undefined {
+  const record = parseVersionedJson(text);
+  return hasFields(record, RECORD_FIELDS) ? (record as unknown as HeartbeatRecord) : undefined;
+}
+
+type Check = (value: unknown) => boolean;
+type Fields<T> = Readonly<Record<keyof T, Check>>;
+
+const isText: Check = (value) => typeof value === 'string';
+const isToken: Check = (value) => typeof value === 'string' && /^\d{1,40}$/.test(value);
+/** The limit keeps every time within the range of `Date`. */
+const isNumber: Check = (value) => typeof value === 'number' && Math.abs(value) <= 1e15;
+const optional =
+  (check: Check): Check =>
+  (value) =>
+    value === undefined || check(value);
+const listOf =
+  (check: Check): Check =>
+  (value) =>
+    Array.isArray(value) && value.every(check);
+
+function hasFields(value: unknown, fields: Readonly<Record<string, Check>>): boolean {
+  return isObject(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
+}
+
+const CALL_FIELDS: Fields<ReportedCall> = {
+  key: isText,
+  mode: (value) => value === 'exclusive' || value === 'shared',
+  method: optional(isText),
+  label: optional(isText),
+  count: isNumber,
+  since: isNumber,
+};
+
+const HOLDER_FIELDS: Fields<ReportedHolder> = {
+  ...CALL_FIELDS,
+  id: isText,
+  token: isToken,
+  block: (value) => Array.isArray(value) && isToken(value[0]) && Number.isSafeInteger(value[1]),
+  leaseMs: isNumber,
+  permits: optional(isNumber),
+  role: optional(isText),
+  waitsFor: optional(listOf(isText)),
+  revoke: optional(isText),
+  endsAt: optional(isNumber),
+};
+
+const RECORD_FIELDS: Fields<HeartbeatRecord> = {
+  v: isNumber,
+  locker: isText,
+  sequence: isNumber,
+  host: isText,
+  pid: isNumber,
+  instance: isText,
+  at: isNumber,
+  omitted: isNumber,
+  holders: listOf((value) => hasFields(value, HOLDER_FIELDS)),
+  waits: listOf((value) => hasFields(value, CALL_FIELDS)),
+};

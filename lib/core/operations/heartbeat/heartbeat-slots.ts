@@ -1,0 +1,91 @@
+/*
+ * Each Locker writes its heartbeats to a numbered slot, which is a mark. One more mark stores the number of slots, so
+ * readers need no scan. A Locker claims a random free slot among the first 4, then among the first 8, and so on. Lockers
+ * that start together therefore rarely collide, and the number of slots stays within a small multiple of the Lockers
+ * that report at the same time.
+ */
+
+import type { BackendClient } from '../../backend/backend-client.js';
+import { LockBackendError } from '../../contract/errors.js';
+import { mapConcurrently } from '../../util/map-concurrently.js';
+import { getSlotKey, SLOT_COUNT_KEY } from '../record-keys.js';
+import { type HeartbeatRecord, parseHeartbeat } from './heartbeat-record.js';
+
+const MIN_SLOTS = 4;
+const MAX_SLOTS = 4_096;
+/** The number of slots that a Locker tries before it doubles the range. */
+const PROBES_PER_RANGE = 4;
+/** Low enough that renewals, which share the backend's connections, never queue behind many reads. */
+export const READ_CONCURRENCY = 8;
+
+export interface Slot {
+  readonly slot: number;
+  /** The stored text, which is the expected value of the next write. */
+  readonly text: string;
+}
+
+export interface StoredHeartbeat extends Slot {
+  readonly record: HeartbeatRecord;
+}
+
+export interface AllHeartbeats {
+  readonly heartbeats: readonly StoredHeartbeat[];
+  /** The number of slots whose text is not a heartbeat of a known format. */
+  readonly unreadable: number;
+  /** The backend's time after the last read. */
+  readonly now: number;
+}
+
+export class HeartbeatSlots {
+  constructor(private readonly client: BackendClient) {}
+
+  async readAll(): Promise<AllHeartbeats> {
+    const { count, now } = await this.#readCount();
+    const slots = Array.from({ length: count }, (_, slot) => slot);
+    const results = await mapConcurrently(slots, READ_CONCURRENCY, (slot) => this.read(slot));
+    return {
+      heartbeats: results.flatMap(({ heartbeat }) => heartbeat ?? []),
+      unreadable: results.filter(({ heartbeat, isEmpty }) => !heartbeat && !isEmpty).length,
+      now: Math.max(now, ...results.map((result) => result.now)),
+    };
+  }
+
+  async read(slot: number): Promise<{ heartbeat: StoredHeartbeat | undefined; isEmpty: boolean; now: number }> {
+    const { text, now } = await this.client.readMark(getSlotKey(slot));
+    if (text === undefined) return { heartbeat: undefined, isEmpty: true, now };
+    const record = parseHeartbeat(text);
+    return { heartbeat: record && { slot, text, record }, isEmpty: false, now };
+  }
+
+  /** @returns `false` if the slot no longer contains `expected` */
+  write(slot: number, expected: string | undefined, text: string, ttlMs: number): Promise<boolean> {
+    return this.client.replaceMark(getSlotKey(slot), expected, text, ttlMs);
+  }
+
+  /** The slots that a Locker without a slot should try, in order. */
+  *candidates(): Generator<number> {
+    for (let range = MIN_SLOTS; range <= MAX_SLOTS; range *= 2) {
+      const start = Math.floor(Math.random() * range);
+      for (let probe = 0; probe < PROBES_PER_RANGE; probe++) yield (start + probe) % range;
+    }
+  }
+
+  /** Raises the number of slots so that readers see `slot`. Returns the backend's time. */
+  async include(slot: number): Promise<number> {
+    const needed = Math.max(MIN_SLOTS, 2 ** Math.ceil(Math.log2(slot + 1)));
+    // The number only grows, so a conflict can happen only a few times.
+    for (;;) {
+      const { count, text, now } = await this.#readCount();
+      if (count >= needed || (await this.client.replaceMark(SLOT_COUNT_KEY, text, String(needed)))) return now;
+    }
+  }
+
+  async #readCount(): Promise<{ count: number; text: string | undefined; now: number }> {
+    const { text, now } = await this.client.readMark(SLOT_COUNT_KEY);
+    if (text === undefined || /^\d{1,9}$/.test(text))
+      return { count: Math.min(Number(text ?? 0), MAX_SLOTS), text, now };
+    throw new LockBackendError(`The mark "${SLOT_COUNT_KEY}" is not a number. Delete it from the backend.`, {
+      outcome: 'not-applied',
+    });
+  }
+}

@@ -1,0 +1,124 @@
+import type { LostReason } from '../contract/errors.js';
+import type { Settings } from '../contract/options.js';
+import type { HeldLease } from '../lease/held-lease.js';
+import type { Clock, ClockTimer } from '../util/clock.js';
+import { describeCaller, describeHolders, formatDuration } from './describe-lock.js';
+import type { Inspector, Snapshot } from './inspector.js';
+import { escapeInvisible, quote } from './record-text.js';
+
+/** Receives the warnings of a Locker. They contain keys, so never send them to clients. */
+export interface LockLogger {
+  warn(message: string): void;
+}
+
+const WINDOW_MS = 60_000;
+/** The maximum number of lines of each kind per window. */
+const MAX_LINES = 10;
+/** Timeouts within this time share one reading of the heartbeats. */
+const SNAPSHOT_TTL_MS = 1_000;
+const DEFAULT_WARN_AFTER_MS = 60_000;
+
+type Kind = 'timeouts' | 'lost leases' | 'long holds' | 'reporting failures';
+
+const LOSS_ADVICE: Readonly<Record<LostReason, string>> = {
+  expired: 'The lease was not renewed in time. Check the backend, the network, and whether the event loop was blocked.',
+  taken: 'The backend no longer had the lock. Check for a deleted key, an eviction or a failover.',
+  session: 'The backend session ended. Check the network, and whether the event loop was blocked.',
+  forced: 'It was revoked.',
+  maxHold: 'It was held for longer than `maxHold`.',
+  shutdown: 'The call was still running when `shutdown.drain` ran out.',
+};
+
+/** Logs timeouts, lost leases and long holds. Each kind is rate-limited, and the omitted lines are counted. */
+export class IncidentLog {
+  /** For each kind, the subjects that were logged in the current window, and the number of omitted lines. */
+  readonly #window = new Map<Kind, { readonly subjects: Set<unknown>; omitted: number }>();
+  #windowTimer: ClockTimer | undefined;
+  readonly #reportedLongHolds = new WeakSet<HeldLease>();
+  #snapshot: { readonly reading: Promise<Snapshot>; until: number } | undefined;
+
+  constructor(
+    private readonly logger: LockLogger,
+    private readonly clock: Clock,
+    private readonly inspector: Inspector,
+  ) {}
+
+  /** Looks up the holder in the background, so that the caller gets its error without delay. */
+  async logTimeout(key: string, settings: Settings, waitedMs: number): Promise<void> {
+    if (!this.#admit('timeouts', key)) return;
+    const lock = await this.inspector.inspect(key, await this.#getSnapshot());
+    const caller = describeCaller(settings, 'a call');
+    this.#warn(
+      `The wait of ${caller} for the lock ${quote(key)} timed out after ${formatDuration(waitedMs)}. ${describeHolders(lock)}`,
+    );
+  }
+
+  logLoss(lease: HeldLease, reason: LostReason): void {
+    if (!this.#admit('lost leases', lease)) return;
+    const { revocationReason } = lease;
+    const advice = revocationReason ? `It was revoked: ${quote(revocationReason)}.` : LOSS_ADVICE[reason];
+    this.#warn(`${this.#describeLease(lease, 'was lost after')} (reason: ${reason}). ${advice}`);
+  }
+
+  /** Warns once about each lease that has been held for longer than its `warnAfter` option. */
+  logLongHolds(leases: readonly HeldLease[]): void {
+    const now = this.clock.mono();
+    for (const lease of leases) {
+      const { warnAfterMs = DEFAULT_WARN_AFTER_MS, role } = lease.settings;
+      if (now - lease.grantedAt < warnAfterMs || role === 'leader' || !lease.isLive) continue;
+      if (this.#reportedLongHolds.has(lease)) continue;
+      this.#reportedLongHolds.add(lease);
+      if (!this.#admit('long holds', lease)) continue;
+      const advice = 'If the call hangs, revoke the lock. If this is expected, raise `warnAfter`.';
+      this.#warn(`${this.#describeLease(lease, 'has been held for')}. ${advice}`);
+    }
+  }
+
+  logReportingFailure(consequence: string, error: unknown): void {
+    if (!this.#admit('reporting failures', consequence)) return;
+    const cause = escapeInvisible(error instanceof Error ? error.message : String(error));
+    this.#warn(`${consequence} Locking is not affected. ${cause}`);
+  }
+
+  /** Ends the current window, and logs how many lines were omitted in it. */
+  flush(): void {
+    this.#windowTimer?.cancel();
+    this.#windowTimer = undefined;
+    const window = [...this.#window];
+    this.#window.clear();
+    for (const [kind, { omitted }] of window)
+      if (omitted > 0) this.#warn(`Further ${kind} in the last minute, which were not logged: ${String(omitted)}.`);
+  }
+
+  /** Allows one line per subject, and `MAX_LINES` per kind, in each window. */
+  #admit(kind: Kind, subject: unknown): boolean {
+    this.#windowTimer ??= this.clock.setTimer(() => this.flush(), WINDOW_MS);
+    const counts = this.#window.get(kind) ?? { subjects: new Set(), omitted: 0 };
+    this.#window.set(kind, counts);
+    if (counts.subjects.has(subject) || counts.subjects.size >= MAX_LINES) {
+      counts.omitted++;
+      return false;
+    }
+    counts.subjects.add(subject);
+    return true;
+  }
+
+  #describeLease({ storeKey, settings, token, grantedAt }: HeldLease, verb: string): string {
+    const held = formatDuration(this.clock.mono() - grantedAt);
+    return `The lock ${quote(storeKey)} of ${describeCaller(settings, 'a call')} (token ${String(token)}) ${verb} ${held}`;
+  }
+
+  #getSnapshot(): Promise<Snapshot> {
+    if (this.#snapshot && this.clock.mono() < this.#snapshot.until) return this.#snapshot.reading;
+    const snapshot = { reading: this.inspector.readSnapshot(), until: Infinity };
+    const startTtl = (): void => void (snapshot.until = this.clock.mono() + SNAPSHOT_TTL_MS);
+    snapshot.reading.then(startTtl, startTtl);
+    this.#snapshot = snapshot;
+    return snapshot.reading;
+  }
+
+  /** The logger runs later, because it is the user's code: if it throws, it must not interrupt a state change. */
+  #warn(message: string): void {
+    queueMicrotask(() => this.logger.warn(message));
+  }
+}

@@ -1,0 +1,150 @@
+import type { BackendClient } from '../backend/backend-client.js';
+import type { StoredHold } from '../contract/backend.js';
+import { isLockError } from '../contract/errors.js';
+import type { Clock } from '../util/clock.js';
+import { mapConcurrently } from '../util/map-concurrently.js';
+import { findBlockingChains } from './blocking-chains.js';
+import { type HeartbeatSlots, READ_CONCURRENCY, type StoredHeartbeat } from './heartbeat/heartbeat-slots.js';
+import { groupByKey, type KeyReports, mayStillHold, toLockInfo } from './key-reports.js';
+import type { LocalActivity } from './local-activity.js';
+import type { Gap, LockInfo, LockInspection, LockList } from './lock-info.js';
+import { quote } from './record-text.js';
+
+/** The heartbeats of the other Lockers and the current activity of this one. */
+export interface Snapshot {
+  readonly byKey: ReadonlyMap<string, KeyReports>;
+  /** The heartbeats of the other Lockers. */
+  readonly heartbeats: readonly StoredHeartbeat[];
+  /** The backend's time, or this machine's if the heartbeats could not be read. */
+  readonly now: number;
+  readonly gaps: readonly Gap[];
+  /** Why the heartbeats could not be read, if the backend has them. */
+  readonly error?: unknown;
+}
+
+const NO_REPORTS: KeyReports = { holders: [], waits: [] };
+
+/**
+ * Implements `list()` and `inspect()`. Heartbeats name the holders and waiters, and the backend then confirms each
+ * holder. A failure of either step becomes a gap in the result, because an incident is when the result is needed most.
+ */
+export class Inspector {
+  constructor(
+    private readonly client: BackendClient,
+    private readonly clock: Clock,
+    private readonly slots: HeartbeatSlots,
+    private readonly local: LocalActivity,
+    /** Returns why this Locker sends no heartbeats, if it does not. */
+    private readonly getReportingProblem: () => string | undefined,
+  ) {}
+
+  async list(prefix: string, limit: number): Promise<LockList> {
+    const snapshot = await this.readSnapshot();
+    const matching = [...snapshot.byKey].filter(
+      ([key, { holders, waits }]) => key.startsWith(prefix) && (waits.length > 0 || holders.some(mayStillHold)),
+    );
+    const keys = matching.sort(([, a], [, b]) => compareUrgency(a, b)).map(([key]) => key);
+    const { locks, chains, gaps } = await this.#describe(keys.slice(0, limit), snapshot);
+    const message = `Only ${String(limit)} of ${String(keys.length)} keys are listed. Use a longer prefix or a higher limit.`;
+    return {
+      locks: locks.filter(({ state, waiting }) => state !== 'free' || waiting > 0),
+      chains,
+      gaps: keys.length > limit ? [...gaps, { code: 'limit', message }] : gaps,
+    };
+  }
+
+  async inspect(key: string, snapshot?: Snapshot): Promise<LockInspection> {
+    const { locks, chains, gaps } = await this.#describe([key], snapshot ?? (await this.readSnapshot()));
+    return { ...(locks[0] as LockInfo), chains, gaps };
+  }
+
+  async readSnapshot(): Promise<Snapshot> {
+    const { heartbeats, now, gaps, error } = await this.#readHeartbeats();
+    const records = heartbeats.map(({ record }) => record);
+    for (const { omitted, host, pid } of records) {
+      if (omitted === 0) continue;
+      const message = `The heartbeat of ${quote(host)}, pid ${String(pid)}, has no room for its ${String(omitted)} newest locks and waits.`;
+      gaps.push({ code: 'omitted', message });
+    }
+    const problem = error === undefined ? this.getReportingProblem() : undefined;
+    if (problem !== undefined)
+      gaps.push({ code: 'notReporting', message: `Other processes cannot see the locks of this process. ${problem}` });
+    return { byKey: groupByKey([...records, this.local.createRecord(now)], now), heartbeats, now, gaps, error };
+  }
+
+  async #readHeartbeats(): Promise<Omit<Snapshot, 'byKey'> & { gaps: Gap[] }> {
+    const { marks, name } = this.client.backend;
+    const localOnly = (reason: string, error?: unknown) => ({
+      heartbeats: [],
+      now: Math.round(this.clock.wall()),
+      gaps: [{ code: 'noHeartbeats', message: `Only the locks of this process are visible. ${reason}` } satisfies Gap],
+      error,
+    });
+    if (!marks) return localOnly(`The backend '${name}' cannot store heartbeats.`);
+    try {
+      const { heartbeats, unreadable, now } = await this.slots.readAll();
+      const message = `${String(unreadable)} heartbeats are invalid, or come from a newer release.`;
+      return {
+        heartbeats: heartbeats.filter(({ record }) => record.locker !== this.local.lockerId),
+        now,
+        gaps: unreadable > 0 ? [{ code: 'unreadable', message }] : [],
+      };
+    } catch (error) {
+      if (!isLockError(error)) throw error;
+      return localOnly(error.message, error);
+    }
+  }
+
+  async #describe(keys: readonly string[], { byKey, now, gaps }: Snapshot): Promise<LockList> {
+    const involvedKeys = addChainedKeys(keys, byKey);
+    const { holds, problem } = await this.#readHolds(involvedKeys);
+    const locks = new Map(
+      involvedKeys.map((key) => [key, toLockInfo(key, byKey.get(key) ?? NO_REPORTS, holds.get(key), now)]),
+    );
+    const message = `The backend has not confirmed the holders, so they may be out of date. ${String(problem)}`;
+    return {
+      locks: keys.flatMap((key) => locks.get(key) ?? []),
+      chains: findBlockingChains(locks, new Set(keys)),
+      gaps: problem === undefined ? gaps : [...gaps, { code: 'unverified', message }],
+    };
+  }
+
+  async #readHolds(keys: readonly string[]): Promise<{ holds: Map<string, readonly StoredHold[]>; problem?: string }> {
+    const holds = new Map<string, readonly StoredHold[]>();
+    const { backend } = this.client;
+    if (!backend.inspect) return { holds, problem: `The backend '${backend.name}' cannot read a lock.` };
+    try {
+      await mapConcurrently(keys, READ_CONCURRENCY, async (key) => holds.set(key, await this.client.inspect(key)));
+      return { holds };
+    } catch (error) {
+      if (!isLockError(error)) throw error;
+      return { holds, problem: error.message };
+    }
+  }
+}
+
+/** Returns `keys`, followed by every key that is connected to one of them by a holder that waits. */
+function addChainedKeys(keys: readonly string[], byKey: Snapshot['byKey']): string[] {
+  const neighbours = new Map<string, string[]>();
+  const connect = (from: string, to: string): void => {
+    const list = neighbours.get(from);
+    if (list) list.push(to);
+    else neighbours.set(from, [to]);
+  };
+  for (const [key, { holders }] of byKey) {
+    for (const awaited of holders.flatMap(({ entry }) => entry.waitsFor ?? [])) {
+      connect(key, awaited);
+      connect(awaited, key);
+    }
+  }
+  const found = new Set(keys);
+  // The loop also visits the keys that it adds.
+  for (const key of found) for (const neighbour of neighbours.get(key) ?? []) found.add(neighbour);
+  return [...found];
+}
+
+/** Keys with waiters come first, and then those that have been held or waited for longest. */
+function compareUrgency(a: KeyReports, b: KeyReports): number {
+  const getSince = ({ holders, waits }: KeyReports): number => (waits[0] ?? holders[0])?.entry.since ?? 0;
+  return Math.sign(b.waits.length) - Math.sign(a.waits.length) || getSince(a) - getSince(b);
+}

@@ -1,0 +1,161 @@
+import { hostname } from 'node:os';
+import type { Settings } from '../contract/options.js';
+import type { HeldLease } from '../lease/held-lease.js';
+import type { Waiter } from '../lease/waiter-list.js';
+import type { KeyQueue } from '../queue/key-queue.js';
+import type { Clock } from '../util/clock.js';
+import type { HeartbeatRecord, ReportedHolder, ReportedWait } from './heartbeat/heartbeat-record.js';
+
+/** Longer names are cut, so that they leave room for other entries. */
+const MAX_NAME_LENGTH = 100;
+const MAX_AWAITED_KEYS = 8;
+
+/** The leases of one grant, oldest first. Only the readers of a read lock share a grant. */
+type Grant = readonly [HeldLease, ...HeldLease[]];
+
+/** The callers that wait in one local queue, oldest first. */
+interface Wait {
+  readonly key: string;
+  readonly waiters: readonly [Waiter<HeldLease>, ...Waiter<HeldLease>[]];
+}
+
+export interface SampleOptions {
+  /** Younger leases and waits are left out. */
+  readonly minAgeMs?: number;
+  /** The maximum length of each list. */
+  readonly limit?: number;
+}
+
+/** Describes the leases and waiters of one Locker. It reads the local queues on demand, so locking does no extra work. */
+export class LocalActivity {
+  readonly #grantIds = new WeakMap<object, string>();
+  #grantCount = 0;
+  #sequence = 0;
+
+  constructor(
+    readonly lockerId: string,
+    private readonly instance: string,
+    private readonly clock: Clock,
+    private readonly getQueues: () => readonly KeyQueue[],
+  ) {}
+
+  get isIdle(): boolean {
+    return this.getQueues().length === 0;
+  }
+
+  /** The leases that block a key, including revoked ones whose work has not settled. */
+  get leases(): HeldLease[] {
+    return this.getQueues().flatMap((queue) => queue.leases);
+  }
+
+  hasEntriesOlderThan(ageMs: number): boolean {
+    const latest = this.clock.mono() - ageMs;
+    return this.leases.some(({ grantedAt }) => grantedAt <= latest) || this.#getWaits(latest).length > 0;
+  }
+
+  /** @param at the backend's current time */
+  createRecord(at: number, { minAgeMs = 0, limit = Infinity }: SampleOptions = {}): HeartbeatRecord {
+    const now = this.clock.mono();
+    const toBackendTime = (mono: number): number => Math.round(at + mono - now);
+    const grants = this.#getGrants().filter(([{ grantedAt }]) => grantedAt <= now - minAgeMs);
+    const waits = this.#getWaits(now - minAgeMs);
+    const awaitedKeys = findAwaitedKeys(waits);
+    return {
+      v: 1,
+      locker: this.lockerId,
+      sequence: ++this.#sequence,
+      host: hostname().slice(0, MAX_NAME_LENGTH),
+      pid: process.pid,
+      instance: this.instance,
+      at,
+      omitted: Math.max(0, grants.length - limit) + Math.max(0, waits.length - limit),
+      holders: grants.slice(0, limit).map((grant) => this.#describeGrant(grant, awaitedKeys, toBackendTime)),
+      waits: waits.slice(0, limit).map(({ key, waiters }): ReportedWait => {
+        const [{ settings, since }] = waiters;
+        return { key, ...describeCall(settings), count: waiters.length, since: toBackendTime(since) };
+      }),
+    };
+  }
+
+  /**
+   * Revokes the grant with this ID, if it still exists.
+   *
+   * @returns the longest time until the grant stops blocking its key
+   */
+  revoke(id: string, reason: string): number | undefined {
+    const grant = this.#getGrants().find(([lease]) => this.#grantIds.get(lease.grant) === id);
+    if (!grant) return undefined;
+    for (const lease of grant) lease.revokeGracefully(reason);
+    return Math.max(0, grant[0].heldUntil - this.clock.mono());
+  }
+
+  #getGrants(): Grant[] {
+    const grants = new Map<object, [HeldLease, ...HeldLease[]]>();
+    for (const lease of this.leases.sort((a, b) => a.grantedAt - b.grantedAt)) {
+      const grant = grants.get(lease.grant);
+      if (grant) grant.push(lease);
+      else grants.set(lease.grant, [lease]);
+    }
+    return [...grants.values()];
+  }
+
+  /**
+   * Returns the waits that began by the monotonic time `latest`. Candidates for leadership are left out: they wait for
+   * as long as the leader runs, and a standby process should write nothing.
+   */
+  #getWaits(latest: number): Wait[] {
+    const waits = this.getQueues().flatMap((queue): Wait[] => {
+      const [oldest, ...others] = queue.waitingCallers.filter(({ settings }) => settings.role !== 'leader');
+      return oldest && oldest.since <= latest ? [{ key: queue.storeKey, waiters: [oldest, ...others] }] : [];
+    });
+    return waits.sort((a, b) => a.waiters[0].since - b.waiters[0].since);
+  }
+
+  #describeGrant(grant: Grant, awaitedKeys: AwaitedKeys, toBackendTime: (mono: number) => number): ReportedHolder {
+    const [lease] = grant;
+    const { settings, hold, revocationReason } = lease;
+    const waitsFor = [...new Set(grant.flatMap((member) => awaitedKeys.get(member) ?? []))];
+    return {
+      key: lease.storeKey,
+      ...describeCall(settings),
+      count: grant.length,
+      since: toBackendTime(lease.grantedAt),
+      id: this.#getGrantId(lease.grant),
+      token: String(lease.token),
+      block: [String(hold.first), hold.count],
+      leaseMs: Math.ceil(lease.lengthMs),
+      permits: settings.permits === Infinity ? undefined : settings.permits,
+      role: settings.role,
+      waitsFor: waitsFor.length > 0 ? waitsFor.slice(0, MAX_AWAITED_KEYS) : undefined,
+      ...(revocationReason !== undefined && { revoke: revocationReason, endsAt: toBackendTime(lease.heldUntil) }),
+    };
+  }
+
+  #getGrantId(grant: object): string {
+    let id = this.#grantIds.get(grant);
+    if (id === undefined)
+      this.#grantIds.set(grant, (id = `${this.lockerId.slice(0, 8)}-${String(++this.#grantCount)}`));
+    return id;
+  }
+}
+
+/** For each lease, the keys that code running under that lease waits for. */
+type AwaitedKeys = ReadonlyMap<object, readonly string[]>;
+
+function findAwaitedKeys(waits: readonly Wait[]): AwaitedKeys {
+  const awaitedKeys = new Map<object, string[]>();
+  for (const { key, waiters } of waits) {
+    for (const { settings } of waiters) {
+      for (let scope = settings.held; scope; scope = scope.outer) {
+        const keys = awaitedKeys.get(scope.lease) ?? [];
+        if (keys.at(-1) !== key) keys.push(key);
+        awaitedKeys.set(scope.lease, keys);
+      }
+    }
+  }
+  return awaitedKeys;
+}
+
+function describeCall({ mode, method, label }: Settings): Pick<ReportedWait, 'mode' | 'method' | 'label'> {
+  return { mode, method: method?.slice(0, MAX_NAME_LENGTH), label: label.slice(0, MAX_NAME_LENGTH) || undefined };
+}

@@ -1,0 +1,180 @@
+import type { LockMode } from '../contract/backend.js';
+import type { LockRole } from '../contract/options.js';
+import type { JobStatus } from '../recipes/once/job.status.js';
+
+/** Selects the namespace of a key or a prefix. */
+export interface KeyScope {
+  /** Default: the Locker's `namespace`. With `null`, keys and prefixes are full keys, of any namespace. */
+  readonly namespace?: string | null | undefined;
+}
+
+/** Options of `list()`. */
+export interface ListOptions extends KeyScope {
+  /** Lists only the keys that start with this text. */
+  readonly prefix?: string | undefined;
+  /** The maximum number of keys, from 1 to 10,000. Keys with waiters come first, then the oldest. Default: 1,000. */
+  readonly limit?: number | undefined;
+}
+
+/** A process that holds or waits for a lock. */
+export interface ProcessInfo {
+  readonly host: string;
+  readonly pid: number;
+  /** The `instance` option of the process. Default: the first eight characters of its Locker's random ID. */
+  readonly instance: string;
+  /** When the process last reported its locks, by the backend's clock. */
+  readonly lastHeartbeat: Date;
+  /** The age of the last heartbeat. A running process reports every second. */
+  readonly heartbeatAgeMs: number;
+  /** Whether the heartbeats stopped more than 5 s ago. The process is then dead, paused, blocked or disconnected. */
+  readonly isSilent: boolean;
+}
+
+/** One grant of a lock, and the code that holds it. */
+export interface HolderInfo extends ProcessInfo {
+  /** Identifies this grant in `revoke()`. It is not the secret owner ID. */
+  readonly id: string;
+  /** The fencing token, in decimal digits. Shared holders of a key can have the same token. */
+  readonly token: string;
+  readonly mode: LockMode;
+  /** The limit of a semaphore. */
+  readonly permits: number | undefined;
+  /** The feature that holds the lock. `undefined` for an ordinary lock. */
+  readonly role: LockRole | undefined;
+  /** The class and method, if a decorator holds the lock. */
+  readonly method: string | undefined;
+  /** The `label` option. Decorators default to the key template. */
+  readonly label: string | undefined;
+  /** The number of calls that use the grant. The readers of one process share a grant. */
+  readonly callers: number;
+  /** When the lock was granted, by the backend's clock. */
+  readonly since: Date;
+  readonly ageMs: number;
+  /** The full keys that the holder is waiting for. */
+  readonly waitsFor: readonly string[];
+  /** Set if `revoke()` was called for this grant. `isConfirmed` is true once the holder's signal has aborted. */
+  readonly revocation: { readonly reason: string; readonly isConfirmed: boolean } | undefined;
+}
+
+/** The callers of one process that wait for a key. */
+export interface WaiterInfo extends ProcessInfo {
+  readonly mode: LockMode;
+  readonly count: number;
+  /** The method of the caller that has waited longest. */
+  readonly method: string | undefined;
+  /** The label of the caller that has waited longest. */
+  readonly label: string | undefined;
+  readonly longestWaitMs: number;
+}
+
+/** Who holds a key, and who waits for it. */
+export interface LockInfo {
+  /** The full key, including the namespace. */
+  readonly key: string;
+  /**
+   * - `held`: `holders` names at least one holder
+   * - `heldByUnknown`: the backend has the lock, but no heartbeat names its holder
+   * - `free`: the backend has no lock on the key
+   * - `unknown`: no heartbeat names a holder, and the backend could not be asked. `gaps` has the reason
+   */
+  readonly state: 'held' | 'heldByUnknown' | 'free' | 'unknown';
+  /** Oldest first. */
+  readonly holders: readonly HolderInfo[];
+  /**
+   * The number of holds that no heartbeat names. Such a hold is less than 2 s old, is kept by `minHold`, or belongs to
+   * a process that sends no heartbeats, such as an older release or another library.
+   */
+  readonly unknownHolders: number;
+  /** The time until the key's last hold expires unless it is renewed, if the backend reports it. */
+  readonly expiresInMs: number | undefined;
+  /** Longest wait first. */
+  readonly waiters: readonly WaiterInfo[];
+  /** The number of waiting callers in all processes. */
+  readonly waiting: number;
+  /** The longest current wait, or 0 if no caller is waiting. */
+  readonly longestWaitMs: number;
+}
+
+/** One step of a {@link BlockingChain}. */
+export interface BlockingLink {
+  /** The full key. */
+  readonly key: string;
+  /** `undefined` if no heartbeat names the holder. */
+  readonly holder: HolderInfo | undefined;
+}
+
+/** Locks that block each other: the holder of each link waits for the key of the next link. */
+export interface BlockingChain {
+  /** At least two links, unless a holder waits for its own key. Without a cycle, the last link blocks all the others. */
+  readonly links: readonly BlockingLink[];
+  /** Whether the holder of the last link waits for the first key. This is a deadlock, until one of the waits ends. */
+  readonly isCycle: boolean;
+}
+
+/** Something that a result could not see. */
+export interface Gap {
+  /**
+   * - `noHeartbeats`: the heartbeats could not be read, so the result shows only this process
+   * - `unreadable`: some heartbeats are invalid, or have a newer format
+   * - `omitted`: a process has more locks than fit into its heartbeat
+   * - `unverified`: the backend could not confirm the holders, so they may be out of date
+   * - `notReporting`: other processes cannot see the locks of this process
+   * - `limit`: there are more keys than `limit`
+   */
+  readonly code: 'noHeartbeats' | 'unreadable' | 'omitted' | 'unverified' | 'notReporting' | 'limit';
+  readonly message: string;
+}
+
+/**
+ * The result of `list()`. For other processes, it is based on their heartbeats. It therefore omits locks and waits that
+ * are less than 2 s old, and processes that send no heartbeats.
+ */
+export interface LockList {
+  readonly locks: readonly LockInfo[];
+  /** The chains that involve one of `locks`. Cycles come first. */
+  readonly chains: readonly BlockingChain[];
+  readonly gaps: readonly Gap[];
+}
+
+/** The result of `inspect()`. */
+export interface LockInspection extends LockInfo, Pick<LockList, 'chains' | 'gaps'> {}
+
+/** Options of `revoke()`. Name the grant with either `token` or `id`. */
+export interface RevokeOptions extends KeyScope {
+  /** The fencing token of an exclusive holder. */
+  readonly token?: bigint | string | undefined;
+  /** The {@link HolderInfo.id} of any holder. Shared locks and permits need it, because their tokens are not unique. */
+  readonly id?: string | undefined;
+  /** Why the lock is revoked, in at most 200 characters. The holder logs it. */
+  readonly reason: string;
+}
+
+/** The result of `revoke()`. */
+export interface RevokeResult {
+  /** The full key, including the namespace. */
+  readonly key: string;
+  /**
+   * - `revoked`: the holder's lease has ended. Its process keeps the key until the work settles or the lease runs out
+   * - `requested`: the holder has not confirmed, so it is probably dead or paused. It is revoked if it resumes
+   * - `notHeld`: this grant has already ended. Nothing was changed
+   * - `unknownHolder`: the grant may exist, but no heartbeat names it, so it cannot be revoked. Nothing was changed
+   */
+  readonly outcome: 'revoked' | 'requested' | 'notHeld' | 'unknownHolder';
+  /** The holder as it was before the call. */
+  readonly holder: HolderInfo | undefined;
+  /**
+   * The longest time until the grant stops blocking the key. With `requested`, this assumes that the holder does not
+   * resume. `undefined` with `unknownHolder`.
+   */
+  readonly freeInMs: number | undefined;
+}
+
+/** A scheduled job in the result of `jobs()`. */
+export interface JobInfo extends JobStatus {
+  /** The full key, including the namespace. */
+  readonly key: string;
+  /** The class and method, if a decorator defines the job. */
+  readonly method: string | undefined;
+  /** Why the job's record could not be read. The status fields are then empty. */
+  readonly error: string | undefined;
+}

@@ -1,0 +1,60 @@
+/* Validates the arguments of `list()`, `inspect()`, `revoke()`, `jobs()` and `forgetJob()`. */
+
+import { LockOptionsError } from '../contract/errors.js';
+import { MAX_KEY_BYTES, toStoreKey } from '../contract/key.js';
+import { assertKnownOptions } from '../contract/known-options.js';
+import type { Settings } from '../contract/options.js';
+import { prepare } from '../contract/prepare.js';
+import type { KeyScope, ListOptions, RevokeOptions } from './lock-info.js';
+import type { Revocation } from './revoker.js';
+
+const DEFAULT_LIMIT = 1_000;
+const MAX_LIMIT = 10_000;
+const MAX_REASON_LENGTH = 200;
+
+export function parseKey(key: string, scope: KeyScope, defaults: Settings): string {
+  assertKnownOptions(scope, ['namespace']);
+  return toStoreKey(getNamespace(scope, defaults), key);
+}
+
+/** Returns the prefix of the full keys. */
+export function parsePrefix(options: Omit<ListOptions, 'limit'>, defaults: Settings): string {
+  assertKnownOptions(options, ['namespace', 'prefix']);
+  const { prefix = '' } = options;
+  if (typeof prefix !== 'string' || prefix.length > MAX_KEY_BYTES)
+    throw new LockOptionsError('prefix', `must be a string of at most ${String(MAX_KEY_BYTES)} characters.`);
+  const namespace = getNamespace(options, defaults);
+  return namespace === '' ? prefix : `${namespace}:${prefix}`;
+}
+
+export function parseListOptions(options: ListOptions, defaults: Settings): { prefix: string; limit: number } {
+  assertKnownOptions(options, ['namespace', 'prefix', 'limit']);
+  const { limit = DEFAULT_LIMIT, ...filter } = options;
+  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT)
+    throw new LockOptionsError('limit', `must be a whole number from 1 to ${String(MAX_LIMIT)}.`);
+  return { prefix: parsePrefix(filter, defaults), limit };
+}
+
+export function parseRevocation(key: string, options: RevokeOptions, defaults: Settings): Revocation {
+  assertKnownOptions(options, ['namespace', 'token', 'id', 'reason']);
+  const { token, id, reason, ...scope } = options;
+  if ((token === undefined) === (id === undefined))
+    throw new LockOptionsError('token', 'or `id` must name the grant to revoke. Pass one of them, from inspect().');
+  // A number is refused because it may have been rounded to another grant's token.
+  if (token !== undefined && (!['bigint', 'string'].includes(typeof token) || !/^\d{1,40}$/.test(String(token))))
+    throw new LockOptionsError('token', 'must be a bigint, or a string of decimal digits.');
+  if (id !== undefined && (typeof id !== 'string' || !/^[\da-f]{8}-\d{1,16}$/.test(id)))
+    throw new LockOptionsError('id', 'must be the `id` of a holder, from list() or inspect().');
+  if (typeof reason !== 'string' || reason.trim() === '' || reason.length > MAX_REASON_LENGTH)
+    throw new LockOptionsError('reason', `must be a text of 1 to ${String(MAX_REASON_LENGTH)} characters.`);
+  return {
+    key: parseKey(key, scope, defaults),
+    token: token === undefined ? token : String(BigInt(token)),
+    id,
+    reason,
+  };
+}
+
+function getNamespace({ namespace }: KeyScope, defaults: Settings): string {
+  return namespace === null ? '' : prepare({ namespace }, defaults).namespace;
+}

@@ -1,0 +1,22 @@
+/*
+ * The keys of the marks that inspection uses. They have no namespace, so that one listing can follow a blocking chain
+ * across namespaces. docs/internals/storage-formats.md specifies the records.
+ */
+
+const PREFIX = 'nestjs-locked#';
+
+/** Stores how many heartbeat slots are in use, so that a reader needs no scan. */
+export const SLOT_COUNT_KEY = `${PREFIX}heartbeats`;
+
+export function getSlotKey(slot: number): string {
+  return `${PREFIX}heartbeat.${String(slot)}`;
+}
+
+export function getCatalogueKey(page: number): string {
+  return `${PREFIX}jobs.${String(page)}`;
+}
+
+/** Whether the library itself uses this key. */
+export function isReservedKey(key: string): boolean {
+  return key.startsWith(PREFIX);
+}

@@ -1,0 +1,42 @@
+import type { LockBackend } from '../contract/backend.js';
+import { LONG_MARK_LENGTH, MAX_MARK_LENGTH } from '../contract/marks.js';
+
+/** The length limit of a heartbeat or a catalogue page in this backend. */
+export function getMaxRecordLength({ marks }: LockBackend): number {
+  return Math.min(marks?.maxLength ?? MAX_MARK_LENGTH, LONG_MARK_LENGTH);
+}
+
+/** Serialises a value as JSON that contains only printable ASCII, as a mark requires. */
+export function toAsciiJson(value: object): string {
+  return JSON.stringify(value).replaceAll(/[^ -~]/g, escapeCodeUnit);
+}
+
+/** Returns `undefined` unless the text is a JSON object with the format version 1. */
+export function parseVersionedJson(text: string): Readonly<Record<string, unknown>> | undefined {
+  try {
+    const value: unknown = JSON.parse(text);
+    return isObject(value) && value['v'] === 1 ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+/** Escapes the characters that could hide or forge text in a log or a terminal, such as line breaks and bidi controls. */
+export function escapeInvisible(text: string): string {
+  return text.replaceAll(/[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu, (character) =>
+    character.replaceAll(/./gs, escapeCodeUnit),
+  );
+}
+
+/** Quotes a user's text for a log line. */
+export function quote(text: string): string {
+  return escapeInvisible(JSON.stringify(text));
+}
+
+function escapeCodeUnit(unit: string): string {
+  return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+}

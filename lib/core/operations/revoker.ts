@@ -1,0 +1,162 @@
+/*
+ * Implements `revoke()`. It never changes the lock in the backend: deleting a lock would give it to the next waiter while
+ * the old lease is still valid. Instead, it adds a command to the holder's heartbeat slot. The holder reads the command
+ * at its next heartbeat, ends its lease and stops renewing. A dead or paused holder reads nothing, but it does not renew
+ * either. In both cases the key passes on through an ordinary release or expiry, so two leases are never valid together.
+ *
+ * A command names one grant by an ID that is never reused, so a late command cannot affect a newer grant.
+ */
+
+import type { BackendClient } from '../backend/backend-client.js';
+import { LockBackendError, LockUsageError } from '../contract/errors.js';
+import type { Clock } from '../util/clock.js';
+import { sleep } from '../util/retry.js';
+import {
+  getRecordTtlMs,
+  HEARTBEAT_INTERVAL_MS,
+  type HeartbeatRecord,
+  type ReportedHolder,
+} from './heartbeat/heartbeat-record.js';
+import type { HeartbeatSlots, StoredHeartbeat } from './heartbeat/heartbeat-slots.js';
+import type { Inspector } from './inspector.js';
+import { matchHolds, type Report, toHolderInfo } from './key-reports.js';
+import type { LocalActivity } from './local-activity.js';
+import type { RevokeResult } from './lock-info.js';
+import { getMaxRecordLength, toAsciiJson } from './record-text.js';
+
+/** How long `revoke()` waits for the holder's confirmation. */
+const CONFIRMATION_TIMEOUT_MS = 2.5 * HEARTBEAT_INTERVAL_MS;
+const CONFIRMATION_POLL_MS = 100;
+/** The holder changes its slot once per heartbeat, so more conflicts mean that a round trip takes about that long. */
+const MAX_CONFLICTS = 10;
+
+/** A validated `revoke()` call. Either `token` or `id` is set. */
+export interface Revocation {
+  readonly key: string;
+  readonly token: string | undefined;
+  readonly id: string | undefined;
+  readonly reason: string;
+}
+
+type Outcome = Pick<RevokeResult, 'outcome' | 'freeInMs'>;
+
+const NOT_HELD: Outcome = { outcome: 'notHeld', freeInMs: 0 };
+
+export class Revoker {
+  constructor(
+    private readonly client: BackendClient,
+    private readonly clock: Clock,
+    private readonly slots: HeartbeatSlots,
+    private readonly local: LocalActivity,
+    private readonly inspector: Inspector,
+  ) {}
+
+  async revoke(revocation: Revocation): Promise<RevokeResult> {
+    const { key, token, id, reason } = revocation;
+    const snapshot = await this.inspector.readSnapshot();
+    const reports = snapshot.byKey.get(key)?.holders ?? [];
+    const report = reports.find(({ entry }) => entry.id === id || entry.token === token);
+    if (!report) {
+      if (snapshot.error instanceof Error) throw snapshot.error;
+      return { key, holder: undefined, ...(await this.#explainMissingReport(revocation, reports)) };
+    }
+    if (token !== undefined && report.entry.mode === 'shared') {
+      const message =
+        "Shared holders can have the same token. Pass the holder's `id` from inspect() instead of `token`.";
+      throw new LockUsageError(message, { key, backend: this.client.backend.name });
+    }
+    const heartbeat = snapshot.heartbeats.find(({ record }) => record === report.record);
+    const outcome = heartbeat
+      ? await this.#revokeRemote(heartbeat, report, reason)
+      : toRevokedOutcome(this.local.revoke(report.entry.id, reason));
+    return { key, holder: toHolderInfo(report, snapshot.now), ...outcome };
+  }
+
+  /** Decides whether a grant that no heartbeat names has ended, or may be one of the key's unknown holds. */
+  async #explainMissingReport(
+    { key, token }: Revocation,
+    reports: readonly Report<ReportedHolder>[],
+  ): Promise<Outcome> {
+    const stored = await this.#readHolds(key);
+    const known = new Set(matchHolds(reports, stored ?? []).values());
+    const mayExist =
+      stored?.some((hold) => !known.has(hold) && !isOlderThan(token, hold.token, this.client.backend.maxTurns)) ?? true;
+    return mayExist ? { outcome: 'unknownHolder', freeInMs: undefined } : NOT_HELD;
+  }
+
+  async #revokeRemote(heartbeat: StoredHeartbeat, report: Report<ReportedHolder>, reason: string): Promise<Outcome> {
+    const { entry, process } = report;
+    if ((await this.#readRemainingMs(report)) === undefined) return NOT_HELD;
+    if (!(await this.#sendCommand(heartbeat, entry.id, reason))) return NOT_HELD;
+    const deadline = this.clock.mono() + (process.isSilent ? 0 : CONFIRMATION_TIMEOUT_MS);
+    for (;;) {
+      const { heartbeat: latest, now } = await this.slots.read(heartbeat.slot);
+      const current = findHolder(latest, entry.id);
+      if (current?.endsAt !== undefined) return toRevokedOutcome(current.endsAt - now);
+      if (!current || this.clock.mono() >= deadline) break;
+      await sleep(CONFIRMATION_POLL_MS, { clock: this.clock, keepAlive: true });
+    }
+    const remainingMs = await this.#readRemainingMs(report);
+    return remainingMs === undefined ? toRevokedOutcome(0) : { outcome: 'requested', freeInMs: remainingMs };
+  }
+
+  /** @returns `false` if the holder stopped reporting the grant before the command could be written */
+  async #sendCommand(first: StoredHeartbeat, id: string, reason: string): Promise<boolean> {
+    let heartbeat: StoredHeartbeat | undefined = first;
+    for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
+      const holder = findHolder(heartbeat, id);
+      if (!heartbeat || !holder) return false;
+      if (holder.revoke !== undefined) return true;
+      const { slot, text, record } = heartbeat;
+      const command = addCommand(record, id, reason, getMaxRecordLength(this.client.backend));
+      if (await this.slots.write(slot, text, command, getRecordTtlMs(record))) return true;
+      ({ heartbeat } = await this.slots.read(slot));
+    }
+    throw new LockBackendError("The revoke command kept conflicting with the holder's heartbeats. Try again.", {
+      outcome: 'unknown',
+      transient: true,
+    });
+  }
+
+  /** Returns how long the grant lasts unless it is renewed, or `undefined` if the backend no longer has it. */
+  async #readRemainingMs(report: Report<ReportedHolder>): Promise<number | undefined> {
+    const { key, leaseMs } = report.entry;
+    const stored = await this.#readHolds(key);
+    if (!stored) return leaseMs;
+    // Holds without a token cannot be told apart, so assume the one that lasts longest.
+    const longestFirst = stored.toSorted((a, b) => (b.remainingMs ?? 0) - (a.remainingMs ?? 0));
+    const hold = matchHolds([report], longestFirst).get(report);
+    return hold && Math.ceil(hold.remainingMs ?? leaseMs);
+  }
+
+  async #readHolds(key: string) {
+    return this.client.backend.inspect ? await this.client.inspect(key) : undefined;
+  }
+}
+
+function findHolder(heartbeat: StoredHeartbeat | undefined, id: string): ReportedHolder | undefined {
+  return heartbeat?.record.holders.find((holder) => holder.id === id);
+}
+
+function toRevokedOutcome(freeInMs: number | undefined): Outcome {
+  return freeInMs === undefined ? NOT_HELD : { outcome: 'revoked', freeInMs: Math.max(0, Math.ceil(freeInMs)) };
+}
+
+/** Whether `token` is too old to be in the same block as a token that the backend stores. */
+function isOlderThan(token: string | undefined, storedToken: bigint | undefined, blockSize: number): boolean {
+  return token !== undefined && storedToken !== undefined && BigInt(token) + BigInt(blockSize) <= storedToken;
+}
+
+/** Returns the text of the record with the command. The reason is cut if the record has no room for all of it. */
+function addCommand(record: HeartbeatRecord, id: string, reason: string, maxLength: number): string {
+  for (let length = reason.length; length >= 0; length--) {
+    const revoke = reason.slice(0, length);
+    const holders = record.holders.map((holder) => (holder.id === id ? { ...holder, revoke } : holder));
+    const text = toAsciiJson({ ...record, holders });
+    if (text.length <= maxLength) return text;
+  }
+  throw new LockBackendError(
+    "The holder's heartbeat has no room for another revoke command, because the holder has not read the earlier ones. Its leases end on their own unless it resumes.",
+    { outcome: 'not-applied' },
+  );
+}
