@@ -41,6 +41,23 @@ export function findBlockingChains(locks: Locks, keys: ReadonlySet<string>): Blo
   return [...cycles.values(), ...chains];
 }
 
+/** Returns the shortest path of keys from `start` to one of `targets`, on which each key's holder waits for the next. */
+export function findWaitPath(
+  start: string,
+  targets: readonly string[],
+  getAwaitedKeys: (key: string) => readonly string[],
+): string[] | undefined {
+  const paths = new Map([[start, [start]]]);
+  // The loop also visits the paths that it adds.
+  for (const [key, path] of paths) {
+    for (const next of getAwaitedKeys(key)) {
+      if (targets.includes(next)) return [...path, next];
+      if (!paths.has(next)) paths.set(next, [...path, next]);
+    }
+  }
+  return undefined;
+}
+
 interface Step {
   readonly holder: HolderInfo | undefined;
   readonly nextKey: string | undefined;

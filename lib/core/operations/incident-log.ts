@@ -1,8 +1,10 @@
 import type { LostReason } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
+import { getHeldKeys } from '../diagnostics/lock-order.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { Clock, ClockTimer } from '../util/clock.js';
-import { describeCaller, describeHolders, formatDuration } from './describe-lock.js';
+import { describeCaller, formatDuration } from './describe-lock.js';
+import { explainTimeout } from './describe-timeout.js';
 import type { Inspector, Snapshot } from './inspector.js';
 import { escapeInvisible, quote } from './record-text.js';
 
@@ -46,10 +48,12 @@ export class IncidentLog {
   /** Looks up the holder in the background, so that the caller gets its error without delay. */
   async logTimeout(key: string, settings: Settings, waitedMs: number): Promise<void> {
     if (!this.#admit('timeouts', key)) return;
-    const lock = await this.inspector.inspect(key, await this.#getSnapshot());
-    const caller = describeCaller(settings, 'a call');
+    const heldKeys = getHeldKeys(settings.held);
+    const snapshot = await this.#getSnapshot();
+    const explanation = explainTimeout(await this.inspector.inspect(key, snapshot), snapshot, heldKeys);
+    const caller = describeCaller(settings);
     this.#warn(
-      `The wait of ${caller} for the lock ${quote(key)} timed out after ${formatDuration(waitedMs)}. ${describeHolders(lock)}`,
+      `The wait of ${caller} for the lock ${quote(key)} timed out after ${formatDuration(waitedMs)}. ${explanation}`,
     );
   }
 
@@ -105,7 +109,7 @@ export class IncidentLog {
 
   #describeLease({ storeKey, settings, token, grantedAt }: HeldLease, verb: string): string {
     const held = formatDuration(this.clock.mono() - grantedAt);
-    return `The lock ${quote(storeKey)} of ${describeCaller(settings, 'a call')} (token ${String(token)}) ${verb} ${held}`;
+    return `The lock ${quote(storeKey)} of ${describeCaller(settings)} (token ${String(token)}) ${verb} ${held}`;
   }
 
   #getSnapshot(): Promise<Snapshot> {

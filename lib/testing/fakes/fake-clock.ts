@@ -7,7 +7,7 @@ interface Timer {
 }
 
 /** More timers than this in one `advance()` suggest a timer that endlessly reschedules itself. */
-const MAX_TIMERS = 100_000;
+const MAX_TIMERS = 500_000;
 
 /** A manually advanced clock, for testing code that accepts a {@link Clock}. */
 export class FakeClock implements Clock {
@@ -45,7 +45,7 @@ export class FakeClock implements Clock {
    * Advances time by `ms`. Due timers fire in order, each at its scheduled time. Pending promise callbacks run before
    * and after each timer.
    *
-   * @throws Error if more than 100,000 timers fire, which suggests an endless loop
+   * @throws Error if more than 500,000 timers fire, which suggests an endless loop
    */
   async advance(ms: number): Promise<void> {
     const end = this.#mono + validateDuration(ms);

@@ -83,7 +83,7 @@ describe('errors', () => {
     ['expired', /not be renewed in time/],
     ['taken', /no longer holds it for this process/],
     ['session', /backend session ended/],
-    ['forced', /released by force/],
+    ['forced', /revoked/],
     ['maxHold', /longer than `maxHold` allows/],
     ['shutdown', /application shut down/],
   ] as const)('LockLostError explains the reason %s', (reason, description) => {

@@ -1,6 +1,7 @@
 import { Locker, LockLostError } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { delayReply, blackhole, fails } from './support/faulty-backend.js';
+import { isReservedKey } from '../../../lib/core/operations/record-keys.js';
 import { SessionBackend } from './support/session-backend.js';
 import { failure } from './support/fixture.js';
 
@@ -41,7 +42,7 @@ describe('a backend with sessions', () => {
       backend.deadline = clock.mono() + 9_900;
     }
     bindAssertHeld(lease)();
-    expect(backend.calls.map((call) => call.operation)).toEqual(['acquire']);
+    expect(backend.calls.filter(({ key }) => !isReservedKey(key)).map((call) => call.operation)).toEqual(['acquire']);
     await clock.advance(8_899);
     expect(lease.signal.aborted).toBe(false);
     await clock.advance(1);

@@ -72,15 +72,20 @@ export function fitRecord(record: HeartbeatRecord, maxLength: number): Heartbeat
   const holders: ReportedHolder[] = [];
   const waits: ReportedWait[] = [];
   let room = maxLength * (1 - COMMAND_RESERVE) - toAsciiJson({ ...record, holders, waits, omitted: total }).length;
-  const addIfFits = <Entry extends object>(list: Entry[], entry: Entry | undefined): void => {
-    const length = entry ? toAsciiJson(entry).length + 1 : Infinity;
-    if (!entry || length > room) return;
+  const addIfFits = <Entry extends object>(list: Entry[], entry: Entry): boolean => {
+    const length = toAsciiJson(entry).length + 1;
+    if (length > room) return false;
     list.push(entry);
     room -= length;
+    return true;
   };
+  // `revoke()` is waiting for these confirmations, so they come first, if necessary without their reason.
+  for (const holder of record.holders)
+    if (holder.revoke !== undefined && !addIfFits(holders, holder)) addIfFits(holders, { ...holder, revoke: '' });
   for (let index = 0; index < Math.max(record.holders.length, record.waits.length); index++) {
-    addIfFits(holders, record.holders[index]);
-    addIfFits(waits, record.waits[index]);
+    const [holder, wait] = [record.holders[index], record.waits[index]];
+    if (holder && holder.revoke === undefined) addIfFits(holders, holder);
+    if (wait) addIfFits(waits, wait);
   }
   return { ...record, holders, waits, omitted: record.omitted + total - holders.length - waits.length };
 }

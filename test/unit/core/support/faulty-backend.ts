@@ -1,5 +1,12 @@
 import { MemoryBackend } from '../../../../lib/backends/memory/index.js';
-import type { AcquireRequest, Busy, Hold, LockBackend, Wish } from '../../../../lib/core/contract/backend.js';
+import type {
+  AcquireRequest,
+  Busy,
+  Hold,
+  LockBackend,
+  StoredHold,
+  Wish,
+} from '../../../../lib/core/contract/backend.js';
 import { isBusy } from '../../../../lib/core/contract/backend.js';
 import type { Clock } from '../../../../lib/core/util/clock.js';
 import type { MarkStore } from '../../../../lib/core/contract/marks.js';
@@ -11,6 +18,7 @@ export type Operation =
   | 'admits'
   | 'abandon'
   | 'freed'
+  | 'inspect'
   | 'ping'
   | 'close'
   | 'readMark'
@@ -101,6 +109,7 @@ export class FaultyBackend implements LockBackend {
   get marks(): MarkStore {
     const real = this.real.marks!;
     return {
+      maxLength: real.maxLength ?? 1_000,
       read: (key) => this.#execute(this.#record('readMark', key), () => real.read(key)),
       replace: (key, ...change) => this.#execute(this.#record('replaceMark', key), () => real.replace(key, ...change)),
     };
@@ -127,6 +136,10 @@ export class FaultyBackend implements LockBackend {
 
   abandon(key: string, owner: string, access?: Wish): Promise<void> {
     return this.#execute(this.#record('abandon', key, owner), () => this.real.abandon(key, owner, access));
+  }
+
+  inspect(key: string): Promise<readonly StoredHold[]> {
+    return this.#execute(this.#record('inspect', key), () => this.real.inspect!(key));
   }
 
   ping(): Promise<void> {

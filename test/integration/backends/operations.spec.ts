@@ -1,0 +1,82 @@
+import { once } from 'node:events';
+import { loadBackend } from '../../../lib/backends/backend.loader.js';
+import { every, Locker, type LockerOptions } from '../../../lib/core/index.js';
+import { CONTENDED_BACKENDS, type ContendedBackend } from '../../support/fixtures/contended-backends.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+
+// The Lockers of a test have their own connections, and share nothing but the server.
+describe.each(Object.entries(CONTENDED_BACKENDS))('inspection and revoking on %s', (_name, start) => {
+  let server: ContendedBackend;
+  const lockers: Locker[] = [];
+
+  async function open(instance: string, options: LockerOptions = {}): Promise<Locker> {
+    const locker = new Locker(await loadBackend(server.longSessionUrl ?? server.url), { instance, ...options });
+    lockers.push(locker);
+    await locker.ping();
+    return locker;
+  }
+
+  beforeAll(async () => {
+    server = await start();
+  }, 120_000);
+  afterAll(async () => {
+    await Promise.all(lockers.map((locker) => locker.close({ drain: 0 })));
+    await server.stop();
+  });
+
+  // One test covers all lock modes, because each needs the same wait for heartbeats.
+  test('names the holders of every lock mode, and revokes exactly the chosen grants', async () => {
+    const [first, second, operator] = [await open('first'), await open('second'), await open('operator')];
+    const key = 'größe:"<a>"\\';
+    const exclusive = await first.acquire(key);
+    const waiting = second.acquire(key, { wait: '1m' });
+    const permits = [await first.acquire('api', { permits: 3 }), await first.acquire('api', { permits: 3 })];
+    const readers = [
+      await first.acquire('catalog', { mode: 'shared' }),
+      await second.acquire('catalog', { mode: 'shared' }),
+    ];
+    await (await open('quiet', { heartbeat: false })).acquire('unreported');
+
+    const summarise = async (): Promise<string[]> =>
+      (await operator.list()).locks
+        .map((lock) => `${lock.key} ${lock.holders.map(({ instance }) => instance).join()} ${String(lock.waiting)}`)
+        .sort();
+    const expected = ['api first,first 0', 'catalog first,second 0', `${key} first 1`];
+    await pollUntil('all locks are listed', async () => String(await summarise()) === String(expected));
+    expect(await operator.inspect('unreported')).toMatchObject({ state: 'heldByUnknown', gaps: [] });
+    expect(await operator.inspect('unused')).toMatchObject({ state: 'free', gaps: [] });
+
+    const revokeOldest = async (sharedKey: string) =>
+      operator.revoke(sharedKey, { id: (await operator.inspect(sharedKey)).holders[0]!.id, reason: 'stuck' });
+    const revoked = [exclusive, permits[0]!, readers[0]!];
+    const aborted = Promise.all(revoked.map(({ signal }) => once(signal, 'abort')));
+    await Promise.all([
+      operator.revoke(key, { token: exclusive.token, reason: 'stuck' }),
+      revokeOldest('api'),
+      revokeOldest('catalog'),
+      aborted,
+    ]);
+    expect(revoked.map(({ signal }) => (signal.reason as { reason: string }).reason)).toEqual([
+      'forced',
+      'forced',
+      'forced',
+    ]);
+    expect([permits[1]?.signal.aborted, readers[1]?.signal.aborted]).toEqual([false, false]);
+    expect(await operator.tryAcquire(key)).toBeUndefined();
+
+    await exclusive.release();
+    const next = await waiting;
+    expect(next.token).toBeGreaterThan(exclusive.token);
+    expect((await operator.revoke(key, { token: exclusive.token, reason: 'late' })).outcome).not.toBe('revoked');
+    next.assertHeld();
+  });
+
+  test('lists a job that no process has any more, until it is forgotten', async () => {
+    const [worker, operator] = [await open('worker'), await open('operator')];
+    await worker.job('report', every(86_400_000), { method: 'Reports.send' }).catchUp(0, () => undefined);
+    await pollUntil('the job is registered', async () => (await operator.jobs()).length > 0);
+    await worker.close();
+    expect(await operator.jobs()).toMatchObject([{ key: 'report', method: 'Reports.send', nextDue: expect.any(Date) }]);
+    expect([await operator.forgetJob('report'), await operator.jobs()]).toEqual([true, []]);
+  });
+});

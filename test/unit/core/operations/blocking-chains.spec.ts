@@ -1,0 +1,88 @@
+import type { CallOptions, LockList } from '../../../../lib/core/index.js';
+import { pause } from '../support/faulty-backend.js';
+import { watch } from '../support/fixture.js';
+import { Fleet, VISIBLE_MS } from './fleet.js';
+
+describe('blocking chains', () => {
+  let fleet: Fleet;
+
+  beforeEach(() => {
+    fleet = new Fleet();
+  });
+
+  /** Starts a process that holds `first`, and then waits for `second`. */
+  function holdThenWait(
+    instance: string,
+    first: string,
+    second: string,
+    options: { first?: CallOptions; second?: CallOptions } = {},
+  ) {
+    const process = fleet.start(instance);
+    watch(
+      process.locks.using(first, options.first, async () => {
+        await pause(fleet.clock, 10);
+        await process.locks.using(second, options.second, () => undefined);
+      }),
+    );
+    return process;
+  }
+
+  const describeChains = ({ chains }: Pick<LockList, 'chains'>): string[] =>
+    chains.map(({ links, isCycle }) => {
+      const steps = links.map(({ key, holder }) => `${key}@${holder?.instance ?? '?'}`);
+      return isCycle ? `cycle ${steps.sort().join(' ')}` : steps.join(' -> ');
+    });
+
+  async function list(): Promise<string[]> {
+    await fleet.clock.advance(VISIBLE_MS + 10);
+    return describeChains(await fleet.start('operator').locks.list());
+  }
+
+  test('a chain ends at the holder that blocks all the others', async () => {
+    fleet.start('root').hold('c');
+    holdThenWait('two', 'b', 'c');
+    holdThenWait('one', 'a', 'b');
+    expect(await list()).toEqual(['a@one -> b@two -> c@root']);
+    expect(describeChains(await fleet.start('operator').locks.inspect('c'))).toEqual(['a@one -> b@two -> c@root']);
+    expect(describeChains(await fleet.start('operator').locks.inspect('other'))).toEqual([]);
+  });
+
+  test('a chain can end at an unknown holder', async () => {
+    fleet.start('quiet', { heartbeat: false }).hold('b');
+    holdThenWait('one', 'a', 'b');
+    expect(await list()).toEqual(['a@one -> b@?']);
+  });
+
+  test('a deadlock is named once, before the chain that runs into it', async () => {
+    holdThenWait('outside', 'x', 'a');
+    holdThenWait('one', 'a', 'b');
+    holdThenWait('two', 'b', 'a');
+    expect(await list()).toEqual(['cycle a@one b@two', 'x@outside -> a@one']);
+  });
+
+  test('the log of a timeout names the deadlock', async () => {
+    const one = holdThenWait('one', 'a', 'b', { second: { wait: '5s' } });
+    holdThenWait('two', 'b', 'a');
+    await fleet.clock.advance(5_100);
+    expect(one.logs).toEqual([expect.stringMatching(/instance two.*Probable deadlock: "b" -> "a" -> "b"/)]);
+  });
+
+  test('a cycle through a semaphore is a deadlock only if every permit is stuck', async () => {
+    const permit = { permits: 2 };
+    const running = fleet.start('running').hold('pool', permit);
+    holdThenWait('one', 'pool', 'b', { first: permit });
+    await fleet.clock.advance(1);
+    holdThenWait('three', 'pool', 'b', { first: permit });
+    holdThenWait('two', 'b', 'pool', { second: permit });
+    expect((await list()).filter((chain) => chain.startsWith('cycle'))).toEqual([]);
+    running.finish();
+    expect(await list()).toEqual(['cycle b@two pool@one']);
+  });
+
+  test('one reader that waits for a writer deadlocks it, even if other readers are running', async () => {
+    fleet.start('running').hold('a', { mode: 'shared' });
+    holdThenWait('reader', 'a', 'b', { first: { mode: 'shared' } });
+    holdThenWait('writer', 'b', 'a');
+    expect(await list()).toEqual(['cycle a@reader b@writer']);
+  });
+});
