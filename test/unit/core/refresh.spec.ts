@@ -356,7 +356,79 @@ describe('locks.refresh', () => {
     expect([await cache.get('rates'), await refresh(fixture.locker)]).toEqual(['new', 'new']);
   });
 
+  describe.each(['block', 'sleep'] as const)('a process that is frozen between requests (clock.%s)', (freeze) => {
+    const seedAndStartReload = async (work: () => unknown): Promise<void> => {
+      await seedCache('old');
+      await advance(6 * MINUTE);
+      expect(await refresh(fixture.locker, work)).toBe('old');
+      await fixture.settle();
+    };
+
+    test.each([
+      ['is still running', 0],
+      ['has just ended', LOAD_MS],
+    ])('waits for a new value if the interrupted reload %s', async (_, runsForMs) => {
+      await seedAndStartReload(load);
+      fixture.backend.always.renew = blackhole;
+      fixture.clock[freeze](MINUTE);
+      await advance(runsForMs);
+      const next = watch(refresh(fixture.locker));
+      await advance(2 * LOAD_MS);
+      expect([next.value, await cache.get('rates')]).toEqual(['value 2', 'value 2']);
+
+      await advance(6 * MINUTE);
+      expect(await refresh(fixture.locker)).toBe('value 2');
+    });
+
+    test('an interrupted reload without the lock does not overwrite the new value', async () => {
+      fixture.backend.always.acquire = fails(new Error('unavailable'));
+      const woken = gate();
+      await seedAndStartReload(() => woken.opened.then(() => 'from before the pause'));
+      fixture.clock[freeze](MINUTE);
+      expect(await refresh(fixture.locker, () => 'new')).toBe('new');
+      woken.open();
+      await fixture.settle();
+      expect(await cache.get('rates')).toBe('new');
+    });
+
+    test('returns the stale value if the new load fails', async () => {
+      await seedAndStartReload(never);
+      fixture.clock[freeze](MINUTE);
+      const fault = new Error('callback failed');
+      expect(await refresh(fixture.locker, () => Promise.reject(fault))).toBe('old');
+      expect(backgroundErrors).toContain(fault);
+    });
+
+    test('does not return the result of the interrupted reload after the value has expired', async () => {
+      await seedAndStartReload(load);
+      fixture.clock[freeze](120 * MINUTE);
+      const next = watch(refresh(fixture.locker));
+      await advance(3 * LOAD_MS);
+      expect(next.value).toBe('value 2');
+    });
+  });
+
+  test('returns the stale value immediately during a reload that is only slow', async () => {
+    await seedCache('old');
+    await advance(6 * MINUTE);
+    await refresh(fixture.locker, never);
+    await advance(MINUTE);
+    expect([await refresh(fixture.locker), loads]).toEqual(['old', 0]);
+  });
+
   describe('cache contents', () => {
+    test('treats `false` from set() as a failed write', async () => {
+      await seedCache('old');
+      await advance(2 * MINUTE);
+      const rejecting = {
+        get: (key: string) => cache.get(key),
+        set: (key: string, value: unknown, ttlMs: number) => key !== 'rates' && cache.set(key, value, ttlMs),
+      };
+      for (const value of ['new', 'newer'])
+        expect(await fixture.locker.refresh(rejecting, 'rates', { fresh: '1m' }, () => value)).toBe(value);
+      expect(String(backgroundErrors[0])).toContain('set() returned false');
+    });
+
     test('uses the `fresh` option of the current caller, not of the caller that loaded the value', async () => {
       await seedCache('old');
       await advance(2 * MINUTE);

@@ -22,6 +22,8 @@ export interface LoadResult {
 
 /** One attempt to get a newer value. All concurrent callers in this process share its result. */
 export class CacheLoad {
+  #isReplaced = false;
+
   constructor(
     private readonly context: LockerContext,
     private readonly locker: object,
@@ -45,7 +47,7 @@ export class CacheLoad {
     if (!lock) return await this.runWithoutLock();
     const { lease, hasWaited } = lock;
     try {
-      const snapshot = await this.entry.read();
+      const snapshot = await this.entry.readLatest();
       if (this.#hasNewValue(snapshot)) return { value: snapshot.value, isCached: true };
       // If the previous holder used the same cache, it would at least have written the metadata.
       const isUnshared = hasWaited && snapshot.state === 'missing' && !this.entry.isMissExpected(snapshot);
@@ -62,8 +64,13 @@ export class CacheLoad {
     return this.context.client.background.track(this.#loadWithoutLock());
   }
 
+  /** Keeps this load from writing to the cache, because a later load of the same value has started. */
+  markReplaced(): void {
+    this.#isReplaced = true;
+  }
+
   async #loadWithoutLock(): Promise<LoadResult> {
-    const snapshot = this.initial.state === 'unknown' ? this.initial : await this.entry.read();
+    const snapshot = this.initial.state === 'unknown' ? this.initial : await this.entry.readLatest();
     if (this.#hasNewValue(snapshot)) return { value: snapshot.value, isCached: true };
     return await this.#writeToCache(await this.work(), snapshot);
   }
@@ -82,7 +89,7 @@ export class CacheLoad {
   }
 
   async #writeToCache(value: unknown, snapshot: CacheSnapshot): Promise<LoadResult> {
-    const shouldWrite = value !== undefined && snapshot.state !== 'unknown';
+    const shouldWrite = value !== undefined && snapshot.state !== 'unknown' && !this.#isReplaced;
     return { value, isCached: shouldWrite && (await this.entry.write(value, snapshot)) };
   }
 

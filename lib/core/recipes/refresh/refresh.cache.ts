@@ -5,6 +5,6 @@
 export interface RefreshCache {
   /** Returns the value or a promise of it. A miss is `undefined` or `null`. */
   get(key: string): unknown;
-  /** Stores the value. The cache may evict it after `ttlMs`. */
+  /** Stores the value. The cache may evict it after `ttlMs`. Throws or returns `false` if the write failed. */
   set(key: string, value: unknown, ttlMs: number): unknown;
 }

@@ -9,6 +9,8 @@
  * - The lock is only an optimisation. If the cache or the backend fails, or the wait times out, the process loads the
  *   value itself.
  * - A holder that has lost its lease returns its value but does not cache it, so it does not overwrite a newer value.
+ * - A process that is frozen between requests (AWS Lambda) cannot finish a load in the background. If the process
+ *   paused during a load, the next caller therefore starts a new load and waits for it, even if it has a stale value.
  * - A caller's signal cancels only that caller's wait, never the shared load.
  */
 
@@ -19,9 +21,12 @@ import { LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import { toStoreKey } from '../../contract/key.js';
 import type { InternalLease } from '../../lease/internal-lease.js';
 import type { Settings } from '../../contract/options.js';
-import { CacheEntry, isUsable } from './cache.entry.js';
+import { warnIfClearDeletesLocks } from './cache-clear.check.js';
+import { type CacheAccess, CacheEntry, isUsable } from './cache.entry.js';
+import { findStores } from './cache.stores.js';
 import { CacheWatchdog } from './cache.watchdog.js';
 import { CacheLoad, type LoadResult } from './cache.load.js';
+import { PauseDetector } from './pause.detector.js';
 import { raceWithSignal } from './race-with-signal.js';
 import type { RefreshCache } from './refresh.cache.js';
 import type { RefreshRequest } from './refresh.options.js';
@@ -38,15 +43,22 @@ const LOCK_SUFFIX = '#refresh';
  */
 const COOLDOWN_MS = 1_000;
 
+/** A pause that is longer than this part of the lease interrupts a load, because the lease may be lost. */
+const PAUSE_LEASE_RATIO = 0.5;
+
+/** `#interrupted` is cleared at this size. Forgetting a key delays its new value by two requests. */
+const MAX_INTERRUPTED_KEYS = 1_000;
+
 /** A load in flight. `outer` is the load whose callback requested this value, if any. */
 interface RunningLoad {
   readonly outer: RunningLoad | undefined;
+  readonly cacheLoad: CacheLoad;
+  readonly pauses: PauseDetector;
   result: Promise<LoadResult>;
 }
 
 /** This process's state for one cache. */
-interface CacheState {
-  readonly watchdog: CacheWatchdog;
+interface CacheState extends CacheAccess {
   readonly running: Map<string, RunningLoad>;
 }
 
@@ -54,7 +66,8 @@ interface CacheState {
 interface LoadRequest extends Pick<CacheState, 'running'> {
   readonly key: string;
   readonly lockKey: string;
-  readonly label: string;
+  readonly settings: Settings;
+  readonly cacheLoad: CacheLoad;
   readonly load: () => Promise<LoadResult>;
 }
 
@@ -62,6 +75,8 @@ interface LoadRequest extends Pick<CacheState, 'running'> {
 export class Refresher {
   readonly #caches = new WeakMap<RefreshCache, CacheState>();
   readonly #coolingDown = new Set<string>();
+  /** The lock keys whose last load was interrupted by a pause, and cached nothing. */
+  readonly #interrupted = new Set<string>();
   readonly #unsharedKeys = new UnsharedKeys();
   readonly #currentLoad = new AsyncLocalStorage<RunningLoad | undefined>();
 
@@ -74,19 +89,22 @@ export class Refresher {
   async get(cache: RefreshCache, key: string, request: RefreshRequest, work: () => unknown): Promise<unknown> {
     const { settings, signal } = request;
     const lockKey = toStoreKey(settings.namespace, toStoreKey('', key) + LOCK_SUFFIX);
-    const { watchdog, running } = this.#getCacheState(cache);
-    const entry = new CacheEntry(this.context, this.locker.id, cache, watchdog, key, request);
+    const state = this.#getCacheState(cache);
+    const entry = new CacheEntry(this.context, this.locker.id, state, key, request);
     const snapshot = await entry.read();
     if (isUsable(snapshot) && snapshot.metadata.by !== this.locker.id) this.#unsharedKeys.delete(lockKey);
     if (snapshot.state === 'fresh') return snapshot.value;
 
+    const { running } = state;
+    const isInterrupted = this.#interrupted.has(lockKey) || running.get(key)?.pauses.hasPaused() === true;
     const acquire = (lockSettings: Settings): Promise<InternalLease> => this.acquire(key + LOCK_SUFFIX, lockSettings);
     const cacheLoad = new CacheLoad(
       this.context,
       this.locker,
       entry,
       snapshot,
-      settings,
+      // The interrupted load or another frozen process may still hold the lock.
+      isInterrupted ? { ...settings, waitMs: 0 } : settings,
       acquire,
       async () => await work(),
     );
@@ -94,12 +112,16 @@ export class Refresher {
       if (snapshot.state === 'unknown' || this.#unsharedKeys.has(lockKey)) return cacheLoad.runWithoutLock();
       return cacheLoad.run(() => this.#unsharedKeys.add(lockKey));
     };
-    const loadRequest = { running, key, lockKey, label: settings.label, load };
-    if (isUsable(snapshot)) {
-      this.#loadInBackground(loadRequest);
+    const loadRequest = { running, key, lockKey, settings, cacheLoad, load };
+    if (isUsable(snapshot) && !isInterrupted) {
+      if (!running.has(key) && !this.#coolingDown.has(lockKey)) void this.#reload(loadRequest);
       return snapshot.value;
     }
     const errorContext = { key: lockKey, backend: this.context.backend.name };
+    if (isUsable(snapshot)) {
+      const result = await raceWithSignal(() => this.#reload(loadRequest), signal, errorContext);
+      return (result ?? snapshot).value;
+    }
     const { value } = await raceWithSignal(
       () => this.#joinOrStartLoad(loadRequest, errorContext),
       signal,
@@ -110,8 +132,10 @@ export class Refresher {
 
   #getCacheState(cache: RefreshCache): CacheState {
     let state = this.#caches.get(cache);
-    if (!state)
-      this.#caches.set(cache, (state = { watchdog: new CacheWatchdog(this.context.clock), running: new Map() }));
+    if (state) return state;
+    warnIfClearDeletesLocks(cache, this.context.backend);
+    state = { cache, stores: findStores(cache), watchdog: new CacheWatchdog(this.context.clock), running: new Map() };
+    this.#caches.set(cache, state);
     return state;
   }
 
@@ -129,30 +153,48 @@ export class Refresher {
         errorContext,
       );
     }
-    return await existing.result;
+    // A load from before a pause may return data that is older than the value that has just expired.
+    return await (existing.pauses.hasPaused() ? this.#startLoad(loadRequest) : existing.result);
   }
 
-  #startLoad({ running, key, load }: LoadRequest): Promise<LoadResult> {
-    const runningLoad = { outer: this.#currentLoad.getStore() } as RunningLoad;
-    runningLoad.result = this.#currentLoad.run(runningLoad, load).finally(() => running.delete(key));
+  /** Starts a load, which replaces any interrupted load of the same value. */
+  #startLoad({ running, key, lockKey, settings, cacheLoad, load }: LoadRequest): Promise<LoadResult> {
+    running.get(key)?.cacheLoad.markReplaced();
+    const pauses = new PauseDetector(this.context.clock, settings.leaseMs * PAUSE_LEASE_RATIO);
+    const runningLoad = { outer: this.#currentLoad.getStore(), cacheLoad, pauses } as RunningLoad;
+    let result: LoadResult | undefined;
+    runningLoad.result = this.#currentLoad
+      .run(runningLoad, async () => (result = await load()))
+      .finally(() => {
+        pauses.stop();
+        if (running.get(key) !== runningLoad) return;
+        running.delete(key);
+        if (result?.isCached || !pauses.hasPaused()) return;
+        if (this.#interrupted.size >= MAX_INTERRUPTED_KEYS) this.#interrupted.clear();
+        this.#interrupted.add(lockKey);
+      });
     running.set(key, runningLoad);
+    this.#interrupted.delete(lockKey);
     return runningLoad.result;
   }
 
-  /** Reloads a stale value. No caller waits for the load, and it does not inherit the caller's locks. */
-  #loadInBackground(loadRequest: LoadRequest): void {
-    const { running, key, lockKey, label } = loadRequest;
-    if (running.has(key) || this.#coolingDown.has(lockKey)) return;
-    detached(() => this.#currentLoad.run(undefined, () => this.#startLoad(loadRequest))).then(
-      ({ isCached }) => {
-        if (!isCached) this.#startCooldown(lockKey);
-      },
-      (error: unknown) => {
-        if (error instanceof LockShutdownError) return;
-        this.#startCooldown(lockKey);
-        this.context.telemetry.backgroundError(label, error);
-      },
-    );
+  /**
+   * Reloads a stale value. The load does not inherit the caller's locks.
+   *
+   * @returns `undefined` if the load failed. The error is reported and never thrown
+   */
+  async #reload(loadRequest: LoadRequest): Promise<LoadResult | undefined> {
+    const { lockKey, settings } = loadRequest;
+    try {
+      const result = await detached(() => this.#currentLoad.run(undefined, () => this.#startLoad(loadRequest)));
+      if (!result.isCached) this.#startCooldown(lockKey);
+      return result;
+    } catch (error) {
+      if (error instanceof LockShutdownError) return undefined;
+      this.#startCooldown(lockKey);
+      this.context.telemetry.backgroundError(settings.label, error);
+      return undefined;
+    }
   }
 
   #startCooldown(lockKey: string): void {

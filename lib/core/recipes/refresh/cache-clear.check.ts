@@ -1,0 +1,34 @@
+import { getNodeRedisAddress, usesRedisDatabase } from '../../backend/redis-address.js';
+import { warn } from '../../util/warn.js';
+import { findStores } from './cache.stores.js';
+
+/** The public properties of the storage adapter from `@keyv/redis`. */
+interface RedisAdapter {
+  readonly namespace?: string;
+  readonly noNamespaceAffectsAll?: boolean;
+  /** A node-redis client. Only a client for a single server has `isPubSubActive`. */
+  readonly client?: { readonly isPubSubActive?: boolean; readonly options?: object };
+}
+
+const reportedAdapters = new WeakSet<RedisAdapter>();
+
+/**
+ * Warns, once per store, if `cache.clear()` would delete the locks of a backend. Without a namespace, `@keyv/redis`
+ * also clears the keys that other code has written to its database.
+ */
+export function warnIfClearDeletesLocks(cache: unknown, backend: object): void {
+  for (const { store } of findStores(cache)) {
+    const adapter = Object(store) as RedisAdapter;
+    if (adapter.noNamespaceAffectsAll === undefined || adapter.namespace || reportedAdapters.has(adapter)) continue;
+    if (adapter.client?.isPubSubActive === undefined) continue;
+    const address = getNodeRedisAddress(adapter.client.options);
+    if (!usesRedisDatabase(backend, address)) continue;
+    reportedAdapters.add(adapter);
+    warn(
+      'CACHE',
+      'Calling clear() on the cache would delete held locks and job records, because the cache has no namespace and ' +
+        `shares the Redis database ${address.server}/${String(address.database)} with the locks. Give the cache a ` +
+        "`namespace`, as in createKeyv(url, { namespace: 'cache' }) from @keyv/redis, or use another database.",
+    );
+  }
+}

@@ -1,0 +1,41 @@
+import type { ClockTimer } from '../../util/clock.js';
+import type { TimerQueue } from '../../util/timer-queue.js';
+
+/** Enough checks that the time between two of them is small compared with the threshold. */
+const CHECKS_PER_THRESHOLD = 5;
+
+/**
+ * Detects that the process has paused since the detector was created, because its timer did not fire. It reads the wall
+ * clock, because the monotonic clock can stop while a virtual machine is frozen.
+ */
+export class PauseDetector {
+  #checkedAt: number;
+  #hasPaused = false;
+  #timer: ClockTimer;
+
+  constructor(
+    private readonly clock: TimerQueue,
+    private readonly thresholdMs: number,
+  ) {
+    this.#checkedAt = clock.wall();
+    this.#timer = this.#scheduleCheck();
+  }
+
+  /** Also correct directly after a pause, before any timer has fired. */
+  hasPaused(): boolean {
+    const now = this.clock.wall();
+    this.#hasPaused ||= now - this.#checkedAt > this.thresholdMs;
+    this.#checkedAt = now;
+    return this.#hasPaused;
+  }
+
+  stop(): void {
+    this.#timer.cancel();
+  }
+
+  #scheduleCheck(): ClockTimer {
+    return this.clock.at(this.clock.mono() + this.thresholdMs / CHECKS_PER_THRESHOLD, () => {
+      if (!this.hasPaused()) this.#timer = this.#scheduleCheck();
+    });
+  }
+}

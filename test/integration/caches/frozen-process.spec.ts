@@ -1,0 +1,28 @@
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { startRedis } from '../../support/servers/redis-server.js';
+
+const LEASE_MS = 500;
+
+it('a process that is frozen between requests for longer than the lease gets newer values', async () => {
+  const server = await startRedis();
+  const child = fork('test/integration/caches/frozen-process.child.mjs', [server.adminUrl, String(LEASE_MS)], {
+    execArgv: [],
+  });
+  try {
+    await once(child, 'message');
+    const versions: unknown[] = [];
+    for (let request = 0; request < 5; request++) {
+      child.send('request');
+      child.kill('SIGCONT');
+      versions.push(...((await once(child, 'message')) as unknown[]));
+      await sleep(1.5 * LEASE_MS);
+    }
+    // Requests 2 and 4 start a reload, and requests 3 and 5 find that it was interrupted.
+    expect(new Set(versions).size).toBeGreaterThanOrEqual(3);
+  } finally {
+    child.kill('SIGKILL');
+    await server.stop();
+  }
+}, 120_000);

@@ -1,4 +1,0 @@
-export default class KeyvRedis {
-  readonly namespace?: string;
-  constructor(url: string);
-}
