@@ -64,6 +64,25 @@ export function assertNoBracedParameters(
   }
 }
 
+/** A `:name` that starts the template or follows a separator, as in `seat::id` or `seats/:id`, but not `seat:id`. */
+const ROUTE_PARAMETER = /(?<![\p{ID_Continue}$>}]):([\p{ID_Continue}$]+)/gu;
+
+/** Returns the parameters that the template writes in the style of a route, and does not use in a placeholder. */
+export function findRouteStyleParameters(
+  template: string,
+  placeholders: readonly ResolvedPlaceholder[],
+  decorated: DecoratedMethod,
+): string[] {
+  const names = new Set([...template.matchAll(ROUTE_PARAMETER)].flatMap(([, name]) => name ?? []));
+  return [...names].filter((name) => {
+    const position =
+      decorated.lockKeyPositions.get(name) ??
+      getDeclaredParameters(decorated, name)?.findIndex((parameter) => parameter.name === name) ??
+      -1;
+    return position >= 0 && placeholders.every((placeholder) => placeholder.position !== position);
+  });
+}
+
 /**
  * Returns the parameters as the user declared them. They are normally read from the method's source. If another
  * decorator has replaced the method with a wrapper, they are read from the source of the class.

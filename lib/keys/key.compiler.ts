@@ -1,5 +1,5 @@
 import { LockKeyError } from '../core/contract/errors.js';
-import { assertNoBracedParameters, resolveArgument } from './argument.resolver.js';
+import { assertNoBracedParameters, findRouteStyleParameters, resolveArgument } from './argument.resolver.js';
 import { type DecoratedMethod, getMethodName } from './decorated-method.js';
 import { createPartEncoder } from './part.encoder.js';
 import { readPart } from './part.reader.js';
@@ -9,10 +9,12 @@ import { parseTemplate } from './template.parser.js';
 export interface CompiledKey {
   /** The original template. Used as the telemetry label, because the number of distinct keys is unbounded. */
   readonly template: string;
+  /** Messages about parts of the template that are valid but probably unintended. */
+  readonly warnings: readonly string[];
   /**
    * Builds the key for one call. The core validates the length and format of the complete key.
    *
-   * @throws LockKeyError if a value is not a non-empty string, finite number, bigint or boolean
+   * @throws LockKeyError if a value is not a non-empty string, finite number, bigint, boolean, ObjectId or UUID
    * @throws LockUsageError if the invalid value cannot have come from a client, such as a class instance
    */
   resolve(args: readonly unknown[]): string;
@@ -26,8 +28,8 @@ export interface CompiledKey {
  */
 export function compileKey(template: string, decorated: DecoratedMethod): CompiledKey {
   const method = getMethodName(decorated);
-  const createError = (problem: string): LockKeyError =>
-    new LockKeyError(`Key template ${JSON.stringify(template)} of ${method} ${problem}`);
+  const subject = `Key template ${JSON.stringify(template)} of ${method}`;
+  const createError = (problem: string): LockKeyError => new LockKeyError(`${subject} ${problem}`);
   const { literals, placeholders } = parseTemplate(template, createError);
   // If the template has placeholders, assume that `{from}` is an intentional Redis Cluster hash tag.
   if (placeholders.length === 0) assertNoBracedParameters(literals, decorated, createError);
@@ -35,6 +37,10 @@ export function compileKey(template: string, decorated: DecoratedMethod): Compil
   const args = placeholders.map((placeholder) => resolveArgument(placeholder, decorated, createError));
   return {
     template,
+    warnings: findRouteStyleParameters(template, args, decorated).map(
+      (name) =>
+        `${subject} has :${name}, which is literal text, so calls with different values of \`${name}\` share one lock. Write <${name}> to insert the parameter's value.`,
+    ),
     resolve: (values) =>
       literals.reduce((key, literal, index) => {
         const argument = args[index - 1];

@@ -1,5 +1,6 @@
 import { LockKeyError, LockUsageError } from '../core/contract/errors.js';
 import type { ResolvedPlaceholder } from './argument.resolver.js';
+import { formatBsonId } from './bson-id.js';
 import { INVALID_KEY_CHARACTER } from './part.encoder.js';
 
 /**
@@ -17,7 +18,9 @@ export function readPart(args: readonly unknown[], argument: ResolvedPlaceholder
     new LockUsageError(`Key part ${argument.text} of ${method} ${problem}`, { cause });
   try {
     const start = argument.rest ? args.slice(argument.position) : args[argument.position];
-    return toKeyPart(readPath(start, argument, createUsageError), argument, createUsageError);
+    const value = readPath(start, argument, createUsageError);
+    const id = isCodeOnlyValue(value) ? formatBsonId(Object(value) as object) : undefined;
+    return toKeyPart(id ?? value, argument, createUsageError);
   } catch (error) {
     if (error instanceof LockKeyError || error instanceof LockUsageError) throw error;
     // A getter or Proxy threw. Clients cannot send such objects, so this is a usage error.
@@ -27,21 +30,35 @@ export function readPart(args: readonly unknown[], argument: ResolvedPlaceholder
 
 type UsageErrorFactory = (problem: string) => LockUsageError;
 
-/** Follows the property path. Reads only own properties, so that a polluted prototype cannot affect the key. */
+/**
+ * Follows the property path. Reads only own properties and the getters of classes, so that a polluted prototype cannot
+ * affect the key.
+ */
 function readPath(start: unknown, { text, path }: ResolvedPlaceholder, createUsageError: UsageErrorFactory): unknown {
   let value = start;
   for (const segment of path) {
-    if (value === undefined || value === null || !Object.hasOwn(value, segment)) {
+    if (value === undefined || value === null || !(Object.hasOwn(value, segment) || hasClassGetter(value, segment))) {
       const isInherited = isCodeOnlyValue(value) && segment in Object(value);
       throw isInherited
         ? createUsageError(
-            `has no own property \`${segment}\`. To read a getter or an inherited property, use a key function.`,
+            `has no own property or getter \`${segment}\`. To read an inherited property, use a key function.`,
           )
         : new LockKeyError(`Key part ${text} has no value, because the property \`${segment}\` is missing.`);
     }
     value = (value as Record<string, unknown>)[segment];
   }
   return value;
+}
+
+function hasClassGetter(value: unknown, name: string): boolean {
+  let prototype = Object.getPrototypeOf(value) as object | null;
+  // Stops before the end of the chain, which is the Object.prototype of this or another realm.
+  while (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
+    const descriptor = Object.getOwnPropertyDescriptor(prototype, name);
+    if (descriptor) return Object.hasOwn(descriptor, 'get');
+    prototype = Object.getPrototypeOf(prototype) as object | null;
+  }
+  return false;
 }
 
 function toKeyPart(value: unknown, { text }: ResolvedPlaceholder, createUsageError: UsageErrorFactory): string {

@@ -88,12 +88,26 @@ describe('readPart', () => {
     expect(() => read([value], path)).toThrow(new RegExp(`the property \`${path.at(-1) ?? ''}\` is missing\\.$`));
   });
 
-  it.each<[string, unknown, string]>([
-    ['a class getter', new Entity(), 'computed'],
-    ['an inherited property', Object.create({ id: 7 }), 'id'],
-  ])('throws LockUsageError for %s', (_, value, property) => {
-    expect(() => read([value], [property])).toThrow(LockUsageError);
-    expect(() => read([value], [property])).toThrow(new RegExp(`no own property \`${property}\``));
+  it('reads a getter of a class or of its base class', () => {
+    expect(read([new Entity()], ['computed'])).toBe('computed');
+    expect(read([new (class extends Entity {})()], ['computed'])).toBe('computed');
+  });
+
+  it('throws LockUsageError for an inherited property that is not a getter', () => {
+    expect(() => read([Object.create({ id: 7 })], ['id'])).toThrow(LockUsageError);
+    expect(() => read([Object.create({ id: 7 })], ['id'])).toThrow(/no own property or getter `id`/);
+  });
+
+  it('reads nothing from Object.prototype', () => {
+    let reads = 0;
+    Object.defineProperty(Object.prototype, 'polluted', { get: () => String(++reads), configurable: true });
+    try {
+      expect(() => read([{}], ['polluted'])).toThrow(LockKeyError);
+      expect(() => read([new Entity()], ['polluted'])).toThrow(LockUsageError);
+      expect(reads).toBe(0);
+    } finally {
+      Reflect.deleteProperty(Object.prototype, 'polluted');
+    }
   });
 
   it('indexes a rest parameter from its first argument', () => {
