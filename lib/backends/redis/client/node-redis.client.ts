@@ -12,13 +12,15 @@ export interface NodeRedis {
   readonly isOpen: boolean;
   readonly isReady: boolean;
   readonly isPubSubActive: boolean;
-  readonly options: object;
+  readonly options: object | undefined;
   sendCommand(command: string[]): Promise<unknown>;
   subscribe(channels: string[], listener: (message: string, channel: string) => void): Promise<unknown>;
   duplicate(options: object): NodeRedis;
   connect(): Promise<unknown>;
-  close(): Promise<unknown>;
-  destroy(): void;
+  /** node-redis 5 and later. */
+  destroy?(): void;
+  /** The name of `destroy` in node-redis 4. */
+  disconnect?(): Promise<unknown>;
   on(event: string, listener: Listener): unknown;
   off(event: string, listener: Listener): unknown;
 }
@@ -39,11 +41,31 @@ export function isNodeRedis(client: object): client is NodeRedis {
   return 'isPubSubActive' in client && 'sendCommand' in client;
 }
 
+/**
+ * node-redis 6 does not apply its `keyPrefix` to the raw commands that the backend sends. Applying it here would rename
+ * the keys, so that old and new processes would not exclude each other during a rolling deployment.
+ */
+export function warnAboutKeyPrefix(target: object, onWarning: (message: string) => void): void {
+  const { client } = target as { readonly client?: object };
+  if (client === undefined || !isNodeRedis(client)) return;
+  const { keyPrefix } = (client.options ?? {}) as { readonly keyPrefix?: string | Buffer | null };
+  if (!keyPrefix?.length) return;
+  onWarning(
+    `Locks ignore the keyPrefix ${JSON.stringify(keyPrefix.toString())} of the node-redis client, but not that of an ` +
+      'ioredis client, so processes with different clients can hold the same lock at the same time. To keep the ' +
+      'current Redis keys, pass a client without keyPrefix in all processes. To use the prefix, replace `client` ' +
+      'with `connection` and set keyPrefix there. That renames the keys, so stop the old processes first.',
+  );
+}
+
 /** Adapts a node-redis client to the subset of the ioredis API that the backend uses. */
 export class NodeRedisClient implements RedisClient {
   readonly isCluster = false;
   readonly #client: NodeRedis;
   #onMessage: Listener = () => undefined;
+  /** The driver cannot close a socket that is still being opened. That socket would keep the process alive. */
+  #isOpeningSocket = false;
+  #shouldCloseWhenOpened = false;
 
   constructor(client: NodeRedis) {
     this.#client = client;
@@ -54,15 +76,16 @@ export class NodeRedisClient implements RedisClient {
   }
 
   get options(): RedisClient['options'] {
-    const { database } = this.#client.options as { readonly database?: number };
+    const { database } = (this.#client.options ?? {}) as { readonly database?: number };
     return { db: database };
   }
 
   /** Creates another client for the same server. It connects immediately and reconnects automatically. */
   duplicate(): NodeRedisClient {
-    const { socket } = this.#client.options as { readonly socket?: object };
+    const { socket } = (this.#client.options ?? {}) as { readonly socket?: object };
     const reconnectOptions = { connectTimeout: OPERATION_TIMEOUT_MS, reconnectStrategy: reconnectDelayMs };
     const duplicate = new NodeRedisClient(this.#client.duplicate({ socket: { ...socket, ...reconnectOptions } }));
+    duplicate.#watchSocket();
     duplicate.connect().catch(() => undefined);
     return duplicate;
   }
@@ -77,16 +100,41 @@ export class NodeRedisClient implements RedisClient {
   }
 
   connect(): Promise<unknown> {
+    if (!this.#client.isOpen) this.#isOpeningSocket = true;
     return this.#client.connect();
   }
 
   disconnect(reconnect = false): void {
-    if (this.#client.isOpen) this.#client.destroy();
+    if (this.#isOpeningSocket && this.#client.isOpen) {
+      this.#shouldCloseWhenOpened ||= !reconnect;
+      return;
+    }
+    if (this.#client.isOpen) this.#destroy();
     if (reconnect && !this.#client.isOpen) this.connect().catch(() => undefined);
   }
 
-  quit(): Promise<unknown> {
-    return this.#client.close();
+  /**
+   * Closes the connection after the replies in flight have arrived. The driver's own methods for this mark the client
+   * as closed first, after which `disconnect()` could no longer close an unresponsive connection.
+   */
+  async quit(): Promise<void> {
+    await this.call('ping');
+    this.disconnect();
+  }
+
+  #watchSocket(): void {
+    const onSettled = (): void => {
+      this.#isOpeningSocket = false;
+      // The driver still uses the socket directly after it has emitted the event.
+      if (this.#shouldCloseWhenOpened) setImmediate(() => this.disconnect());
+    };
+    for (const event of ['connect', 'error']) this.#client.on(event, onSettled);
+    this.#client.on('reconnecting', () => (this.#isOpeningSocket = true));
+  }
+
+  #destroy(): void {
+    if (this.#client.destroy) this.#client.destroy();
+    else this.#client.disconnect?.().catch(() => undefined);
   }
 
   call(command: string, ...args: (string | number)[]): Promise<unknown> {

@@ -1,9 +1,12 @@
 import * as ioredis from 'ioredis';
+import { type RedisAddress, registerRedisAddresses } from '../../../core/backend/redis-address.js';
 import type { LockBackend } from '../../../core/contract/backend.js';
 import { assertKnownOptions } from '../../../core/contract/known-options.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
+import { warnAboutKeyPrefix } from '../client/node-redis.client.js';
 import { type RedisTarget, createClientSource, TARGET_OPTIONS } from '../client/redis.target.js';
 import { parseSharedOptions, SHARED_OPTIONS, type SharedOptions } from '../client/shared.options.js';
+import { getTargetAddress } from '../client/target.address.js';
 import { QuorumBackend } from './quorum.backend.js';
 import { QuorumNode } from './quorum.node.js';
 
@@ -35,6 +38,9 @@ export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuoru
     throw new LockOptionsError('targets', 'contains the same server twice. List each server only once.');
   }
   const sources = (targets as readonly RedisTarget[]).map((target) => createClientSource(target, ioredis));
+  const addresses = (targets as readonly RedisTarget[]).map(getTargetAddress);
+  warnAboutDuplicates(addresses, settings.onWarning);
+  for (const target of targets as readonly RedisTarget[]) warnAboutKeyPrefix(target, settings.onWarning);
   if (targets.length % 2 === 0) {
     const oddCount = String(targets.length - 1);
     settings.onWarning(
@@ -43,7 +49,24 @@ export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuoru
     );
   }
   const ownsConnections = sources.every(({ userClient }) => userClient === undefined);
-  return new QuorumBackend(() => sources.map((source, i) => new QuorumNode(i + 1, source, settings)), ownsConnections);
+  const connect = (): QuorumNode[] => sources.map((source, i) => new QuorumNode(i + 1, source, settings));
+  return registerRedisAddresses(new QuorumBackend(connect, ownsConnections), addresses);
+}
+
+/** Reports different targets that have the same address. Earlier releases accept them, so this is only a warning. */
+function warnAboutDuplicates(
+  addresses: readonly (RedisAddress | undefined)[],
+  onWarning: (message: string) => void,
+): void {
+  const servers = addresses.map((address) => address?.server);
+  for (const [index, server] of servers.entries()) {
+    const first = servers.indexOf(server);
+    if (server === undefined || first === index) continue;
+    onWarning(
+      `Nodes ${String(first + 1)} and ${String(index + 1)} of the Redis quorum are the same server (${server}). ` +
+        'That server gets two votes, so the quorum tolerates fewer failures. List each server only once.',
+    );
+  }
 }
 
 /** Returns the value used to detect duplicate targets. A server that is listed twice would get two votes. */

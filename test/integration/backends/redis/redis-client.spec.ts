@@ -2,7 +2,6 @@ import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { Locker } from '../../../../lib/core/index.js';
 import { redis } from '../../../../lib/backends/redis/index.js';
-import type { NodeRedis } from '../../../../lib/backends/redis/client/node-redis.client.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { listLeftoverKeys } from '../../../support/clients/leftover-keys.js';
 import { RedisPool } from '../../../support/servers/redis-pool.js';
@@ -39,7 +38,7 @@ describeLockBackend(
   'redis, minimal privileges, node-redis clients',
   async () => {
     const server = await servers.acquire();
-    const clients: NodeRedis[] = [];
+    const clients: { close(): Promise<unknown> }[] = [];
     return {
       open: () => {
         const client = createClient({ url: server.url });

@@ -1,5 +1,6 @@
 import { Redis } from 'ioredis';
 import { redisQuorum, type RedisQuorumOptions } from '../../../../lib/backends/redis/index.js';
+import type { RedisTarget } from '../../../../lib/backends/redis/client/redis.target.js';
 import { isBusy } from '../../../../lib/core/contract/backend.js';
 import { LockOptionsError } from '../../../../lib/core/contract/errors.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
@@ -29,6 +30,37 @@ describe('redisQuorum', () => {
     expect(createBackend).toThrow(LockOptionsError);
     expect(createBackend).toThrow(expect.objectContaining({ option }));
     expect(createBackend).not.toThrow('canary');
+  });
+
+  const sentinel = (port: number) => ({ connection: { name: 'main', sentinels: [{ host: '127.0.0.1', port }] } });
+  const lazyClient = (port: number) => ({ client: new Redis({ host: '127.0.0.1', port, lazyConnect: true }) });
+
+  it.each<[description: string, first: RedisTarget, third: RedisTarget]>([
+    ['equal `connection` objects', { connection: { host: 'a', port: 1 } }, { connection: { host: 'A', port: 1 } }],
+    ['the default host and port', { connection: {} }, { connection: { host: '127.0.0.1', port: 6379 } }],
+    ['two databases', { connection: { port: 1, db: 1 } }, { connection: { port: 1, db: 2 } }],
+    ['a Unix socket', { connection: { path: '/redis.sock' } }, { connection: { path: '/redis.sock' } }],
+    ['a URL and a `connection`', server(1), { connection: { port: 1 } }],
+    ['different URLs', server(1), { url: 'redis://localhost:1/3' }],
+    ['two clients', lazyClient(1), lazyClient(1)],
+    ['the same Sentinel master', sentinel(1), sentinel(1)],
+  ])('warns about a server that is listed twice, through %s', (_case, first, third) => {
+    const warnings: string[] = [];
+    redisQuorum([first, server(2), third], { onWarning: (message) => warnings.push(message) });
+    expect(warnings).toEqual([expect.stringMatching(/^Nodes 1 and 3 of the Redis quorum are the same server/)]);
+    expect(warnings[0]).not.toContain('canary');
+  });
+
+  it.each<[description: string, create: (index: number) => RedisTarget]>([
+    ['ports', (port) => ({ connection: { port } })],
+    ['hosts', (index) => ({ connection: { host: `redis-${String(index)}` } })],
+    ['Unix sockets', (index) => ({ connection: { path: `/redis-${String(index)}.sock` } })],
+    ['Sentinels', sentinel],
+    ['Sentinel masters', (index) => ({ connection: { ...sentinel(1).connection, name: `main-${String(index)}` } })],
+  ])('does not warn about servers with different %s', (_case, create) => {
+    const warnings: string[] = [];
+    redisQuorum([1, 2, 3].map(create), { onWarning: (message) => warnings.push(message) });
+    expect(warnings).toEqual([]);
   });
 
   it('warns about an even number of servers', () => {
