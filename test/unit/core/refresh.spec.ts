@@ -408,6 +408,17 @@ describe('locks.refresh', () => {
     });
   });
 
+  test('does not replace a reload after a pause that its lease survives', async () => {
+    await seedCache('old');
+    await advance(6 * MINUTE);
+    await refresh(fixture.locker);
+    await fixture.settle();
+    fixture.clock.block(7_000);
+    const next = watch(refresh(fixture.locker));
+    await advance(2 * LOAD_MS);
+    expect([next.value, await cache.get('rates'), loads]).toEqual(['old', 'value 1', 1]);
+  });
+
   test('returns the stale value immediately during a reload that is only slow', async () => {
     await seedCache('old');
     await advance(6 * MINUTE);

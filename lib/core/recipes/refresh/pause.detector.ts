@@ -2,7 +2,7 @@ import type { ClockTimer } from '../../util/clock.js';
 import type { TimerQueue } from '../../util/timer-queue.js';
 
 /** Enough checks that the time between two of them is small compared with the threshold. */
-const CHECKS_PER_THRESHOLD = 5;
+const CHECKS_PER_THRESHOLD = 10;
 
 /**
  * Detects that the process has paused since the detector was created, because its timer did not fire. It reads the wall

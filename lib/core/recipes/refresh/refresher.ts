@@ -17,6 +17,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { LockerContext } from '../../lease/context.js';
 import { detached } from '../../lease/current-lease.js';
+import { driftMs, marginMs } from '../../contract/deadline.js';
 import { LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import { toStoreKey } from '../../contract/key.js';
 import type { InternalLease } from '../../lease/internal-lease.js';
@@ -42,9 +43,6 @@ const LOCK_SUFFIX = '#refresh';
  * read.
  */
 const COOLDOWN_MS = 1_000;
-
-/** A pause that is longer than this part of the lease interrupts a load, because the lease may be lost. */
-const PAUSE_LEASE_RATIO = 0.5;
 
 /** `#interrupted` is cleared at this size. Forgetting a key delays its new value by two requests. */
 const MAX_INTERRUPTED_KEYS = 1_000;
@@ -160,7 +158,9 @@ export class Refresher {
   /** Starts a load, which replaces any interrupted load of the same value. */
   #startLoad({ running, key, lockKey, settings, cacheLoad, load }: LoadRequest): Promise<LoadResult> {
     running.get(key)?.cacheLoad.markReplaced();
-    const pauses = new PauseDetector(this.context.clock, settings.leaseMs * PAUSE_LEASE_RATIO);
+    const { leaseMs } = settings;
+    // No lease survives a longer pause.
+    const pauses = new PauseDetector(this.context.clock, leaseMs - driftMs(leaseMs) - marginMs(leaseMs));
     const runningLoad = { outer: this.#currentLoad.getStore(), cacheLoad, pauses } as RunningLoad;
     let result: LoadResult | undefined;
     runningLoad.result = this.#currentLoad
