@@ -1,8 +1,11 @@
+import { registerRedisAddresses } from '../../core/backend/redis-address.js';
 import type { LockBackend } from '../../core/contract/backend.js';
 import { assertKnownOptions } from '../../core/contract/known-options.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { RedisBackend } from './redis.backend.js';
+import { warnAboutKeyPrefix } from './client/node-redis.client.js';
+import { getTargetAddress } from './client/target.address.js';
 import type { Ioredis } from './client/redis.connections.js';
 import { type RedisTarget, createClientSource, TARGET_OPTIONS } from './client/redis.target.js';
 import { parseSharedOptions, SHARED_OPTIONS, type SharedOptions } from './client/shared.options.js';
@@ -59,12 +62,15 @@ export function openRedis(options: RedisLockOptions, ioredis: Ioredis): LockBack
       'minReplicas',
       'is not supported on Redis Cluster, where WAIT cannot be routed to the master of a key. Remove the option.',
     );
-  return new RedisBackend({
-    ...parseSharedOptions(options),
+  const shared = parseSharedOptions(options);
+  warnAboutKeyPrefix(options, shared.onWarning);
+  const backend = new RedisBackend({
+    ...shared,
     source,
     usesQueue: compat === undefined,
     gapMs,
     minReplicas,
     strict,
   });
+  return registerRedisAddresses(backend, [getTargetAddress(options)]);
 }

@@ -3,7 +3,8 @@ import { HandlerContextInterceptor } from '../invocation/handler-context.js';
 import { LockKeyError, LockUsageError } from '../../core/contract/errors.js';
 import { returnsObservable, returnsPromise } from '../results/declared-result.js';
 import type { JobOptions } from '../../core/contract/options.js';
-import { validateKeyFunctionResult, compileKey, type DecoratedMethod } from '../../keys/index.js';
+import { warn } from '../../core/util/warn.js';
+import { validateKeyFunctionResult, compileKey, type CompiledKey, type DecoratedMethod } from '../../keys/index.js';
 import { getLockKeyParameters } from './lock-key.decorator.js';
 import { injectLockService } from '../invocation/lock.binding.js';
 import { registerMethodRule, formatMethodName } from './lock.metadata.js';
@@ -45,8 +46,9 @@ export function Locked(key: string, options: OnceLockedOptions): LockedDecorator
  * Example: `@Locked('order:<id>', { wait: '2s' }) async pay(id: string) { … }`
  *
  * The key is a template. `<id>` is the value of the parameter `id` (after pipes), `<dto.orderId>` is a property of the
- * parameter `dto`, and `<0>` is the first argument. Values must be non-empty strings, numbers, bigints or booleans.
- * Pass an array of templates to lock several keys, or a function to build the key from the method's arguments.
+ * parameter `dto`, and `<0>` is the first argument. Values must be non-empty strings, numbers, bigints, booleans,
+ * or MongoDB ObjectIds or UUIDs. Pass an array of templates to lock several keys, or a function to build the key from
+ * the method's arguments.
  *
  * If the method returns an Observable, each subscription acquires the lock. Declare the return type as `Observable<T>`,
  * and import `Observable` as a value, not with `import type`. If the method returns a stream, the lock is held until
@@ -142,12 +144,18 @@ function compileKeySource(
     };
   }
   if (typeof key === 'string') {
-    const compiled = compileKey(key, decorated);
+    const compiled = compileTemplate(key, decorated);
     return { label: key, resolveKeys: (_self, args) => compiled.resolve(args) };
   }
   if (key.length === 0) throw new LockKeyError(`The @Locked key array of ${name} is empty. Pass at least one key.`);
-  const compiled = key.map((template) => compileKey(template, decorated));
+  const compiled = key.map((template) => compileTemplate(template, decorated));
   return { label: key.join(' + '), resolveKeys: (_self, args) => compiled.map((template) => template.resolve(args)) };
+}
+
+function compileTemplate(template: string, decorated: DecoratedMethod): CompiledKey {
+  const compiled = compileKey(template, decorated);
+  for (const message of compiled.warnings) warn('KEY', message);
+  return compiled;
 }
 
 /**

@@ -17,6 +17,7 @@ import {
   getLockedMethods,
   findUnlockedOverrides,
 } from '../decorators/lock.metadata.js';
+import { checkCaches } from './cache.check.js';
 import { StartupWarnings } from './startup.warnings.js';
 import { addFallbackErrorHandling } from '../invocation/error-handling.js';
 import { returnsPromise } from '../results/declared-result.js';
@@ -76,6 +77,7 @@ export class LockExplorer implements OnModuleInit {
       for (const name of findUnlockedOverrides(prototype)) warnings.addUnlockedOverride(name);
     }
     warnings.log();
+    await checkCaches(wrappers);
   }
 
   #getWrappers(): ReturnType<DiscoveryService['getProviders']> {
