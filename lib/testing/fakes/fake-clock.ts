@@ -6,8 +6,8 @@ interface Timer {
   readonly callback: () => void;
 }
 
-/** More timers than this in one `advance()` suggest a timer that endlessly reschedules itself. */
-const MAX_TIMERS = 500_000;
+/** More timers than this within one millisecond suggest a timer that endlessly reschedules itself. */
+const MAX_TIMERS = 100_000;
 
 /** A manually advanced clock, for testing code that accepts a {@link Clock}. */
 export class FakeClock implements Clock {
@@ -45,17 +45,18 @@ export class FakeClock implements Clock {
    * Advances time by `ms`. Due timers fire in order, each at its scheduled time. Pending promise callbacks run before
    * and after each timer.
    *
-   * @throws Error if more than 500,000 timers fire, which suggests an endless loop
+   * @throws Error if more than 100,000 timers fire within one millisecond, which suggests an endless loop
    */
   async advance(ms: number): Promise<void> {
     const end = this.#mono + validateDuration(ms);
     await setImmediate();
-    for (let fired = 0; ; fired++) {
+    for (let fired = 0, since = this.#mono; ; fired++) {
       const timer = this.#nextTimer(end);
       if (timer === undefined) break;
+      if (timer.at >= since + 1) [fired, since] = [0, timer.at];
       if (fired === MAX_TIMERS)
         throw new Error(
-          `FakeClock.advance() fired more than ${String(MAX_TIMERS)} timers within ${String(ms)} ms. ` +
+          `FakeClock.advance() fired more than ${String(MAX_TIMERS)} timers within 1 ms. ` +
             'Check for a timer that reschedules itself without a delay.',
         );
       this.#timers.delete(timer);

@@ -11,6 +11,7 @@ import { AbortRule } from './abort.rule.js';
 import { EventLoopDelays } from './event-loop-delays.js';
 import { OwnersRule } from './owners.rule.js';
 import { RenewalsRule } from './renewals.rule.js';
+import { RevokeRule } from './revoke.rule.js';
 import { AssertRule, unjustifiedLosses, lateLossSignals } from './signal.rule.js';
 import { tooManyStalls } from './stalls.js';
 import { CoverageRule } from './coverage.rule.js';
@@ -81,6 +82,7 @@ export function check(events: readonly HistoryEvent[], conditions: Conditions): 
     new AssertRule(),
     new RenewalsRule(),
     new OwnersRule(),
+    new RevokeRule(),
     new UnexpectedRule(),
     ...(isEvidence ? [new CoverageRule(isEvidence)] : []),
   ];

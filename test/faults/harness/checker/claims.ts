@@ -21,6 +21,8 @@ export interface Claim {
   until: number;
   /** When the caller was notified of the loss. */
   lost?: ClaimEnd;
+  /** For a revoked lease: until when its work may continue. Being notified does not end such a claim. */
+  revokedUntil?: number;
   /** When the caller called release. */
   released?: ClaimEnd;
 }
@@ -52,6 +54,11 @@ export class Claims {
       const claim = this.#byCall.get(event.call);
       this.#close(event.call, event.t, event.deadline);
       if (claim) claim.lost = toClaimEnd(event);
+    } else if (event.op === 'revoked') {
+      const { t: at, deadline } = event;
+      const claim = this.#byCall.get(event.call);
+      if (claim) Object.assign(claim, { lost: { at, deadline }, revokedUntil: deadline });
+      if (claim && this.#open.has(event.call)) claim.until = deadline;
     } else if (event.op === 'release' && event.phase === 'invoke') {
       const claim = this.#close(event.call, event.t, event.deadline);
       if (claim) claim.released = toClaimEnd(event);
@@ -82,7 +89,7 @@ export class Claims {
     const claim = this.#open.get(call);
     if (!claim) return undefined;
     this.#open.delete(call);
-    claim.until = Math.max(claim.from, Math.min(t, deadline));
+    claim.until = Math.max(claim.from, Math.min(t, claim.revokedUntil ?? deadline));
     return claim;
   }
 }

@@ -17,6 +17,7 @@ export type RuleName =
   | 'assert'
   | 'half-lease'
   | 'loss'
+  | 'revoke'
   | 'stalls'
   | 'coverage';
 

@@ -43,7 +43,8 @@ export class AssertRule implements Rule {
   readonly #violations: Violation[] = [];
 
   observe(event: HistoryEvent): void {
-    if (event.op === 'lost' || (event.op === 'release' && event.phase === 'invoke')) this.#endedCalls.add(event.call);
+    if (event.op === 'lost' || event.op === 'revoked' || (event.op === 'release' && event.phase === 'invoke'))
+      this.#endedCalls.add(event.call);
     if (event.op !== 'assert' || !event.held) return;
     const reason = this.#endedCalls.has(event.call)
       ? 'was released or lost'

@@ -39,6 +39,7 @@ export class RecordingBackend implements LockBackend {
   readonly maxTurns: number;
   readonly hasTimeouts: boolean;
   readonly freed?: NonNullable<LockBackend['freed']>;
+  readonly marks?: NonNullable<LockBackend['marks']>;
   /** By key. */
   readonly #holds = new Map<string, RecordedHold[]>();
 
@@ -53,7 +54,8 @@ export class RecordingBackend implements LockBackend {
     this.keepsPlaces = (leaseMs) => real.keepsPlaces?.(leaseMs) ?? false;
     this.maxTurns = real.maxTurns;
     this.hasTimeouts = real.hasTimeouts ?? false;
-    const { freed } = real;
+    const { freed, marks } = real;
+    if (marks) this.marks = marks;
     if (freed) this.freed = (...wait) => freed.apply(real, wait);
   }
 

@@ -3,12 +3,14 @@ import type { Fault } from './fault.js';
 import { networkFaults } from './network.faults.js';
 import { processFaults } from './process.faults.js';
 import { queueFaults } from './queue.faults.js';
+import { revokeFault } from './revoke.fault.js';
 import { serverFaults } from './server.faults.js';
 import { userFaults } from './user.faults.js';
 
 export const FAULTS: readonly Fault[] = [
   ...clockFaults,
   ...processFaults,
+  revokeFault,
   ...userFaults,
   ...networkFaults,
   ...serverFaults,

@@ -43,6 +43,8 @@ export type CallerEvent = CallRef &
     /** `assertHeld()` was called at `calledAt`, or just after. */
     | ({ readonly op: 'assert'; readonly held: boolean; readonly calledAt: number } & LeaseBounds)
     | ({ readonly op: 'lost'; readonly reason: string } & LeaseBounds)
+    /** The lease was revoked. The key must stay locked until the release, or until `deadline`. */
+    | { readonly op: 'revoked'; readonly token: string; readonly deadline: number }
     | ({ readonly op: 'release'; readonly phase: 'invoke' } & LeaseBounds)
     | { readonly op: 'release'; readonly phase: 'ok'; readonly released: boolean }
     | { readonly op: 'release'; readonly phase: 'fail'; readonly code: string }
@@ -97,5 +99,19 @@ export interface QueuedEvent {
   readonly entry: string;
 }
 
-export type EventData = CallerEvent | BackendEvent | ProcessEvent | FaultEvent | DisruptionEvent | QueuedEvent;
+/** The harness is about to call `revoke()` for this grant. */
+export interface RevokeEvent {
+  readonly op: 'revoke';
+  readonly key: string;
+  readonly token: string;
+}
+
+export type EventData =
+  | RevokeEvent
+  | CallerEvent
+  | BackendEvent
+  | ProcessEvent
+  | FaultEvent
+  | DisruptionEvent
+  | QueuedEvent;
 export type HistoryEvent = EventOrigin & EventData;

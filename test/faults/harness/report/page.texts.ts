@@ -45,7 +45,7 @@ export const RULES = `## Rules
 
 | Rule | Requirement |
 | --- | --- |
-| overlap | An exclusive holder is the only holder, and a semaphore has no more holders than permits. A caller counts as a holder until it calls release, is notified of the loss, exits or reaches its deadline. |
+| overlap | An exclusive holder is the only holder, and a semaphore has no more holders than permits. A caller counts as a holder until it calls release, is notified of the loss, exits or reaches its deadline. A revoked caller counts even after it was notified. |
 | tokens | Each exclusive grant has a larger fencing token than the previous one. |
 | register | A counter that checks fencing tokens loses no acknowledged write. |
 | owners | No two processes or holds use the same owner ID. |
@@ -54,6 +54,7 @@ export const RULES = `## Rules
 | renewals | A released, lost or expired lease is not renewed. |
 | signal | A holder is notified of a lost lease before its deadline. A paused or blocked process is notified as soon as it resumes. |
 | loss | No lease is lost under a fault that should not affect leases. |
+| revoke | Only the grant that \`revoke()\` named is revoked. |
 | waiting | Every call settles within 100 ms of its wait timeout, and within 45 ms of an abort. |
 | errors | Every error code matches its cause. For example, \`LOCK_TIMEOUT\` only occurs after the wait timeout. |
 | blocking | The library does not block the event loop. |

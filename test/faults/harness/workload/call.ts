@@ -51,8 +51,19 @@ export class Call {
     const { owner, permits } = held;
     this.recorder.add({ op: 'acquire', phase: 'ok', ...this.#ref, token, owner, permits, ...getBounds(held) });
     held.onLost((reason) => {
-      this.recorder.add({ op: 'lost', ...this.#ref, reason, ...getBounds(held) });
+      if (reason !== 'forced') {
+        this.recorder.add({ op: 'lost', ...this.#ref, reason, ...getBounds(held) });
+        return;
+      }
+      // A session's deadline keeps moving, so a revoked hold is kept for one lease. The time is read slightly late here.
+      const deadline = Math.min(held.deadline(), toSharedTime(performance.now()) + 0.9 * this.leaseMs);
+      this.recorder.add({ op: 'revoked', ...this.#ref, token, deadline });
     });
+  }
+
+  /** Whether the workload still has the scenario, which ends with the last injection. */
+  isScenarioActive(scenario: Scenario): boolean {
+    return this.profile().scenarios.includes(scenario);
   }
 
   /** Reads both registers, waits, and writes them back incremented, like a service that trusts its lock. */

@@ -134,6 +134,19 @@ export const SCENARIOS: Record<Exclude<Scenario, 'plain'>, ScenarioRunner> = {
       call.recordScenario('never-settles');
     });
   },
+
+  /** The call hangs until it is revoked. It then takes up to 1.5 leases to stop, so it sometimes outlasts its lease. */
+  async hangs(call, locks, { waitMs, leaseMs }) {
+    call.recordRequest(waitMs);
+    const lease = await locks.locker.acquire(call.key);
+    const held = locks.wrap(lease);
+    call.recordGrant(held);
+    await call.work(held);
+    while (!lease.signal.aborted && call.isScenarioActive('hangs')) await sleep(10);
+    if (lease.signal.aborted) await sleep(1.5 * leaseMs * call.random());
+    call.checkHeld(held);
+    await call.release(held);
+  },
 };
 
 /** The number of permits recorded for a shared lock: more than there are callers. */

@@ -25,7 +25,8 @@ export type Scenario =
   | 'throws'
   | 'releases-twice'
   | 'joins'
-  | 'never-settles';
+  | 'never-settles'
+  | 'hangs';
 
 /** How the callers of a worker behave. */
 export interface WorkloadProfile {

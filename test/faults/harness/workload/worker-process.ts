@@ -56,6 +56,10 @@ export class WorkerProcess {
     return worker;
   }
 
+  get pid(): number | undefined {
+    return this.child.pid;
+  }
+
   send(command: WorkerCommand): void {
     this.#post(command);
   }
