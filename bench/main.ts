@@ -4,6 +4,7 @@ import { decorator } from './decorator.bench.js';
 import { localHandover } from './handover.bench.js';
 import { manyHeld } from './held.bench.js';
 import { keysOnEachBackend } from './keys.bench.js';
+import { listOnEachBackend } from './list.bench.js';
 import { permitsUnderFaults } from './permits.bench.js';
 import { readersBenchmarks } from './readers.bench.js';
 import { redisContended, redisOneProcess } from './redis/contended/throughput.bench.js';
@@ -29,6 +30,7 @@ const BENCHMARKS = {
   decorator,
   held: manyHeld,
   keys: keysOnEachBackend,
+  list: listOnEachBackend,
   'sqlite-uncontended': sqliteUncontended,
   'sqlite-contended': sqliteContended,
   'redis-uncontended': redisUncontended,

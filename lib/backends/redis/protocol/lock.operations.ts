@@ -1,4 +1,5 @@
 import type { AcquireRequest, ReleaseRequest, StoredHold } from '../../../core/contract/backend.js';
+import { isReservedKey } from '../../../core/operations/record-keys.js';
 import { Batcher, type Operation } from './batcher.js';
 import { type TokenBlock, type LockValue, parseLockValue } from './lock-value.js';
 import type { KeyNames } from './key-names.js';
@@ -190,13 +191,13 @@ export class LockOperations {
   }
 
   #submit(operation: AnyPendingOperation): void {
-    const { role, keys, names } = operation;
+    const { role, keys, names, call } = operation;
     operation.isGroupedBySlot = this.#enforcesSlots;
     const group = operation.isGroupedBySlot
       ? `${keys.length === 1 ? String(keys[0]) : names.tag}:${String(keys.length)}`
       : '';
     // Renewals go first, so that a burst of acquisitions cannot make held locks expire.
-    this.#batchers[role].submit(group, operation, role === 'renewals');
+    this.#batchers[role].submit(group + getGroupSuffix(call[0], names.key), operation, role === 'renewals');
   }
 
   readonly #onFailed = (operation: AnyPendingOperation, error: unknown): void => {
@@ -248,6 +249,15 @@ class PendingOperation<T> implements Operation {
 
 /** A pending operation with any result type. */
 type AnyPendingOperation = Pick<PendingOperation<never>, keyof PendingOperation<never>>;
+
+/**
+ * Redis rejects a whole script if the user may not access one of its keys. Heartbeats and listings can use keys outside
+ * the user's namespace, so they must not share a script with locks. Heartbeats are kept apart from job records too.
+ */
+function getGroupSuffix(operation: string, key: string): string {
+  if (operation === 'mark') return isReservedKey(key) ? '\nreserved marks' : '\nmarks';
+  return operation === 'inspect' ? '\ninspection' : '';
+}
 
 /** Throws on a corrupted reply. Treating it as `false` would make the caller forget a lock that Redis still holds. */
 function parseBoolean(reply: Reply): boolean {

@@ -68,8 +68,15 @@ describe('redis: startup checks', () => {
   );
 
   it('require exactly the privileges that SECURITY.md lists', async () => {
-    const documented = (await readFile('SECURITY.md', 'utf8')).match(/(?<=[\s`])[+~&-]@?[a-z][a-z:*|-]*(?=[\s`])/g);
-    expect(new Set(documented)).toEqual(new Set([...LEAST_PRIVILEGES, '~lock:shop:*', '~nestjs-locked:*lock:shop:*']));
+    const documented = (await readFile('SECURITY.md', 'utf8')).match(/(?<=[\s`])[+~&-]@?[a-z][a-z:*|#-]*(?=[\s`])/g);
+    expect(new Set(documented)).toEqual(
+      new Set([
+        ...LEAST_PRIVILEGES,
+        '~lock:shop:*',
+        '~nestjs-locked:*lock:shop:*',
+        '~nestjs-locked:*lock:nestjs-locked#*',
+      ]),
+    );
   });
 
   it("pass for a user that can access only its own namespace's keys", async () => {

@@ -10,7 +10,7 @@ import { toAsciiJson } from '../../../../lib/core/operations/record-text.js';
 
 const SEED = { seed: 42, numRuns: 500 };
 
-/** The example in docs/internals/storage-formats.md. Processes of different versions read each other's records. */
+/** A stored record. Processes of different versions read each other's records, so it must stay readable. */
 const STORED =
   '{"v":1,"locker":"5f0c2b1e-7d4a-4c55-9a53-0e6f1c2d3b4a","sequence":7,"host":"web-1","pid":41,"instance":"5f0c2b1e","at":1893456005000,"omitted":0,' +
   '"holders":[{"key":"account:a","mode":"exclusive","method":"Accounts.debit","count":1,"since":1893456000000,"id":"5f0c2b1e-1","token":"1893456000000001","block":["1893456000000000",64],"leaseMs":10000,"waitsFor":["account:b"]}],' +

@@ -1,0 +1,42 @@
+import { redis } from '../../../../lib/backends/redis/index.js';
+import { Locker } from '../../../../lib/core/index.js';
+import { RedisFixture } from '../../../support/fixtures/redis.fixture.js';
+
+describe('a Redis user that is restricted to one namespace', () => {
+  let fixture: RedisFixture;
+  let locks: Locker;
+
+  beforeAll(async () => {
+    fixture = await RedisFixture.start();
+    const patterns = ['~lock:shop:*', '~nestjs-locked:*lock:shop:*'];
+    await fixture.admin.call('ACL', 'SETUSER', 'tenant', 'on', '>pw', ...patterns, '&*', '+@all');
+    const url = Object.assign(new URL(fixture.server.url), { username: 'tenant', password: 'pw' }).href;
+    locks = new Locker(redis({ url }), { namespace: 'shop' });
+    await locks.acquire('held');
+  });
+  afterAll(async () => {
+    await locks.close({ drain: 0 });
+    await fixture.stop();
+  });
+
+  // Redis rejects a whole script if one of its keys is denied, and operations of the same tick share a script.
+  test('can lock in the same tick in which heartbeats and other namespaces are denied', async () => {
+    const [list, , result] = await Promise.all([
+      locks.list(),
+      locks.backend.inspect?.('other:a').catch(() => undefined),
+      locks.using('a', { wait: 0 }, () => 'done'),
+    ]);
+    expect(result).toBe('done');
+    expect(list).toMatchObject({ locks: [{ key: 'shop:held', state: 'held' }], gaps: [{ code: 'noHeartbeats' }] });
+  });
+
+  test('can read a job record in the same tick in which heartbeats are denied', async () => {
+    const [, status] = await Promise.all([locks.list(), locks.jobStatus('report')]);
+    expect(status.overdueMs).toBe(0);
+  });
+
+  test('can list locks with the pattern that SECURITY.md names', async () => {
+    await fixture.admin.call('ACL', 'SETUSER', 'tenant', '~nestjs-locked:*lock:nestjs-locked#*');
+    expect((await locks.list()).gaps.map(({ code }) => code)).not.toContain('noHeartbeats');
+  });
+});
