@@ -1,4 +1,4 @@
-import { lockTableDdl } from 'nestjs-locked/typeorm';
+import { lockTableDdl, markTableDdl } from 'nestjs-locked/typeorm';
 import { SqlServer } from '../../../test/support/servers/sql-server.js';
 import type { SqlEngine } from '../../../test/support/servers/sql-engines.js';
 
@@ -13,6 +13,7 @@ export async function withSqlServer<T>(engine: SqlEngine, work: (url: string) =>
   const server = await SqlServer.start(engine, { config: { max_connections: MAX_CONNECTIONS }, syncs: true });
   try {
     for (const table of ['nestjs_locked', 'bare']) await server.createTable(lockTableDdl(engine, table), table);
+    await server.createTable(markTableDdl(engine), 'nestjs_locked_marks');
     return await work(server.adminUrl);
   } finally {
     await server.stop();

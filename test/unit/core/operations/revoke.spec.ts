@@ -53,7 +53,9 @@ describe('revoke()', () => {
       const next = { operator, holder }[name].hold('a');
       const { freeInMs = NaN } = await revoke('a');
       expect(freeInMs).toBeLessThanOrEqual(10_000);
+      const renewals = holder.backend.count('renew');
       await fleet.clock.advance(freeInMs - 10);
+      expect(holder.backend.count('renew')).toBe(renewals);
       expect(next.lease).toBeUndefined();
       await fleet.clock.advance(20);
       expect(next.lease?.state).toBe('held');
