@@ -46,7 +46,10 @@ export class HeartbeatWriter {
   async beat(): Promise<void> {
     if (this.clock.mono() - this.#lastRead.mono > READ_INTERVAL_MS) await this.#readSlot();
     for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
-      if (this.#slot === undefined || this.#text === undefined) return await this.#claimSlot();
+      if (this.#slot === undefined || this.#text === undefined) {
+        await this.#claimSlot();
+        return;
+      }
       if (await this.#write(this.#slot, this.#text)) return;
       await this.#readSlot();
     }

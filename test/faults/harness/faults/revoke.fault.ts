@@ -52,7 +52,8 @@ export const revokeFault: Fault = {
 
 /** Waits until `list()` names a holder in a running worker that has not been revoked. */
 async function findHolder({ pool }: FaultContext, operator: Locker, revoked: readonly Target[]): Promise<Target> {
-  for (const deadline = performance.now() + HOLDER_TIMEOUT_MS; performance.now() < deadline; await sleep(50)) {
+  for (const deadline = performance.now() + HOLDER_TIMEOUT_MS; performance.now() < deadline;) {
+    await sleep(50);
     for (const { key, holders } of (await operator.list({ prefix: revokeFault.id })).locks) {
       const [holder] = holders;
       const slot = pool.workers.findIndex(({ pid }) => pid === holder?.pid);

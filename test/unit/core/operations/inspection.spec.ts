@@ -37,8 +37,7 @@ describe('list() and inspect()', () => {
       },
     ]);
     expect(lock.waiters).toMatchObject([{ instance: 'waiter', method: 'Accounts.credit', count: 2 }]);
-    const { chains: _chains, gaps: _gaps, ...info } = lock;
-    expect((await operator.locks.list()).locks).toEqual([info]);
+    expect((await operator.locks.list()).locks).toEqual([{ ...lock, chains: undefined, gaps: undefined }]);
   });
 
   test('neither the result nor the heartbeat contains the owner ID', async () => {
