@@ -20,12 +20,13 @@ const LOADERS: Readonly<Record<string, BackendLoader>> = {
 };
 
 /**
- * Creates the backend for a URL.
+ * Creates the backend for a URL. Surrounding white space is ignored, such as the carriage return of a `.env` file.
  *
  * @throws LockOptionsError if the scheme is unknown, the driver is not installed, or the URL is malformed. The message
  * never includes the URL, which may contain a password.
  */
-export async function loadBackend(url: string): Promise<LockBackend> {
+export async function loadBackend(text: string): Promise<LockBackend> {
+  const url = text.trim();
   const scheme = /^([a-z][a-z0-9+.-]*):/i.exec(url)?.[1]?.toLowerCase();
   const supported = Object.keys(LOADERS).map((name) => `${name}:`);
   const load = scheme !== undefined && Object.hasOwn(LOADERS, scheme) ? LOADERS[scheme] : undefined;
@@ -95,7 +96,7 @@ async function importZookeeperClientFactory() {
 }
 
 function loadMemory(url: string): LockBackend {
-  const [matched, singleProcess] = /^memory:(?:\?(singleProcess=true))?$/i.exec(url) ?? [];
+  const [matched, singleProcess] = /^memory:(?:\/\/)?(?:\?(singleProcess=true))?$/i.exec(url) ?? [];
   if (matched !== undefined) return memory({ singleProcess: singleProcess !== undefined });
   throw new LockOptionsError('backend', 'is not a valid memory URL. Use `memory:` or `memory:?singleProcess=true`.');
 }

@@ -102,8 +102,9 @@ function openFromOptions(
   return new SqlBackend(dialect);
 }
 
-function openFromUrl(url: unknown, backendOptions: ServerOwnOptions, DataSource: DataSourceClass): LockBackend {
-  if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string.');
+function openFromUrl(given: unknown, backendOptions: ServerOwnOptions, DataSource: DataSourceClass): LockBackend {
+  if (typeof given !== 'string') throw new LockOptionsError('url', 'must be a string.');
+  const url = given.trim();
   const parsed = parseServerUrl(url);
   if (parsed) {
     const server = createTypeOrmServer(toDataSourceOptions(parsed), DataSource);

@@ -1,5 +1,5 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { decodeUrlPart, parseHostAndPort } from '../../core/backend/url-parts.js';
+import { assertEncodedCredentials, decodeUrlPart, parseHostAndPort } from '../../core/backend/url-parts.js';
 import type { Server } from './client/raw-client.js';
 
 const URL_PATTERN =
@@ -28,7 +28,8 @@ export interface ZookeeperTarget {
  *
  * @throws LockOptionsError if the URL is invalid. The error never contains the URL, which may include a password.
  */
-export function parseZookeeperUrl(url: string): ZookeeperTarget {
+export function parseZookeeperUrl(text: string): ZookeeperTarget {
+  const url = text.trim();
   const { user, password, hosts, chroot = '', query = '' } = URL_PATTERN.exec(url)?.groups ?? {};
   // An @ in the query suggests that the query is the rest of a password with a raw `?`, so the error must not quote any
   // of it.
@@ -41,9 +42,10 @@ export function parseZookeeperUrl(url: string): ZookeeperTarget {
     throw invalidUrlError(
       `has the unknown query parameter ${JSON.stringify(unknown.slice(0, 50))}. Only "session" is supported.`,
     );
+  const location = { servers: hosts.split(',').map(parseServer), chroot: parseChroot(chroot) };
+  assertEncodedCredentials(url);
   return {
-    servers: hosts.split(',').map(parseServer),
-    chroot: parseChroot(chroot),
+    ...location,
     ...(user ? { credentials: `${decodeUrlPart(user)}:${decodeUrlPart(password ?? '')}` } : {}),
     ...(session === null ? {} : { session }),
   };

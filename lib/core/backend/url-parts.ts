@@ -21,3 +21,38 @@ export function parseHostAndPort(text: string, defaultPort: number): { host: str
   if (host === undefined || Number(port ?? 1) > 65_535) return undefined;
   return { host: host.replace(/^\[|\]$/g, ''), port: port === undefined ? defaultPort : Number(port) };
 }
+
+/** The optional credentials, the address, and the text after the last `@` of the path. */
+const AT_SIGN_IN_PATH = /^[^/]*\/\/(?<credentials>[^/?#]*@)?(?<address>[^/?#@]+)\/[^?#]*@(?<rest>[^?#]*)/;
+/** A qualified name, an IP address, a list of servers, or `localhost`. */
+const OBVIOUS_HOST = /[.,[]|^localhost(:|$)/i;
+/** No database listens below this port by default. */
+const FIRST_UNPRIVILEGED_PORT = 1024;
+/** An `@` in a query parameter for credentials, or in any parameter that directly follows a host. */
+const AT_SIGN_IN_QUERY = /^[^/]*\/\/(?:[^/?@]*\?(?:[^@]*&)?\w*(?:password|username|user|auth)|[^:/?@]*\?\w+)=[^@/]*@/i;
+
+/**
+ * Rejects a URL in which part of a password would be read as the host. Connecting would send the credentials to the
+ * wrong server, and connection errors would reveal that part.
+ *
+ * A path may contain `@`, so `//app:123/x@db` could also mean port 123 of the host `app`. Such a URL is accepted if the
+ * text before the path looks like the address of a server.
+ *
+ * @throws LockOptionsError that contains no part of the URL
+ */
+export function assertEncodedCredentials(url: string, option = 'url'): void {
+  if (!hasPasswordInPath(url) && !AT_SIGN_IN_QUERY.test(url)) return;
+  throw new LockOptionsError(
+    option,
+    'is ambiguous, probably because the password or user name contains a special character. Percent-encode it: write @ as %40, / as %2F, # as %23 and ? as %3F, and put user:password@ before the host. ' +
+      "If the @ belongs to the path, write the host's port or its fully qualified name.",
+  );
+}
+
+function hasPasswordInPath(url: string): boolean {
+  const { credentials = '', address, rest = '' } = AT_SIGN_IN_PATH.exec(url)?.groups ?? {};
+  // Without a colon before the path, no password can have begun.
+  if (address === undefined || !(credentials + address).includes(':') || OBVIOUS_HOST.test(address)) return false;
+  const port = Number(/:(\d+)$/.exec(address)?.[1] ?? 0);
+  return port < (credentials === '' ? FIRST_UNPRIVILEGED_PORT : 1) || /^[^/:]+:\d+(\/|$)/.test(rest);
+}

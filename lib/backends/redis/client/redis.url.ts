@@ -1,7 +1,7 @@
 import type { RedisOptions } from 'ioredis';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { decodeUrlPart, parseHostAndPort } from '../../../core/backend/url-parts.js';
-import { CLUSTER_SETTINGS, CONNECTION_SETTINGS } from './connection.settings.js';
+import { assertEncodedCredentials, decodeUrlPart, parseHostAndPort } from '../../../core/backend/url-parts.js';
+import { CLUSTER_SETTINGS, CONNECTION_SETTINGS, getTimeoutSettings } from './connection.settings.js';
 import { applyWorkarounds } from './ioredis.workarounds.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';
 
@@ -24,7 +24,9 @@ const URL_FORMATS =
  * @throws LockOptionsError if the URL is invalid. The message never contains any part of the URL, which may include a
  * password.
  */
-export function parseRedisUrl(url: string, { Redis, Cluster }: Ioredis): ClientSource {
+export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis): ClientSource {
+  const url = text.trim();
+  assertEncodedCredentials(url);
   const { scheme = '', kind, user, password, hosts = '', path = '', query } = URL_PATTERN.exec(url)?.groups ?? {};
   if (scheme === '') throw createUrlError(url, 'is not a valid Redis URL');
   const [, family] = FAMILY_QUERY.exec(query ?? '') ?? [];
@@ -48,13 +50,21 @@ export function parseRedisUrl(url: string, { Redis, Cluster }: Ioredis): ClientS
     if (secondNode)
       throw createUrlError(url, 'has several hosts, which requires redis+sentinel:// or redis+cluster://');
     const options = { ...baseOptions, ...node, db: parseDatabase(url, path) };
-    return { isCluster: false, create: () => applyWorkarounds(new Redis(options)) };
+    return {
+      isCluster: false,
+      create: (timeoutMs) => applyWorkarounds(new Redis({ ...options, ...getTimeoutSettings(timeoutMs) })),
+    };
   }
   if (kind.toLowerCase() === '+cluster') {
     if (path !== '') throw createUrlError(url, 'has a database in its path, which Redis Cluster does not support');
     return {
       isCluster: true,
-      create: () => applyWorkarounds(new Cluster(nodes, { ...CLUSTER_SETTINGS, redisOptions: baseOptions })),
+      create: (timeoutMs) => {
+        const redisOptions = { ...baseOptions, ...getTimeoutSettings(timeoutMs) };
+        return applyWorkarounds(
+          new Cluster(nodes, { ...CLUSTER_SETTINGS, slotsRefreshTimeout: timeoutMs, redisOptions }),
+        );
+      },
     };
   }
   const [name = '', database = ''] = path.split('/');
@@ -64,7 +74,10 @@ export function parseRedisUrl(url: string, { Redis, Cluster }: Ioredis): ClientS
     // Without these options, ioredis connects to the Sentinels and to the master without TLS.
     ...(baseOptions.tls ? { enableTLSForSentinelMode: true, sentinelTLS: baseOptions.tls } : {}),
   };
-  return { isCluster: false, create: () => applyWorkarounds(new Redis(options)) };
+  return {
+    isCluster: false,
+    create: (timeoutMs) => applyWorkarounds(new Redis({ ...options, ...getTimeoutSettings(timeoutMs) })),
+  };
 }
 
 function parseNode(url: string, text: string, defaultPort: number): { host: string; port: number } {

@@ -1,3 +1,4 @@
+import { assertEncodedCredentials } from '../../../core/backend/url-parts.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { warn } from '../../../core/util/warn.js';
 import { validateTableName } from '../../../sql-common/table-name.js';
@@ -68,12 +69,24 @@ export function createServerDialect(server: Server, options: ServerOwnOptions): 
       throw new LockOptionsError(postgresOption, 'is for PostgreSQL only. Remove it for MySQL and MariaDB.');
     return new MysqlDialect({ ...settings, openPool: server.openPool });
   }
-  if (typeof listen !== 'boolean' && !(/^postgres(ql)?:\/\//.test(listen) && URL.canParse(listen))) {
+  const validSchema = schema === undefined ? undefined : validateTableName(schema, 'schema');
+  return new PostgresDialect({
+    ...settings,
+    openPool: server.openPool,
+    listen: parseListen(listen),
+    schema: validSchema,
+  });
+}
+
+function parseListen(listen: unknown): string | boolean {
+  if (typeof listen === 'boolean') return listen;
+  const url = String(listen).trim();
+  if (!/^postgres(ql)?:\/\//.test(url) || !URL.canParse(url)) {
     throw new LockOptionsError(
       'listen',
       'must be true, false or a valid postgres:// URL. Percent-encode special characters in its password.',
     );
   }
-  const validSchema = schema === undefined ? undefined : validateTableName(schema, 'schema');
-  return new PostgresDialect({ ...settings, openPool: server.openPool, listen, schema: validSchema });
+  assertEncodedCredentials(url, 'listen');
+  return url;
 }

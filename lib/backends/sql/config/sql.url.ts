@@ -1,5 +1,5 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { decodeUrlPart } from '../../../core/backend/url-parts.js';
+import { assertEncodedCredentials, decodeUrlPart } from '../../../core/backend/url-parts.js';
 import type { DriverOptions } from '../pool/server.js';
 import { SERVER_SETTINGS, type ServerEngine, type ServerOwnOptions } from './server.options.js';
 import { TLS_PARAMETERS, parseTlsOptions } from './url.tls.js';
@@ -53,7 +53,8 @@ export interface ParsedServerUrl {
  * @returns `undefined` if the scheme is not that of PostgreSQL, MySQL or MariaDB
  * @throws LockOptionsError if the URL is invalid. The error never contains the URL, which may include a password
  */
-export function parseServerUrl(text: string): ParsedServerUrl | undefined {
+export function parseServerUrl(given: string): ParsedServerUrl | undefined {
+  const text = given.trim();
   const scheme = /^[a-z0-9+.-]+(?=:)/i.exec(text)?.[0].toLowerCase() ?? '';
   const engine = Object.hasOwn(SCHEMES, scheme) ? SCHEMES[scheme] : undefined;
   if (engine === undefined) return undefined;
@@ -61,6 +62,7 @@ export function parseServerUrl(text: string): ParsedServerUrl | undefined {
   if (!url || url.hash !== '' || url.pathname.includes('/', 1)) throw createInvalidUrlError(text);
   const database = decodeUrlPart(url.pathname.slice(1));
   if (database === '' || database.includes('/')) throw createInvalidUrlError(text);
+  assertEncodedCredentials(text);
   const query = parseQuery(url, PARAMETERS[engine]);
   const address = parseAddress(url, query);
   const ssl = parseTlsOptions(engine, address.host ?? '', query);

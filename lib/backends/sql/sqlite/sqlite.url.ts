@@ -12,7 +12,7 @@ const SQLITE_URL_FORMS = 'sqlite:./locks.db or sqlite:/absolute/locks.db';
  * @throws LockOptionsError if the URL is invalid. The message omits the URL, which may contain a password by mistake
  */
 export function openSqliteUrl(url: string, options: object = {}): LockBackend {
-  const [, path, query] = /^sqlite:([^?#]*)(?:\?([^#]*))?$/i.exec(url) ?? [];
+  const [, path, query] = /^sqlite:([^?#]*)(?:\?([^#]*))?$/i.exec(url.trim()) ?? [];
   if (path === undefined)
     throw new LockOptionsError('url', `is not a valid SQLite URL. Use ${SQLITE_URL_FORMS}, and encode # as %23.`);
   if (/^\/\/[^/]/.test(path))

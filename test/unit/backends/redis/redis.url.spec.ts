@@ -18,7 +18,7 @@ afterAll(() => jest.restoreAllMocks());
 
 function createClient(url: string): { client: ioredis.Redis | ioredis.Cluster; isCluster: boolean } {
   const { create, isCluster } = parseRedisUrl(url, ioredis);
-  return { client: create() as unknown as ioredis.Redis | ioredis.Cluster, isCluster };
+  return { client: create(2_000) as unknown as ioredis.Redis | ioredis.Cluster, isCluster };
 }
 
 function getClientOptions(url: string): Record<string, unknown> {
