@@ -6,6 +6,7 @@ export type { TypeOrmOptions } from './typeorm.options.js';
 export { lockEntity, type LockRow } from './lock.entity.js';
 export { CreateLocks1767225600000 } from './lock.migration.js';
 export { CreateMarks1767225600002 } from './mark.migration.js';
+export { CreateLockTables1767225600003 } from './tables.migration.js';
 export {
   currentTransaction,
   findCurrentTransaction,

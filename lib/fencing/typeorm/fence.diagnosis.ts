@@ -35,7 +35,7 @@ export function toFenceError(error: unknown, fenceTable: FenceTable, context: Lo
 }
 
 /** Replaces the general SQL messages that refer to the lock table or to a SQLite file that contains only locks. */
-function findFenceMessage(error: unknown, fenceTable: FenceTable): string | undefined {
+export function findFenceMessage(error: unknown, fenceTable: FenceTable): string | undefined {
   const { engine, schema, table = DEFAULT_FENCE_TABLE } = fenceTable;
   const name = `\`${schema === undefined ? table : `${schema}.${table}`}\``;
   const howToCreate = describeHowToCreate(fenceTable);

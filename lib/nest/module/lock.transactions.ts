@@ -1,6 +1,9 @@
+import { Logger, type OnApplicationBootstrap } from '@nestjs/common';
 import type { ModuleRef } from '@nestjs/core';
+import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { getTick } from '../../core/recipes/once/current-tick.js';
+import { sleep } from '../../core/util/retry.js';
 import type { LeaseOrSet } from '../invocation/lock.rule.js';
 import { OpenTransactionDetector } from './open-transaction.detector.js';
 
@@ -24,6 +27,7 @@ export interface TransactionRunner {
 interface TypeOrmSupport {
   getDataSourceToken(name: string): string | (abstract new (...args: never[]) => object);
   findCurrentTransaction(): unknown;
+  findFenceTableProblem(dataSource: never): Promise<string | undefined>;
   fencedTransaction(
     dataSource: never,
     held: LeaseOrSet,
@@ -33,10 +37,12 @@ interface TypeOrmSupport {
 }
 
 /** Runs transactions on the application's DataSources, which it finds by the injection tokens of `@nestjs/typeorm`. */
-export class TypeOrmTransactionRunner implements TransactionRunner {
+export class TypeOrmTransactionRunner implements TransactionRunner, OnApplicationBootstrap {
   readonly detector = new OpenTransactionDetector();
   // TypeORM is loaded on first use, because most applications do not have it installed.
   #support: Promise<TypeOrmSupport> | undefined;
+  /** The names of the methods that use each data source. */
+  readonly #methods = new Map<string, Set<string>>();
 
   constructor(private readonly moduleRef: ModuleRef) {}
 
@@ -54,10 +60,29 @@ export class TypeOrmTransactionRunner implements TransactionRunner {
 
   async checkDataSource(dataSource: string, usedBy: string): Promise<void> {
     this.#getDataSource(await this.#load(), dataSource, usedBy);
+    this.#methods.set(dataSource, (this.#methods.get(dataSource) ?? new Set<string>()).add(usedBy));
+  }
+
+  /** Checks the fence tables. This hook follows all `onModuleInit` hooks, in which migrations may run. */
+  async onApplicationBootstrap(): Promise<void> {
+    const checks = [...this.#methods].map(([dataSource, methods]) =>
+      this.#checkFenceTable(dataSource, [...methods].join(', ')),
+    );
+    // The application's queries may have no timeout, and an unresponsive database must not block the startup.
+    const timeout = new AbortController();
+    await Promise.race([Promise.all(checks), sleep(OPERATION_TIMEOUT_MS, { signal: timeout.signal })]);
+    timeout.abort();
   }
 
   warnIfInTransaction(usedBy: string, isReentrant: () => boolean): void {
     this.detector.warnIfInTransaction(usedBy, isReentrant);
+  }
+
+  async #checkFenceTable(dataSource: string, usedBy: string): Promise<void> {
+    const support = await this.#load();
+    const problem = await support.findFenceTableProblem(this.#getDataSource(support, dataSource, usedBy));
+    if (problem === undefined) return;
+    new Logger('nestjs-locked').warn(`Calls of ${usedBy} will fail on the data source '${dataSource}'. ${problem}`);
   }
 
   #load(): Promise<TypeOrmSupport> {
@@ -91,9 +116,11 @@ async function loadTypeOrmSupport(): Promise<TypeOrmSupport> {
   const { DataSource } = await loadTypeOrm('transaction', 'typeorm');
   const { fencedTransaction } = await import('../../fencing/typeorm/fenced.transaction.js');
   const { findCurrentTransaction } = await import('../../fencing/typeorm/current-transaction.js');
+  const { findFenceTableProblem } = await import('../../fencing/typeorm/fence-table.check.js');
   return {
     getDataSourceToken: (name) => getDataSourceToken(DataSource, name),
     findCurrentTransaction,
+    findFenceTableProblem,
     fencedTransaction,
   };
 }

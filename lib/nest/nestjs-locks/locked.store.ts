@@ -1,6 +1,6 @@
-import { type FactoryProvider, Inject, Injectable } from '@nestjs/common';
+import { type FactoryProvider, Inject, Injectable, Logger, type OnApplicationBootstrap } from '@nestjs/common';
 import { LocksStorage } from '@nestjs/locks';
-import { LockOptionsError, LockShutdownError, LockUsageError } from '../../core/contract/errors.js';
+import { LockBackendError, LockOptionsError, LockShutdownError, LockUsageError } from '../../core/contract/errors.js';
 import type { Locker } from '../../core/locker.js';
 import { getLocker, LockService, describeReplacement } from '../module/lock.service.js';
 import { type Acquired, MarkLocks } from './mark-locks.js';
@@ -18,7 +18,7 @@ export interface SourceRegistry {
  * @throws LockOptionsError at startup, if the backend does not support marks, which are needed to store these locks
  */
 @Injectable()
-export class LockedStore {
+export class LockedStore implements OnApplicationBootstrap {
   // Not `#private`, because tracing packages wrap providers in a Proxy, which does not forward private fields.
   private readonly locker: Locker;
   private readonly locks: MarkLocks;
@@ -36,6 +36,20 @@ export class LockedStore {
       useFactory: (storage: SourceRegistry, locks: LockService) => new LockedStore(storage, locks.on(store)),
       inject: [LocksStorage, LockService],
     };
+  }
+
+  /** Warns if the backend cannot store these locks, for example because its marks table is missing. */
+  async onApplicationBootstrap(): Promise<void> {
+    try {
+      await this.locks.check();
+    } catch (error) {
+      // LockModule has already warned if the backend is unavailable.
+      if (error instanceof LockBackendError && (error.transient || error.outcome === 'unknown')) return;
+      const problem = error instanceof Error ? error.message : String(error);
+      new Logger('nestjs-locked').warn(
+        `LockedStore cannot store locks in the backend '${this.locker.name}'. ${problem}`,
+      );
+    }
   }
 
   /** Acquires the lock for `ttl` ms if it is free. Does not wait, and is not reentrant. */

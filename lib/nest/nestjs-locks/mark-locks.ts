@@ -40,6 +40,11 @@ export class MarkLocks {
     private readonly namespace: string,
   ) {}
 
+  /** Reads a mark, to find out whether the backend can store these locks. */
+  async check(): Promise<void> {
+    await this.marks.read(toStoreKey(this.namespace, '@nestjs/locks:check'));
+  }
+
   /** Acquires the key for `ttl` ms if it is free. Not reentrant: it also fails for the current holder. */
   async acquire(key: string, owner: string, ttl: number): Promise<Acquired> {
     const ttlMs = parseDuration('ttl', ttl, { min: 1 });

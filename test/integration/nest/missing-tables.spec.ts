@@ -1,0 +1,145 @@
+import { jest } from '@jest/globals';
+import { Injectable, Logger, type Provider } from '@nestjs/common';
+import { DataSource, type DataSourceOptions } from 'typeorm';
+import { Locked } from 'nestjs-locked';
+import { LockedStore } from 'nestjs-locked/nestjs-locks';
+import { CreateLocks1767225600000, CreateLockTables1767225600003 } from 'nestjs-locked/typeorm';
+import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
+import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
+import { LocksModule } from '../../support/nestjs-locks/index.js';
+import { startSqlServer } from '../../support/servers/sql-server.js';
+import { boot } from './support.js';
+
+@Injectable()
+class Shop {
+  @Locked('sell', { transaction: true })
+  sell(): Promise<string> {
+    return Promise.resolve('sold');
+  }
+
+  @Locked('refund', { transaction: true })
+  refund(): Promise<void> {
+    return Promise.resolve();
+  }
+}
+
+@Injectable()
+class Reports {
+  @Locked('report')
+  build(): Promise<void> {
+    return Promise.resolve();
+  }
+}
+
+interface Database {
+  readonly options: DataSourceOptions;
+  readonly lockUrl: string;
+  stop(): Promise<void>;
+}
+
+async function startDatabase(engine: 'postgres' | 'mariadb' | 'sqlite'): Promise<Database> {
+  if (engine === 'sqlite') {
+    const file = await LockFile.create();
+    const options = { type: 'better-sqlite3', driver: sqliteDriver(), database: file.path } as const;
+    return { options, lockUrl: 'memory:', stop: () => file.remove() };
+  }
+  const server = await startSqlServer(engine);
+  return { options: { type: engine, url: server.adminUrl }, lockUrl: server.adminUrl, stop: () => server.stop() };
+}
+
+describe.each(['postgres', 'mariadb', 'sqlite'] as const)('%s: a database with only the lock table', (engine) => {
+  let database: Database;
+  let dataSource: DataSource;
+  let warnings: string[];
+
+  beforeAll(async () => {
+    database = await startDatabase(engine);
+  }, 120_000);
+
+  beforeEach(async () => {
+    dataSource = await new DataSource(database.options).initialize();
+    for (const table of ['nestjs_locked', 'nestjs_locked_marks', 'nestjs_locked_fences', 'migrations'])
+      await dataSource.query(`DROP TABLE IF EXISTS ${table}`);
+    await withMigrations([CreateLocks1767225600000], (source) => source.runMigrations());
+    warnings = [];
+    jest.spyOn(Logger.prototype, 'warn').mockImplementation((message: unknown) => void warnings.push(String(message)));
+  });
+
+  afterEach(async () => {
+    jest.restoreAllMocks();
+    await dataSource.destroy();
+  });
+
+  afterAll(() => database.stop());
+
+  async function withMigrations(migrations: (new () => object)[], work: (source: DataSource) => Promise<unknown>) {
+    const source = await new DataSource({ ...database.options, migrations }).initialize();
+    try {
+      await work(source);
+    } finally {
+      await source.destroy();
+    }
+  }
+
+  const start = (...providers: Provider[]) =>
+    boot(
+      {
+        imports: providers.includes(LockedStore) ? [LocksModule.forRoot()] : [],
+        providers: [{ provide: DataSource, useValue: dataSource }, ...providers],
+      },
+      { backend: database.lockUrl },
+    );
+
+  it('causes one warning at startup if methods use `transaction`', async () => {
+    await (await start(Shop)).close();
+    expect(warnings).toEqual([
+      expect.stringMatching(/Shop\.sell, Shop\.refund.*fence table `nestjs_locked_fences` does not exist.*migration/),
+    ]);
+  });
+
+  if (engine !== 'sqlite') {
+    it('causes a warning at startup if LockedStore is provided', async () => {
+      await (await start(LockedStore)).close();
+      expect(warnings).toEqual([
+        expect.stringMatching(/LockedStore.*`.*nestjs_locked_marks` does not exist.*migration/),
+      ]);
+    });
+  }
+
+  it('causes no warning if the application needs no other table', async () => {
+    await (await start(Reports)).close();
+    expect(warnings).toEqual([]);
+  });
+
+  it('is completed by CreateLockTables1767225600003, even from an onModuleInit hook', async () => {
+    const migrate = () => withMigrations([CreateLockTables1767225600003], (source) => source.runMigrations());
+    const app = await start(Shop, LockedStore, { provide: 'migrator', useValue: { onModuleInit: migrate } });
+    try {
+      expect(warnings).toEqual([]);
+      expect(await app.get(Shop).sell()).toBe('sold');
+      expect(await app.get(LockedStore).acquire('job', 'a', 1_000)).toMatchObject({ acquired: true });
+    } finally {
+      await app.close();
+    }
+  });
+
+  it('keeps its rows when that migration is reverted and run again', async () => {
+    await withMigrations([CreateLocks1767225600000, CreateLockTables1767225600003], async (source) => {
+      await source.runMigrations();
+      await source.query(`INSERT INTO nestjs_locked_fences VALUES ('order', 'redis', 7, 1)`);
+      await source.undoLastMigration();
+      expect(await source.runMigrations()).toHaveLength(1);
+    });
+    expect(await dataSource.query('SELECT backend FROM nestjs_locked_fences')).toEqual([{ backend: 'redis' }]);
+  });
+
+  it('gets all three tables under custom names from a subclass of that migration', async () => {
+    class CreateShopTables extends CreateLockTables1767225600003 {
+      protected override readonly table = 'shop_locks';
+      protected override readonly fenceTable = 'shop_fences';
+    }
+    await withMigrations([CreateShopTables], (source) => source.runMigrations());
+    for (const table of ['shop_locks', 'shop_locks_marks', 'shop_fences'])
+      expect(await dataSource.query(`SELECT * FROM ${table}`)).toEqual([]);
+  });
+});
