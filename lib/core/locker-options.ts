@@ -1,6 +1,7 @@
 import type { LockBackend } from './contract/backend.js';
 import { type Clock, systemClock } from './util/clock.js';
 import { DEFAULT_QUOTA, type Quota } from './lease/context.js';
+import { type ConfiguredDuration, parseDuration } from './contract/duration.js';
 import { LockOptionsError } from './contract/errors.js';
 import type { ConfiguredLockOptions } from './contract/options.js';
 
@@ -15,6 +16,11 @@ export interface LockerOptions extends ConfiguredLockOptions {
    * unless `NODE_ENV` is `production`.
    */
   readonly checkOrder?: boolean | undefined;
+  /**
+   * How long one request to the backend may take, including the time to connect, and how long a call retries while the
+   * backend is unavailable. From 500 ms to 5 minutes. It does not extend `wait` or `lease`. Default: 2 s.
+   */
+  readonly operationTimeout?: ConfiguredDuration | undefined;
   /** Replaces the system clock in tests. */
   readonly clock?: Clock | undefined;
 }
@@ -54,6 +60,14 @@ export function validateLockerOptions(backend: Partial<LockBackend> | undefined,
   if (typeof checkOrder !== 'boolean') throw new LockOptionsError('checkOrder', 'must be true or false.');
   if (typeof (clock as Clock | null)?.setTimer !== 'function')
     throw new LockOptionsError('clock', 'must be a Clock: an object with mono(), wall() and setTimer().');
+}
+
+const OPERATION_TIMEOUT_BOUNDS = { min: 500, max: 5 * 60_000 };
+
+/** Returns the `operationTimeout` option in whole ms, or `undefined` if it is not set. */
+export function parseOperationTimeout(value: unknown): number | undefined {
+  if (value === undefined) return undefined;
+  return Math.ceil(parseDuration('operationTimeout', value, OPERATION_TIMEOUT_BOUNDS));
 }
 
 /** Validates the `quota` option and fills in the default for each missing limit. */

@@ -1,6 +1,5 @@
 import type { TimerQueue } from '../util/timer-queue.js';
 import type { ClockTimer } from '../util/clock.js';
-import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import { isLockError, LockBackendError, type LockError } from '../contract/errors.js';
 
 /**
@@ -31,16 +30,16 @@ export class BackendCall<T> {
     );
   }
 
-  /** Fails the call if the backend has not replied within `OPERATION_TIMEOUT_MS` from now. */
-  startTimeout(clock: TimerQueue, onTimeout?: () => void): void {
+  /** Fails the call if the backend has not replied within `timeoutMs` from now. */
+  startTimeout(clock: TimerQueue, timeoutMs: number, onTimeout?: () => void): void {
     if (!this.#handlers) return;
     const failWithTimeout = (): void => {
       const { backend, operation, key } = this;
-      const message = `The lock backend did not respond to the ${operation} request within ${String(OPERATION_TIMEOUT_MS)} ms. Check that the backend is reachable.`;
+      const message = `The lock backend did not respond to the ${operation} request within ${String(timeoutMs)} ms. Check that the backend is reachable. If it is only slow, increase \`operationTimeout\`.`;
       onTimeout?.();
       this.#settle()?.reject(new LockBackendError(message, { key, backend, outcome: 'unknown' }));
     };
-    this.#timer = clock.at(clock.mono() + OPERATION_TIMEOUT_MS, failWithTimeout, { afterIo: true });
+    this.#timer = clock.at(clock.mono() + timeoutMs, failWithTimeout, { afterIo: true });
   }
 
   /** Cancels the timeout and returns the handlers, or `undefined` if the call has already settled. */

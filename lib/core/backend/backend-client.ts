@@ -7,6 +7,7 @@ import {
   type ReleaseRequest,
   type Wish,
 } from '../contract/backend.js';
+import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import type { TimerQueue } from '../util/timer-queue.js';
 import { BackgroundWork } from './background-work.js';
 import type { KeyQueueRequest } from './key-queue-request.js';
@@ -21,23 +22,28 @@ const CANCEL_RETRY_PERIOD_MS = 10_000;
  * Wraps a backend with timeouts, error handling and retries. All of core's requests to the backend go through this
  * class.
  *
- * - Drivers can hang, so a request fails after `OPERATION_TIMEOUT_MS`. A backend with `hasTimeouts` applies its own
+ * - Drivers can hang, so a request fails after `timeoutMs`. A backend with `hasTimeouts` applies its own
  *   timeouts to requests for a key. Waiting has no such limit, and HoldMonitor sets the timeout of periodic renewals.
  * - Driver errors become LockBackendError, except in `waitForRelease`, whose caller ignores the error and polls.
  * - A request that timed out may still be applied. If an acquire request is granted after its timeout, the grant is
  *   released.
  * - Failed releases and cancellations are retried in the background, so that the key is not blocked until the lease
  *   expires.
- * - `close` waits up to 2 s for the background work. After that, no request reaches the backend.
+ * - `close` waits up to `timeoutMs` for the background work. After that, no request reaches the backend.
  */
 export class BackendClient {
   readonly background: BackgroundWork;
+  /** The timeout of one request, in ms. Lease deadlines never depend on it. */
+  readonly timeoutMs: number;
   #closed = false;
 
   constructor(
     readonly backend: LockBackend,
     private readonly clock: TimerQueue,
+    operationTimeoutMs?: number,
   ) {
+    this.timeoutMs = operationTimeoutMs ?? OPERATION_TIMEOUT_MS;
+    if (operationTimeoutMs !== undefined) backend.setOperationTimeout?.(operationTimeoutMs);
     this.background = new BackgroundWork(clock);
   }
 
@@ -51,7 +57,7 @@ export class BackendClient {
     const call = new BackendCall(this.backend.name, 'acquire', key, reply, handlers);
     if (this.backend.hasTimeouts) return;
     const startTimeout = (): void => {
-      call.startTimeout(this.clock, () => {
+      call.startTimeout(this.clock, this.timeoutMs, () => {
         const undo = async (lateReply: Hold | Busy): Promise<void> => {
           if (!isBusy(lateReply)) await this.release(key, lateReply, { used: 0 });
           else if (request.joinsQueue) await this.cancelQueueEntry(key, request.owner);
@@ -117,7 +123,10 @@ export class BackendClient {
   ): Promise<number | false> {
     const attempt = (renewal = this.renew(key, hold, leaseMs)): Promise<number | false> =>
       new Promise((resolve, reject) => {
-        new BackendCall(this.backend.name, 'renew', key, renewal, { resolve, reject }).startTimeout(this.clock);
+        new BackendCall(this.backend.name, 'renew', key, renewal, { resolve, reject }).startTimeout(
+          this.clock,
+          this.timeoutMs,
+        );
       });
     return attempt(inFlightRenewal).catch(() => attempt());
   }
@@ -153,10 +162,17 @@ export class BackendClient {
   }
 
   async close(): Promise<void> {
-    await this.background.close();
-    const closing = this.#call('close', undefined, async () => this.backend.close?.());
+    await this.background.close(this.timeoutMs);
+    const closing = this.#send(undefined, async () => this.backend.close?.());
     this.#closed = true;
-    await closing;
+    // Closing can take several steps, which backends fit into the default timeout.
+    const timeoutMs = Math.max(this.timeoutMs, OPERATION_TIMEOUT_MS);
+    await new Promise((resolve, reject) => {
+      new BackendCall(this.backend.name, 'close', undefined, closing, { resolve, reject }).startTimeout(
+        this.clock,
+        timeoutMs,
+      );
+    });
   }
 
   /**
@@ -209,6 +225,6 @@ export class BackendClient {
   #forwardReply<T>(operation: string, key: string | undefined, reply: Promise<T>, handlers: CallHandlers<T>): void {
     const call = new BackendCall(this.backend.name, operation, key, reply, handlers);
     // The backend's own timeouts cover only requests for a key.
-    if (key === undefined || !this.backend.hasTimeouts) call.startTimeout(this.clock);
+    if (key === undefined || !this.backend.hasTimeouts) call.startTimeout(this.clock, this.timeoutMs);
   }
 }

@@ -1,5 +1,4 @@
 import { setMaxListeners } from 'node:events';
-import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import { isLockError, type LockError } from '../contract/errors.js';
 import type { Clock } from '../util/clock.js';
 import { exponentialDelay, sleep } from '../util/retry.js';
@@ -67,11 +66,11 @@ export class BackgroundWork {
     return sleep(ms, { signal: this.#closing.signal, keepAlive, clock: this.clock });
   }
 
-  /** Ends all delays, and waits up to 2 s for the tracked work. */
-  async close(): Promise<void> {
+  /** Ends all delays, and waits up to `timeoutMs` for the tracked work. */
+  async close(timeoutMs: number): Promise<void> {
     this.#closing.abort();
     const settled = new AbortController();
     void Promise.allSettled(this.#pending).then(() => settled.abort());
-    await sleep(OPERATION_TIMEOUT_MS, { signal: settled.signal, keepAlive: true, clock: this.clock });
+    await sleep(timeoutMs, { signal: settled.signal, keepAlive: true, clock: this.clock });
   }
 }

@@ -8,7 +8,7 @@ export const MIN_LEASE_MS = 150;
 /** The longest allowed lease, in ms. */
 export const MAX_LEASE_MS = 24 * 60 * 60 * 1000;
 
-/** The timeout of one backend call, in ms. */
+/** The default timeout of one backend call, in ms. The `operationTimeout` option replaces it. */
 export const OPERATION_TIMEOUT_MS = 2_000;
 
 /** The allowance for clock drift between the holder and the backend during one lease, in ms. */
@@ -36,7 +36,10 @@ export function renewEveryMs(leaseMs: number, random: () => number = Math.random
   return (leaseMs / 3) * (0.9 + 0.2 * random());
 }
 
-/** The timeout of one renewal. It leaves room for two more attempts between the first failure and the deadline. */
+/**
+ * The time after which an unanswered renewal is sent again. It leaves room for two more attempts between the first
+ * failure and the deadline. It does not follow `operationTimeout`, because a later reply still extends the lease.
+ */
 export function renewTimeoutMs(leaseMs: number): number {
   return Math.min(leaseMs / 6, OPERATION_TIMEOUT_MS);
 }

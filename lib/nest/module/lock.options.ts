@@ -16,6 +16,8 @@ export interface StoreOptions extends ConfiguredLockOptions {
   readonly quota?: Partial<Quota> | undefined;
   /** Overrides the module's `checkOrder` for this backend. */
   readonly checkOrder?: boolean | undefined;
+  /** Overrides the module's `operationTimeout` for this backend. */
+  readonly operationTimeout?: ConfiguredDuration | undefined;
 }
 
 /** Timeouts for a graceful shutdown. */
@@ -39,6 +41,11 @@ export interface LockModuleOptions extends ConfiguredLockOptions {
    * unless `NODE_ENV` is `production`.
    */
   readonly checkOrder?: boolean | undefined;
+  /**
+   * How long one request to a backend may take, including the time to connect, and how long a call retries while the
+   * backend is unavailable. From 500 ms to 5 minutes. It does not extend `wait` or `lease`. Default: 2 s.
+   */
+  readonly operationTimeout?: ConfiguredDuration | undefined;
   readonly shutdown?: ShutdownOptions | undefined;
 }
 
