@@ -35,7 +35,7 @@ const RULES: DiagnosisRules = [
     'PROTOCOL_SEQUENCE_TIMEOUT',
     'connection',
     'unknown',
-    'The database did not reply in time. Check its load and the network.',
+    'The database did not reply in time. Check its load and the network, or increase `operationTimeout`.',
   ],
   [
     'ER_CON_COUNT_ERROR ER_TOO_MANY_USER_CONNECTIONS ER_USER_LIMIT_REACHED',

@@ -6,7 +6,7 @@ const CONFLICT =
 const CONNECTION_LOST = 'The connection to PostgreSQL was lost. Check the server and the network.';
 const NOT_ACCEPTING =
   'PostgreSQL is not accepting connections. It may be starting or stopping, or have reached its connection limit.';
-const TIMED_OUT = 'PostgreSQL did not reply in time. Check its load and the network.';
+const TIMED_OUT = 'PostgreSQL did not reply in time. Check its load and the network, or increase `operationTimeout`.';
 
 /** By SQLSTATE or SQLSTATE class. The errors of pg itself have no code, and are matched by message. */
 const RULES: DiagnosisRules = [

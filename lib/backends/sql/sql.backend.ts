@@ -45,6 +45,10 @@ export class SqlBackend implements LockBackend {
    */
   readonly keepsPlaces = (leaseMs: number): boolean => this.#hasQueue && leaseMs > PROVISIONAL_GRANT_MS;
 
+  setOperationTimeout(timeoutMs: number): void {
+    this.#connection.timeoutMs = timeoutMs;
+  }
+
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {
     const { key, owner, turns, leaseMs } = request;
     // A wrapper around this backend may copy only the fields of an older release.
@@ -54,7 +58,8 @@ export class SqlBackend implements LockBackend {
     if (this.#fairnessDelay.has(key)) {
       await this.#fairnessDelay.wait(key, () => run((table) => table.readStatus(key)), request.signal);
     }
-    if (request.mode === 'shared') return await acquireShared(request, run, this.#sharedUpdater, this.#fairnessDelay);
+    if (request.mode === 'shared')
+      return await acquireShared(request, run, this.#sharedUpdater, this.#fairnessDelay, this.#connection.timeoutMs);
     const result = await run((table) => table.acquire(key, owner, turns, leaseMs, joinsQueue));
     if (!isGrant(result)) return { busy: true, remainingMs: Math.max(result?.remainingMs ?? 0, 0) };
     // Use the remaining time if it is shorter than the requested lease: a retry may find a lease that started earlier.

@@ -5,15 +5,22 @@ import { backOff } from '../../sql-common/back-off.js';
 import { PurgeScheduler } from './purge-scheduler.js';
 import type { Dialect, LockTable, RunOperation, Operation } from './table/lock-table.js';
 
-/** Shorter than the caller's timeout, after which the caller must treat the outcome as unknown. */
-const TIMEOUT_MS = 0.9 * OPERATION_TIMEOUT_MS;
+/** Retries end before the caller's timeout, after which the caller must treat the outcome as unknown. */
+const RETRY_TIMEOUT_SHARE = 0.9;
 
 /** Opens the lock table on first use, retries transient failures, and purges old rows while the table is open. */
 export class SqlConnection {
-  readonly #purgeSchedulers = [
-    new PurgeScheduler((after) => this.run((table) => table.purge(after))),
-    new PurgeScheduler((after) => this.run((table) => table.marks.purge(after))),
-  ];
+  /** The operation timeout, in ms. The driver's timeouts are derived from it when the table is opened. */
+  timeoutMs = OPERATION_TIMEOUT_MS;
+  #lastKey: string | undefined;
+  readonly #lockPurge = new PurgeScheduler(
+    (after) => this.run((table) => table.purge(after)),
+    () => this.#lastKey,
+  );
+  readonly #markPurge = new PurgeScheduler(
+    (after) => this.run((table) => table.marks.purge(after)),
+    () => this.#lastKey,
+  );
   // A `#` field, so that logging a backend does not print its credentials.
   readonly #dialect: Dialect;
   #opening: Promise<LockTable> | undefined;
@@ -46,10 +53,11 @@ export class SqlConnection {
   async run<T>(
     operation: Operation<T>,
     key?: string,
-    timeoutMs = TIMEOUT_MS,
+    timeoutMs = this.#retryTimeoutMs,
     generation = this.#generation,
   ): Promise<T> {
     const deadline = systemClock.mono() + timeoutMs;
+    this.#lastKey = key ?? this.#lastKey;
     let table = this.#table;
     let mayBeDone = false;
     for (let attempt = 1; ; attempt++) {
@@ -86,9 +94,16 @@ export class SqlConnection {
     if (table === undefined) return;
     if (this.#table === table) {
       this.#table = undefined;
-      for (const scheduler of this.#purgeSchedulers) scheduler.stop();
+      await Promise.all([
+        this.#lockPurge.finish((after) => table.purge(after)),
+        this.#markPurge.finish((after) => table.marks.purge(after)),
+      ]);
     }
     await table.close();
+  }
+
+  get #retryTimeoutMs(): number {
+    return Math.round(RETRY_TIMEOUT_SHARE * this.timeoutMs);
   }
 
   #assertOpen(generation: number, mayBeDone: boolean, key: string | undefined): void {
@@ -109,10 +124,11 @@ export class SqlConnection {
 
   async #open(): Promise<LockTable> {
     const generation = this.#generation;
-    const table = await this.#withTimeout(this.#dialect.open());
+    const table = await this.#withTimeout(this.#dialect.open(this.timeoutMs));
     if (generation !== this.#generation) return table;
     this.#table = table;
-    for (const scheduler of this.#purgeSchedulers) scheduler.start();
+    this.#lockPurge.start();
+    this.#markPurge.start();
     return table;
   }
 
@@ -123,10 +139,10 @@ export class SqlConnection {
   #withTimeout(opening: Promise<LockTable>): Promise<LockTable> {
     return new Promise((resolve, reject) => {
       const timer = systemClock.setTimer(() => {
-        const message = `Connecting to the lock database timed out after ${String(TIMEOUT_MS)} ms. Check that the database is reachable.`;
+        const message = `Connecting to the lock database timed out after ${String(this.#retryTimeoutMs)} ms. Check that the database is reachable. If it is only slow, increase \`operationTimeout\`.`;
         reject(new LockBackendError(message, { outcome: 'not-applied', transient: true, backend: this.#dialect.name }));
         opening.then((late) => late.close()).catch(() => undefined);
-      }, TIMEOUT_MS);
+      }, this.#retryTimeoutMs);
       opening.then(resolve, reject).finally(() => {
         timer.cancel();
       });

@@ -5,7 +5,14 @@ import type { Dialect, LockTable } from '../table/lock-table.js';
 import { markTableName } from '../marks/mark-table.name.js';
 import { markStatements, buildMarkTableDdl } from '../marks/mark.statements.js';
 import { MarkTable } from '../marks/mark.table.js';
-import { DRIVER_TIMEOUT_MS, closeOnError, prepareTable, type RunSql, type ServerSettings } from '../pool/server.js';
+import {
+  closeOnError,
+  getDriverTimeoutMs,
+  KEEP_ALIVE_MS,
+  prepareTable,
+  type RunSql,
+  type ServerSettings,
+} from '../pool/server.js';
 import { MariadbBatches } from './mariadb.batches.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 import { type Mysql2Pool, MysqlPool } from './mysql.pool.js';
@@ -37,12 +44,14 @@ export class MysqlDialect implements Dialect {
     this.#markTable = quoteIdentifier('mysql', markTableName(settings.table));
   }
 
-  async open(): Promise<LockTable> {
+  async open(operationTimeoutMs?: number): Promise<LockTable> {
+    const timeoutMs = getDriverTimeoutMs(operationTimeoutMs);
     const { poolSize } = this.settings;
     const driverPool = await this.settings.openPool({
       connectionLimit: poolSize,
-      connectTimeout: DRIVER_TIMEOUT_MS,
+      connectTimeout: timeoutMs,
       enableKeepAlive: true,
+      keepAliveInitialDelay: KEEP_ALIVE_MS,
       // The table stores keys as bytes, so every process must use the same encoding.
       charset: 'utf8mb4',
       // Tokens can exceed `Number.MAX_SAFE_INTEGER`.
@@ -51,11 +60,12 @@ export class MysqlDialect implements Dialect {
       // Override any custom result format in the application's connection options.
       typeCast: true,
       nestTables: false,
+      rowsAsArray: false,
     });
-    const pool = new MysqlPool(driverPool);
+    const pool = new MysqlPool(driverPool, timeoutMs);
     const checked = this.#checkServer(pool).then((version) => supportsBatches(pool, version));
     const hasBatches = await closeOnError(checked, () => pool.close());
-    const scheduler = new ConnectionScheduler(poolSize, DRIVER_TIMEOUT_MS);
+    const scheduler = new ConnectionScheduler(poolSize, timeoutMs);
     const batches = hasBatches ? new MariadbBatches(pool, scheduler, this.#table) : undefined;
     const runner = new MysqlRunner(pool, scheduler);
     return new MysqlTable(

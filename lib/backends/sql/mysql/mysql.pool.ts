@@ -1,6 +1,6 @@
 import { systemClock } from '../../../core/util/clock.js';
 import type { SentAt } from '../table/lock-table.js';
-import { DRIVER_TIMEOUT_MS } from '../pool/server.js';
+import { ConnectionMonitor } from '../pool/connection-monitor.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 
 /** How long `close` waits for a graceful disconnect before it destroys the sockets. */
@@ -34,8 +34,15 @@ interface DriverConnection {
  */
 export class MysqlPool {
   readonly #connections = new Set<DriverConnection>();
+  readonly #monitor: ConnectionMonitor;
 
-  constructor(private readonly pool: Mysql2Pool) {}
+  /** @param timeoutMs the timeout of a statement, including the time to connect */
+  constructor(
+    private readonly pool: Mysql2Pool,
+    timeoutMs: number,
+  ) {
+    this.#monitor = new ConnectionMonitor(timeoutMs);
+  }
 
   /**
    * Runs a prepared statement. Values are never interpolated into the SQL, because escaping depends on the session's
@@ -48,28 +55,36 @@ export class MysqlPool {
     return new Promise((resolve, reject) => {
       let connection: DriverConnection | undefined;
       let isTimedOut = false;
-      const timer = systemClock.setTimer(() => {
+      let { timeoutMs } = this.#monitor;
+      const onTimeout = (): void => {
         isTimedOut = true;
         if (connection) this.#destroy(connection);
         reject(
-          Object.assign(new Error(`The statement timed out after ${String(DRIVER_TIMEOUT_MS)} ms.`), {
+          Object.assign(new Error(`The statement timed out after ${String(timeoutMs)} ms.`), {
             code: 'PROTOCOL_SEQUENCE_TIMEOUT',
           }),
         );
-      }, DRIVER_TIMEOUT_MS);
-      this.pool.getConnection((connectError, acquired) => {
+      };
+      let timer = systemClock.setTimer(onTimeout, timeoutMs);
+      this.#getConnection((connectError, acquired) => {
         if (connectError) {
           timer.cancel();
           reject(connectError);
           return;
         }
         if (isTimedOut) {
-          acquired.release();
+          this.#release(acquired);
           return;
         }
         connection = acquired;
         this.#track(acquired);
         const sent = systemClock.mono();
+        const statementTimeoutMs = this.#monitor.begin(acquired, sent);
+        if (statementTimeoutMs < timeoutMs) {
+          timeoutMs = statementTimeoutMs;
+          timer.cancel();
+          timer = systemClock.setTimer(onTimeout, timeoutMs);
+        }
         // mysql2 is faster without options, and only a statement that returns rows needs them.
         acquired.execute(RETURNS_ROWS.test(sql) ? { sql, rowsAsArray: true } : sql, values, (error, result) => {
           if (isTimedOut) return;
@@ -77,7 +92,7 @@ export class MysqlPool {
           // After a failover, this connection may point to a read-only replica. Only a new connection reaches the new
           // primary.
           if (error && diagnoseMysql(error).kind === 'connection') this.#destroy(acquired);
-          else acquired.release();
+          else this.#release(acquired);
           if (error) {
             reject(error);
             return;
@@ -103,6 +118,23 @@ export class MysqlPool {
     destroySockets();
   }
 
+  /** Gets a connection from the pool, and replaces suspect ones on the way. */
+  #getConnection(callback: Parameters<Mysql2Pool['getConnection']>[0]): void {
+    this.pool.getConnection((error, connection) => {
+      if (error || !this.#monitor.isSuspect(connection)) {
+        callback(error, connection);
+        return;
+      }
+      this.#destroy(connection);
+      this.#getConnection(callback);
+    });
+  }
+
+  #release(connection: DriverConnection): void {
+    this.#monitor.recordReply(connection);
+    connection.release();
+  }
+
   #track(connection: DriverConnection): void {
     if (this.#connections.has(connection)) return;
     for (const other of this.#connections) if (other.stream.destroyed) this.#connections.delete(other);
@@ -112,6 +144,7 @@ export class MysqlPool {
   }
 
   #destroy(connection: DriverConnection): void {
+    this.#monitor.recordFailure(connection);
     connection.destroy();
     connection.stream.destroy();
     this.#connections.delete(connection);

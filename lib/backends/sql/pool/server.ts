@@ -28,7 +28,15 @@ export interface ServerSettings<P> {
  * The driver's timeout for a statement or a connection attempt, after which it drops the connection. Shorter than the
  * caller's timeout.
  */
-export const DRIVER_TIMEOUT_MS = 0.85 * OPERATION_TIMEOUT_MS;
+export function getDriverTimeoutMs(operationTimeoutMs = OPERATION_TIMEOUT_MS): number {
+  return Math.round(0.85 * operationTimeoutMs);
+}
+
+/**
+ * How long a connection is silent before TCP sends a keep-alive probe. The operating system's default is 2 hours, but
+ * NAT gateways and load balancers forget an idle connection within minutes.
+ */
+export const KEEP_ALIVE_MS = 10_000;
 
 /** Runs one statement without parameters. */
 export type RunSql = (sql: string) => Promise<unknown>;

@@ -5,9 +5,16 @@ import type { Dialect, LockTable } from '../table/lock-table.js';
 import { markTableName } from '../marks/mark-table.name.js';
 import { markStatements, buildMarkTableDdl } from '../marks/mark.statements.js';
 import { MarkTable } from '../marks/mark.table.js';
-import { DRIVER_TIMEOUT_MS, closeOnError, prepareTable, type RunSql, type ServerSettings } from '../pool/server.js';
+import {
+  closeOnError,
+  getDriverTimeoutMs,
+  KEEP_ALIVE_MS,
+  prepareTable,
+  type RunSql,
+  type ServerSettings,
+} from '../pool/server.js';
 import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
-import { type PgClient, type PgPool, PreparedStatements, sendQuery } from './postgres.pool.js';
+import { type PgClient, type PgPool, PostgresPool, PreparedStatements, TYPE_PARSERS } from './postgres.pool.js';
 import { lockTableDdl, postgresMarkDialect, postgresStatements } from './postgres.statements.js';
 import { PostgresTable } from './postgres.table.js';
 import { WakeChannel } from './wake-channel.js';
@@ -15,6 +22,9 @@ import { WakeChannel } from './wake-channel.js';
 const MIN_VERSION = 13;
 
 const CREATE_TABLE_ERRORS = { forbidden: ['42501'], existing: ['23505', '42P07', '42710'] };
+
+const NO_NOTIFICATIONS_WARNING =
+  'PostgreSQL notifications do not arrive, probably because of a pooler in transaction mode such as PgBouncer, so waiters poll instead. Set `listen` to a URL that connects directly to the server, or set `listen: false` to silence this warning.';
 
 export interface PostgresSettings extends ServerSettings<PgPool> {
   readonly schema: string | undefined;
@@ -35,40 +45,50 @@ export class PostgresDialect implements Dialect {
     this.#markTable = quoteIdentifier('postgres', settings.schema, markTableName(settings.table));
   }
 
-  async open(): Promise<LockTable> {
-    const pool = await this.settings.openPool({
+  async open(operationTimeoutMs?: number): Promise<LockTable> {
+    const timeoutMs = getDriverTimeoutMs(operationTimeoutMs);
+    const driverPool = await this.settings.openPool({
+      ...getClientOptions(timeoutMs),
       max: this.settings.poolSize,
-      query_timeout: DRIVER_TIMEOUT_MS,
-      connectionTimeoutMillis: DRIVER_TIMEOUT_MS,
       // Idle connections must not keep the process alive.
       allowExitOnIdle: true,
-      keepAlive: true,
+      // Each query sets the parsers too, but pg-native only uses these.
+      types: TYPE_PARSERS,
     });
+    const pool = new PostgresPool(driverPool, timeoutMs);
     const checked = this.#checkServer(pool).then(() => this.#checkNotify(pool));
-    return this.#createLockTable(pool, await closeOnError(checked, () => pool.end()));
+    return this.#createLockTable(pool, await closeOnError(checked, () => driverPool.end()));
   }
 
-  #createLockTable(pool: PgPool, canNotify: boolean): LockTable {
+  #createLockTable(pool: PostgresPool, canNotify: boolean): LockTable {
     const { table, poolSize, listen } = this.settings;
-    const scheduler = new ConnectionScheduler(poolSize, DRIVER_TIMEOUT_MS);
+    const scheduler = new ConnectionScheduler(poolSize, pool.timeoutMs);
     const sql = postgresStatements(this.#table, canNotify);
     const prepared = new PreparedStatements(pool);
     const wakeChannel = new WakeChannel({
       channel: table,
       createClient: listen === false || !canNotify ? undefined : () => this.#createListenClient(pool),
       onConnectError: this.#createListenErrorHandler(),
+      onGiveUp: () => this.settings.onWarning(NO_NOTIFICATIONS_WARNING),
       notify: (payload) => scheduler.run('acquirer', () => prepared.run(sql.notify, { channel: table, payload })),
     });
-    return new PostgresTable(pool, sql, prepared, scheduler, wakeChannel, this.#createMarkTable(pool, scheduler));
+    return new PostgresTable(
+      pool.driverPool,
+      sql,
+      prepared,
+      scheduler,
+      wakeChannel,
+      this.#createMarkTable(pool, scheduler),
+    );
   }
 
-  #createMarkTable(pool: PgPool, scheduler: ConnectionScheduler): MarkTable {
+  #createMarkTable(pool: PostgresPool, scheduler: ConnectionScheduler): MarkTable {
     const table = this.#markTable;
     const prepared = new PreparedStatements(pool);
     return new MarkTable(markStatements(table, postgresMarkDialect), {
       prepare: () =>
         this.#prepareTable(
-          (text) => sendQuery(pool, { text }),
+          (text) => pool.query({ text }),
           table,
           'mark',
           buildMarkTableDdl(table, postgresMarkDialect),
@@ -82,7 +102,7 @@ export class PostgresDialect implements Dialect {
    * Creates an unconnected client for LISTEN. A `listen` URL inherits TLS, the user and that user's password from the
    * pool.
    */
-  #createListenClient(pool: PgPool): PgClient {
+  #createListenClient({ driverPool: pool, timeoutMs }: PostgresPool): PgClient {
     const { listen } = this.settings;
     // An unconnected client shows how pg has resolved the options, the URL and the environment.
     const poolClient = new pool.Client(pool.options);
@@ -90,8 +110,7 @@ export class PostgresDialect implements Dialect {
     const { user, password, ssl } = poolClient;
     const url = new URL(listen);
     if (url.username === '' && user !== undefined) url.username = encodeURIComponent(user);
-    const timeouts = { connectionTimeoutMillis: DRIVER_TIMEOUT_MS, query_timeout: DRIVER_TIMEOUT_MS };
-    const client = new pool.Client({ ssl, ...timeouts, connectionString: url.href });
+    const client = new pool.Client({ ssl, ...getClientOptions(timeoutMs), connectionString: url.href });
     // The password may be a function, which a URL cannot carry.
     if (url.password === '' && client.user === user) client.password = password;
     return client;
@@ -113,10 +132,10 @@ export class PostgresDialect implements Dialect {
    * Checks whether `pg_notify` works, because otherwise every release that calls it would fail. PostgreSQL-compatible
    * servers may lack the function, and a role may lack the privilege to execute it.
    */
-  async #checkNotify(pool: PgPool): Promise<boolean> {
+  async #checkNotify(pool: PostgresPool): Promise<boolean> {
     const { table, listen, onWarning } = this.settings;
     try {
-      await sendQuery(pool, { text: 'SELECT pg_notify($1, $2)', values: [table, ''] });
+      await pool.query({ text: 'SELECT pg_notify($1, $2)', values: [table, ''] });
       return true;
     } catch (error) {
       if (diagnosePostgres(error).kind !== 'permanent') throw error;
@@ -137,8 +156,8 @@ export class PostgresDialect implements Dialect {
   /**
    * Prepares the lock table and checks the server's configuration, so that a problem is reported before the first lock.
    */
-  async #checkServer(pool: PgPool): Promise<void> {
-    const run = (text: string) => sendQuery(pool, { text });
+  async #checkServer(pool: PostgresPool): Promise<void> {
+    const run = (text: string) => pool.query({ text });
     await this.#prepareTable(run, this.#table, 'owner', lockTableDdl(this.#table));
     const { rows } = await run(
       `SELECT current_setting('server_version_num')::int / 10000, getdatabaseencoding(), current_setting('synchronous_commit')`,
@@ -162,4 +181,14 @@ export class PostgresDialect implements Dialect {
       );
     }
   }
+}
+
+/** The options of every connection, including the one for LISTEN. */
+function getClientOptions(timeoutMs: number) {
+  return {
+    query_timeout: timeoutMs,
+    connectionTimeoutMillis: timeoutMs,
+    keepAlive: true,
+    keepAliveInitialDelayMillis: KEEP_ALIVE_MS,
+  };
 }

@@ -1,5 +1,7 @@
 import { hash } from 'node:crypto';
 import { systemClock } from '../../../core/util/clock.js';
+import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
+import { ConnectionMonitor } from '../pool/connection-monitor.js';
 import type { SentAt } from '../table/lock-table.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
 
@@ -14,6 +16,10 @@ export interface PgPool {
 }
 
 interface PooledClient {
+  /** Whether results are requested in binary format. */
+  binary?: boolean;
+  /** The client of pg-native has no such property. */
+  readonly connection?: { readonly stream: { destroy(): void } };
   query(query: PgQuery): Promise<PgResult>;
   on(event: 'error', listener: () => void): unknown;
   off(event: 'error', listener: () => void): unknown;
@@ -40,6 +46,8 @@ export interface PgQuery {
   readonly text: string;
   readonly values?: readonly unknown[] | undefined;
   readonly rowMode?: 'array';
+  readonly types?: typeof TYPE_PARSERS;
+  readonly query_timeout?: number;
 }
 
 export interface PgResult {
@@ -52,6 +60,16 @@ export interface TimedResult<Row> {
   readonly rowCount: number | null;
   readonly sent: SentAt;
 }
+
+const BOOLEAN_OID = 16;
+const parseBoolean = (text: string): boolean => text === 't';
+const keepText = (text: string): string => text;
+
+/**
+ * Converts booleans and leaves all other values as text. It replaces the parsers of pg, which an application can change
+ * for the whole process with `pg.types.setTypeParser`.
+ */
+export const TYPE_PARSERS = { getTypeParser: (oid: number) => (oid === BOOLEAN_OID ? parseBoolean : keepText) };
 
 /**
  * SQLSTATEs that mean that named prepared statements are unreliable. Behind a pooler, the server connection may not
@@ -68,7 +86,7 @@ export class PreparedStatements {
   readonly #names = new Map<Statement, string>();
   #usesNamedStatements = true;
 
-  constructor(private readonly pool: PgPool) {}
+  constructor(private readonly pool: PostgresPool) {}
 
   async run<P extends string, C extends string>(
     statement: Statement<P, C>,
@@ -76,7 +94,7 @@ export class PreparedStatements {
   ): Promise<TimedResult<Columns<C>>> {
     const name = this.#usesNamedStatements ? this.#getName(statement) : undefined;
     try {
-      const { rows, rowCount, sent } = await sendQuery(this.pool, {
+      const { rows, rowCount, sent } = await this.pool.query({
         name,
         text: statement.text,
         values: statement.bind(params),
@@ -98,32 +116,56 @@ export class PreparedStatements {
   }
 }
 
-/**
- * Runs a query like `pool.query`, but also returns the time at which it got a connection. Rows are returned as arrays.
- */
-export async function sendQuery(
-  pool: PgPool,
-  query: Omit<PgQuery, 'rowMode'>,
-): Promise<TimedResult<readonly unknown[]>> {
-  const client = await checkOutClient(pool);
-  const sent = systemClock.mono();
-  let failure: unknown;
-  try {
-    // Object spread is avoided here, because it is slow in Node 20.
-    const { rows, rowCount } = await client.query({
-      name: query.name,
-      text: query.text,
-      values: query.values,
-      rowMode: 'array',
-    });
-    return { rows, rowCount, sent };
-  } catch (error) {
-    failure = error;
-    throw error;
-  } finally {
-    client.off('error', ignoreError);
-    client.release(failure);
+/** Wraps a pg pool. It runs statements with a timeout, and replaces connections that may have been dropped. */
+export class PostgresPool {
+  readonly #monitor: ConnectionMonitor;
+
+  /** @param timeoutMs the timeout of a statement */
+  constructor(
+    readonly driverPool: PgPool,
+    readonly timeoutMs: number,
+  ) {
+    this.#monitor = new ConnectionMonitor(timeoutMs);
   }
+
+  /** Like `query` of pg, but also returns the time at which it got a connection. Rows are returned as arrays. */
+  async query(query: Pick<PgQuery, 'name' | 'text' | 'values'>): Promise<TimedResult<readonly unknown[]>> {
+    let client = await checkOutClient(this.driverPool);
+    while (this.#monitor.isSuspect(client)) {
+      discard(client);
+      client = await checkOutClient(this.driverPool);
+    }
+    const sent = systemClock.mono();
+    // No connection option or query option can override `pg.defaults.binary`.
+    client.binary = false;
+    let failure: unknown;
+    try {
+      // Object spread is avoided here, because it is slow in Node 20.
+      const { rows, rowCount } = await client.query({
+        name: query.name,
+        text: query.text,
+        values: query.values,
+        rowMode: 'array',
+        types: TYPE_PARSERS,
+        query_timeout: this.#monitor.begin(client, sent),
+      });
+      return { rows, rowCount, sent };
+    } catch (error) {
+      failure = error;
+      throw error;
+    } finally {
+      if (failure !== undefined && diagnosePostgres(failure).kind === 'connection') this.#monitor.recordFailure(client);
+      else this.#monitor.recordReply(client);
+      client.off('error', ignoreError);
+      client.release(failure);
+    }
+  }
+}
+
+/** Removes a client from its pool. Its socket is destroyed, because a dropped connection would never finish closing. */
+function discard(client: PooledClient): void {
+  client.release(true);
+  client.connection?.stream.destroy();
 }
 
 /**

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
 import { exponentialDelay, jittered } from '../../../core/util/retry.js';
+import { startWatchdog } from '../../../core/util/watchdog.js';
 import type { Listener } from '../table/lock-table.js';
 import { WakeRegistry } from '../waiting/wake-registry.js';
 import type { PgClient } from './postgres.pool.js';
@@ -9,7 +10,10 @@ import type { PgClient } from './postgres.pool.js';
 const LINGER_MS = 10_000;
 /** How often a probe is sent. It detects a silently dropped connection, and a pooler that discards notifications. */
 const PROBE_INTERVAL_MS = 10_000;
+/** How long a probe may take to arrive after the server has accepted it. */
 const PROBE_TIMEOUT_MS = 1_000;
+/** The channel gives up after this many consecutive connections that respond, but receive no probe. */
+const MAX_SILENT_CONNECTIONS = 3;
 const INITIAL_RETRY_MS = 250;
 const MAX_RETRY_MS = 10_000;
 
@@ -19,6 +23,8 @@ export interface WakeChannelSettings {
   readonly createClient: (() => PgClient) | undefined;
   /** Called if connecting or LISTEN fails. */
   readonly onConnectError?: ((error: unknown) => void) | undefined;
+  /** Called once, if the channel stops trying because notifications never arrive. */
+  readonly onGiveUp?: (() => void) | undefined;
   /** Sends a notification on the channel, over another connection. */
   readonly notify: (payload: string) => Promise<unknown>;
 }
@@ -29,6 +35,9 @@ export interface WakeChannelSettings {
  * All waiters share one connection, which is opened for the first waiter and closed some time after the last waiter
  * leaves. The channel reports `isListening` only after it has received a probe, which is a notification that it sends
  * to itself. Until then, and after any failure, waiters poll while the channel reconnects with backoff.
+ *
+ * A pooler in transaction mode accepts LISTEN, but runs it on a server connection that it then lends to other clients.
+ * Every attempt could leave a subscription there, so the channel gives up after a few attempts.
  */
 export class WakeChannel {
   readonly channel: string;
@@ -40,6 +49,7 @@ export class WakeChannel {
   /** The earliest time for the next connection attempt, in monotonic ms. */
   #retryAt = -Infinity;
   #failures = 0;
+  #silentConnections = 0;
   #retryTimer: ClockTimer | undefined;
   #probeTimer: ClockTimer | undefined;
   #lingerTimer: ClockTimer | undefined;
@@ -79,7 +89,7 @@ export class WakeChannel {
   /** Called while there are waiters. Connects, schedules a reconnect, or sends a probe if one is due. */
   #ensureListening(): void {
     this.#lingerTimer?.cancel();
-    if (!this.settings.createClient) return;
+    if (!this.settings.createClient || this.#silentConnections >= MAX_SILENT_CONNECTIONS) return;
     const now = systemClock.mono();
     const isProbeDue = this.#isListening && now - this.#verifiedAt >= PROBE_INTERVAL_MS;
     if (this.#client) {
@@ -132,14 +142,15 @@ export class WakeChannel {
 
   async #verify(client: PgClient): Promise<void> {
     if (this.#probe || this.#client !== client) return;
-    const isReceived = await this.#sendProbe();
+    const outcome = await this.#sendProbe();
+    if (outcome === 'lost' && !this.#isListening && this.#client === client) await this.#unlisten(client);
     if (this.#client !== client) return;
     this.#probe = undefined;
-    if (!isReceived) {
+    if (outcome !== 'received') {
       this.#handleFailure(client);
       return;
     }
-    this.#failures = 0;
+    this.#failures = this.#silentConnections = 0;
     this.#verifiedAt = systemClock.mono();
     if (!this.#isListening) {
       this.#isListening = true;
@@ -152,25 +163,30 @@ export class WakeChannel {
     }, PROBE_INTERVAL_MS);
   }
 
-  /** Sends a probe, and resolves to whether it arrived before the timeout. */
-  #sendProbe(): Promise<boolean> {
+  /** Sends a probe. It is `lost` if the server accepted it, but it did not arrive before the timeout. */
+  #sendProbe(): Promise<'received' | 'lost' | 'unsent'> {
     const payload = randomUUID();
     return new Promise((resolve) => {
-      const settle = (isReceived: boolean): void => {
-        timer.cancel();
-        resolve(isReceived);
-      };
-      const timer = systemClock.setTimer(() => {
-        settle(false);
-      }, PROBE_TIMEOUT_MS);
-      const onReceived = (): void => {
-        settle(true);
-      };
-      this.#probe = { payload, onReceived };
-      this.settings.notify(payload).catch(() => {
-        settle(false);
-      });
+      this.#probe = { payload, onReceived: () => resolve('received') };
+      this.settings.notify(payload).then(
+        () => startWatchdog(PROBE_TIMEOUT_MS, () => resolve('lost')),
+        () => resolve('unsent'),
+      );
     });
+  }
+
+  /**
+   * Undoes LISTEN on a new connection that has not received its probe. PgBouncer prefers the server connection that was
+   * used last, so this often reaches the one that is listening.
+   */
+  async #unlisten(client: PgClient): Promise<void> {
+    try {
+      await client.query(`UNLISTEN "${this.channel}"`);
+    } catch {
+      // The connection is broken, which explains the lost probe. Another connection may work.
+      return;
+    }
+    if (++this.#silentConnections === MAX_SILENT_CONNECTIONS) this.settings.onGiveUp?.();
   }
 
   /**

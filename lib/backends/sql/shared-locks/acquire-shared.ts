@@ -17,7 +17,6 @@
 
 import type { AcquireRequest, Busy, Hold } from '../../../core/contract/backend.js';
 import { systemClock } from '../../../core/util/clock.js';
-import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { RowChangedError } from '../../../sql-common/diagnosis.js';
 import { isGrant, type RunOperation } from '../table/lock-table.js';
 import type { FairnessDelay } from '../waiting/fairness-delay.js';
@@ -25,21 +24,17 @@ import { type SharedGrant, SharedHold } from './shared.hold.js';
 import { RowChange, type RowDraft, type SharedRowUpdater } from './shared-row-updater.js';
 import { blockedForMs, encodeFirstHolder, remainingYieldMs } from './shared-holder-list.js';
 
-/**
- * A caller whose compare-and-swap keeps failing for this long gets a busy result instead of an error, and can try
- * again.
- */
-const CONFLICT_TIMEOUT_MS = OPERATION_TIMEOUT_MS / 2;
-
 /** Makes one attempt to acquire a read lock or a permit. */
 export async function acquireShared(
   request: AcquireRequest,
   run: RunOperation,
   updater: SharedRowUpdater,
   fairnessDelay: FairnessDelay,
+  operationTimeoutMs: number,
 ): Promise<Hold | Busy> {
   const { key, owner, turns, leaseMs, permits, mayWait, since } = request;
-  const deadline = systemClock.mono() + CONFLICT_TIMEOUT_MS;
+  // A caller whose compare-and-swap keeps failing until then gets a busy result instead of an error, and can try again.
+  const deadline = systemClock.mono() + operationTimeoutMs / 2;
   // A caller that will not wait does not yield a free key to the next writer.
   const yieldMs = (): number => (mayWait ? remainingYieldMs(since) : 0);
   const joinChange: RowChange<SharedGrant | Busy> = new RowChange('acquirer', (draft) =>

@@ -18,8 +18,8 @@
 export const ENTRY_END = '|';
 /**
  * How long a release reserves the key for the first waiter in the queue (a provisional grant). The waiter confirms the
- * grant with `acquire` before it starts work. This time is longer than the timeout of one statement, and limits how
- * long a dead waiter blocks the queue.
+ * grant with `acquire` before it starts work. This time is longer than the default timeout of one statement, and
+ * limits how long a dead waiter blocks the queue.
  */
 export const PROVISIONAL_GRANT_MS = 2_500;
 /**

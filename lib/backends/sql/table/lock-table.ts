@@ -22,8 +22,12 @@ export interface Dialect {
   readonly name: string;
   /** Whether the engine keeps a queue of waiters in the row (see `queue.ts`). */
   readonly hasQueue?: boolean;
-  /** Connects, and creates the lock table if the engine or its settings call for that. */
-  open(): Promise<LockTable>;
+  /**
+   * Connects, and creates the lock table if the engine or its settings call for that.
+   *
+   * @param timeoutMs the operation timeout, from which the driver's timeouts are derived
+   */
+  open(timeoutMs?: number): Promise<LockTable>;
   /** Classifies an error thrown by {@link open} or by a {@link LockTable} method. */
   diagnose(error: unknown): Diagnosis;
 }

@@ -1,0 +1,87 @@
+import { Socket } from 'node:net';
+import { jest } from '@jest/globals';
+import { typeorm } from '../../../lib/backends/typeorm/index.js';
+import { Locker, type LockerOptions } from '../../../lib/core/index.js';
+import { systemClock } from '../../../lib/core/util/clock.js';
+import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+
+const POOL_SIZE = 5;
+
+/** The proxy imitates a NAT that has forgotten its connections: it discards their traffic, but accepts new ones. */
+describe.each<Engine>(['postgres', 'mariadb'])('%s: connections that are dropped silently', (engine) => {
+  let fixture: SqlFixture;
+  const lockers: Locker[] = [];
+
+  beforeAll(async () => {
+    fixture = await SqlFixture.start(engine);
+  }, 120_000);
+
+  afterEach(async () => {
+    await Promise.all(lockers.splice(0).map((locker) => locker.close({ drain: 0 })));
+    jest.restoreAllMocks();
+  });
+
+  afterAll(() => fixture.stop());
+
+  async function openFullPool(options?: LockerOptions) {
+    const proxy = await fixture.proxy();
+    const locker = new Locker(typeorm({ url: proxy.url }), options);
+    lockers.push(locker);
+    await pollUntil('all connections are open', async () => {
+      await Promise.all(Array.from({ length: POOL_SIZE }, () => locker.jobStatus('job')));
+      return proxy.acceptedCount === POOL_SIZE;
+    });
+    return { proxy, locker };
+  }
+
+  it('sends keep-alive probes after 10 s of silence', async () => {
+    const setKeepAlive = jest.spyOn(Socket.prototype, 'setKeepAlive');
+    await openFullPool();
+    expect(setKeepAlive.mock.calls).toEqual(Array.from({ length: POOL_SIZE }, () => [true, 10_000]));
+  });
+
+  it('retries on a new connection, with half of the timeout left, if the pool was idle', async () => {
+    const { proxy, locker } = await openFullPool();
+    jest.spyOn(systemClock, 'mono').mockImplementation(() => performance.now() + 600_000);
+    proxy.freeze();
+    // The new connection is slow, so the call fails unless the dropped one is given up early.
+    const slowConnection = proxy.blackhole('both');
+    const call = locker.using('idle', { wait: 0 }, () => 'acquired');
+    const connected = pollUntil(
+      'a new connection opens',
+      () => Promise.resolve(proxy.acceptedCount > POOL_SIZE),
+      5_000,
+    );
+    void connected.then(() => setTimeout(() => slowConnection.remove(), 400)).catch(() => undefined);
+    expect(await call).toBe('acquired');
+  });
+
+  it('retries on a new connection if the pool was in use just before', async () => {
+    const { proxy, locker } = await openFullPool({ operationTimeout: '3s' });
+    proxy.freeze();
+    expect(await locker.using('busy', { wait: 0 }, () => 'acquired')).toBe('acquired');
+  });
+
+  it('keeps a lease, even if the operation timeout is longer than the lease', async () => {
+    const { proxy, locker } = await openFullPool({ operationTimeout: '1m' });
+    const lease = await locker.acquire('held', { lease: '6s' });
+    const getExpiry = async (): Promise<unknown> => (await fixture.row('held'))['expires_at'];
+    const firstExpiry = await getExpiry();
+    proxy.freeze();
+    await pollUntil(
+      'the lease is renewed or lost',
+      async () => lease.state === 'lost' || (await getExpiry()) !== firstExpiry,
+    );
+    lease.assertHeld();
+    proxy.cut();
+    await lease.release();
+  }, 30_000);
+
+  it('keeps its connections while the server replies', async () => {
+    const { proxy, locker } = await openFullPool();
+    jest.spyOn(systemClock, 'mono').mockImplementation(() => performance.now() + 600_000);
+    await Promise.all(['a', 'b', 'c', 'd'].map((key) => locker.using(key, () => undefined)));
+    expect([proxy.acceptedCount, proxy.closedCount]).toEqual([POOL_SIZE, 0]);
+  });
+});
