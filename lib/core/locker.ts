@@ -26,7 +26,7 @@ import type { HeldLease } from './lease/held-lease.js';
 import type { Lease } from './lease/lease.js';
 import { LeaseSet } from './lease/lease-set.js';
 import type { InternalLease } from './lease/internal-lease.js';
-import { validateLockerOptions, type LockerOptions, parseQuota } from './locker-options.js';
+import { validateLockerOptions, type LockerOptions, parseOperationTimeout, parseQuota } from './locker-options.js';
 import { KeyQueueRegistry } from './queue/key-queue-registry.js';
 import type { LeaderWork } from './recipes/leader-election.js';
 import type { Job } from './recipes/once/job.js';
@@ -71,13 +71,20 @@ export class Locker {
     options: LockerOptions = {},
   ) {
     validateLockerOptions(backend, options);
-    const { name = 'default', quota, clock: baseClock = systemClock, checkOrder, ...defaults } = options;
+    const {
+      name = 'default',
+      quota,
+      clock: baseClock = systemClock,
+      checkOrder,
+      operationTimeout,
+      ...defaults
+    } = options;
     const clock = new TimerQueue(baseClock);
     this.name = name;
     this.#defaults = prepare(defaults);
     this.#context = {
       backend,
-      client: new BackendClient(backend, clock),
+      client: new BackendClient(backend, clock, parseOperationTimeout(operationTimeout)),
       waitStrategy: createWaitStrategy(backend),
       clock,
       telemetry: new Telemetry(clock, { locker: this.id, name, backend: backend.name }),

@@ -72,6 +72,10 @@ export class RedisBackend implements LockBackend, WakeListener {
     );
   }
 
+  setOperationTimeout(timeoutMs: number): void {
+    this.#connections.timeoutMs = timeoutMs;
+  }
+
   acquire(request: AcquireRequest): Promise<Hold | Busy> {
     const names = this.#getKeyNames(request.key);
     const { leaseMs, turns } = request;
@@ -140,6 +144,7 @@ export class RedisBackend implements LockBackend, WakeListener {
       isCluster: this.#connections.isCluster,
       hasSeparateConnections: this.#settings.minReplicas > 0,
       gapMs: this.#settings.gapMs,
+      timeoutMs: this.#connections.timeoutMs,
       connectionError: () => this.#connections.connectionError,
       wakeAddress: () => this.#channel?.address ?? '',
       disconnectCount: () => this.#connections.disconnectCount,
@@ -159,7 +164,7 @@ export class RedisBackend implements LockBackend, WakeListener {
     /** Returns the number of subscribers, or 0 if it is unknown. */
     const countSubscribers = async (name: string): Promise<number> =>
       isCluster ? 0 : Number(await commands.call('publish', name, '').catch(() => 0));
-    return new WakeChannel(this.#connections.open(), this, countSubscribers);
+    return new WakeChannel(this.#connections.open(), this, countSubscribers, this.#connections.timeoutMs);
   }
 
   /** `ping()` runs these checks once, and again only if they failed. */

@@ -35,6 +35,7 @@ export class WakeChannel {
     private readonly listener: WakeListener,
     /** Returns the number of subscribers that PUBLISH reports. A cluster counts only the subscribers of one node. */
     private readonly countSubscribers: (channel: string) => Promise<number>,
+    private readonly timeoutMs = OPERATION_TIMEOUT_MS,
   ) {
     client.on('message', (channel: string, message: string) => {
       if (channel.startsWith(this.name)) this.#handleMessage(message);
@@ -72,7 +73,7 @@ export class WakeChannel {
   }
 
   async #subscribe(): Promise<void> {
-    const cancelTimeout = startWatchdog(OPERATION_TIMEOUT_MS, () => this.client.disconnect(true));
+    const cancelTimeout = startWatchdog(this.timeoutMs, () => this.client.disconnect(true));
     try {
       await this.client.subscribe(this.name, this.name + COUNTED_SUFFIX);
       // Check every time: after a failover this connection may be on a replica, whose subscribers the master does not

@@ -28,6 +28,10 @@ export class ZookeeperBackend implements LockBackend {
     this.marks = new ZookeeperMarks(this.#sessions, layout.pathOf);
   }
 
+  setOperationTimeout(timeoutMs: number): void {
+    this.#sessions.timeoutMs = timeoutMs;
+  }
+
   acquire(request: AcquireRequest): Promise<Hold | Busy> {
     const { key, owner } = request;
     const existing = this.#acquisitions.get(owner);

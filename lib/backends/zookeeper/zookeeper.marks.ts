@@ -1,4 +1,3 @@
-import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import type { MarkStore, ReadMark } from '../../core/contract/marks.js';
 import { systemClock } from '../../core/util/clock.js';
 import type { Connection } from './client/connection.js';
@@ -68,7 +67,7 @@ export class ZookeeperMarks implements MarkStore {
    */
   async #withRetry<T>(key: string, operation: (connection: Connection, node: MarkNode) => Promise<T>): Promise<T> {
     const node = getMarkNode(this.#pathOf(key));
-    const deadline = systemClock.mono() + OPERATION_TIMEOUT_MS;
+    const deadline = systemClock.mono() + this.#sessions.timeoutMs;
     let session = this.#sessions.current;
     let lostReplyError: KeeperError | undefined;
     for (;;) {

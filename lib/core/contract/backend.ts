@@ -37,9 +37,15 @@ export interface LockBackend {
   readonly maxTurns: number;
   /**
    * Whether the backend and its holds apply their own timeouts to all operations on a key. If not, the core times out
-   * each call 2 s after making it, even if the request is still queued behind others and has not been sent.
+   * each call `operationTimeout` (default: 2 s) after making it, even if the request is still queued behind others and
+   * has not been sent.
    */
   readonly hasTimeouts?: boolean;
+  /**
+   * Receives the `operationTimeout` option, in ms, when a Locker with that option is created. Implement it if the
+   * backend or its driver has timeouts of its own. A backend that wraps another backend must forward the call.
+   */
+  setOperationTimeout?(timeoutMs: number): void;
   /**
    * Whether the backend keeps working until its own `close()`, regardless of what else the application closes. If not,
    * `LockModule` releases all locks during its own step of the application shutdown, because the client may be closed

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { type Busy, type Hold, isBusy } from '../contract/backend.js';
 import type { LockerContext } from '../lease/context.js';
-import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import { LockBackendError } from '../contract/errors.js';
 import { type ConfirmedGrant, hasHalfLeft, isProvisional, getHoldLengthMs } from '../lease/grant.js';
 import { HoldMonitor, type ClockReading } from '../lease/hold-monitor.js';
@@ -44,7 +43,7 @@ interface Attempt extends ClockReading {
  *   remains. Otherwise it releases the grant and treats that as a transient error.
  * - Busy: waiters past their deadline are rejected. The next attempt follows a wake-up notification or the polling
  *   interval.
- * - Error: transient errors are retried for `OPERATION_TIMEOUT_MS`. After that, or after any other error, the loop
+ * - Error: transient errors are retried for `operationTimeout`. After that, or after any other error, the loop
  *   fails.
  *
  * Invariants:
@@ -179,7 +178,7 @@ export class AcquireLoop<Granted> {
   async #handleLateGrant(lateHold: Hold, { mono: triedAt, wasLate }: Attempt): Promise<void> {
     const error = await this.#releaseLateGrant(lateHold);
     const now = this.context.clock.mono();
-    const mayRetry = !wasLate && now - triedAt < OPERATION_TIMEOUT_MS / 2;
+    const mayRetry = !wasLate && now - triedAt < this.context.client.timeoutMs / 2;
     // The error is transient, so a caller that is willing to wait gets the normal retries.
     if (!mayRetry || !this.waiters.head?.triesOnce) throw error;
     this.attempt(now, true);
@@ -187,10 +186,10 @@ export class AcquireLoop<Granted> {
 
   /** Retries after a transient error within the retry period. Otherwise fails the loop. */
   #handleError(error: unknown, triedAt: number): void {
-    const { clock, waitStrategy } = this.context;
+    const { client, clock, waitStrategy } = this.context;
     this.#failingSince ??= waitStrategy.failingSince(triedAt, clock.mono());
     const mayRetry = error instanceof LockBackendError && error.transient;
-    if (mayRetry && clock.mono() - this.#failingSince < OPERATION_TIMEOUT_MS) this.#scheduleRetry(error, triedAt);
+    if (mayRetry && clock.mono() - this.#failingSince < client.timeoutMs) this.#scheduleRetry(error, triedAt);
     else this.#fail(error);
   }
 

@@ -95,5 +95,5 @@ export const MALFORMED: readonly string[] = [
   ],
   ...[`sqlite:./locks.db?key=${plain}`, `sqlite://alice:${plain}@host/locks.db`, `sqlite:%ZZ${plain}`],
   ...[`memory:?password=${plain}`, `mongodb://alice:${plain}@127.0.0.1/locked`, `alice:${plain}@127.0.0.1`],
-  ...[`://alice:${plain}@127.0.0.1`, ` redis://:${plain}@127.0.0.1`, plain],
+  ...[`://alice:${plain}@127.0.0.1`, `redis ://:${plain}@127.0.0.1`, plain],
 ];

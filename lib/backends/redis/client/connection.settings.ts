@@ -1,15 +1,11 @@
 import type { ClusterOptions, RedisOptions } from 'ioredis';
-import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { exponentialDelay } from '../../../core/util/retry.js';
 
 /**
  * ioredis options for the connections that the backend opens. While the server is unavailable, commands fail instead of
- * staying queued, because a lock that is granted long after the request is useless. The socket timeout closes an
- * unresponsive connection, which would otherwise go unnoticed.
+ * staying queued, because a lock that is granted long after the request is useless.
  */
 export const CONNECTION_SETTINGS: RedisOptions = {
-  connectTimeout: OPERATION_TIMEOUT_MS,
-  socketTimeout: OPERATION_TIMEOUT_MS,
   keepAlive: 10_000,
   maxRetriesPerRequest: 2,
   autoResubscribe: false,
@@ -22,8 +18,12 @@ export const CONNECTION_SETTINGS: RedisOptions = {
   sentinelRetryStrategy: (attempt) => (attempt < 3 ? reconnectDelayMs(attempt) : null),
 };
 
+/** The socket timeout closes an unresponsive connection, which would otherwise go unnoticed. */
+export function getTimeoutSettings(timeoutMs: number): RedisOptions {
+  return { connectTimeout: timeoutMs, socketTimeout: timeoutMs };
+}
+
 export const CLUSTER_SETTINGS: ClusterOptions = {
-  slotsRefreshTimeout: OPERATION_TIMEOUT_MS,
   retryDelayOnTryAgain: 50,
   retryDelayOnClusterDown: 50,
   retryDelayOnFailover: 50,

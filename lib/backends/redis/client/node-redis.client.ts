@@ -1,4 +1,3 @@
-import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { reconnectDelayMs } from './connection.settings.js';
 import type { RedisClient } from './redis.client.js';
 
@@ -59,9 +58,9 @@ export class NodeRedisClient implements RedisClient {
   }
 
   /** Creates another client for the same server. It connects immediately and reconnects automatically. */
-  duplicate(): NodeRedisClient {
+  duplicate(timeoutMs: number): NodeRedisClient {
     const { socket } = this.#client.options as { readonly socket?: object };
-    const reconnectOptions = { connectTimeout: OPERATION_TIMEOUT_MS, reconnectStrategy: reconnectDelayMs };
+    const reconnectOptions = { connectTimeout: timeoutMs, reconnectStrategy: reconnectDelayMs };
     const duplicate = new NodeRedisClient(this.#client.duplicate({ socket: { ...socket, ...reconnectOptions } }));
     duplicate.connect().catch(() => undefined);
     return duplicate;

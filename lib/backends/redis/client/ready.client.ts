@@ -1,9 +1,8 @@
-import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import type { RedisClient, ScriptClient } from './redis.client.js';
 import { isErrorReply } from './redis.errors.js';
 
-/** Leaves part of the operation timeout for the command and its reply. */
-const READY_TIMEOUT_MS = 0.75 * OPERATION_TIMEOUT_MS;
+/** The share of the operation timeout for connecting. The rest is left for the command and its reply. */
+const READY_TIMEOUT_SHARE = 0.75;
 /** The number of failed connection attempts after which waiting commands are rejected. */
 const MAX_FAILED_ATTEMPTS = 3;
 
@@ -21,6 +20,7 @@ export class ReadyClient implements ScriptClient {
   constructor(
     private readonly client: RedisClient,
     private readonly getConnectionError: () => Error | undefined,
+    private readonly operationTimeoutMs: number,
     private readonly scripts: ScriptClient = client,
   ) {}
 
@@ -75,7 +75,7 @@ export class ReadyClient implements ScriptClient {
         },
         end: fail,
       };
-      const timer = setTimeout(fail, READY_TIMEOUT_MS);
+      const timer = setTimeout(fail, READY_TIMEOUT_SHARE * this.operationTimeoutMs);
       for (const [event, listener] of Object.entries(listeners)) client.on(event, listener);
     });
   }

@@ -16,14 +16,14 @@ export type ConnectionRole = 'grants' | 'renewals' | 'releases';
 
 /** Provides the clients of a backend. The backend closes only the clients that it creates. */
 export interface ClientSource {
-  /** Creates a client for the exclusive use of the backend. */
-  create(): RedisClient;
+  /** Creates a client for the exclusive use of the backend, with the given operation timeout. */
+  create(timeoutMs: number): RedisClient;
   readonly isCluster: boolean;
   /** The client that the user passed in, if any. The backend sends commands through it and never closes it. */
   readonly userClient?: RedisClient | undefined;
 }
 
-/** Half of the time that core allows for closing a backend. */
+/** Half of the shortest time that core allows for closing a backend. */
 const QUIT_TIMEOUT_MS = OPERATION_TIMEOUT_MS / 2;
 
 /** Emitted when a client or a cluster node loses its connection, before the driver resends the commands in flight. */
@@ -33,6 +33,8 @@ const DISCONNECT_EVENTS = ['close', '-node'] as const;
  * Manages the connections of one backend. They are opened on first use, closed together, and reopened on the next use.
  */
 export class RedisConnections {
+  /** The operation timeout, in ms. A change applies to the connections that are opened afterwards. */
+  timeoutMs = OPERATION_TIMEOUT_MS;
   readonly #ownedClients = new Set<RedisClient>();
   #commands: RedisClient | undefined;
   #disconnectCount = 0;
@@ -90,7 +92,7 @@ export class RedisConnections {
    * Opens a dedicated connection. SUBSCRIBE and WAIT need one, because they block other commands on their connection.
    */
   open(): RedisClient {
-    const client = this.source.create();
+    const client = this.source.create(this.timeoutMs);
     // ioredis reconnects automatically and rejects the affected commands. Without a listener it would also log the
     // error.
     const onError = (error: Error): void => {
@@ -118,9 +120,15 @@ export class RedisConnections {
 
   #createClientFor(role: ConnectionRole): ReadyClient {
     const getConnectionError = (): Error | undefined => this.#connectionError;
-    if (this.replicas === 0 || role === 'releases') return new ReadyClient(this.commands, getConnectionError);
+    if (this.replicas === 0 || role === 'releases')
+      return new ReadyClient(this.commands, getConnectionError, this.timeoutMs);
     const client = this.open();
-    return new ReadyClient(client, getConnectionError, new ReplicatedClient(client, this.replicas));
+    return new ReadyClient(
+      client,
+      getConnectionError,
+      this.timeoutMs,
+      new ReplicatedClient(client, this.replicas, this.timeoutMs),
+    );
   }
 
   #addListeners(client: RedisClient): RedisClient {

@@ -1,8 +1,7 @@
 import type { Cluster, Redis, RedisOptions } from 'ioredis';
-import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { checkDriverVersion } from '../../../core/backend/driver-package.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { CONNECTION_SETTINGS } from './connection.settings.js';
+import { CONNECTION_SETTINGS, getTimeoutSettings } from './connection.settings.js';
 import { applyWorkarounds } from './ioredis.workarounds.js';
 import { isNodeRedis, type NodeRedis, NodeRedisClient } from './node-redis.client.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';
@@ -54,30 +53,36 @@ export function createClientSource(options: RedisTarget, ioredis: Ioredis): Clie
   if (client !== undefined) {
     if (isNodeRedis(client)) {
       const userClient = new NodeRedisClient(client);
-      return { userClient, isCluster: false, create: () => userClient.duplicate() };
+      return { userClient, isCluster: false, create: (timeoutMs) => userClient.duplicate(timeoutMs) };
     }
     if (typeof client.duplicate !== 'function' || typeof client.evalsha !== 'function')
       throw new LockOptionsError(
         'client',
         'must be an ioredis Redis or Cluster, or the result of createClient() from node-redis.',
       );
-    return { userClient: client, isCluster: client.isCluster, create: () => applyWorkarounds(duplicateClient(client)) };
+    return {
+      userClient: client,
+      isCluster: client.isCluster,
+      create: (timeoutMs) => applyWorkarounds(duplicateClient(client, timeoutMs)),
+    };
   }
   if (connection !== undefined) {
     const settings = { ...CONNECTION_SETTINGS, ...connection };
-    return { isCluster: false, create: () => applyWorkarounds(new ioredis.Redis(settings)) };
+    return {
+      isCluster: false,
+      create: (timeoutMs) => applyWorkarounds(new ioredis.Redis({ ...getTimeoutSettings(timeoutMs), ...settings })),
+    };
   }
   if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string, such as redis://localhost:6379.');
   return parseRedisUrl(url, ioredis);
 }
 
-/** These close an unresponsive connection, and keep a dead socket from delaying the exit of the process. */
-const SOCKET_TIMEOUTS = { socketTimeout: OPERATION_TIMEOUT_MS, disconnectTimeout: 100 };
-
 /**
  * Creates an independent client for the same server. It connects immediately, and `WakeChannel` handles resubscribing.
  */
-function duplicateClient(client: Redis | Cluster): Redis | Cluster {
+function duplicateClient(client: Redis | Cluster, timeoutMs: number): Redis | Cluster {
   if (client.isCluster) return (client as Cluster).duplicate([], { lazyConnect: false });
-  return (client as Redis).duplicate({ lazyConnect: false, autoResubscribe: false, ...SOCKET_TIMEOUTS });
+  // These close an unresponsive connection, and keep a dead socket from delaying the exit of the process.
+  const timeouts = { socketTimeout: timeoutMs, disconnectTimeout: 100 };
+  return (client as Redis).duplicate({ lazyConnect: false, autoResubscribe: false, ...timeouts });
 }

@@ -1,8 +1,4 @@
-import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import type { RedisClient, ScriptClient } from './redis.client.js';
-
-/** Half of the operation timeout, so that missing replicas cause a replication error instead of a generic timeout. */
-const REPLICATION_TIMEOUT_MS = OPERATION_TIMEOUT_MS / 2;
 
 /**
  * Sends WAIT after every script, and returns the script's reply only if enough replicas acknowledge the write.
@@ -16,6 +12,7 @@ export class ReplicatedClient implements ScriptClient {
   constructor(
     private readonly client: RedisClient,
     private readonly replicas: number,
+    private readonly operationTimeoutMs: number,
   ) {
     client.on('close', () => {
       this.#disconnectCount++;
@@ -32,10 +29,12 @@ export class ReplicatedClient implements ScriptClient {
 
   async #runAndWait(run: () => Promise<unknown>): Promise<unknown> {
     const disconnectsBefore = this.#disconnectCount;
+    // Half of the operation timeout, so that missing replicas cause a replication error instead of a generic timeout.
+    const timeoutMs = Math.ceil(this.operationTimeoutMs / 2);
     // Both commands are written in the same tick, so no other command comes between them.
     const [scriptResult, waitResult] = await Promise.allSettled([
       run(),
-      this.client.call('wait', this.replicas, REPLICATION_TIMEOUT_MS),
+      this.client.call('wait', this.replicas, timeoutMs),
     ]);
     if (scriptResult.status === 'rejected') throw scriptResult.reason;
     if (waitResult.status === 'rejected') throw waitResult.reason;

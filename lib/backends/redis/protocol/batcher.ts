@@ -31,8 +31,8 @@ const MAX_IN_FLIGHT = 16 * MAX_BATCH_SIZE;
 /** The script reads the operation's name and four arguments, one per line. */
 const LINES_PER_OPERATION = 5;
 
-/** Slightly shorter than core's operation timeout, so that the caller gets the more specific Redis error. */
-const REPLY_TIMEOUT_MS = OPERATION_TIMEOUT_MS - 200;
+/** A reply times out slightly before core's operation timeout, so that the caller gets the more specific Redis error. */
+const REPLY_TIMEOUT_SHARE = 0.9;
 
 /**
  * Operations that may be sent in the same script call. They run in submission order, except that urgent ones go first.
@@ -75,6 +75,7 @@ export class Batcher {
     private readonly client: () => ScriptClient,
     /** Returns the lines that precede the operations in the script's argument. */
     private readonly header: () => string,
+    private readonly operationTimeoutMs = OPERATION_TIMEOUT_MS,
   ) {}
 
   /** @param isUrgent whether the operation may overtake unsent operations of its group */
@@ -130,7 +131,8 @@ export class Batcher {
       finish();
       for (const operation of failed) operation.onError(error);
     };
-    const onTimeout = (): void => fail(new Error(`No reply within ${String(REPLY_TIMEOUT_MS)} ms`));
+    const timeoutMs = Math.round(REPLY_TIMEOUT_SHARE * this.operationTimeoutMs);
+    const onTimeout = (): void => fail(new Error(`No reply within ${String(timeoutMs)} ms`));
     const sentAt = systemClock.mono();
     group.inFlight += batch.length;
     const settle = (replies: readonly unknown[]): void => {
@@ -143,7 +145,7 @@ export class Batcher {
       });
     };
     // The driver's own timeouts are not enough: it can leave a command pending forever.
-    const timer = this.#timers.at(sentAt + REPLY_TIMEOUT_MS, onTimeout, { afterIo: true });
+    const timer = this.#timers.at(sentAt + timeoutMs, onTimeout, { afterIo: true });
     runScript(this.client(), keys, input).then(settle, fail);
   }
 }

@@ -55,6 +55,8 @@ export interface OperationsOptions {
   readonly disconnectCount?: () => number;
   /** Returns the reason why connecting fails, if it does. */
   readonly connectionError?: () => unknown;
+  /** The operation timeout, in ms. */
+  readonly timeoutMs?: number;
 }
 
 /** `owner` is the result of `encodeOwner()`. */
@@ -97,6 +99,7 @@ export class LockOperations {
       new Batcher(
         () => client(role),
         () => `${wakeAddress()}\n${String(gapMs)}\n`,
+        options.timeoutMs,
       );
     const grants = createBatcher('grants');
     this.#batchers = hasSeparateConnections

@@ -5,7 +5,7 @@ import { systemClock } from '../../../core/util/clock.js';
 import type { TokenBlock } from '../protocol/lock-value.js';
 import { NodeGrant } from './node-grant.js';
 import { QuorumHold } from './quorum.hold.js';
-import { createSplitVoteBackoff, MAX_ROUND_MS, type Quorum } from './quorum.js';
+import { createSplitVoteBackoff, type Quorum } from './quorum.js';
 import type { FairnessDelay } from './fairness-delay.js';
 
 /**
@@ -33,7 +33,7 @@ export async function acquireOnQuorum(
   const sentAt = systemClock.mono();
   const { key, leaseMs } = request;
   // Both rounds must finish while at least half of the lease is left.
-  const deadline = sentAt + Math.min(leaseMs / 2 - driftMs(leaseMs), MAX_ROUND_MS);
+  const deadline = sentAt + Math.min(leaseMs / 2 - driftMs(leaseMs), quorum.maxRoundMs);
   const nodeGrants = quorum.nodes.map((node) => new NodeGrant(node, request));
   const releaseAll = (): void => {
     for (const nodeGrant of nodeGrants) nodeGrant.leave();

@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import type { AcquireRequest, Busy, Hold, LockBackend } from '../../../core/contract/backend.js';
+import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { acquireOnQuorum } from './quorum.acquire.js';
 import { Quorum } from './quorum.js';
 import type { QuorumNode } from './quorum.node.js';
@@ -14,12 +15,17 @@ export class QuorumBackend implements LockBackend {
   readonly waits = false;
   readonly maxTurns = 2 ** 16;
   #openQuorum: Quorum | undefined;
+  #timeoutMs = OPERATION_TIMEOUT_MS;
   readonly #fairnessDelay = new FairnessDelay();
 
   constructor(
-    private readonly connect: () => readonly QuorumNode[],
+    private readonly connect: (timeoutMs: number) => readonly QuorumNode[],
     readonly ownsConnections: boolean,
   ) {}
+
+  setOperationTimeout(timeoutMs: number): void {
+    this.#timeoutMs = timeoutMs;
+  }
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {
     await this.#fairnessDelay.waitIfDue(request.key);
@@ -43,7 +49,7 @@ export class QuorumBackend implements LockBackend {
   }
 
   get #quorum(): Quorum {
-    return (this.#openQuorum ??= new Quorum(this.connect()));
+    return (this.#openQuorum ??= new Quorum(this.connect(this.#timeoutMs), this.#timeoutMs));
   }
 
   async #runOnAllNodes(

@@ -43,12 +43,15 @@ export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuoru
     );
   }
   const ownsConnections = sources.every(({ userClient }) => userClient === undefined);
-  return new QuorumBackend(() => sources.map((source, i) => new QuorumNode(i + 1, source, settings)), ownsConnections);
+  return new QuorumBackend(
+    (timeoutMs) => sources.map((source, i) => new QuorumNode(i + 1, source, settings, timeoutMs)),
+    ownsConnections,
+  );
 }
 
 /** Returns the value used to detect duplicate targets. A server that is listed twice would get two votes. */
 function getIdentity(target: object): unknown {
-  if ('url' in target) return target.url;
+  if ('url' in target) return typeof target.url === 'string' ? target.url.trim() : target.url;
   if ('client' in target) return target.client;
   return undefined;
 }

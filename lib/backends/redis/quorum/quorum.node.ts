@@ -32,12 +32,15 @@ export class QuorumNode {
     private readonly index: number,
     private readonly source: ClientSource,
     private readonly settings: NodeSettings,
+    timeoutMs: number,
   ) {
     this.#connections = new RedisConnections(source);
+    this.#connections.timeoutMs = timeoutMs;
     const client = (this.#client = this.#connections.commands);
     this.#operations = new LockOperations(() => client, {
       isCluster: client.isCluster,
       gapMs: 0,
+      timeoutMs,
       wakeAddress: () => '',
       disconnectCount: () => this.#connections.disconnectCount,
     });

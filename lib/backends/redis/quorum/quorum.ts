@@ -1,16 +1,15 @@
 import type { Busy } from '../../../core/contract/backend.js';
-import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { systemClock } from '../../../core/util/clock.js';
 import type { AcquireReply } from '../protocol/lock.operations.js';
 import { hasAnswer, hasFailure, collectVotes, type Vote } from './votes.js';
 import { createNoQuorumError } from './quorum.errors.js';
 import type { QuorumNode } from './quorum.node.js';
 
-/** Shorter than core's operation timeout, whose error would not say which servers failed to reply. */
-export const MAX_ROUND_MS = OPERATION_TIMEOUT_MS * 0.8;
-
-/** Most of the operation timeout that is left after `MAX_ROUND_MS`. */
-const CONNECT_TIMEOUT_MS = (OPERATION_TIMEOUT_MS - MAX_ROUND_MS) * 0.75;
+/**
+ * The shares of the operation timeout for connecting and for the votes. Together they end before core's timeout, whose
+ * error would not say which servers failed to reply.
+ */
+const TIMEOUT_SHARES = { connect: 0.15, round: 0.8 };
 
 /**
  * After a split vote, each contender retries after a random delay of up to this many times the duration of its attempt.
@@ -21,9 +20,15 @@ const MIN_BACKOFF_RANGE_MS = 20;
 /** Turns the replies of independent servers into a majority decision. */
 export class Quorum {
   readonly majority: number;
+  /** The longest wait for the votes, in ms. */
+  readonly maxRoundMs: number;
   #connected: Promise<void> | undefined;
 
-  constructor(readonly nodes: readonly QuorumNode[]) {
+  constructor(
+    readonly nodes: readonly QuorumNode[],
+    private readonly operationTimeoutMs: number,
+  ) {
+    this.maxRoundMs = TIMEOUT_SHARES.round * operationTimeoutMs;
     this.majority = Math.floor(nodes.length / 2) + 1;
   }
 
@@ -41,7 +46,7 @@ export class Quorum {
       votes.filter((vote) => vote !== undefined).length >= this.majority ? true : undefined;
     await collectVotes(requests, {
       decide,
-      deadline: systemClock.mono() + CONNECT_TIMEOUT_MS,
+      deadline: systemClock.mono() + TIMEOUT_SHARES.connect * this.operationTimeoutMs,
       timeoutError: this.#createTimeoutError,
     });
   }
@@ -55,7 +60,7 @@ export class Quorum {
     operation: string,
     key: string | undefined,
     requests: readonly Promise<boolean>[],
-    deadline = systemClock.mono() + MAX_ROUND_MS,
+    deadline = systemClock.mono() + this.maxRoundMs,
   ): Promise<boolean> {
     const decide = (votes: readonly Vote<boolean>[]): boolean | undefined => {
       const yes = votes.filter((vote) => hasAnswer(vote) && vote.answer).length;

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { sleep } from '../../../core/util/retry.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { Connection } from '../client/connection.js';
@@ -18,6 +19,8 @@ const CLOSE_WINDOW_FRACTION = 1 / 3;
 
 /** Provides the backend's current session, and starts a new session on demand after the previous one has ended. */
 export class SessionManager {
+  /** The operation timeout, in ms. A change applies to the sessions that start afterwards. */
+  timeoutMs = OPERATION_TIMEOUT_MS;
   readonly #settings: SessionSettings;
   /** A session serves all callers, so it must not inherit the async context of the request that happens to start it. */
   readonly #runInBackendContext: ContextRunner = AsyncLocalStorage.snapshot();
@@ -30,7 +33,7 @@ export class SessionManager {
 
   get current(): Session {
     if (this.#current && !this.#current.hasEnded) return this.#current;
-    const session = (this.#current = new Session(this.#settings, this.#runInBackendContext));
+    const session = (this.#current = new Session(this.#settings, this.#runInBackendContext, this.timeoutMs));
     session.endSignal.addEventListener('abort', () => {
       if (this.#current !== session) return;
       this.#current = undefined;

@@ -6,6 +6,7 @@ import { Heartbeat } from './heartbeat.js';
 import { SessionDeadline } from './session-deadline.js';
 import { CODES, type Server, type SessionIdentity } from '../client/raw-client.js';
 import { isConnectionLoss, KeeperError } from '../client/keeper-error.js';
+import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { ServerRotation } from './server-rotation.js';
 import { ConnectionWaiters } from './connection-waiters.js';
 import { sessionClosedError, sessionExpiredError, unreachableError, toLockError } from '../client/zookeeper.errors.js';
@@ -29,8 +30,6 @@ export interface SessionListener {
 /** Runs a function in the async context in which the backend was created. */
 export type ContextRunner = <T>(fn: () => T) => T;
 
-/** How long a caller waits for a connection by default. */
-const CONNECT_TIMEOUT_MS = 1_000;
 /**
  * Limits of the handshake timeout. The minimum is lower for a resumed session, which may expire while it waits for a
  * dead server.
@@ -88,6 +87,7 @@ export class Session {
   constructor(
     settings: SessionSettings,
     private readonly runInBackendContext: ContextRunner,
+    private readonly operationTimeoutMs: number,
   ) {
     this.#settings = settings;
     this.#validity = new SessionDeadline(settings.sessionMs);
@@ -142,7 +142,7 @@ export class Session {
    *
    * @throws LockBackendError if there is no connection within `timeoutMs`, or the session has ended
    */
-  getConnection(timeoutMs = CONNECT_TIMEOUT_MS): Promise<Connection> {
+  getConnection(timeoutMs = this.operationTimeoutMs / 2): Promise<Connection> {
     if (this.hasEnded) return Promise.reject(this.endSignal.reason as Error);
     if (this.#connection) return Promise.resolve(this.#connection);
     const waiting = this.#waiters.wait(timeoutMs, () => unreachableError(this.#lastError));
@@ -229,7 +229,9 @@ export class Session {
 
   get #handshakeTimeoutMs(): number {
     const minMs = this.#identity ? HANDSHAKE_TIMEOUT_MS.shortest : HANDSHAKE_TIMEOUT_MS.first;
-    return Math.min(Math.max(this.sessionMs / 10, minMs), HANDSHAKE_TIMEOUT_MS.longest);
+    const timeoutMs = Math.min(Math.max(this.sessionMs / 10, minMs), HANDSHAKE_TIMEOUT_MS.longest);
+    // Only a new session follows the operation timeout. A resumed session must reach another server before it expires.
+    return this.#identity ? timeoutMs : (timeoutMs * this.operationTimeoutMs) / OPERATION_TIMEOUT_MS;
   }
 
   /**
