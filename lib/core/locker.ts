@@ -26,7 +26,7 @@ import type { HeldLease } from './lease/held-lease.js';
 import type { Lease } from './lease/lease.js';
 import { LeaseSet } from './lease/lease-set.js';
 import type { InternalLease } from './lease/internal-lease.js';
-import { validateLockerOptions, type LockerOptions, parseQuota } from './locker-options.js';
+import { validateLockerOptions, type LockerOptions, parseOperationTimeout, parseQuota } from './locker-options.js';
 import type {
   JobInfo,
   KeyScope,
@@ -84,9 +84,9 @@ export class Locker {
   ) {
     validateLockerOptions(backend, options);
     const { name = 'default', quota, clock: baseClock = systemClock, checkOrder, ...otherOptions } = options;
-    const { instance = this.id.slice(0, 8), heartbeat = true, logger, ...defaults } = otherOptions;
+    const { instance = this.id.slice(0, 8), heartbeat = true, logger, operationTimeout, ...defaults } = otherOptions;
     const clock = new TimerQueue(baseClock);
-    const client = new BackendClient(backend, clock);
+    const client = new BackendClient(backend, clock, parseOperationTimeout(operationTimeout));
     const reporting = { lockerId: this.id, instance, heartbeat, logger };
     this.#operations = new Operations(client, clock, () => this.#queues.values(), reporting);
     this.name = name;

@@ -49,7 +49,7 @@ export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuoru
     );
   }
   const ownsConnections = sources.every(({ userClient }) => userClient === undefined);
-  const connect = (): QuorumNode[] => sources.map((source, i) => new QuorumNode(i + 1, source, settings));
+  const connect = (timeoutMs: number): QuorumNode[] => sources.map((source, i) => new QuorumNode(i + 1, source, settings, timeoutMs));
   return registerRedisAddresses(new QuorumBackend(connect, ownsConnections), addresses);
 }
 
@@ -71,7 +71,7 @@ function warnAboutDuplicates(
 
 /** Returns the value used to detect duplicate targets. A server that is listed twice would get two votes. */
 function getIdentity(target: object): unknown {
-  if ('url' in target) return target.url;
+  if ('url' in target) return typeof target.url === 'string' ? target.url.trim() : target.url;
   if ('client' in target) return target.client;
   return undefined;
 }
