@@ -1,5 +1,6 @@
 import { channel, type Channel } from 'node:diagnostics_channel';
 import type { LostReason } from '../contract/errors.js';
+import type { LockRole } from '../contract/options.js';
 
 /** The fields that every event has. */
 export interface LockEvent {
@@ -16,7 +17,22 @@ export interface LockEvent {
   readonly label: string;
 }
 
-/** A caller acquired a lock. */
+/**
+ * The wait of a call has ended. Unlike `granted` and `refused`, this event is published exactly once for each call,
+ * however many keys or attempts it needed, and always in the caller's async context. A leader, a job, `once()` and
+ * `refresh()` publish it each time they request their lock.
+ */
+export interface CallEvent extends LockEvent {
+  /** The feature that requested the lock. `undefined` for an ordinary lock. */
+  readonly role: LockRole | undefined;
+  /** `granted` if the call holds all its keys. */
+  readonly outcome: 'granted' | 'refused';
+  /** The code of the error, such as `LOCK_TIMEOUT`, if the call was refused. */
+  readonly code: string | undefined;
+  readonly waitedMs: number;
+}
+
+/** A caller acquired the lock on one key. A call on several keys may still be refused. See {@link CallEvent}. */
 export interface GrantedEvent extends LockEvent {
   /** The fencing token of the lease. */
   readonly token: bigint;
@@ -103,6 +119,7 @@ export interface TickEvent extends LockEvent {
 
 /** The event type of each channel in {@link lockChannels}. */
 export interface LockEvents {
+  readonly call: CallEvent;
   readonly granted: GrantedEvent;
   readonly released: ReleasedEvent;
   readonly refused: RefusedEvent;
@@ -121,6 +138,7 @@ type Channels = { readonly [Name in keyof LockEvents]: Channel<unknown, LockEven
  * it has no subscribers, because publishers check `hasSubscribers` before they build an event.
  */
 export const lockChannels: Channels = {
+  call: createChannel('call'),
   granted: createChannel('granted'),
   released: createChannel('released'),
   refused: createChannel('refused'),

@@ -2,16 +2,46 @@ import { lockChannels, type LockEvent, type TickEvent } from './channel.js';
 import type { Clock } from '../util/clock.js';
 import { isLockError, type LostReason } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
+import { type LockerObserver, type ObservableLease, ObservedCall } from './observed-call.js';
 
 /**
  * Publishes the events of one Locker. An event is built only if its channel has a subscriber. Each event is a single
  * object literal, because an object spread would cost more than a local handover does.
  */
 export class Telemetry {
+  #observers: readonly LockerObserver[] = [];
+
   constructor(
     private readonly clock: Pick<Clock, 'mono'>,
     private readonly source: Omit<LockEvent, 'label'>,
   ) {}
+
+  /** @returns a function that removes the observer. Calls that have already started are still reported to it */
+  addObserver(observer: LockerObserver): () => void {
+    this.#observers = [...this.#observers, observer];
+    return () => {
+      this.#observers = this.#observers.filter((other) => other !== observer);
+    };
+  }
+
+  /** Call this in the caller's async context. Returns `undefined` if nothing observes calls, which is the usual case. */
+  startCall(settings: Settings): ObservedCall | undefined {
+    if (this.#observers.length === 0 && !lockChannels.call.hasSubscribers) return undefined;
+    const { locker, name, backend } = this.source;
+    return new ObservedCall(this.clock, { locker, name, backend, label: settings.label }, settings, this.#observers);
+  }
+
+  /** Reports the acquisition of one lease as a call. */
+  observeCall<L extends ObservableLease>(settings: Settings, acquire: () => Promise<L>): Promise<L> {
+    const call = this.startCall(settings);
+    return call ? reportOutcome(call, acquire) : acquire();
+  }
+
+  close(): void {
+    const observers = this.#observers;
+    this.#observers = [];
+    for (const observer of observers) observer.onClose();
+  }
 
   granted(label: string, token: bigint, since: number, handedOver: boolean): void {
     if (!lockChannels.granted.hasSubscribers) return;
@@ -66,5 +96,16 @@ export class Telemetry {
 
   #elapsed(since: number): number {
     return this.clock.mono() - since;
+  }
+}
+
+async function reportOutcome<L extends ObservableLease>(call: ObservedCall, acquire: () => Promise<L>): Promise<L> {
+  try {
+    const lease = await acquire();
+    call.onGranted([lease]);
+    return lease;
+  } catch (error) {
+    call.onRefused(error);
+    throw error;
   }
 }

@@ -35,7 +35,7 @@ describe('telemetry', () => {
     await first.release();
     const second = await waiting;
     await second.release();
-    expect(events).toEqual([
+    expect(events.filter(([name]) => name !== 'call')).toEqual([
       ['granted', { ...source('order:<id>'), token: first.token, waitedMs: 0, handedOver: false }],
       ['released', { ...source('order:<id>'), token: first.token, heldMs: 7 }],
       ['granted', { ...source('b'), token: second.token, waitedMs: 7, handedOver: true }],
@@ -68,7 +68,7 @@ describe('telemetry', () => {
     fixture.backend.always.renew = blackhole;
     await fixture.clock.advance(LEASE.ms);
     await lease.release();
-    expect(events.map(([name]) => name)).toEqual(['granted', 'suspect', 'lost']);
+    expect(events.map(([name]) => name)).toEqual(['granted', 'call', 'suspect', 'lost']);
     const error = expect.objectContaining({
       message: expect.stringContaining('did not respond to the lease renewal in time'),
     });
@@ -92,7 +92,7 @@ describe('telemetry', () => {
     fixture.clock.block(LEASE.ms / 3);
     setImmediate(() => setImmediate(replied.open));
     await fixture.clock.advance(0);
-    expect(events.map(([name]) => name)).toEqual(['granted']);
+    expect(events.map(([name]) => name)).toEqual(['granted', 'call']);
     expect(lease.state).toBe('held');
     await lease.release();
   });

@@ -1,0 +1,27 @@
+import { LockOptionsError } from '../contract/errors.js';
+import type { LockerContext } from '../lease/context.js';
+import type { KeyQueueRegistry } from '../queue/key-queue-registry.js';
+import type { RecipeRegistry } from '../recipes/recipe-registry.js';
+
+/** The internals of a Locker that metrics, traces and health checks read. They are not part of its public API. */
+export interface LockerProbe {
+  readonly context: LockerContext;
+  readonly queues: Pick<KeyQueueRegistry, 'values'>;
+  readonly recipes: Pick<RecipeRegistry, 'listJobs'>;
+}
+
+const probes = new WeakMap<object, LockerProbe>();
+
+export function setProbe(locker: object, probe: LockerProbe): void {
+  probes.set(locker, probe);
+}
+
+/** @throws LockOptionsError if `locker` is not a Locker of this copy of the package */
+export function getProbe(locker: object): LockerProbe {
+  const probe = probes.get(locker);
+  if (probe) return probe;
+  throw new LockOptionsError(
+    'locker',
+    'must be a Locker. In a NestJS application, import the module of this integration instead. If it is a Locker, check `npm ls nestjs-locked` for duplicates.',
+  );
+}

@@ -1,0 +1,43 @@
+import { getProbe } from '../core/diagnostics/locker-probe.js';
+import type { LockerObserver } from '../core/diagnostics/observed-call.js';
+import type { Locker } from '../core/locker.js';
+
+/** An integration that is attached to one or more Lockers. */
+export interface LockInstrumentation {
+  /** Detaches the integration. This also happens automatically when all its Lockers have closed. */
+  close(): void;
+}
+
+/**
+ * Returns the Lockers as a list without duplicates.
+ *
+ * @throws LockOptionsError if a value is not a Locker
+ */
+export function toLockerList(lockers: Locker | readonly Locker[]): Locker[] {
+  const list = [...new Set([lockers].flat())];
+  for (const locker of list) getProbe(locker);
+  return list;
+}
+
+/** Reports the calls of the Lockers to `onCall`. Calls `onDetach` once, after `close()` or when all of them have closed. */
+export function attach(
+  lockers: readonly Locker[],
+  onCall: LockerObserver['onCall'],
+  onDetach: () => void,
+): LockInstrumentation {
+  const removers = new Map<Locker, () => void>();
+  const detach = (locker: Locker): void => {
+    removers.get(locker)?.();
+    if (removers.delete(locker) && removers.size === 0) onDetach();
+  };
+  for (const locker of lockers) {
+    if (locker.isClosed) continue;
+    removers.set(locker, getProbe(locker).context.telemetry.addObserver({ onCall, onClose: () => detach(locker) }));
+  }
+  if (removers.size === 0) onDetach();
+  return {
+    close() {
+      for (const locker of lockers) detach(locker);
+    },
+  };
+}

@@ -1,0 +1,87 @@
+import { getProbe, type LockerProbe } from '../core/diagnostics/locker-probe.js';
+import type { Locker } from '../core/locker.js';
+import { JobRecordRepository } from '../core/recipes/once/job-record.repository.js';
+import { toJobStatus } from '../core/recipes/once/job.status.js';
+import { mapConcurrently } from '../core/util/map-concurrently.js';
+import { startWatchdog } from '../core/util/watchdog.js';
+
+/** The minimum time between the starts of two refreshes. */
+const REFRESH_INTERVAL_MS = 10_000;
+/** How long callers wait for a refresh. After that they use the previous values, and the refresh continues. */
+const MAX_WAIT_MS = 500;
+/** A process with more jobs reads them in turns. */
+const MAX_READS_PER_REFRESH = 100;
+const READ_CONCURRENCY = 4;
+
+/**
+ * The values that need a request to the backend: whether it responds, and how late this process's jobs are. They are
+ * read on demand and cached, so that frequent scrapes and health checks add a fixed load at most.
+ */
+export class BackendStatus {
+  /** `undefined` until the first ping has ended. */
+  isUp: boolean | undefined;
+  readonly #probe: LockerProbe;
+  /** The last reading of each job, by its full key. `overdueMs` is `undefined` if the job could never be read. */
+  #readings = new Map<string, { readonly overdueMs: number | undefined; readonly at: number }>();
+  #startedAt = -Infinity;
+  #refreshing: Promise<void> | undefined;
+
+  constructor(readonly locker: Locker) {
+    this.#probe = getProbe(locker);
+  }
+
+  /** The jobs of this process that have been read at least once. */
+  get jobs(): { readonly label: string; readonly overdueMs: number }[] {
+    return this.#probe.recipes.listJobs().flatMap(({ key, label }) => {
+      const overdueMs = this.#readings.get(key)?.overdueMs;
+      return overdueMs === undefined ? [] : [{ label, overdueMs }];
+    });
+  }
+
+  /** Updates the values if they are old. Never rejects, and waits for the backend for a limited time only. */
+  async refresh(): Promise<void> {
+    const now = this.#probe.context.clock.mono();
+    if (!this.#refreshing && !this.locker.isClosed && now - this.#startedAt >= REFRESH_INTERVAL_MS) {
+      this.#startedAt = now;
+      this.#refreshing = new Promise((resolve) => {
+        const cancelWatchdog = startWatchdog(MAX_WAIT_MS, resolve);
+        void this.#read().finally(() => {
+          this.#refreshing = undefined;
+          cancelWatchdog();
+          resolve();
+        });
+      });
+    }
+    await this.#refreshing;
+  }
+
+  async #read(): Promise<void> {
+    this.isUp = await this.locker.ping().then(
+      () => true,
+      () => false,
+    );
+    if (!this.isUp || !this.locker.backend.marks) return;
+    const neverRead = { overdueMs: undefined, at: -Number.MAX_VALUE };
+    const jobs = this.#probe.recipes
+      .listJobs()
+      .map((job) => ({ ...job, last: this.#readings.get(job.key) ?? neverRead }));
+    // This also drops the readings of jobs that were removed.
+    this.#readings = new Map(jobs.map(({ key, last }) => [key, last]));
+    const due = jobs.sort((a, b) => a.last.at - b.last.at).slice(0, MAX_READS_PER_REFRESH);
+    await mapConcurrently(due, READ_CONCURRENCY, async ({ key, label, last }) => {
+      const overdueMs = (await this.#readOverdueMs(key, label)) ?? last.overdueMs;
+      this.#readings.set(key, { overdueMs, at: this.#startedAt });
+    });
+  }
+
+  async #readOverdueMs(key: string, label: string): Promise<number | undefined> {
+    const { context } = this.#probe;
+    if (this.locker.isClosed) return undefined;
+    try {
+      return toJobStatus(await new JobRecordRepository(context, key).read()).overdueMs;
+    } catch (error) {
+      context.telemetry.backgroundError(label, error);
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,61 @@
+import { type Attributes, type MeterProvider, metrics, trace, type TracerProvider } from '@opentelemetry/api';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { assertKnownOptions } from '../../core/contract/known-options.js';
+import type { Locker } from '../../core/locker.js';
+import { attach, type LockInstrumentation, toLockerList } from '../attachment.js';
+import type { LockLabels } from '../labels.js';
+import { type LockMetricsOptions, METRICS_OPTION_NAMES, parseMetricsOptions } from '../metrics/metrics.options.js';
+import { recordMetrics } from './opentelemetry.metrics.js';
+import { traceCalls } from './opentelemetry.spans.js';
+
+const SCOPE = 'nestjs-locked';
+
+/** Options of {@link LockOpenTelemetryModule} and {@link instrumentLocks}. */
+export interface LockOpenTelemetryOptions extends LockMetricsOptions {
+  /** Whether to record metrics. Default: `true`. */
+  readonly metrics?: boolean | undefined;
+  /** Whether to record spans. Default: `true`. */
+  readonly spans?: boolean | undefined;
+  /** Default: the global meter provider, which must be registered first. */
+  readonly meterProvider?: MeterProvider | undefined;
+  /** Default: the global tracer provider. */
+  readonly tracerProvider?: TracerProvider | undefined;
+  /** Added to every metric and span, for example to distinguish two applications that share a provider. */
+  readonly attributes?: Attributes | undefined;
+}
+
+/**
+ * Records OpenTelemetry metrics and spans for one or more Lockers, until those Lockers close. In a NestJS application,
+ * import {@link LockOpenTelemetryModule} instead.
+ *
+ * @throws LockOptionsError if an option is invalid
+ */
+export function instrumentLocks(
+  lockers: Locker | readonly Locker[],
+  options: LockOpenTelemetryOptions = {},
+): LockInstrumentation {
+  return instrument(toLockerList(lockers), options, []);
+}
+
+export function instrument(
+  lockers: readonly Locker[],
+  options: LockOpenTelemetryOptions,
+  declared: readonly LockLabels[],
+): LockInstrumentation {
+  const ownOptionNames = ['metrics', 'spans', 'meterProvider', 'tracerProvider', 'attributes'];
+  assertKnownOptions(options, [...ownOptionNames, ...METRICS_OPTION_NAMES]);
+  for (const name of ['metrics', 'spans'] as const)
+    if (typeof (options[name] ?? true) !== 'boolean') throw new LockOptionsError(name, 'must be true or false.');
+  const settings = parseMetricsOptions(options);
+  const { meterProvider = metrics, tracerProvider = trace, attributes = {} } = options;
+  const parts: LockInstrumentation[] = [];
+  if (options.metrics !== false)
+    parts.push(recordMetrics(lockers, meterProvider.getMeter(SCOPE), attributes, settings, declared));
+  if (options.spans !== false)
+    parts.push(attach(lockers, traceCalls(tracerProvider.getTracer(SCOPE), attributes), () => undefined));
+  return {
+    close() {
+      for (const part of parts) part.close();
+    },
+  };
+}

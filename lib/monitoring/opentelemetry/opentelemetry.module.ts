@@ -1,0 +1,17 @@
+import { type DynamicModule, Module } from '@nestjs/common';
+import { createInstrumentationModule } from '../instrumentation.module.js';
+import { instrument, type LockOpenTelemetryOptions } from './instrument-locks.js';
+
+/**
+ * Records OpenTelemetry metrics and spans for all the application's lock backends. Import
+ * `LockOpenTelemetryModule.forRoot()` once, next to LockModule, and start the OpenTelemetry SDK before the application.
+ */
+@Module({})
+export class LockOpenTelemetryModule {
+  /** @throws LockOptionsError at startup, if an option is invalid */
+  static forRoot(options: LockOpenTelemetryOptions = {}): DynamicModule {
+    return createInstrumentationModule(LockOpenTelemetryModule, (lockers, declared) =>
+      instrument(lockers, options, declared),
+    );
+  }
+}

@@ -1,0 +1,93 @@
+import { Counter, Gauge, Histogram, register, type Registry, type RegistryContentType } from 'prom-client';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { assertKnownOptions } from '../../core/contract/known-options.js';
+import type { Locker } from '../../core/locker.js';
+import { attach, type LockInstrumentation, toLockerList } from '../attachment.js';
+import type { LockLabels } from '../labels.js';
+import { COUNTERS, createInstruments, GAUGES, HISTOGRAMS, type MetricDefinition } from '../metrics/definitions.js';
+import { LockMetrics, type MetricSink } from '../metrics/lock-metrics.js';
+import { type LockMetricsOptions, METRICS_OPTION_NAMES, parseMetricsOptions } from '../metrics/metrics.options.js';
+
+/** Options of {@link LockPrometheusModule} and {@link registerLockMetrics}. */
+export interface LockPrometheusOptions extends LockMetricsOptions {
+  /** The registry that receives the metrics. Default: the global registry of prom-client. */
+  readonly registry?: Registry<RegistryContentType> | undefined;
+  /** The start of each metric's name. Default: `nestjs_locked_`. */
+  readonly prefix?: string | undefined;
+}
+
+/**
+ * Adds the metrics of one or more Lockers to a prom-client registry, until those Lockers close. In a NestJS application,
+ * import {@link LockPrometheusModule} instead.
+ *
+ * @throws LockOptionsError if an option is invalid, or the registry already has these metrics
+ */
+export function registerLockMetrics(
+  lockers: Locker | readonly Locker[],
+  options: LockPrometheusOptions = {},
+): LockInstrumentation {
+  return registerMetrics(toLockerList(lockers), options, []);
+}
+
+export function registerMetrics(
+  lockers: readonly Locker[],
+  options: LockPrometheusOptions,
+  declared: readonly LockLabels[],
+): LockInstrumentation {
+  assertKnownOptions(options, ['registry', 'prefix', ...METRICS_OPTION_NAMES]);
+  const settings = parseMetricsOptions(options);
+  const { registry = register, prefix = 'nestjs_locked_' } = options;
+  if (typeof prefix !== 'string' || !/^[a-z_]\w*$/i.test(prefix))
+    throw new LockOptionsError('prefix', "must contain only letters, digits and '_', and must not start with a digit.");
+
+  const names: string[] = [];
+  const configure = (id: string, { description, labelNames, unit, aggregator }: MetricDefinition, suffix = '') => {
+    const name = `${prefix}${id.replace('.', '_')}${unit ? '_seconds' : ''}${suffix}`;
+    if (registry.getSingleMetric(name))
+      throw new LockOptionsError(
+        'registry',
+        `already has the metric ${name}. Close the application that registered it, or give each application its own \`registry\` or \`prefix\`.`,
+      );
+    names.push(name);
+    return { name, help: description, labelNames, aggregator: aggregator ?? 'sum' } as const;
+  };
+  const counters = createInstruments(
+    COUNTERS,
+    (id, definition) => new Counter({ ...configure(id, definition, '_total'), registers: [] }),
+  );
+  const histograms = createInstruments(
+    HISTOGRAMS,
+    (id, definition) => new Histogram({ ...configure(id, definition), buckets: settings.buckets, registers: [] }),
+  );
+  const sink: MetricSink = {
+    add: (id, labels, value) => counters[id].inc(labels, value),
+    record: (id, labels, seconds) => histograms[id].observe(labels, seconds),
+    initialiseHistograms(labels) {
+      for (const histogram of Object.values(histograms)) histogram.zero(labels);
+    },
+  };
+  const metrics = new LockMetrics(lockers, sink, settings, declared);
+  const gauges = createInstruments(
+    GAUGES,
+    (id, definition) =>
+      new Gauge({
+        ...configure(id, definition),
+        registers: [],
+        async collect() {
+          const values = await metrics.readGauge(id);
+          this.reset();
+          for (const { labels, value } of values) this.set(labels, value);
+        },
+      }),
+  );
+
+  // Registered only now, so that a name conflict leaves the registry unchanged.
+  const instruments = [...Object.values(counters), ...Object.values(histograms), ...Object.values(gauges)];
+  for (const instrument of instruments) registry.registerMetric(instrument);
+  const unregister = (): void => {
+    // After `registry.clear()`, a name may belong to another application.
+    for (const name of names)
+      if (instruments.some((own) => own === registry.getSingleMetric(name))) registry.removeSingleMetric(name);
+  };
+  return attach(lockers, (source, call) => metrics.observeCall(source, call), unregister);
+}

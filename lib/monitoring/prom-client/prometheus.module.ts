@@ -1,0 +1,17 @@
+import { type DynamicModule, Module } from '@nestjs/common';
+import { createInstrumentationModule } from '../instrumentation.module.js';
+import { type LockPrometheusOptions, registerMetrics } from './prometheus.metrics.js';
+
+/**
+ * Adds the metrics of all the application's lock backends to a prom-client registry. Import
+ * `LockPrometheusModule.forRoot()` once, next to LockModule. The application serves the registry itself.
+ */
+@Module({})
+export class LockPrometheusModule {
+  /** @throws LockOptionsError at startup, if an option is invalid or the registry already has these metrics */
+  static forRoot(options: LockPrometheusOptions = {}): DynamicModule {
+    return createInstrumentationModule(LockPrometheusModule, (lockers, declared) =>
+      registerMetrics(lockers, options, declared),
+    );
+  }
+}

@@ -1,0 +1,66 @@
+import { ServiceUnavailableException } from '@nestjs/common';
+import { HealthCheckService, TerminusModule } from '@nestjs/terminus';
+import { Test, type TestingModule } from '@nestjs/testing';
+import { LockModule, memory } from 'nestjs-locked';
+import { LockHealthIndicator } from 'nestjs-locked/terminus';
+import { every } from '../../../lib/core/recipes/once/schedule.js';
+import { blackhole, fails } from '../core/support/faulty-backend.js';
+import { failure, Fixture } from '../core/support/fixture.js';
+
+describe('LockHealthIndicator', () => {
+  let fixture: Fixture;
+  let app: TestingModule;
+  let health: HealthCheckService;
+
+  beforeEach(async () => {
+    fixture = new Fixture();
+    const imports = [
+      LockModule.forRoot({ backends: { default: memory(), ledger: fixture.backend } }),
+      TerminusModule.forRoot({ logger: false }),
+    ];
+    app = await Test.createTestingModule({ imports, providers: [LockHealthIndicator] }).compile();
+    health = app.get(HealthCheckService);
+  });
+  afterEach(() => app.close());
+
+  test("fails the check for the backend that is down, without the driver's message", async () => {
+    const indicator = app.get(LockHealthIndicator);
+    const check = () =>
+      health.check([() => indicator.pingCheck('locks'), () => indicator.pingCheck('ledger', { backend: 'ledger' })]);
+    expect((await check()).info).toEqual({ locks: { status: 'up' }, ledger: { status: 'up' } });
+    fixture.backend.always.ping = fails(new Error('connect ECONNREFUSED db.internal'));
+    const error = await failure(check());
+    expect(error).toBeInstanceOf(ServiceUnavailableException);
+    expect((error as ServiceUnavailableException).getResponse()).toMatchObject({
+      info: { locks: { status: 'up' } },
+      error: { ledger: { status: 'down', message: 'The lock backend is unavailable (LOCK_BACKEND).' } },
+    });
+  });
+
+  test('reports down after its timeout if the backend hangs', async () => {
+    fixture.backend.always.ping = blackhole;
+    expect(await new LockHealthIndicator(fixture.locker).pingCheck('locks', { timeout: '20ms' })).toEqual({
+      locks: { status: 'down', message: 'The lock backend did not respond within 20 ms.' },
+    });
+  });
+
+  test('lists an overdue job without failing the check', async () => {
+    const indicator = new LockHealthIndicator(fixture.locker);
+    const check = () => health.check([() => indicator.pingCheck('locks', { jobsOverdueAfter: '5m' })]);
+    await fixture.locker.job('secret', every(60_000), { label: 'settle' }).ring(() => 1);
+    await fixture.clock.advance(120_000);
+    expect((await check()).details).toEqual({ locks: { status: 'up', overdueJobs: [] } });
+    await fixture.clock.advance(600_000);
+    const { overdueMs } = await fixture.locker.jobStatus('secret');
+    const overdueJobs = [{ job: 'settle', overdueMs }];
+    expect((await check()).details).toEqual({ locks: { status: 'degraded', overdueJobs } });
+  });
+
+  test.each([{ backend: 'unknown' }, { timeout: '3s' }, { overdue: '1m' }])(
+    'rejects the options %j',
+    async (options) => {
+      for (const indicator of [app.get(LockHealthIndicator), new LockHealthIndicator(fixture.locker)])
+        await expect(indicator.pingCheck('locks', options as never)).rejects.toMatchObject({ code: 'LOCK_OPTIONS' });
+    },
+  );
+});
