@@ -203,9 +203,10 @@ describe('the spans of an application', () => {
       expect(spans.paths().filter((path) => path.startsWith('paid'))).toEqual(
         ['paid 1', 'paid 2'].flatMap((id) => lockedCallPaths(id, label, `work ${id}`)),
       );
-      // Both events were already waiting when the third one began its wait of 20 ms.
-      for (const { duration } of spans.named(`lock wait ${label}`))
-        expect(duration[0] * 1e3 + duration[1] / 1e6).toBeGreaterThan(15);
+      // The second event reached the Locker only after the release, but its wait began before the third event was refused.
+      const toMs = ([seconds, nanoseconds]: readonly [number, number]) => seconds * 1e3 + nanoseconds / 1e6;
+      const waitStarts = spans.named(`lock wait ${label}`).map(({ startTime }) => toMs(startTime));
+      expect(Math.max(...waitStarts)).toBeLessThan(toMs(spans.named('viewed')[0]!.endTime) - 10);
     } finally {
       client.close();
       await service.close();

@@ -72,8 +72,8 @@ describe('telemetry', () => {
     const error = expect.objectContaining({
       message: expect.stringContaining('did not respond to the lease renewal in time'),
     });
-    expect(events[1]?.[1]).toEqual({ ...source('x'), error });
-    expect(events[2]?.[1]).toEqual({ ...source('x'), token: lease.token, reason: 'expired' });
+    expect(events[2]?.[1]).toEqual({ ...source('x'), error });
+    expect(events[3]?.[1]).toEqual({ ...source('x'), token: lease.token, reason: 'expired' });
   });
 
   test('F03: does not publish suspect if the renewal reply arrived while the event loop was blocked', async () => {
