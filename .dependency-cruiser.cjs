@@ -10,6 +10,13 @@ const LOADER = '^lib/backends/backend\\.loader\\.ts$';
 const NEST = ['(^|/)node_modules/@nestjs/(common|core)/', '(^|/)node_modules/rxjs/'];
 /** The lock module of NestJS itself, an optional peer that few applications install. */
 const NEST_LOCKS = '(^|/)@nestjs/locks(/|$)';
+/** The folders in `lib/monitoring/` that are subpaths, each with its optional peer. */
+const INTEGRATIONS = {
+  opentelemetry: '@opentelemetry/api',
+  'prom-client': 'prom-client',
+  terminus: '@nestjs/terminus',
+};
+const MONITORING_BASE = ['^lib/monitoring/(metrics/|[^/]+$)', CORE, '^lib/nest/', ...NEST];
 const npm = (...names) => names.map((name) => `(^|/)node_modules/(@types/)?${name}/`);
 
 /**
@@ -58,6 +65,14 @@ module.exports = {
       CORE,
       ...npm('node-zookeeper-client'),
     ]),
+    allowOnly('monitoring-needs-no-integration', '^lib/monitoring/(metrics/|[^/]+$)', MONITORING_BASE),
+    ...Object.entries(INTEGRATIONS).map(([folder, peer]) =>
+      allowOnly(`${folder}-needs-only-its-peer`, `^lib/monitoring/${folder}/`, [
+        `^lib/monitoring/${folder}/`,
+        ...MONITORING_BASE,
+        ...npm(peer),
+      ]),
+    ),
     allowOnly('testing-needs-only-nest-peers', '^lib/testing/', [
       '^lib/(?!backends/(?!memory/)|fencing/typeorm/)',
       ...NEST,

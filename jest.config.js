@@ -33,6 +33,7 @@ export default {
     '^nestjs-locked$': '<rootDir>/lib/index.ts',
     '^nestjs-locked/(core|fencing|testing)$': '<rootDir>/lib/$1/index.ts',
     '^nestjs-locked/nestjs-locks$': '<rootDir>/lib/nest/nestjs-locks/index.ts',
+    '^nestjs-locked/(opentelemetry|prom-client|terminus)$': '<rootDir>/lib/monitoring/$1/index.ts',
     // A stub, because the package is not in the npm registry yet.
     '^@nestjs/locks$': '<rootDir>/test/support/nestjs-locks/index.js',
     '^nestjs-locked/(memory|redis|typeorm|zookeeper)$': '<rootDir>/lib/backends/$1/index.ts',

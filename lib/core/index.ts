@@ -19,6 +19,7 @@ export {
   lockChannels,
 } from './diagnostics/channel.js';
 export type {
+  CallEvent,
   DroppedEvent,
   PermitsEvent,
   RefusedEvent,

@@ -19,6 +19,7 @@ import type {
 } from './contract/options.js';
 import { prepare, prepareForReuse } from './contract/prepare.js';
 import { LockOrderChecker } from './diagnostics/lock-order.js';
+import { setProbe } from './diagnostics/locker-probe.js';
 import { Telemetry } from './diagnostics/telemetry.js';
 import type { LockerContext } from './lease/context.js';
 import { runWithLeases } from './lease/current-lease.js';
@@ -112,6 +113,7 @@ export class Locker {
     this.#refresher = new Refresher(this.#context, this, (key, settings) =>
       this.#acquirer.joinOrEnqueue(key, settings, true),
     );
+    setProbe(this, { context: this.#context, queues: this.#queues, recipes: this.#recipes });
   }
 
   /**
@@ -168,6 +170,7 @@ export class Locker {
     settings: Settings,
     work: Work<Lease | LeaseSet, unknown>,
   ): Promise<unknown> {
+    const call = this.#context.telemetry.startCall(settings);
     let leases: InternalLease[];
     try {
       const { clock } = this.#context;
@@ -180,8 +183,10 @@ export class Locker {
         if (!hasStaleLease(leases)) break;
       }
     } catch (error) {
+      call?.onRefused(error);
       return await handleBusy(error, settings);
     }
+    call?.onGranted(leases);
     let result: unknown;
     try {
       result = await runWithLeases(this, leases, () => work(toLeaseOrSet(keys, leases)));
@@ -299,7 +304,8 @@ export class Locker {
       );
     const { settings, keepMs } = prepareOnce(options as OnceOptions | undefined, this.#defaults);
     const storeKey = toStoreKey(settings.namespace, key);
-    const acquire = (): Promise<HeldLease> => this.#acquirer.acquireExclusive(key, storeKey, settings);
+    const acquire = (): Promise<HeldLease> =>
+      this.#context.telemetry.observeCall(settings, () => this.#acquirer.acquireExclusive(key, storeKey, settings));
     return await new Once(this.#context, this, storeKey, settings.label, keepMs, acquire).run(work);
   }
 
@@ -432,6 +438,7 @@ export class Locker {
     this.stepDown();
     await this.#queues.drain(drainMs);
     this.#operations.close();
+    this.#context.telemetry.close();
     await this.#context.client.close();
     this.#context.clock.close();
   }
@@ -440,12 +447,21 @@ export class Locker {
     const { clock } = this.#context;
     const acquirer = this.#acquirer;
     const staleRetry = new StaleLeaseRetry(settings, clock.mono(), clock);
-    for (let attemptSettings = settings; ;) {
-      const leases = isKeyList(keys)
-        ? await acquirer.acquireAll(keys, attemptSettings, false)
-        : [await acquirer.acquire(keys, attemptSettings, false)];
-      if (!hasStaleLease(leases)) return toLeaseOrSet(keys, leases);
-      attemptSettings = await staleRetry.prepareNextAttempt(leases);
+    const call = this.#context.telemetry.startCall(settings);
+    try {
+      for (let attemptSettings = settings; ;) {
+        const leases = isKeyList(keys)
+          ? await acquirer.acquireAll(keys, attemptSettings, false)
+          : [await acquirer.acquire(keys, attemptSettings, false)];
+        if (!hasStaleLease(leases)) {
+          call?.onGranted(leases);
+          return toLeaseOrSet(keys, leases);
+        }
+        attemptSettings = await staleRetry.prepareNextAttempt(leases);
+      }
+    } catch (error) {
+      call?.onRefused(error);
+      throw error;
     }
   }
 }

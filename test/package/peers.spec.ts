@@ -7,6 +7,7 @@ import { runNode } from '../support/processes/run-node.js';
 
 const RECORDER = pathToFileURL(resolve('test/package/record-loads.mjs')).href;
 const PEERS = ['typeorm', 'better-sqlite3', 'libsql', 'pg', 'mysql2', 'ioredis', 'node-zookeeper-client'];
+const MONITORING = ['prom-client', '@opentelemetry/api', '@nestjs/terminus'];
 
 /**
  * Returns the package name of a specifier, such as `@nestjs/core` for `@nestjs/core/internal`. Empty for paths, URLs
@@ -40,7 +41,11 @@ describe('importing an entry point', () => {
   }
 
   it.each([
-    ['nestjs-locked', PEERS],
+    ['nestjs-locked', [...PEERS, ...MONITORING]],
+    // prom-client itself depends on @opentelemetry/api.
+    ['nestjs-locked/prom-client', [...PEERS, '@nestjs/terminus']],
+    ['nestjs-locked/opentelemetry', [...PEERS, 'prom-client', '@nestjs/terminus']],
+    ['nestjs-locked/terminus', ['prom-client', '@opentelemetry/api']],
     ['nestjs-locked/memory', PEERS],
     ['nestjs-locked/testing', PEERS],
     ['nestjs-locked/fencing', [...PEERS, '@nestjs/common']],

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { LockUsageError } from '../contract/errors.js';
+import type { ObservedCall } from '../diagnostics/observed-call.js';
 import type { Lease } from './lease.js';
 import type { InternalLease } from './internal-lease.js';
 
@@ -13,10 +14,23 @@ export interface LeaseScope {
 const scopes = new AsyncLocalStorage<LeaseScope | undefined>();
 
 /** Runs `work` in an async context that holds `leases`, in addition to the leases of the current context. */
-export function runWithLeases<T>(locker: object, leases: readonly InternalLease[], work: () => T): T {
+export function runWithLeases<T>(
+  locker: object,
+  leases: readonly InternalLease[],
+  work: () => T,
+): T | Promise<Awaited<T>> {
   let scope = scopes.getStore();
-  for (const lease of leases) scope = { locker, lease, outer: scope };
-  return scopes.run(scope, work);
+  let call: ObservedCall | undefined;
+  for (const lease of leases) {
+    scope = { locker, lease, outer: scope };
+    call ??= lease.observedCall;
+  }
+  return call ? scopes.run(scope, runObserved<T>, call, work) : scopes.run(scope, work);
+}
+
+/** A separate function, because a closure in `runWithLeases` would cost an allocation on every call. */
+function runObserved<T>(call: ObservedCall, work: () => T): Promise<Awaited<T>> {
+  return call.runWork(work);
 }
 
 /** Returns the leases of the current async context, including those already released or lost. */

@@ -2,6 +2,7 @@ import type { Hold, LockMode } from '../contract/backend.js';
 import type { LockerContext } from './context.js';
 import { detached } from './current-lease.js';
 import { type HolderHere, LockLostError, type LockShutdownError, type LostReason } from '../contract/errors.js';
+import type { ObservedCall } from '../diagnostics/observed-call.js';
 import type { HoldMonitor } from './hold-monitor.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
 import { BaseLease } from './base-lease.js';
@@ -30,6 +31,7 @@ export class HeldLease extends BaseLease {
   readonly #isManual: boolean;
   readonly #maxHoldTimer: ClockTimer | undefined;
   lostReason: LostReason | undefined;
+  observedCall: ObservedCall | undefined = undefined;
   #controller: AbortController | undefined;
   #isSignalUsed = false;
   /** Set by {@link revokeGracefully}. `blocksKey` is true until the lease's turn on the hold has ended. */
@@ -129,6 +131,7 @@ export class HeldLease extends BaseLease {
     this.lostReason = reason;
     this.context.telemetry.lost(this.settings.label, this.token, reason);
     this.context.incidents.onLost(this, reason);
+    this.observedCall?.onLeaseLost(reason);
     const error = this.#createLostError(reason);
     this.rejectReentrantWaiters(error);
     // The current async context may belong to another caller. The abort listeners must not inherit that caller's
@@ -189,7 +192,10 @@ export class HeldLease extends BaseLease {
     this.context.telemetry.released(this.settings.label, this.token, this.grantedAt);
     const { minHoldMs } = this.settings;
     const appliesMinHold = minHoldMs > 0 && !this.isUnused;
-    return this.#issuer.endTurn(appliesMinHold ? this.grantedAt + minHoldMs - this.context.clock.mono() : 0, this);
+    const keepMs = appliesMinHold ? this.grantedAt + minHoldMs - this.context.clock.mono() : 0;
+    const release = this.#issuer.endTurn(keepMs, this);
+    this.observedCall?.onLeaseReleased(release, this.isUnused);
+    return release;
   }
 
   #markEnded(): void {

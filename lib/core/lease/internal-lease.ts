@@ -1,12 +1,13 @@
 import type { LockMode } from '../contract/backend.js';
 import type { LockerContext } from './context.js';
 import type { LostReason } from '../contract/errors.js';
+import type { ObservableLease } from '../diagnostics/observed-call.js';
 import type { Lease } from './lease.js';
 import type { Settings } from '../contract/options.js';
 import type { ReentrantCalls } from './reentrant-calls.js';
 
 /** A lease with the internal members that core needs for reentrancy and loss detection. */
-export interface InternalLease extends Lease {
+export interface InternalLease extends Lease, ObservableLease {
   readonly context: LockerContext;
   /** The mode in which the key is held, which can differ from the mode that a reentrant call requested. */
   readonly mode: LockMode;

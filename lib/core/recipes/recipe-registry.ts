@@ -10,6 +10,7 @@ import type { Schedule } from './once/schedule.js';
 export class RecipeRegistry {
   readonly #elections = new Set<LeaderElection>();
   readonly #jobs = new Map<string, Job>();
+  readonly #jobLabels = new WeakMap<Job, string>();
   #hasSteppedDown = false;
 
   constructor(
@@ -41,7 +42,13 @@ export class RecipeRegistry {
       this.#jobs.set(storeKey, job);
       if (this.#hasSteppedDown) job.stop();
     }
+    this.#jobLabels.set(job, settings.label);
     return job;
+  }
+
+  /** Returns the full key and the label of each job that this process has scheduled. */
+  listJobs(): { readonly key: string; readonly label: string }[] {
+    return [...this.#jobs].map(([key, job]) => ({ key, label: this.#jobLabels.get(job) ?? '' }));
   }
 
   stepDown(): void {
@@ -51,6 +58,9 @@ export class RecipeRegistry {
   }
 
   #createCandidacy(key: string, storeKey: string, settings: Settings): Candidacy {
-    return (signal) => this.queues.getOrCreate(storeKey).enqueue(key, { ...settings, signal }, false);
+    return (signal) =>
+      this.context.telemetry.observeCall(settings, () =>
+        this.queues.getOrCreate(storeKey).enqueue(key, { ...settings, signal }, false),
+      );
   }
 }

@@ -21,6 +21,7 @@ import {
 } from '../../core/contract/errors.js';
 import type { Settings } from '../../core/contract/options.js';
 import { lockChannels } from '../../core/diagnostics/channel.js';
+import { getProbe } from '../../core/diagnostics/locker-probe.js';
 import type { Locker } from '../../core/locker.js';
 import { systemClock } from '../../core/util/clock.js';
 import { Fifo, type FifoEntry } from '../../core/util/fifo.js';
@@ -43,6 +44,8 @@ class Entry implements FifoEntry<Entry> {
   wake: (() => void) | undefined;
   readonly cancellation = new AbortController();
   readonly since = systemClock.mono();
+
+  constructor(readonly settings: Settings) {}
 }
 
 class EventQueue extends Fifo<Entry> {
@@ -78,7 +81,7 @@ class Backlog {
     const id = attempt.storeKeys.join('\n');
     const queue = this.#queues.get(id) ?? new EventQueue();
     this.#assertHasRoom(attempt, queue);
-    const entry = new Entry();
+    const entry = new Entry(attempt.settings);
     this.#queues.set(id, queue);
     queue.push(entry);
     this.#waiting++;
@@ -118,6 +121,11 @@ class Backlog {
     return entries.length > 0;
   }
 
+  /** The settings of each event that waits behind another event, and that the Locker has therefore not seen yet. */
+  get queuedCalls(): Settings[] {
+    return [...this.#queues.values()].flatMap((queue) => [...queue].slice(1).map(({ settings }) => settings));
+  }
+
   #assertHasRoom(attempt: LockAttempt, queue: EventQueue): void {
     const { waiting = MAX_BACKLOG, waitingPerKey = Infinity } = getLockerOptions(this.locker).quota ?? {};
     const refuse = (what: string, limit: number): LockError =>
@@ -138,11 +146,14 @@ class Backlog {
       if (signal.aborted) wake();
       else signal.addEventListener('abort', wake);
     });
-    if (signal.aborted) throw new LockAbortedError({ ...this.#errorContext(attempt), cause: signal.reason });
+    const waitedMs = systemClock.mono() - entry.since;
+    if (signal.aborted) {
+      const error = new LockAbortedError({ ...this.#errorContext(attempt), cause: signal.reason });
+      throw this.#reportCall(attempt, error, waitedMs);
+    }
     if (queue.head === entry) return;
     // During an outage the key is not known to be busy, so `onBusy` must not apply.
-    if (queue.failure !== undefined) throw queue.failure as Error;
-    const waitedMs = systemClock.mono() - entry.since;
+    if (queue.failure !== undefined) throw this.#reportCall(attempt, queue.failure as Error, waitedMs);
     throw this.#refuse(attempt, new LockTimeoutError(waitedMs, this.#errorContext(attempt)), waitedMs);
   }
 
@@ -150,7 +161,8 @@ class Backlog {
     const { entry, queue, signal, deadline } = wait;
     for (let retry = 0; ; retry++) {
       const waitMs = Math.min(MAX_LEASE_MS, Math.max(1, deadline - systemClock.mono()));
-      const settings: Settings = { ...attempt.settings, waitMs, signal };
+      const queuedMs = retry === 0 ? systemClock.mono() - entry.since : 0;
+      const settings: Settings = { ...attempt.settings, waitMs, signal, queuedMs };
       try {
         return await attempt.run(settings, () => {
           queue.failure = undefined;
@@ -195,6 +207,13 @@ class Backlog {
   /** Publishes a refusal that the Locker has not seen. */
   #refuse(attempt: LockAttempt, error: LockError, waitedMs: number): LockError {
     lockChannels.refused.publish({ ...describeSource(attempt), code: error.code, waitedMs });
+    return this.#reportCall(attempt, error, waitedMs);
+  }
+
+  /** Reports a call that failed before it reached the Locker to the `call` channel, metrics and spans. */
+  #reportCall<E extends Error>({ settings }: LockAttempt, error: E, queuedMs: number): E {
+    const { telemetry } = getProbe(this.locker).context;
+    telemetry.startCall({ ...settings, queuedMs })?.onRefused(error);
     return error;
   }
 

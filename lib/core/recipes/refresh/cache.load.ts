@@ -103,9 +103,13 @@ export class CacheLoad {
   }
 
   async #acquireIfAvailable(): Promise<AcquiredLock | undefined> {
+    const call = this.context.telemetry.startCall(this.settings);
     try {
-      return await this.#acquireLock();
+      const lock = await this.#acquireLock();
+      call?.onGranted([lock.lease]);
+      return lock;
     } catch (error) {
+      call?.onRefused(error);
       if (!isLockError(error) || !LOCK_UNAVAILABLE_CODES.has(error.code)) throw error;
       if (error.code === 'LOCK_BACKEND') this.context.telemetry.backgroundError(this.settings.label, error);
       return undefined;
