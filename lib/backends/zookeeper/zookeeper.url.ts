@@ -1,5 +1,5 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { assertEncodedCredentials, decodeUrlPart, parseHostAndPort } from '../../core/backend/url-parts.js';
+import { warnIfCredentialsAreAmbiguous, decodeUrlPart, parseHostAndPort } from '../../core/backend/url-parts.js';
 import type { Server } from './client/raw-client.js';
 
 const URL_PATTERN =
@@ -43,7 +43,7 @@ export function parseZookeeperUrl(text: string): ZookeeperTarget {
       `has the unknown query parameter ${JSON.stringify(unknown.slice(0, 50))}. Only "session" is supported.`,
     );
   const location = { servers: hosts.split(',').map(parseServer), chroot: parseChroot(chroot) };
-  assertEncodedCredentials(url);
+  warnIfCredentialsAreAmbiguous(url);
   return {
     ...location,
     ...(user ? { credentials: `${decodeUrlPart(user)}:${decodeUrlPart(password ?? '')}` } : {}),

@@ -1,4 +1,5 @@
 import { LockOptionsError } from '../contract/errors.js';
+import { warn } from '../util/warn.js';
 
 /* Helpers for parsing backend URLs. The WHATWG `URL` class cannot parse a list of hosts, so some backends split their URLs themselves. */
 
@@ -32,19 +33,17 @@ const FIRST_UNPRIVILEGED_PORT = 1024;
 const AT_SIGN_IN_QUERY = /^[^/]*\/\/(?:[^/?@]*\?(?:[^@]*&)?\w*(?:password|username|user|auth)|[^:/?@]*\?\w+)=[^@/]*@/i;
 
 /**
- * Rejects a URL in which part of a password would be read as the host. Connecting would send the credentials to the
- * wrong server, and connection errors would reveal that part.
+ * Warns if part of a password may have been read as the host. Connecting would then send the credentials to the wrong
+ * server. The warning contains no part of the URL.
  *
- * A path may contain `@`, so `//app:123/x@db` could also mean port 123 of the host `app`. Such a URL is accepted if the
- * text before the path looks like the address of a server.
- *
- * @throws LockOptionsError that contains no part of the URL
+ * A path may contain `@`, so `//app:123/x@db` could also mean port 123 of the host `app`. That is why the URL is not
+ * refused. There is no warning if the text before the path looks like the address of a server.
  */
-export function assertEncodedCredentials(url: string, option = 'url'): void {
+export function warnIfCredentialsAreAmbiguous(url: string, option = 'url'): void {
   if (!hasPasswordInPath(url) && !AT_SIGN_IN_QUERY.test(url)) return;
-  throw new LockOptionsError(
-    option,
-    'is ambiguous, probably because the password or user name contains a special character. Percent-encode it: write @ as %40, / as %2F, # as %23 and ? as %3F, and put user:password@ before the host. ' +
+  warn(
+    'URL',
+    `Option \`${option}\` is ambiguous, probably because the password or user name contains a special character. Percent-encode it: write @ as %40, / as %2F, # as %23 and ? as %3F, and put user:password@ before the host. ` +
       "If the @ belongs to the path, write the host's port or its fully qualified name.",
   );
 }

@@ -1,4 +1,4 @@
-import { inspect } from 'node:util';
+import { jest } from '@jest/globals';
 import * as ioredis from 'ioredis';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { parseRedisUrl } from '../../../lib/backends/redis/client/redis.url.js';
@@ -54,6 +54,14 @@ it.each(['memory://', 'memory://?singleProcess=true'])('accepts %s', async (url)
 });
 
 describe('a password that would be read as a host or a path', () => {
+  let warnings: string[];
+
+  beforeEach(() => {
+    warnings = [];
+    jest.spyOn(process, 'emitWarning').mockImplementation((message) => void warnings.push(String(message)));
+  });
+  afterEach(() => jest.restoreAllMocks());
+
   it.each([
     'zookeeper://u:12/canary@h',
     'zookeeper://u:4711/canary@h:2181/shop',
@@ -66,19 +74,15 @@ describe('a password that would be read as a host or a path', () => {
     'redis://h?password=a@canary',
     'redis://h:6379?family=0&password=a@canary',
     'redis+sentinel://u:12/canary@h',
-  ])('is refused without revealing it: %s', (url) => {
-    let error: unknown;
-    try {
-      parse(url);
-    } catch (caught) {
-      error = caught;
-    }
-    expect(error).toMatchObject({ code: 'LOCK_OPTIONS', option: 'url', message: expect.stringContaining('%40') });
-    expect(inspect(error, { depth: 9, showHidden: true })).not.toContain('canary');
+  ])('causes a warning that does not reveal it: %s', (url) => {
+    parse(url);
+    expect(warnings).toEqual([expect.stringContaining('%40')]);
+    expect(warnings[0]).not.toContain('canary');
   });
 
-  it('is refused in the `listen` URL', () => {
-    expect(() => postgres({ url: 'postgres://db/shop', listen: 'postgres://app:123/x@db' })).toThrow(/listen.*%40/);
+  it('causes a warning in the `listen` URL', () => {
+    postgres({ url: 'postgres://db/shop', listen: 'postgres://app:123/x@db' });
+    expect(warnings).toContainEqual(expect.stringMatching(/listen.*%40/));
   });
 
   it.each([
@@ -99,5 +103,6 @@ describe('a password that would be read as a host or a path', () => {
     ['redis+sentinel://u:p@h:26379/shop@eu', { isCluster: false }],
   ])('is not suspected in %s', (url, parsed) => {
     expect(parse(url)).toMatchObject(parsed);
+    expect(warnings).toEqual([]);
   });
 });

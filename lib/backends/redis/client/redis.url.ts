@@ -1,6 +1,6 @@
 import type { RedisOptions } from 'ioredis';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { assertEncodedCredentials, decodeUrlPart, parseHostAndPort } from '../../../core/backend/url-parts.js';
+import { warnIfCredentialsAreAmbiguous, decodeUrlPart, parseHostAndPort } from '../../../core/backend/url-parts.js';
 import { CLUSTER_SETTINGS, CONNECTION_SETTINGS, getTimeoutSettings } from './connection.settings.js';
 import { applyWorkarounds } from './ioredis.workarounds.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';
@@ -26,7 +26,7 @@ const URL_FORMATS =
  */
 export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis): ClientSource {
   const url = text.trim();
-  assertEncodedCredentials(url);
+  warnIfCredentialsAreAmbiguous(url);
   const { scheme = '', kind, user, password, hosts = '', path = '', query } = URL_PATTERN.exec(url)?.groups ?? {};
   if (scheme === '') throw createUrlError(url, 'is not a valid Redis URL');
   const [, family] = FAMILY_QUERY.exec(query ?? '') ?? [];

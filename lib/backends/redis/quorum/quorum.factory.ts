@@ -49,7 +49,8 @@ export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuoru
     );
   }
   const ownsConnections = sources.every(({ userClient }) => userClient === undefined);
-  const connect = (timeoutMs: number): QuorumNode[] => sources.map((source, i) => new QuorumNode(i + 1, source, settings, timeoutMs));
+  const connect = (timeoutMs: number): QuorumNode[] =>
+    sources.map((source, i) => new QuorumNode(i + 1, source, settings, timeoutMs));
   return registerRedisAddresses(new QuorumBackend(connect, ownsConnections), addresses);
 }
 

@@ -1,4 +1,4 @@
-import { assertEncodedCredentials } from '../../../core/backend/url-parts.js';
+import { warnIfCredentialsAreAmbiguous } from '../../../core/backend/url-parts.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { warn } from '../../../core/util/warn.js';
 import { validateTableName } from '../../../sql-common/table-name.js';
@@ -87,6 +87,6 @@ function parseListen(listen: unknown): string | boolean {
       'must be true, false or a valid postgres:// URL. Percent-encode special characters in its password.',
     );
   }
-  assertEncodedCredentials(url, 'listen');
+  warnIfCredentialsAreAmbiguous(url, 'listen');
   return url;
 }

@@ -1,5 +1,5 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { assertEncodedCredentials, decodeUrlPart } from '../../../core/backend/url-parts.js';
+import { warnIfCredentialsAreAmbiguous, decodeUrlPart } from '../../../core/backend/url-parts.js';
 import type { DriverOptions } from '../pool/server.js';
 import { SERVER_SETTINGS, type ServerEngine, type ServerOwnOptions } from './server.options.js';
 import { TLS_PARAMETERS, parseTlsOptions } from './url.tls.js';
@@ -62,7 +62,7 @@ export function parseServerUrl(given: string): ParsedServerUrl | undefined {
   if (!url || url.hash !== '' || url.pathname.includes('/', 1)) throw createInvalidUrlError(text);
   const database = decodeUrlPart(url.pathname.slice(1));
   if (database === '' || database.includes('/')) throw createInvalidUrlError(text);
-  assertEncodedCredentials(text);
+  warnIfCredentialsAreAmbiguous(text);
   const query = parseQuery(url, PARAMETERS[engine]);
   const address = parseAddress(url, query);
   const ssl = parseTlsOptions(engine, address.host ?? '', query);
