@@ -218,8 +218,8 @@ export class Locker {
    * running until `lease.signal` aborts. If it returns or throws earlier, the process gives up leadership and rejoins
    * the election after a delay, which grows from 1 s to 30 s.
    *
-   * @returns a promise that resolves only at shutdown, after `work` has finished. Do not await it during application
-   * startup
+   * @returns a promise that resolves at shutdown or when `options.signal` aborts, after `work` has finished. Do not
+   * await it during application startup
    * @throws LockOptionsError or LockKeyError if an argument is invalid
    * @throws LockShutdownError if the application is already shutting down
    */
@@ -302,7 +302,7 @@ export class Locker {
 
   /**
    * Returns a job that runs in one process for each tick of its schedule. A tick runs again if that process dies or
-   * loses the lock. Every call with the same key returns the same job.
+   * loses the lock. Every call with the same key returns the same job, which then follows the given schedule.
    *
    * `@Locked` with `once: 'tick'` uses this method. Without NestJS, call {@link Job.ring} from your own timer.
    */

@@ -63,7 +63,10 @@ export interface CallOptions extends LockOptions {
 }
 
 /** Options of `lead()`. A candidate waits indefinitely, and a leader holds the lock for as long as it can. */
-export type LeadOptions = Pick<CallOptions, 'lease' | 'namespace' | 'label'>;
+export interface LeadOptions extends Pick<CallOptions, 'lease' | 'namespace' | 'label'> {
+  /** Leaves the election when aborted. If this process is the leader, `lease.signal` aborts with the same reason. */
+  readonly signal?: AbortSignal | undefined;
+}
 
 /** Options of a scheduled job, which runs once per tick. A job waits for its lock indefinitely. */
 export type JobOptions = Pick<CallOptions, 'lease' | 'minHold' | 'maxHold' | 'namespace' | 'label'>;

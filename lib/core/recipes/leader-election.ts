@@ -75,10 +75,9 @@ export class LeaderElection {
    * Aborts the current term's `lease.signal` and prevents further terms. The lock stays held until the callback
    * settles.
    */
-  stop(): void {
-    const error = new LockShutdownError({ key: this.key, backend: this.context.backend.name });
-    this.#stop.abort(error);
-    this.#lease?.requestStop(error);
+  stop(reason: unknown = new LockShutdownError({ key: this.key, backend: this.context.backend.name })): void {
+    this.#stop.abort(reason);
+    this.#lease?.requestStop(reason);
   }
 
   async #runTerm(): Promise<void> {

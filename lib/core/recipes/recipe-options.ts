@@ -11,7 +11,7 @@ const NO_HAND_OVER = { turns: 1, handOverMs: 0 };
 const MAX_WAIT = { waitMs: MAX_LEASE_MS };
 
 export function prepareLead(options: unknown, defaults?: Settings): Settings {
-  if (options !== undefined) assertKnownOptions(options, ['lease', 'namespace', 'label']);
+  if (options !== undefined) assertKnownOptions(options, ['lease', 'namespace', 'label', 'signal']);
   return { ...prepare(options, defaults), ...MAX_WAIT, ...NO_HOLD_LIMITS };
 }
 

@@ -1,3 +1,4 @@
+import { LockShutdownError } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
 import type { LockerContext } from '../lease/context.js';
 import type { KeyQueueRegistry } from '../queue/key-queue-registry.js';
@@ -19,13 +20,19 @@ export class RecipeRegistry {
   ) {}
 
   async lead(key: string, storeKey: string, settings: Settings, work: LeaderWork): Promise<void> {
+    if (this.#hasSteppedDown) throw new LockShutdownError({ key: storeKey, backend: this.context.backend.name });
+    const { signal } = settings;
+    if (signal?.aborted) return;
     const candidacy = this.#createCandidacy(key, storeKey, settings);
     const election = new LeaderElection(this.context, this.locker, storeKey, settings.label, candidacy, work);
+    const leave = (): void => election.stop(signal?.reason);
+    signal?.addEventListener('abort', leave);
     this.#elections.add(election);
     try {
       await election.run();
     } finally {
       this.#elections.delete(election);
+      signal?.removeEventListener('abort', leave);
     }
   }
 
@@ -34,10 +41,14 @@ export class RecipeRegistry {
   }
 
   getOrCreateJob(key: string, storeKey: string, settings: Settings, schedule: Schedule): Job {
+    const definition = { schedule, candidacy: this.#createCandidacy(key, storeKey, settings) };
     let job = this.#jobs.get(storeKey);
-    if (!job) {
-      const candidacy = this.#createCandidacy(key, storeKey, settings);
-      job = new Job(this.context, this.locker, storeKey, settings.label, schedule, candidacy);
+    if (job) {
+      job.redefine(definition);
+    } else {
+      job = new Job(this.context, this.locker, storeKey, settings.label, definition, (removed) => {
+        if (this.#jobs.get(storeKey) === removed) this.#jobs.delete(storeKey);
+      });
       this.#jobs.set(storeKey, job);
       if (this.#hasSteppedDown) job.stop();
     }
@@ -51,6 +62,7 @@ export class RecipeRegistry {
   }
 
   #createCandidacy(key: string, storeKey: string, settings: Settings): Candidacy {
-    return (signal) => this.queues.getOrCreate(storeKey).enqueue(key, { ...settings, signal }, false);
+    return (signal, waitMs = settings.waitMs) =>
+      this.queues.getOrCreate(storeKey).enqueue(key, { ...settings, signal, waitMs }, false);
   }
 }

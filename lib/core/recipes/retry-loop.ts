@@ -4,8 +4,8 @@ import type { HeldLease } from '../lease/held-lease.js';
 import { sleep } from '../util/retry.js';
 import { warn } from '../util/warn.js';
 
-/** Requests a lock, and waits until it is granted or the signal aborts. */
-export type Candidacy = (signal: AbortSignal) => Promise<HeldLease>;
+/** Requests a lock, and waits until it is granted, the signal aborts or `waitMs` (default: 24 h) has passed. */
+export type Candidacy = (signal: AbortSignal, waitMs?: number) => Promise<HeldLease>;
 
 /** The codes of errors that a retry cannot fix. */
 const PERMANENT_ERROR_CODES = new Set(['LOCK_OPTIONS', 'LOCK_KEY', 'LOCK_USAGE']);

@@ -1,4 +1,4 @@
-import { LockUsageError } from '../../core/contract/errors.js';
+import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
 import { toStoreKey } from '../../core/contract/key.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeadOptions } from '../../core/contract/options.js';
@@ -9,9 +9,11 @@ import { formatMethodName } from './lock.metadata.js';
 import { withDecoratorContext } from './option-errors.js';
 
 /** Options of {@link Leader}. */
-export interface LeaderOptions extends LeadOptions {
+export interface LeaderOptions extends Omit<LeadOptions, 'signal'> {
   /** Name of the backend to use, if LockModule has several `backends`. */
   readonly backend?: string | undefined;
+  /** With `true`, this process does not take part in the election, and never calls the method. Default: `false`. */
+  readonly disabled?: boolean | undefined;
 }
 
 /** A `@Leader` method and the arguments of its decorator. */
@@ -38,7 +40,7 @@ const LEADERS = Symbol('nestjs-locked:leaders');
  * @throws LockOptionsError, LockKeyError or LockUsageError when the class is defined, if the options, key or method are
  * invalid
  */
-export function Leader(key: string, { backend = DEFAULT_BACKEND, ...options }: LeaderOptions = {}) {
+export function Leader(key: string, { backend = DEFAULT_BACKEND, disabled = false, ...options }: LeaderOptions = {}) {
   return <M extends LeaderMethod>(
     target: object,
     property: string | symbol,
@@ -54,7 +56,12 @@ export function Leader(key: string, { backend = DEFAULT_BACKEND, ...options }: L
         `The @Leader key of ${name} cannot contain placeholders, because a leader method has no caller to supply arguments. Use a fixed key.`,
       );
     }
-    withDecoratorContext('@Leader', name, () => prepareLead(options));
+    withDecoratorContext('@Leader', name, () => {
+      prepareLead(options);
+      // The string 'false' from an environment variable would otherwise disable the leader.
+      if (typeof disabled !== 'boolean') throw new LockOptionsError('disabled', 'must be true or false.');
+    });
+    if (disabled) return;
     injectLockService(target);
     const definition: LeaderDefinition = { property, key, options: { label: key, ...options }, backendName: backend };
     Reflect.defineMetadata(LEADERS, [...getOwnDefinitions(target), definition], target);

@@ -19,7 +19,8 @@ export type LockedOptions<
   S extends 'throw' | 'skip' = 'throw' | 'skip',
   A extends unknown[] = never[],
   V = unknown,
-> = DecoratorOptions<BusyAnswer<S, A, V>> & TransactionOption;
+  P extends unknown[] = never[],
+> = DecoratorOptions<BusyAnswer<S, A, V>, (...args: P) => number> & TransactionOption;
 
 /** Options of {@link Locked} for a `@Cron` or `@Interval` method that runs once per tick across all processes. */
 export type OnceLockedOptions = JobOptions &
@@ -31,14 +32,18 @@ export type OnceLockedOptions = JobOptions &
   };
 
 /**
- * Runs a scheduled method once per tick across all processes. The key must be a fixed string.
+ * Runs a scheduled method once per tick across all processes. The key is a fixed string. If the class has several
+ * instances, pass a `function` that builds the key from `this`, so that each instance is a separate job.
  *
  * Example: `@Cron('0 3 * * *') @Locked('nightly-report', { once: 'tick' }) async report() { … }`
  *
  * @throws LockKeyError, LockOptionsError or LockUsageError when the class is defined, if the key, options or method are
  * invalid
  */
-export function Locked(key: string, options: OnceLockedOptions): LockedDecorator<string, 'skip', [], NoAnswer>;
+export function Locked(
+  key: string | ((this: never) => string),
+  options: OnceLockedOptions,
+): LockedDecorator<string, 'skip', [], NoAnswer>;
 /**
  * Acquires a lock before each call of the method, and releases it when the method has finished.
  *
@@ -66,13 +71,15 @@ export function Locked<
   S extends 'throw' | 'skip' = 'throw',
   A extends unknown[] = [],
   V = NoAnswer,
->(key: K, options?: LockedOptions<S, A, V>): LockedDecorator<K, S, A, V>;
+  P extends unknown[] = [],
+>(key: K, options?: LockedOptions<S, A, V, P>): LockedDecorator<K, S, A, V, P>;
 export function Locked<
   const K extends KeySource,
   S extends 'throw' | 'skip' = 'throw',
   A extends unknown[] = [],
   V = NoAnswer,
->(key: K, options: LockedOptions<S, A, V> | OnceLockedOptions = {}): LockedDecorator<K, S, A, V> {
+  P extends unknown[] = [],
+>(key: K, options: LockedOptions<S, A, V, P> | OnceLockedOptions = {}): LockedDecorator<K, S, A, V, P> {
   const decorate = (target: object, property: string | symbol, descriptor?: TypedPropertyDescriptor<unknown>): void => {
     const name = formatMethodName(target, property);
     const method = descriptor?.value;
@@ -89,7 +96,7 @@ export function Locked<
     const rule = withDecoratorContext(
       '@Locked',
       name,
-      () => new LockRule('@Locked', label, options as DecoratorOptions & TransactionOption),
+      () => new LockRule('@Locked', label, options as DecoratorOptions & TransactionOption, resolveKeys),
     );
     const returns = getReturnKind(target, property, method as Method);
     if (rule.dataSource !== undefined && returns === 'observable') {
@@ -97,9 +104,9 @@ export function Locked<
         `${name} returns an Observable, which the \`transaction\` option does not support. Return a Promise, so that the transaction can commit when it resolves.`,
       );
     }
-    if (rule.job && (typeof key !== 'string' || key.includes('<'))) {
+    if (rule.job && typeof key !== 'function' && (typeof key !== 'string' || key.includes('<'))) {
       throw new LockUsageError(
-        `The key of ${name} must be a single string without placeholders, because a scheduled method receives no arguments.`,
+        `The key of ${name} must be a single string without placeholders, because a scheduled method receives no arguments. To give each instance its own key, pass a function that reads \`this\`.`,
       );
     }
     registerMethodRule(target, property, rule);
@@ -109,7 +116,7 @@ export function Locked<
     UseInterceptors(new HandlerContextInterceptor(locked))(target, property, descriptor);
     addErrorHandling(target, property, descriptor);
   };
-  return decorate as LockedDecorator<K, S, A, V>;
+  return decorate as LockedDecorator<K, S, A, V, P>;
 }
 
 /**
@@ -118,15 +125,18 @@ export function Locked<
  *
  * Example: `const LockedOrder = () => composeLocked(Locked('order:<id>', { wait: '2s' }), Transactional());`
  */
-export function composeLocked<K extends KeySource, S extends 'throw' | 'skip', A extends unknown[], V>(
-  locked: LockedDecorator<K, S, A, V>,
-  ...others: MethodDecorator[]
-): LockedDecorator<K, S, A, V> {
+export function composeLocked<
+  K extends KeySource,
+  S extends 'throw' | 'skip',
+  A extends unknown[],
+  V,
+  P extends unknown[] = [],
+>(locked: LockedDecorator<K, S, A, V, P>, ...others: MethodDecorator[]): LockedDecorator<K, S, A, V, P> {
   const decorate = (target: object, property: string | symbol, descriptor: PropertyDescriptor): PropertyDescriptor => {
     const decorators = [locked as MethodDecorator, ...others];
     return decorators.reduceRight((current, decorator) => decorator(target, property, current) ?? current, descriptor);
   };
-  return decorate as unknown as LockedDecorator<K, S, A, V>;
+  return decorate as unknown as LockedDecorator<K, S, A, V, P>;
 }
 
 function compileKeySource(

@@ -18,14 +18,16 @@ export type BusyAnswer<S extends 'throw' | 'skip', A extends unknown[], V> = S |
 
 /**
  * The decorator that `Locked()` returns. It only compiles on a method that returns a Promise or an Observable and whose
- * signature matches the key function and `onBusy`. `K` is the type of the key. For `S`, `A` and `V`, see
- * {@link BusyAnswer}.
+ * signature matches the key function, `onBusy` and `permits`. `K` is the type of the key, and `P` lists the parameters
+ * of a `permits` function. For `S`, `A` and `V`, see {@link BusyAnswer}.
  */
-export type LockedDecorator<K extends KeySource, S extends 'throw' | 'skip', A extends unknown[], V> = <T>(
-  target: object,
-  property: string | symbol,
-  descriptor: TypedPropertyDescriptor<T>,
-) => Verdict<T, K, S, A, V>;
+export type LockedDecorator<
+  K extends KeySource,
+  S extends 'throw' | 'skip',
+  A extends unknown[],
+  V,
+  P extends unknown[] = [],
+> = <T>(target: object, property: string | symbol, descriptor: TypedPropertyDescriptor<T>) => Verdict<T, K, S, A, V, P>;
 
 /**
  * The default for `V` when `onBusy` is not a function. `never` cannot be used, because it is the type of a function
@@ -47,14 +49,16 @@ export interface Wrong<Message extends string> {
  * The result of type-checking `@Locked` against the method type `T`: `undefined` if they match, otherwise a
  * {@link Wrong}.
  */
-export type Verdict<T, K, S, A extends unknown[], V> = T extends AsyncMethod
+export type Verdict<T, K, S, A extends unknown[], V, P extends unknown[] = []> = T extends AsyncMethod
   ? Fits<KeyArguments<K>, T> extends false
     ? Wrong<'The key function does not match the parameters of the method.'>
     : Fits<A, T> extends false
       ? Wrong<'onBusy does not match the parameters of the method.'>
-      : [Instead<S, V>] extends [ResultOf<T>]
-        ? undefined
-        : Wrong<"The result of onBusy (undefined for 'skip') does not match the return type of the method.">
+      : Fits<P, T> extends false
+        ? Wrong<'The permits function does not match the parameters of the method.'>
+        : [Instead<S, V>] extends [ResultOf<T>]
+          ? undefined
+          : Wrong<"The result of onBusy (undefined for 'skip') does not match the return type of the method.">
   : Wrong<'@Locked needs a method that returns a Promise or an Observable.'>;
 
 /** The result that the caller receives when the lock is busy. If `onBusy` is a function, `S` is ignored. */

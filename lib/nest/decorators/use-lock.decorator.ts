@@ -7,8 +7,14 @@ import { type DecoratorOptions, LockRule } from '../invocation/lock.rule.js';
 import { addErrorHandling } from '../invocation/error-handling.js';
 import { withDecoratorContext } from './option-errors.js';
 
-/** Options of {@link UseLock}. An `onBusy` function receives the error and the ExecutionContext. */
-export type UseLockOptions = DecoratorOptions<'throw' | 'skip' | ((busy: Taken, context: ExecutionContext) => unknown)>;
+/**
+ * Options of {@link UseLock}. An `onBusy` function receives the error and the ExecutionContext, and a `permits` function
+ * receives the ExecutionContext.
+ */
+export type UseLockOptions = DecoratorOptions<
+  'throw' | 'skip' | ((busy: Taken, context: ExecutionContext) => unknown),
+  (context: ExecutionContext) => number
+>;
 
 /**
  * Locks a whole request handler, including its pipes and its own interceptors, with a key taken from the request.

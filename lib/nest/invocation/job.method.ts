@@ -1,47 +1,69 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { LockUsageError } from '../../core/contract/errors.js';
-import { isTickCommitted } from '../../core/recipes/once/tick-fence.js';
-import { getMethodSchedule } from '../schedule/method.schedule.js';
+import type { Locker } from '../../core/locker.js';
+import type { Job } from '../../core/recipes/once/job.js';
+import { ignoreCommittedTick } from '../../core/recipes/once/tick-fence.js';
+import { getCronJobSchedule } from '../schedule/cron-job.js';
+import { getFullKey, getJobTable } from '../schedule/job-table.js';
+import { type DeclaredTimer, getDeclaredSchedule, getDeclaredTimer } from '../schedule/method.schedule.js';
 import { getBoundLocker } from './lock.binding.js';
-import type { LockRule } from './lock.rule.js';
+import type { JobRule } from './lock.rule.js';
 import type { LockCallback, LockedMethod, Method } from '../decorators/method.description.js';
 
-/** Set during the catch-up call at startup, to distinguish it from a call by the scheduler. */
-const catchUpContext = new AsyncLocalStorage<true>();
+/** What a call of a job's method does with the method's body. */
+export type JobAction = (job: Job, body: LockCallback) => Promise<void>;
 
-/** Runs a callback that calls a `once: 'tick'` method, so that the method catches up on a missed tick. */
-export function runAsCatchUp(callback: () => unknown): unknown {
-  return catchUpContext.run(true, callback);
+const ring: JobAction = (job, body) => job.ring(ignoreCommittedTick(body));
+
+/**
+ * A catch-up and a forced run call the method like the scheduler does, so that overrides and other decorators apply.
+ * This context distinguishes those calls. Its action is used only once, because a timer that the method starts inherits
+ * the context.
+ */
+const actionContext = new AsyncLocalStorage<{ readonly rule: JobRule; action: JobAction | undefined }>();
+
+/** Runs a callback that calls the `once: 'tick'` method of `rule`. That call performs `action` instead of a tick. */
+export async function callWithAction(rule: JobRule, action: JobAction, callback: () => unknown): Promise<void> {
+  const context: { rule: JobRule; action: JobAction | undefined } = { rule, action };
+  try {
+    await actionContext.run(context, callback);
+  } finally {
+    context.action = undefined;
+  }
 }
 
-/** Handles one call of a `once: 'tick'` method, either by the scheduler or as the catch-up at startup. */
+/** Handles one call of a `once: 'tick'` method. */
 export async function callJob(
-  locked: LockedMethod,
-  { options, catchUpMs }: LockRule['job'] & {},
+  { name, property, rule: { backendName } }: LockedMethod,
+  rule: JobRule,
   self: unknown,
-  args: unknown[],
   isInConstructor: boolean,
   body: LockCallback,
 ): Promise<void> {
-  const { name, property, rule } = locked;
-  const locker = getBoundLocker(self, rule.backendName, name, isInConstructor);
-  const scheduled = getMethodSchedule((self as Readonly<Record<string | symbol, Method>>)[property] as Method);
-  if (!scheduled) throw missingScheduleError(name);
-  const job = locker.job(locked.resolveKeys(self, args) as string, scheduled.schedule, options);
-  const runTick: LockCallback = async (held) => {
-    try {
-      await body(held);
-    } catch (error) {
-      // An earlier attempt committed this tick before its process crashed, so the tick counts as done.
-      if (!isTickCommitted(error)) throw error;
-    }
-  };
-  if (catchUpContext.getStore()) await catchUpContext.exit(() => job.catchUp(catchUpMs, runTick));
-  else await job.ring(runTick);
+  const locker = getBoundLocker(self, backendName, name, isInConstructor);
+  const timer = getDeclaredTimer((self as Readonly<Record<string | symbol, Method>>)[property] as Method);
+  if (!timer) throw missingScheduleError(name);
+  const job = getMethodJob(locker, rule.getKey(self), rule, timer);
+  await (takeAction(rule) ?? ring)(job, body);
+}
+
+function takeAction(rule: JobRule): JobAction | undefined {
+  const context = actionContext.getStore();
+  if (context?.rule !== rule) return undefined;
+  const { action } = context;
+  context.action = undefined;
+  return action;
+}
+
+/** Returns the job of a method. It follows the method's mounted `CronJob`, or else the decorator's arguments. */
+export function getMethodJob(locker: Locker, key: string, { options }: JobRule, timer: DeclaredTimer): Job {
+  const entry = getJobTable(locker).get(getFullKey(locker, key, options));
+  const cronJob = entry?.kind === 'method' ? entry.cronJob : undefined;
+  return locker.job(key, cronJob ? getCronJobSchedule(cronJob) : getDeclaredSchedule(timer), options);
 }
 
 export function missingScheduleError(name: string): LockUsageError {
   return new LockUsageError(
-    `${name} uses \`once: 'tick'\` but has no schedule. Add @Cron or @Interval to the method, or use LockService.once() for unscheduled work.`,
+    `${name} uses \`once: 'tick'\` but has no schedule. Add @Cron or @Interval to the method. For a schedule that is created at run time, use LockService.scheduleJob(), and for unscheduled work, LockService.once().`,
   );
 }

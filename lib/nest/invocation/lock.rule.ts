@@ -1,13 +1,13 @@
 import type { LockMode } from '../../core/contract/backend.js';
 import { findJoinableLease } from '../../core/lease/current-lease.js';
-import { LockOptionsError } from '../../core/contract/errors.js';
+import { LockKeyError, LockOptionsError } from '../../core/contract/errors.js';
 import { toStoreKey } from '../../core/contract/key.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import type { Locker } from '../../core/locker.js';
 import { parseDuration, type Duration } from '../../core/contract/duration.js';
 import type { CallOptions, JobOptions, Settings, Taken, UsingOptions } from '../../core/contract/options.js';
-import { prepare } from '../../core/contract/prepare.js';
+import { MAX_PERMITS, prepare } from '../../core/contract/prepare.js';
 import { prepareJob } from '../../core/recipes/recipe-options.js';
 import { DEFAULT_BACKEND } from '../module/default-backend.js';
 
@@ -21,9 +21,14 @@ const DEFAULT_DATA_SOURCE = 'default';
  */
 export type OnBusy = 'throw' | 'skip' | ((busy: Taken, ...args: never[]) => unknown);
 
-/** Options that `@Locked` and `@UseLock` share. */
-export interface DecoratorOptions<B = OnBusy>
-  extends Omit<CallOptions, 'signal'>, Pick<UsingOptions, 'onLost' | 'awaitRelease'> {
+/** Options that `@Locked` and `@UseLock` share. `B` is the type of `onBusy`, and `P` that of a `permits` function. */
+export interface DecoratorOptions<B = OnBusy, P = never>
+  extends Omit<CallOptions, 'signal' | 'permits'>, Pick<UsingOptions, 'onLost' | 'awaitRelease'> {
+  /**
+   * Makes the lock a semaphore with this many concurrent holders across all processes, from 1 to 1000. A function
+   * returns the limit for each call. If callers use different values for a key, the smallest applies.
+   */
+  readonly permits?: number | P | undefined;
   /**
    * What to do if the lock is still busy after `wait`: `'throw'` (default), `'skip'` the method, or return a function's
    * result.
@@ -65,12 +70,22 @@ export interface TickOptions {
 interface CallDetails {
   /** Stops waiting when aborted. */
   readonly signal: AbortSignal | undefined;
-  /** The arguments that an `onBusy` function receives after the error. */
+  /** The arguments that a `permits` function receives, and that an `onBusy` function receives after the error. */
   readonly args: readonly unknown[];
   readonly self?: unknown;
 }
 
 export type LeaseOrSet = Lease | LeaseSet;
+
+type KeyResolver = (self: unknown, args: readonly unknown[]) => string | readonly string[];
+
+/** The options of a method with `once: 'tick'`. */
+export interface JobRule {
+  readonly options: JobOptions;
+  readonly catchUpMs: number;
+  /** @throws LockKeyError if a key function does not return one valid key */
+  getKey(instance: unknown): string;
+}
 
 /**
  * The options of a lock decorator. They are validated when the class is defined, and merged with the defaults once per
@@ -82,9 +97,10 @@ export class LockRule {
   readonly dataSource: string | undefined;
   readonly mode: LockMode;
   /** Set for a method with `once: 'tick'`. */
-  readonly job: { readonly key: string; readonly options: JobOptions; readonly catchUpMs: number } | undefined;
+  readonly job: JobRule | undefined;
   readonly #options: UsingOptions;
   readonly #onBusy: ((this: unknown, busy: Taken, ...args: unknown[]) => unknown) | undefined;
+  readonly #getPermits: ((this: unknown, ...args: unknown[]) => unknown) | undefined;
   readonly #settings = new WeakMap<Locker, Settings>();
 
   /** @throws LockOptionsError if an option is unknown or invalid */
@@ -97,14 +113,19 @@ export class LockRule {
       transaction = false,
       once,
       catchUp,
+      permits,
       ...options
-    }: DecoratorOptions & TransactionOption & TickOptions,
+    }: DecoratorOptions<OnBusy, (...args: never[]) => number> & TransactionOption & TickOptions,
+    resolveKeys: KeyResolver = () => label,
   ) {
     this.backendName = backend;
     this.dataSource = parseTransactionOption(transaction);
     this.#onBusy = typeof onBusy === 'function' ? (onBusy as (busy: Taken, ...args: unknown[]) => unknown) : undefined;
+    this.#getPermits = typeof permits === 'function' ? (permits as (...args: unknown[]) => unknown) : undefined;
     this.#options = {
       ...options,
+      // For a function, any valid limit selects the shared mode. Each call replaces the limit.
+      permits: typeof permits === 'function' ? 1 : permits,
       label: options.label ?? label,
       onBusy: typeof onBusy === 'function' ? 'throw' : onBusy,
     };
@@ -114,9 +135,10 @@ export class LockRule {
         'transaction',
         "requires an exclusive lock, because the fencing check cannot order concurrent holders. Remove `mode: 'shared'` or `permits`.",
       );
-    this.job = parseJobOptions(label, once, catchUp, {
+    this.job = parseJobOptions(resolveKeys, once, catchUp, {
       ...options,
       ...(onBusy === undefined ? {} : { onBusy }),
+      ...(permits === undefined ? {} : { permits }),
       label: this.#options.label,
     });
   }
@@ -161,20 +183,41 @@ export class LockRule {
 
   #getCallSettings(locker: Locker, { signal, args, self }: CallDetails): Settings {
     let settings = this.getSettings(locker);
+    const getPermits = this.#getPermits;
+    if (getPermits) settings = { ...settings, permits: parsePermits(getPermits.call(self, ...args), settings.label) };
     const onBusy = this.#onBusy;
     if (onBusy) settings = { ...settings, onBusy: (busy) => onBusy.call(self, busy, ...args) };
     return signal ? { ...settings, signal } : settings;
   }
 }
 
-function parseJobOptions(key: string, once: unknown, catchUp: unknown, options: JobOptions): LockRule['job'] {
+function parsePermits(result: unknown, label: string): number {
+  if (typeof result === 'number' && Number.isInteger(result) && result >= 1 && result <= MAX_PERMITS) return result;
+  const got = typeof result === 'number' || result === undefined ? String(result) : `a value of type ${typeof result}`;
+  throw new LockOptionsError(
+    'permits',
+    `of ${JSON.stringify(label)} must synchronously return a whole number from 1 to ${String(MAX_PERMITS)}, got ${got}.`,
+  );
+}
+
+function parseJobOptions(
+  resolveKeys: KeyResolver,
+  once: unknown,
+  catchUp: unknown,
+  options: JobOptions,
+): LockRule['job'] {
   if (once === undefined) {
     if (catchUp === undefined) return undefined;
     throw new LockOptionsError('catchUp', "requires `once: 'tick'`. Add that option, or remove `catchUp`.");
   }
   if (once !== 'tick') throw new LockOptionsError('once', "must be 'tick'.");
   prepareJob(options);
-  return { key, options, catchUpMs: catchUp === undefined ? 0 : parseDuration('catchUp', catchUp) };
+  const getKey = (instance: unknown): string => {
+    const key = resolveKeys(instance, []);
+    if (typeof key === 'string') return key;
+    throw new LockKeyError(`The key function of the job ${String(options.label)} returned an array. Return one key.`);
+  };
+  return { getKey, options, catchUpMs: catchUp === undefined ? 0 : parseDuration('catchUp', catchUp) };
 }
 
 function parseTransactionOption(transaction: unknown): string | undefined {

@@ -17,7 +17,7 @@ export function callLocked(locked: LockedMethod, method: Method, self: unknown, 
     ? () => runWithoutHandlerContext(() => Reflect.apply(method, self, args))
     : () => Reflect.apply(method, self, args);
   const invoke = rule.dataSource === undefined ? call : async () => requireCompleteResult(name, await call());
-  if (rule.job) return callJob(locked, rule.job, self, args, isInConstructor, withTransaction(locked, self, invoke));
+  if (rule.job) return callJob(locked, rule.job, self, isInConstructor, withTransaction(locked, self, invoke));
   const runUnderLock: RunUnderLock = (body, unsubscribeSignal) => {
     const locker = getBoundLocker(self, rule.backendName, name, isInConstructor);
     const signal =

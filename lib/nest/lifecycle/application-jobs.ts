@@ -1,24 +1,42 @@
 import { Injectable, Logger, type OnApplicationBootstrap, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import { LockUsageError } from '../../core/contract/errors.js';
-import { runAsCatchUp, missingScheduleError } from '../invocation/job.method.js';
+import type { Locker } from '../../core/locker.js';
+import { ignoreCommittedTick } from '../../core/recipes/once/tick-fence.js';
+import { callWithAction, getMethodJob, type JobAction, missingScheduleError } from '../invocation/job.method.js';
 import { getBoundLockService } from '../invocation/lock.binding.js';
+import type { JobRule } from '../invocation/lock.rule.js';
 import { mayCallSuper, type LockedMember, getLockedMethods } from '../decorators/lock.metadata.js';
-import { getMethodSchedule, type TimerKind } from '../schedule/method.schedule.js';
+import { mergeDroppedTicks, onNewSchedule } from '../schedule/cron-job.js';
+import { getFullKey, getJobTable, type MethodJobEntry } from '../schedule/job-table.js';
+import { type DeclaredTimer, getDeclaredTimer, isValidInterval } from '../schedule/method.schedule.js';
+import { MountedTimers } from '../schedule/mounted-timers.js';
 import { discoverInstances } from './instances.js';
 import { getLocker } from '../module/lock.service.js';
 import { checkBackend } from './backend.check.js';
 
-/** Injection token of the ScheduleModule options, which say whether cron jobs and intervals are enabled. */
-const SCHEDULE_MODULE_OPTIONS = 'SCHEDULE_MODULE_OPTIONS';
+/** A `once: 'tick'` method of one instance. */
+interface MethodJob {
+  readonly instance: object;
+  readonly property: string | symbol;
+  readonly key: string;
+  readonly rule: JobRule;
+  readonly timer: DeclaredTimer;
+  readonly locker: Locker;
+  readonly entry: MethodJobEntry;
+  readonly call: (action: JobAction) => Promise<void>;
+}
 
 /**
- * Validates the application's `once: 'tick'` methods at startup, and runs the catch-up of those that are scheduled in
- * this process.
+ * Validates the application's `once: 'tick'` methods at startup, connects them to the timers that `@nestjs/schedule` has
+ * mounted, and runs the catch-up of each job when its timer starts.
  */
 @Injectable()
 export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
-  readonly #catchUps: (() => unknown)[] = [];
+  readonly #logger = new Logger('nestjs-locked');
+  readonly #jobs: MethodJob[] = [];
+  /** The methods that have several instances with the same key. */
+  readonly #withSharedKey = new Set<string>();
 
   constructor(private readonly discovery: DiscoveryService) {}
 
@@ -26,64 +44,105 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
    * @throws LockUsageError, LockOptionsError or LockBackendError if a job is misconfigured and would fail when it runs
    */
   async onModuleInit(): Promise<void> {
-    const jobs = new Map<string, string>();
     for (const { instance, isSingleton } of discoverInstances(this.discovery)) {
       const prototype = Object.getPrototypeOf(instance) as Readonly<Record<string | symbol, unknown>>;
       for (const member of getLockedMethods(prototype)) {
-        if (!member.rule.job || isOverridden(member, prototype[member.property])) continue;
-        assertUniqueKey(jobs, member);
-        await this.#register(instance, member, isSingleton);
+        const { job } = member.rule;
+        if (job && !isOverridden(member, prototype[member.property]))
+          await this.#register(instance, member, job, isSingleton);
       }
     }
+    if (this.#withSharedKey.size === 0) return;
+    this.#logger.warn(
+      `These jobs have several instances with the same key, so each tick runs on only one of the instances: ${[...this.#withSharedKey].join(', ')}. ` +
+        "To run each instance, give @Locked a key function, such as `function (this: Report) { return 'report:' + this.tenant; }`.",
+    );
   }
 
   onApplicationBootstrap(): void {
-    for (const catchUp of this.#catchUps.splice(0)) {
-      const caughtUp = runAsCatchUp(catchUp) as Promise<unknown>;
-      caughtUp.catch((error: unknown) => {
-        new Logger('nestjs-locked').error(error);
-      });
+    if (this.#jobs.length === 0) return;
+    const timers = new MountedTimers(this.discovery);
+    for (const job of this.#jobs.splice(0)) {
+      if (job.timer.kind === 'cron') this.#followCronJob(job, timers);
+      else if (timers.hasInterval(job.timer)) this.#catchUp(job);
     }
   }
 
-  async #register(instance: object, { name, property, rule }: LockedMember, isSingleton: boolean): Promise<void> {
+  async #register(instance: object, member: LockedMember, rule: JobRule, isSingleton: boolean): Promise<void> {
+    const { name, property } = member;
     const currentMethod = (instance as Readonly<Record<string | symbol, () => unknown>>)[property];
-    const scheduled = currentMethod && getMethodSchedule(currentMethod);
-    if (!scheduled) throw missingScheduleError(name);
+    const timer = currentMethod && getDeclaredTimer(currentMethod);
+    if (!timer) throw missingScheduleError(name);
     if (!isSingleton) {
       throw new LockUsageError(
         `${name} uses \`once: 'tick'\`, but its class is request-scoped or depends on a request-scoped provider. Make the class a singleton.`,
       );
     }
-    const locker = getLocker(getBoundLockService(instance), rule.backendName, name);
+    const locker = getLocker(getBoundLockService(instance), member.rule.backendName, name);
     // LockService was replaced, probably by a mock. The method throws if it is called.
     if (!locker) return;
+    if (timer.kind === 'interval' && !isValidInterval(timer.options.timeout)) {
+      this.#logger.warn(
+        `The @Interval of ${name} is ${String(timer.options.timeout)}, so the job is due every millisecond. Pass a number of milliseconds.`,
+      );
+    }
+    const key = rule.getKey(instance);
+    const call = (action: JobAction): Promise<void> =>
+      callWithAction(rule, action, () => Reflect.apply(currentMethod, instance, []));
+    const entry = this.#addToTable(locker, getFullKey(locker, key, rule.options), {
+      kind: 'method',
+      name,
+      runNow: (options) => call((job, body) => job.runNow(body, options)),
+    });
     await checkBackend(locker, () => locker.jobStatus(name));
-    if (scheduled.isDisabled || !this.#isTimerEnabled(scheduled.kind)) return;
-    this.#catchUps.push(async () => {
-      await Reflect.apply(currentMethod, instance, []);
+    this.#jobs.push({ instance, property, key, rule, timer, locker, entry, call });
+  }
+
+  /**
+   * @returns the entry for the key, which belongs to the first instance if several share the key
+   * @throws LockUsageError if two jobs share a key, because a tick that one job ran would also count as done for the
+   * other
+   */
+  #addToTable(locker: Locker, fullKey: string, entry: MethodJobEntry): MethodJobEntry {
+    const table = getJobTable(locker);
+    const other = table.get(fullKey);
+    if (!other) {
+      table.set(fullKey, entry);
+      return entry;
+    }
+    if (other.kind === 'method' && other.name === entry.name) {
+      this.#withSharedKey.add(entry.name);
+      return other;
+    }
+    const otherName = other.kind === 'method' ? other.name : `${JSON.stringify(fullKey)} (created at run time)`;
+    throw new LockUsageError(`The jobs ${otherName} and ${entry.name} use the same key. Give each job its own key.`);
+  }
+
+  #followCronJob(job: MethodJob, timers: MountedTimers): void {
+    const { instance, property, key, rule, timer, locker, entry } = job;
+    let hasStarted = false;
+    timers.watchCronJob(instance, property, timer, (cronJob) => {
+      entry.cronJob = cronJob;
+      mergeDroppedTicks(cronJob);
+      onNewSchedule(cronJob, () => {
+        entry.cronJob = cronJob;
+        if (hasStarted) this.#logFailure(getMethodJob(locker, key, rule, timer).syncSchedule());
+        else this.#catchUp(job);
+        hasStarted = true;
+      });
     });
   }
 
-  #isTimerEnabled(kind: TimerKind): boolean {
-    const modules = this.discovery.getProviders().filter(({ token }) => token === SCHEDULE_MODULE_OPTIONS);
-    return modules.some(({ instance }) => (instance as Partial<Record<TimerKind, boolean>>)[kind] !== false);
+  #catchUp({ rule, call }: MethodJob): void {
+    this.#logFailure(call((job, body) => job.catchUp(rule.catchUpMs, ignoreCommittedTick(body))));
+  }
+
+  #logFailure(work: Promise<void>): void {
+    work.catch((error: unknown) => this.#logger.error(error));
   }
 }
 
 /** Whether a subclass overrides the method without calling it through `super`. */
 function isOverridden({ method, property }: LockedMember, currentMethod: unknown): boolean {
   return currentMethod !== method && !(typeof currentMethod === 'function' && mayCallSuper(currentMethod, property));
-}
-
-/**
- * @throws LockUsageError if two jobs share a key, because a tick that one job ran would also count as done for the
- * other
- */
-function assertUniqueKey(jobs: Map<string, string>, { name, rule }: LockedMember): void {
-  const key = JSON.stringify([rule.backendName, rule.job?.options.namespace, rule.job?.key]);
-  const other = jobs.get(key) ?? name;
-  jobs.set(key, name);
-  if (other === name) return;
-  throw new LockUsageError(`The jobs ${other} and ${name} use the same key. Give each job its own key.`);
 }

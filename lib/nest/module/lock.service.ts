@@ -1,5 +1,15 @@
 import type { Locker } from '../../core/locker.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
+import type { JobWork } from '../../core/recipes/once/pending-ticks.js';
+import type { CronJobLike } from '../schedule/cron-job.js';
+import { runJob, type RunJobOptions } from '../schedule/job-table.js';
+import {
+  lockCronJob,
+  type RuntimeJobOptions,
+  type ScheduledJob,
+  scheduleJob,
+  type ScheduleJobOptions,
+} from '../schedule/runtime-jobs.js';
 import { DEFAULT_BACKEND } from './default-backend.js';
 import type { TransactionRunner } from './lock.transactions.js';
 
@@ -72,6 +82,28 @@ export class LockService {
   readonly jobStatus: Locker['jobStatus'];
   /** {@inheritDoc Locker.ping} */
   readonly ping: Locker['ping'];
+  /**
+   * Starts a timer, and runs `work` once per tick across all processes that schedule the same key. A second call with
+   * the same key replaces the schedule and the callback. Errors from `work` are logged.
+   *
+   * @throws LockOptionsError, LockKeyError or LockUsageError if an argument is invalid or a `@Locked` job has the key
+   */
+  readonly scheduleJob: (key: string, options: ScheduleJobOptions, work: JobWork) => ScheduledJob;
+  /**
+   * Makes a `CronJob` run its callbacks once per tick across all processes that use the same key. You start the
+   * `CronJob` and add it to the `SchedulerRegistry` as usual. An earlier `CronJob` with the same key is stopped.
+   *
+   * @throws LockOptionsError, LockKeyError or LockUsageError if an argument is invalid or a `@Locked` job has the key
+   */
+  readonly lockCronJob: (key: string, cronJob: CronJobLike, options?: RuntimeJobOptions) => ScheduledJob;
+  /**
+   * Runs a job of this application now, for its most recent tick, even if that tick is done or has failed. If the job
+   * is running in any process, waits until that run has ended.
+   *
+   * @throws any error thrown by the job; LockUsageError if the application has no job with this key; StaleTokenError if
+   * the job has a `transaction` that is already committed for the tick; the other errors of {@link Job.runNow}
+   */
+  readonly runJob: (key: string, options?: RunJobOptions) => Promise<void>;
 
   /** @internal Created by LockModule. */
   constructor(lockers: Lockers, name: string = DEFAULT_BACKEND, transactions?: TransactionRunner) {
@@ -90,6 +122,9 @@ export class LockService {
     this.refresh = locker.refresh.bind(locker);
     this.jobStatus = locker.jobStatus.bind(locker);
     this.ping = locker.ping.bind(locker);
+    this.scheduleJob = (key, options, work) => scheduleJob(locker, key, options, work);
+    this.lockCronJob = (key, cronJob, options) => lockCronJob(locker, key, cronJob, options);
+    this.runJob = (key, options) => runJob(locker, key, options);
   }
 
   /**

@@ -1,50 +1,63 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { every, type Schedule } from '../../core/recipes/once/schedule.js';
-import { type CronZone, createCronSchedule } from './cron.schedule.js';
+import { createCronSchedule, createOneTimeSchedule } from './cron.schedule.js';
+import type { CronZone } from './time-zone.js';
 
 /** Metadata keys of `@nestjs/schedule`. They are copied because the package may not be installed. */
 const CRON = 'SCHEDULE_CRON_OPTIONS';
 const INTERVAL = 'SCHEDULE_INTERVAL_OPTIONS';
-
-/** The ScheduleModule options that enable or disable each kind of timer. */
-export type TimerKind = 'cronJobs' | 'intervals';
-
-interface MethodSchedule {
-  readonly kind: TimerKind;
-  readonly schedule: Schedule;
-  /** Whether `@Cron` has `disabled: true`, so that its timer does not start automatically. */
-  readonly isDisabled: boolean;
-}
+const NAME = 'SCHEDULER_NAME';
+const TYPE = 'SCHEDULER_TYPE';
+/** The value of `TYPE` if `@Cron` is the method's topmost scheduling decorator, which is the one that takes effect. */
+const CRON_TYPE = 1;
 
 interface CronOptions extends CronZone {
   /** A cron expression, or a single point in time as a `Date` or a Luxon `DateTime`. */
   readonly cronTime: string | { valueOf(): unknown };
-  readonly disabled?: boolean | undefined;
 }
+
+/** The arguments of a method's `@Cron` or `@Interval`. */
+export type DeclaredTimer = { readonly name: string | undefined } & (
+  | { readonly kind: 'cron'; readonly options: CronOptions }
+  | { readonly kind: 'interval'; readonly options: { readonly timeout: unknown } }
+);
+
+/** Returns `undefined` if the method has neither `@Cron` nor `@Interval`. */
+export function getDeclaredTimer(method: object): DeclaredTimer | undefined {
+  const name = Reflect.getMetadata(NAME, method) as string | undefined;
+  const cron = Reflect.getMetadata(CRON, method) as CronOptions | undefined;
+  const interval = Reflect.getMetadata(INTERVAL, method) as { readonly timeout: unknown } | undefined;
+  if (cron && (!interval || Reflect.getMetadata(TYPE, method) === CRON_TYPE))
+    return { kind: 'cron', name, options: cron };
+  return interval && { kind: 'interval', name, options: interval };
+}
+
+const schedules = new WeakMap<object, Schedule>();
 
 /**
- * Returns the schedule of a method, or `undefined` if it has neither `@Cron` nor `@Interval`.
+ * Returns the schedule according to the decorator's arguments. If a `@Cron` is mounted, use the schedule of its
+ * `CronJob` instead.
  *
- * @throws LockOptionsError if the cron expression is invalid
+ * @throws LockOptionsError if the cron expression or the time zone is invalid
  */
-export function getMethodSchedule(method: object): MethodSchedule | undefined {
-  const interval = Reflect.getMetadata(INTERVAL, method) as { readonly timeout: number } | undefined;
-  if (interval) return { kind: 'intervals', schedule: every(interval.timeout), isDisabled: false };
-  const cron = Reflect.getMetadata(CRON, method) as CronOptions | undefined;
-  if (!cron) return undefined;
-  const { cronTime, disabled = false } = cron;
-  const schedule =
-    typeof cronTime === 'string'
-      ? createCronSchedule(cronTime, cron)
-      : createOneTimeSchedule(Number(cronTime.valueOf()));
-  return { kind: 'cronJobs', schedule, isDisabled: disabled };
+export function getDeclaredSchedule(timer: DeclaredTimer): Schedule {
+  let schedule = schedules.get(timer.options);
+  if (!schedule) schedules.set(timer.options, (schedule = createSchedule(timer)));
+  return schedule;
 }
 
-function createOneTimeSchedule(instant: number): Schedule {
-  return {
-    lastDue: (time) => (instant <= time ? instant : undefined),
-    nextDue: (after) => (instant > after ? instant : undefined),
-  };
+function createSchedule({ kind, options }: DeclaredTimer): Schedule {
+  // `setInterval` replaces an invalid delay with 1 ms.
+  if (kind === 'interval') return every(isValidInterval(options.timeout) ? Number(options.timeout) : 1);
+  const { cronTime } = options;
+  return typeof cronTime === 'string'
+    ? createCronSchedule(cronTime, options)
+    : createOneTimeSchedule(Number(cronTime.valueOf()));
+}
+
+/** Whether the value is at least 1 ms. It may be a string, for example from an environment variable. */
+export function isValidInterval(timeout: unknown): boolean {
+  return Number.isFinite(Number(timeout)) && Number(timeout) >= 1;
 }
 
 /**
@@ -59,7 +72,8 @@ const SAMPLED_RUNS = 100;
  */
 export function getShortestInterval(method: object): number | undefined {
   try {
-    return findShortestInterval(getMethodSchedule(method)?.schedule);
+    const timer = getDeclaredTimer(method);
+    return findShortestInterval(timer && getDeclaredSchedule(timer));
   } catch (error) {
     // If the expression is invalid for `@nestjs/schedule` too, that package reports it.
     if (error instanceof LockOptionsError) return undefined;

@@ -50,6 +50,25 @@ describe('@Leader', () => {
     expect(events).toEqual(['started with feed', 'stopped']);
   });
 
+  it('does not take part in the election if it is disabled', async () => {
+    @Injectable()
+    class DisabledFeed extends Feed {
+      @Leader('feed', { disabled: true })
+      override follow(lease: Lease): Promise<void> {
+        return super.follow(lease);
+      }
+
+      @Leader('news', { disabled: false })
+      followNews(lease: Lease): Promise<void> {
+        return super.follow(lease);
+      }
+    }
+    const app = await NestFactory.createApplicationContext(createRootModule(DisabledFeed), { logger: false });
+    await pollUntil('the enabled method leads', () => Promise.resolve(app.get(LockService).leads('news')));
+    await app.close();
+    expect(events).toEqual(['started with news', 'stopped']);
+  });
+
   it('rejects a request-scoped class at startup', async () => {
     const starting = NestFactory.createApplicationContext(createRootModule(RequestScopedFeed), {
       logger: false,
@@ -61,6 +80,7 @@ describe('@Leader', () => {
   it.each([
     ['sku:<id>', {}, /cannot contain placeholders/],
     ['feed', { wait: '1s' } as LeaderOptions, /`wait` is unknown/],
+    ['feed', { disabled: 'false' } as unknown as LeaderOptions, /`disabled` must be true or false/],
     ['', {}, /must not be empty/],
   ])('rejects @Leader(%j, %j) when the class is defined', (key, options, message) => {
     const define = () => {

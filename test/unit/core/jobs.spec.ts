@@ -545,6 +545,118 @@ describe('scheduled jobs', () => {
     expect((await startProcess().jobStatus('report')).overdueMs).toBe(599 * MINUTE + 350);
   });
 
+  test('warns about the event loop and `lease` if a run blocks for longer than its lease', async () => {
+    await fixture.clock.advance(MINUTE);
+    const job = startProcess().job('report', minutely);
+    await job.ring(() => fixture.clock.block(5_000));
+    expect(warnings).toEqual([]);
+    await fixture.clock.advance(MINUTE);
+    await job.ring(() => fixture.clock.block(12_000));
+    expect(warnings).toEqual([
+      expect.stringMatching(
+        /"report" lost its lock, because the event loop was blocked.* 11000 ms.*`lease` of 10000 ms/,
+      ),
+    ]);
+  });
+
+  test('does not blame the event loop if a long run loses its lease in a backend outage', async () => {
+    await fixture.clock.advance(MINUTE);
+    fixture.backend.always.renew = fails(new Error('connection lost'));
+    const ring = watch(fixture.locker.job('report', minutely).ring(({ signal }) => once(signal, 'abort')));
+    await fixture.clock.advance(20_000);
+    expect([ring.state, warnings]).toEqual(['done', []]);
+  });
+
+  test('does not run a tick that passed while the timer was stopped', async () => {
+    const job = startProcess().job('report', minutely);
+    const ticks: number[] = [];
+    const ring = () => watch(job.ring(() => ticks.push(toMinutes(currentTick()))));
+    await fixture.clock.advance(MINUTE);
+    ring();
+    // The timer fires 10 ms before the backend's clock reaches the tick.
+    await fixture.clock.advance(2 * MINUTE - 10);
+    ring();
+    await fixture.clock.advance(1_000);
+    expect(ticks).toEqual([1, 3]);
+  });
+
+  describe('runNow()', () => {
+    test('waits for a scheduled run in another process, and makes the next tick wait', async () => {
+      const [jobA, jobB] = [startProcess().job('report', minutely), startProcess().job('report', minutely)];
+      const events: string[] = [];
+      const work = (name: string, ms: number) => async () => {
+        events.push(`${name} starts tick ${toMinutes(currentTick())}`);
+        await new Promise<void>((resolve) => void fixture.clock.setTimer(resolve, ms));
+        events.push(`${name} ends`);
+      };
+      await fixture.clock.advance(MINUTE);
+      void jobA.ring(work('scheduled', 30_000));
+      await fixture.clock.advance(10);
+      const forced = watch(jobB.runNow(work('forced', 45_000)));
+      await fixture.clock.advance(MINUTE);
+      void jobA.ring(work('scheduled', 1));
+      await fixture.clock.advance(30_000);
+      expect(forced.state).toBe('done');
+      expect(events).toEqual([
+        'scheduled starts tick 1',
+        'scheduled ends',
+        'forced starts tick 1',
+        'forced ends',
+        'scheduled starts tick 2',
+        'scheduled ends',
+      ]);
+    });
+
+    test('ends the wait as `wait` and `signal` say, and rejects a call from the job itself', async () => {
+      await fixture.clock.advance(MINUTE);
+      const job = startProcess().job('report', minutely);
+      const work = jest.fn();
+      expect(await failure(job.ring(() => job.runNow(work)))).toBeInstanceOf(LockUsageError);
+      await startProcess().acquire('report');
+      const controller = new AbortController();
+      const calls = [{ wait: 0 }, { wait: 500 }, { signal: controller.signal }, {}].map((options) =>
+        watch(job.runNow(work, options)),
+      );
+      await fixture.clock.advance(MINUTE);
+      controller.abort();
+      await fixture.clock.advance(10);
+      job.stop();
+      await fixture.clock.advance(10);
+      const codes = calls.map(({ error }) => (error as { code?: string } | undefined)?.code);
+      expect(codes).toEqual(['LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_ABORTED', 'LOCK_SHUTDOWN']);
+      expect(work).not.toHaveBeenCalled();
+    });
+
+    test('throws and keeps the job record if a shutdown interrupts the run', async () => {
+      await fixture.clock.advance(MINUTE);
+      const job = startProcess().job('report', minutely);
+      await failure(job.ring(() => Promise.reject(new Error('callback failed'))));
+      const before = await fixture.locker.jobStatus('report');
+      const forced = watch(job.runNow(({ signal }) => once(signal, 'abort')));
+      await fixture.clock.advance(10);
+      expect((await fixture.locker.jobStatus('report')).running).toBeDefined();
+      job.stop();
+      await fixture.clock.advance(10);
+      expect(forced.error).toMatchObject({ code: 'LOCK_SHUTDOWN' });
+      expect(await fixture.locker.jobStatus('report')).toEqual(before);
+    });
+
+    test('throws LockLostError if a scheduled run has started after the lease was lost', async () => {
+      await fixture.clock.advance(MINUTE);
+      const ended = gate();
+      fixture.backend.always.renew = fails(new Error('connection lost'));
+      const forced = watch(fixture.locker.job('report', minutely).runNow(() => ended.opened));
+      await fixture.clock.advance(MINUTE);
+      await startProcess()
+        .job('report', minutely)
+        .ring(() => undefined);
+      ended.open();
+      await fixture.clock.advance(10);
+      expect(forced.error).toBeInstanceOf(LockLostError);
+      expect(toMinutes((await fixture.locker.jobStatus('report')).lastRun!.tick!)).toBe(2);
+    });
+  });
+
   test('rejects a recursive ring(), invalid options, currentTick() outside a run, and a backend without marks', async () => {
     const locker = startProcess();
     await fixture.clock.advance(MINUTE);

@@ -162,6 +162,53 @@ describe('leader election', () => {
     fixture.locker.stepDown();
   });
 
+  test('lead() after stepDown() does not join the election', async () => {
+    fixture.locker.stepDown();
+    const leading = watch(fixture.locker.lead('feed', leadUntilAborted));
+    await fixture.clock.advance(100);
+    expect(fixture.locker.leads('feed')).toBe(false);
+    expect(leading.error).toBeInstanceOf(LockShutdownError);
+  });
+
+  test('a leader whose `signal` aborts receives the reason, and another process takes over', async () => {
+    const controller = new AbortController();
+    const other = fixture.createLocker();
+    const reasons: unknown[] = [];
+    const leading = watch(
+      fixture.locker.lead('feed', { signal: controller.signal }, async (lease) => {
+        await leadUntilAborted(lease);
+        reasons.push(lease.signal.reason);
+      }),
+    );
+    void fixture.locker.lead('news', leadUntilAborted);
+    await fixture.clock.advance(10);
+    void other.lead('feed', leadUntilAborted);
+    controller.abort('tenant removed');
+    await fixture.settle();
+    await fixture.clock.advance(1_000);
+    await fixture.settle();
+    expect([leading.state, reasons, warnings]).toEqual(['done', ['tenant removed'], []]);
+    expect([fixture.locker.leads('feed'), other.leads('feed'), fixture.locker.leads('news')]).toEqual([
+      false,
+      true,
+      true,
+    ]);
+  });
+
+  test('a candidate whose `signal` aborts, or has already aborted, never leads', async () => {
+    const held = await fixture.createLocker().acquire('feed');
+    const controller = new AbortController();
+    const work = jest.fn(leadUntilAborted);
+    const lead = () => watch(fixture.locker.lead('feed', { signal: controller.signal }, work));
+    const waiting = lead();
+    await fixture.clock.advance(10);
+    controller.abort();
+    const late = lead();
+    await held.release();
+    await fixture.clock.advance(1_000);
+    expect([waiting.state, late.state, work.mock.calls]).toEqual(['done', 'done', []]);
+  });
+
   test('rejects invalid options, a missing callback, and calls after close()', async () => {
     const { locker } = fixture;
     expect(await failure(locker.lead('feed', { wait: '1s' } as never, leadUntilAborted))).toBeInstanceOf(

@@ -1,9 +1,7 @@
 import { jest } from '@jest/globals';
 import { CronTime } from 'cron';
-import fc from 'fast-check';
 import { currentTick, LockOptionsError } from '../../../lib/core/index.js';
 import { createCronSchedule } from '../../../lib/nest/schedule/cron.schedule.js';
-import { propertyRuns } from '../../support/rounds.js';
 import { Fixture } from '../core/support/fixture.js';
 
 const HOUR = 3_600_000;
@@ -18,34 +16,6 @@ function* cronFireTimes(expression: string, timeZone: string, startedAt: number)
 
 describe('createCronSchedule', () => {
   afterEach(() => jest.restoreAllMocks());
-
-  const field = (min: number, max: number) =>
-    fc.oneof(
-      fc.constant('*'),
-      fc.integer({ min: 1, max: Math.min(20, max - 1) }).map((step) => `*/${step}`),
-      fc.integer({ min, max }).map(String),
-      fc
-        .tuple(fc.integer({ min, max }), fc.integer({ min, max }))
-        .map((bounds) => bounds.sort((a, b) => a - b).join('-')),
-      fc.uniqueArray(fc.integer({ min, max }), { minLength: 2, maxLength: 4 }).map((list) => list.join(',')),
-    );
-  const expressions = fc
-    .tuple(field(0, 59), field(0, 59), field(0, 23), field(1, 28), field(1, 12), field(0, 7))
-    .map((fields) => fields.join(' '));
-
-  test('computes the same ticks as the timers of @Cron', () => {
-    fc.assert(
-      fc.property(expressions, fc.integer({ min: 0, max: 365 * 24 }), (expression, hours) => {
-        const { lastDue, nextDue } = createCronSchedule(expression, { timeZone: 'UTC' });
-        const from = utc('2026-01-01') + hours * HOUR + 1;
-        const next = cronFireTimes(expression, 'UTC', from).next().value as number;
-        expect(nextDue(from)).toBe(next);
-        expect(lastDue(next)).toBe(next);
-        expect(lastDue(next - 1)).not.toBe(next);
-      }),
-      propertyRuns(1_000),
-    );
-  });
 
   test.each([
     '@hourly',

@@ -57,7 +57,7 @@ export function parseJobRecord(key: string, text: string | undefined): JobRecord
   if (text === undefined) return {};
   try {
     const record: unknown = JSON.parse(text, (name, value: unknown) =>
-      TIME_FIELDS.has(name) ? parseTime(value) : value,
+      TIME_FIELDS.has(name) ? parseTime(name, value) : value,
     );
     if (isJobRecord(record)) return record;
   } catch {
@@ -68,10 +68,13 @@ export function parseJobRecord(key: string, text: string | undefined): JobRecord
   throw new LockBackendError(message, { key, outcome: 'not-applied' });
 }
 
-function parseTime(value: unknown): number {
+function parseTime(name: string, value: unknown): number | undefined {
   const ms = typeof value === 'string' ? Date.parse(value) : NaN;
-  if (Number.isNaN(ms)) throw new TypeError('Invalid timestamp.');
-  return ms;
+  if (!Number.isNaN(ms)) return ms;
+  // Release 3d77914 stores an invalid `next` if an interval is a string. The field can be dropped safely, because it is
+  // computed again from the schedule.
+  if (name === 'next') return undefined;
+  throw new TypeError('Invalid timestamp.');
 }
 
 function isJobRecord(value: unknown): value is JobRecord {

@@ -15,6 +15,8 @@
  * - A callback that throws while it holds the lock settles the tick as failed, and is not retried.
  * - After MAX_ATTEMPTS unfinished attempts, the tick is given up. A run that is interrupted by `stop()` does not count
  *   as an attempt.
+ *
+ * See also `forced-run.ts` and `schedule-change.ts`.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -22,11 +24,15 @@ import type { LockerContext } from '../../lease/context.js';
 import { detached, findJoinableLease, runWithLeases } from '../../lease/current-lease.js';
 import { LockLostError, LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import type { HeldLease } from '../../lease/held-lease.js';
-import { type Candidacy, RetryLoop } from '../retry-loop.js';
+import { RetryLoop } from '../retry-loop.js';
 import { setTick } from './current-tick.js';
+import { forceRun, type RunNowOptions } from './forced-run.js';
+import type { JobDefinition, JobRuntime } from './job-runtime.js';
 import type { JobRecord, StartedRun } from './job-record.js';
 import { type JobRecordSnapshot, JobRecordRepository } from './job-record.repository.js';
-import type { Schedule } from './schedule.js';
+import { getNextField, type Schedule } from './schedule.js';
+import { findMovedTick, RecordCorrector } from './schedule-change.js';
+import { startStallMeter } from './stall-meter.js';
 import { reportUnrunTicks } from './unrun-ticks.js';
 import { type JobWork, PendingTicks } from './pending-ticks.js';
 import { warn } from '../../util/warn.js';
@@ -49,10 +55,12 @@ export class Job {
   readonly #stop = new AbortController();
   readonly #retryLoop: RetryLoop;
   readonly #records: JobRecordRepository;
+  readonly #runtime: JobRuntime;
+  readonly #corrector: RecordCorrector;
   readonly #pendingTicks = new PendingTicks();
   #isProcessing = false;
-  /** The tick of the last `ring()` call. */
-  #lastTriggeredTick = Infinity;
+  /** The time and the tick of the last `ring()` call. */
+  #lastRing: { readonly at: number; readonly tick: number } | undefined;
   #runningLease: HeldLease | undefined;
 
   constructor(
@@ -61,11 +69,29 @@ export class Job {
     /** The full key, including the namespace. */
     readonly key: string,
     private readonly label: string,
-    private readonly schedule: Schedule,
-    private readonly candidacy: Candidacy,
+    definition: JobDefinition,
+    private readonly onRemoved: (job: Job) => void,
   ) {
     this.#retryLoop = new RetryLoop(context, label, this.#stop.signal);
     this.#records = new JobRecordRepository(context, key);
+    const helpers = { records: this.#records, retryLoop: this.#retryLoop, stopSignal: this.#stop.signal };
+    this.#runtime = { context, key, label, definition, ...helpers };
+    this.#corrector = new RecordCorrector(this.#runtime);
+  }
+
+  /** The schedule that the job currently follows. */
+  get schedule(): Schedule {
+    return this.#runtime.definition.schedule;
+  }
+
+  /** Aborts when the job is stopped or its Locker shuts down. Use it to stop your timer. */
+  get signal(): AbortSignal {
+    return this.#stop.signal;
+  }
+
+  /** @internal Called by `Locker.job()`. */
+  redefine(definition: JobDefinition): void {
+    this.#runtime.definition = definition;
   }
 
   /**
@@ -77,39 +103,84 @@ export class Job {
    * also ran the tick; LockUsageError if the caller already holds the job's lock
    */
   async ring(work: JobWork): Promise<void> {
-    if (findJoinableLease(this.locker, this.key)) {
-      const message =
-        'A job was triggered by code that already holds its lock, so it would wait for itself. Call the job outside that lock.';
-      throw new LockUsageError(message, { key: this.key, backend: this.context.backend.name });
-    }
-    const tick = this.schedule.lastDue(this.context.clock.wall() + TIMER_TOLERANCE_MS);
+    this.#assertNotHeld();
+    const at = this.context.clock.wall() + TIMER_TOLERANCE_MS;
+    const tick = this.schedule.lastDue(at);
     if (tick === undefined) return;
-    const previousTick = this.schedule.lastDue(tick - 1);
-    const wasPassedOver = previousTick !== undefined && previousTick > this.#lastTriggeredTick;
-    this.#lastTriggeredTick = tick;
-    // An interval timer drifts later with each call, so it occasionally passes over a tick. Add that tick too, because
-    // there may be no other process to run it.
-    const passedOver = wasPassedOver ? this.#enqueueTick(previousTick, work) : undefined;
-    await Promise.all([passedOver, this.#enqueueTick(tick, work)]);
+    const passedOver = this.#findPassedOverTick(tick);
+    this.#lastRing = { at, tick };
+    const ticks = passedOver === undefined ? [tick] : [passedOver, tick];
+    await Promise.all(ticks.map((each) => this.#enqueueTick(each, work)));
+  }
+
+  /**
+   * An interval timer drifts later with each call, so it occasionally passes over a tick, which no other process may be
+   * there to run. The timer's last call then came shortly before that tick. If the last call was on time instead, the
+   * timer has been stopped in between, and the tick must not run.
+   */
+  #findPassedOverTick(tick: number): number | undefined {
+    const last = this.#lastRing;
+    const previous = last && this.schedule.lastDue(tick - 1);
+    if (!last || previous === undefined || previous <= last.tick) return undefined;
+    return previous - last.at < last.at - last.tick ? previous : undefined;
+  }
+
+  /**
+   * Runs `work` in this process for the most recent tick, even if that tick is settled. If the job is running in any
+   * process, waits until that run has ended. No other process takes over a forced run of a settled tick.
+   *
+   * @throws the error from `work`; LockBusyError, LockTimeoutError or LockAbortedError if `options` ended the wait;
+   * LockLostError, LockBackendError or LockShutdownError; LockUsageError if the caller already holds the job's lock
+   */
+  async runNow(work: JobWork, options: RunNowOptions = {}): Promise<void> {
+    this.#assertNotHeld();
+    await detached(() => forceRun(this.#runtime, options, (lease, tick) => this.#runCallback(lease, tick, work)));
+  }
+
+  #assertNotHeld(): void {
+    if (!findJoinableLease(this.locker, this.key)) return;
+    const message =
+      'A job was triggered by code that already holds its lock, so it would wait for itself. Call the job outside that lock.';
+    throw new LockUsageError(message, { key: this.key, backend: this.context.backend.name });
   }
 
   /**
    * Call this at startup. Runs `work` for the most recent tick if that tick is not settled and is at most `withinMs`
    * old. An unfinished run of that tick is taken over regardless of its age. The very first call creates the job
-   * record, and ticks before that time never run.
+   * record, and ticks before that time never run. Also does the work of {@link syncSchedule}.
    *
    * @throws the same errors as {@link ring}; LockOptionsError if the backend does not support marks
    */
   async catchUp(withinMs: number, work: JobWork): Promise<void> {
+    const calledAt = this.context.clock.wall();
     const snapshot = await this.#retryLoop.retry(() => this.#readOrCreateRecord());
     if (!snapshot) return;
     const { record, now } = snapshot;
     const pending = this.#getTicksLostToSkew(now).map((tick) => this.#enqueueTick(tick, work));
-    const tick = this.schedule.lastDue(now);
+    const movedTick = findMovedTick(snapshot, this.schedule, calledAt);
+    const latest = this.schedule.lastDue(now);
+    // The run under the previous schedule stands for a moved tick, so only that run may need to be finished.
+    const tick = movedTick !== undefined && movedTick === latest ? record.run?.tick : latest;
     const isUnsettled = tick !== undefined && tick > (record.settled ?? -Infinity);
     if (isUnsettled && (now - tick <= withinMs || record.run?.tick === tick))
       pending.push(this.#enqueueTick(tick, work));
-    await Promise.all(pending);
+    try {
+      await Promise.all(pending);
+    } finally {
+      await this.#corrector.correct(snapshot, movedTick);
+    }
+  }
+
+  /**
+   * Call this after you have changed the schedule. Updates the job record, so that `jobStatus()` reports the next tick
+   * of the new schedule.
+   *
+   * @throws LockOptionsError if the backend does not support marks
+   */
+  async syncSchedule(): Promise<void> {
+    const calledAt = this.context.clock.wall();
+    const snapshot = await this.#retryLoop.retry(() => this.#readOrCreateRecord());
+    if (snapshot) await this.#corrector.correct(snapshot, findMovedTick(snapshot, this.schedule, calledAt));
   }
 
   /**
@@ -139,10 +210,16 @@ export class Job {
     this.#runningLease?.requestStop(error);
   }
 
+  /** Stops the job and removes it from its Locker, so that its key can be used for a new job. The job record stays. */
+  remove(): void {
+    this.stop();
+    this.onRemoved(this);
+  }
+
   async #readOrCreateRecord(): Promise<JobRecordSnapshot> {
     const snapshot = await this.#records.read();
     if (snapshot.text !== undefined) return snapshot;
-    await this.#records.replace(undefined, { settled: snapshot.now, ...this.#getNextField(snapshot.now) });
+    await this.#records.replace(undefined, { settled: snapshot.now, ...getNextField(this.schedule, snapshot.now) });
     // Another process may have created the record first, and may already have started a run.
     return await this.#records.read();
   }
@@ -193,7 +270,7 @@ export class Job {
     } else if (aheadMs > 0) {
       await this.#retryLoop.pause(aheadMs);
     } else {
-      const lease = await this.#retryLoop.acquire(this.candidacy);
+      const lease = await this.#retryLoop.acquire(this.#runtime.definition.candidacy);
       if (lease) await this.#runDueTick(lease);
     }
   }
@@ -227,7 +304,7 @@ export class Job {
   async #run(lease: HeldLease, snapshot: JobRecordSnapshot, run: TickRun, work: JobWork): Promise<void> {
     const { tick, since } = run;
     const { record } = snapshot;
-    const next = this.#getNextField(tick);
+    const next = getNextField(this.schedule, tick);
     const startedText = await this.#retryLoop.retry(() =>
       this.#records.replace(snapshot.text, { ...record, run, ...next }),
     );
@@ -279,6 +356,7 @@ export class Job {
   async #runCallback(lease: HeldLease, tick: number, work: JobWork): Promise<{ readonly error: unknown } | undefined> {
     this.#runningLease = lease;
     setTick(lease, tick);
+    const stopStallMeter = startStallMeter(this.context.clock, lease.lengthMs / 10);
     try {
       await runWithLeases(this.locker, [lease], () => work(lease));
       return undefined;
@@ -286,14 +364,29 @@ export class Job {
       return { error };
     } finally {
       this.#runningLease = undefined;
+      this.#warnIfBlocked(lease, stopStallMeter());
     }
   }
 
-  async #giveUp({ text, now }: JobRecordSnapshot, { tick, since }: TickRun): Promise<void> {
+  /** A lease is renewed after a third of its length, so a much shorter stall cannot be the reason for its loss. */
+  #warnIfBlocked(lease: HeldLease, stallMs: number): void {
+    if (stallMs < lease.lengthMs / 3) return;
+    const reason = lease.detectLoss();
+    if (reason !== 'expired' && reason !== 'session') return;
+    this.#warn(
+      `lost its lock, because the event loop was blocked or the process was paused for at least ${String(Math.round(stallMs))} ms, and its \`lease\` of ${String(lease.lengthMs)} ms could not be renewed. Another process may run the same tick again. Set \`lease\` to more than twice the longest synchronous step, or move that step to a worker thread.`,
+    );
+  }
+
+  async #giveUp({ text, record, now }: JobRecordSnapshot, { tick, since }: TickRun): Promise<void> {
     const last = { tick, since, ended: now, outcome: 'givenUp' as const };
-    const givenUpRecord: JobRecord = { settled: tick, last, ...this.#getNextField(tick) };
+    const givenUpRecord: JobRecord = {
+      settled: Math.max(tick, record.settled ?? tick),
+      last,
+      ...getNextField(this.schedule, tick),
+    };
     if ((await this.#retryLoop.retry(() => this.#records.replace(text, givenUpRecord))) === undefined) return;
-    const what = `was given up for this tick: in ${String(MAX_ATTEMPTS)} attempts, its process died or lost the lock. Check whether the job crashes the process or blocks the event loop.`;
+    const what = `was given up for this tick: in ${String(MAX_ATTEMPTS)} attempts, its process died or lost the lock. Check whether the job crashes the process, or blocks the event loop for longer than its \`lease\`.`;
     this.#publishTick('failed', tick, 1, new Error(`The job ${what}`));
     this.#warn(what);
     this.#pendingTicks.settle(tick);
@@ -301,11 +394,6 @@ export class Job {
 
   #isStopped(): boolean {
     return this.#stop.signal.aborted;
-  }
-
-  #getNextField(tick: number): Pick<JobRecord, 'next'> {
-    const next = this.schedule.nextDue(tick);
-    return next === undefined ? {} : { next };
   }
 
   #publishTick(

@@ -1,3 +1,5 @@
+import { LockOptionsError } from '../../contract/errors.js';
+
 /**
  * Defines the ticks of a job: the times at which it is due, in ms since the Unix epoch. Every process must compute the
  * same ticks.
@@ -7,10 +9,26 @@ export interface Schedule {
   lastDue(at: number): number | undefined;
   /** Returns the first tick after `after`, or `undefined` if there is none. */
   nextDue(after: number): number | undefined;
+  /** Returns how far the schedule's time zone is ahead of UTC at the given time, in ms. Default: 0. */
+  offsetAt?(at: number): number;
 }
 
-/** Creates a schedule with a tick every `ms` milliseconds, aligned to the Unix epoch. */
+/**
+ * Creates a schedule with a tick every `ms` milliseconds, aligned to the Unix epoch.
+ *
+ * @throws LockOptionsError if `ms` is not a finite number of at least 1
+ */
 export function every(ms: number): Schedule {
-  const lastDue = (at: number): number => Math.floor(at / ms) * ms;
-  return { lastDue, nextDue: (after) => lastDue(after) + ms };
+  // Like `setInterval`, this accepts a numeric string and drops fractions. A job record stores whole milliseconds.
+  const periodMs = Math.trunc(ms);
+  if (!Number.isFinite(periodMs) || periodMs < 1)
+    throw new LockOptionsError('every', `must be at least 1 ms, got ${String(ms)}.`);
+  const lastDue = (at: number): number => Math.floor(at / periodMs) * periodMs;
+  return { lastDue, nextDue: (after) => lastDue(after) + periodMs };
+}
+
+/** Returns the `next` field of a job record: the first tick after the given time, if there is one. */
+export function getNextField(schedule: Schedule, after: number): { readonly next?: number } {
+  const next = schedule.nextDue(after);
+  return next === undefined ? {} : { next };
 }

@@ -37,3 +37,17 @@ function shortenKey(storeKey: string): string {
 export function isTickCommitted(error: unknown): boolean {
   return error instanceof StaleTokenError && error.key?.endsWith(TICK_SUFFIX) === true;
 }
+
+/**
+ * Wraps the callback of a scheduled run. If an earlier attempt committed the tick before its process crashed, the run
+ * counts as done.
+ */
+export function ignoreCommittedTick<L>(work: (lease: L) => unknown): (lease: L) => Promise<void> {
+  return async (lease) => {
+    try {
+      await work(lease);
+    } catch (error) {
+      if (!isTickCommitted(error)) throw error;
+    }
+  };
+}

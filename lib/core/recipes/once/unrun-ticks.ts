@@ -11,7 +11,7 @@ type TickReporter = (what: 'merged' | 'missed', newest: number, count: number) =
  * due during a run. Otherwise it is `missed`, because no process was there to run it.
  */
 export function reportUnrunTicks(
-  { settled, run, last }: JobRecord,
+  { settled, run, last, next }: JobRecord,
   tick: number,
   schedule: Schedule,
   report: TickReporter,
@@ -19,7 +19,8 @@ export function reportUnrunTicks(
   if (settled === undefined) return;
   const merged: number[] = [];
   const missed: number[] = [];
-  const first = schedule.nextDue(settled);
+  // After a change of the schedule, its ticks before `next` were never due.
+  const first = schedule.nextDue(run || next === undefined ? settled : Math.max(settled, next - 1));
   for (let at = first; at !== undefined && at < tick; at = schedule.nextDue(at)) {
     const wasDuringRun = at <= (last?.ended ?? -Infinity) || at >= (run?.tick ?? Infinity);
     (wasDuringRun ? merged : missed).push(at);

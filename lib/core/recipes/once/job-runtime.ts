@@ -1,0 +1,23 @@
+import type { LockerContext } from '../../lease/context.js';
+import type { Candidacy, RetryLoop } from '../retry-loop.js';
+import type { JobRecordRepository } from './job-record.repository.js';
+import type { Schedule } from './schedule.js';
+
+/** The parts of a job that the application can replace while the job exists. */
+export interface JobDefinition {
+  readonly schedule: Schedule;
+  readonly candidacy: Candidacy;
+}
+
+/** The state that a `Job` shares with its helpers. */
+export interface JobRuntime {
+  readonly context: LockerContext;
+  /** The full key, including the namespace. */
+  readonly key: string;
+  readonly label: string;
+  readonly records: JobRecordRepository;
+  readonly retryLoop: RetryLoop;
+  /** Aborts when the job is stopped. */
+  readonly stopSignal: AbortSignal;
+  definition: JobDefinition;
+}

@@ -1,0 +1,121 @@
+/* Everything that this package knows about the `CronJob` class of `cron` 3 and 4, which it does not import. */
+
+import { LockUsageError } from '../../core/contract/errors.js';
+import type { Schedule } from '../../core/recipes/once/schedule.js';
+import { type CronFieldName, createCronFields, MINUTE_MS } from './cron.fields.js';
+import { createFieldSchedule, createOneTimeSchedule } from './cron.schedule.js';
+
+/** A `CronJob` of the `cron` package, version 3 or 4. */
+export interface CronJobLike {
+  readonly cronTime: object;
+  start(): void;
+  stop(): unknown;
+  fireOnTick(): unknown;
+}
+
+/** A `CronTime`. Each parsed field is a private object whose keys are the allowed values. */
+interface CronTime extends Readonly<Record<CronFieldName, object>> {
+  /** A cron expression, or a single point in time as a Luxon `DateTime`. */
+  readonly source: string | { valueOf(): number };
+  /** Returns the next run as a Luxon `DateTime`, whose zone reports its offset in minutes. */
+  sendAt(): { readonly zone: { offset(at: number): number } };
+}
+
+type CronCallback = (this: unknown, ...args: unknown[]) => unknown;
+
+interface CronJob extends CronJobLike {
+  readonly cronTime: CronTime;
+  readonly isActive?: boolean;
+  /** The name of `isActive` in version 3. */
+  readonly running?: boolean;
+  readonly waitForCompletion?: boolean;
+  readonly context?: unknown;
+  readonly onComplete?: unknown;
+  readonly errorHandler?: ((error: unknown) => void) | null;
+  readonly _callbacks?: CronCallback[];
+}
+
+const schedules = new WeakMap<CronTime, Schedule>();
+
+/** Returns the current schedule of a `CronJob`, with the fields and the time zone that its timer uses. */
+export function getCronJobSchedule(cronJob: CronJobLike): Schedule {
+  const time = (cronJob as CronJob).cronTime;
+  let schedule = schedules.get(time);
+  if (!schedule) schedules.set(time, (schedule = createSchedule(time)));
+  return schedule;
+}
+
+function createSchedule(time: CronTime): Schedule {
+  if (typeof time.source !== 'string') return createOneTimeSchedule(time.source.valueOf());
+  const { zone } = time.sendAt();
+  const fields = createCronFields((name) => Object.keys(time[name]).map(Number));
+  return createFieldSchedule(time.source, fields, (at) => Math.round(zone.offset(at)) * MINUTE_MS);
+}
+
+export function isTimerActive(cronJob: CronJobLike): boolean {
+  const { isActive, running } = cronJob as CronJob;
+  return isActive ?? running === true;
+}
+
+/** Calls `listener` when the timer first runs, which may be now, and whenever it starts with another schedule. */
+export function onNewSchedule(cronJob: CronJobLike, listener: () => void): void {
+  let reportedTime: object | undefined;
+  const report = (): void => {
+    if (cronJob.cronTime === reportedTime || !isTimerActive(cronJob)) return;
+    reportedTime = cronJob.cronTime;
+    listener();
+  };
+  // `cron` also calls `start()` in `setTime()`, and after each tick.
+  const start = cronJob.start.bind(cronJob);
+  cronJob.start = () => {
+    start();
+    report();
+  };
+  report();
+}
+
+/**
+ * With `waitForCompletion`, `cron` drops the ticks that become due while the callback runs or waits for another
+ * process. This makes it call the callback once more afterwards, which runs the newest of those ticks.
+ */
+export function mergeDroppedTicks(cronJob: CronJobLike): void {
+  if ((cronJob as CronJob).waitForCompletion !== true) return;
+  const fire = cronJob.fireOnTick.bind(cronJob);
+  let calls = 0;
+  cronJob.fireOnTick = async () => {
+    if (++calls > 1) return;
+    try {
+      do {
+        calls = 1;
+        await fire();
+      } while (calls > 1 && isTimerActive(cronJob));
+    } finally {
+      calls = 0;
+    }
+  };
+}
+
+/** The callbacks that were taken from a `CronJob`. */
+interface CronCallbacks {
+  run(): Promise<void>;
+  readonly errorHandler: ((error: unknown) => void) | undefined;
+}
+
+/** @throws LockUsageError if the value is not a `CronJob` */
+export function getCallbacks(cronJob: CronJobLike): CronCallbacks {
+  const { _callbacks, context, onComplete, errorHandler } = Object(cronJob) as CronJob;
+  if (!Array.isArray(_callbacks))
+    throw new LockUsageError('lockCronJob() requires a CronJob of the `cron` package, version 3 or 4.');
+  const callbacks = [..._callbacks];
+  return {
+    async run() {
+      for (const callback of callbacks) await callback.call(context, onComplete);
+    },
+    errorHandler: errorHandler ?? undefined,
+  };
+}
+
+/** Replaces all callbacks of a `CronJob` with one. */
+export function setCallback(cronJob: CronJobLike, callback: CronCallback): void {
+  (cronJob as CronJob)._callbacks?.splice(0, Infinity, callback);
+}

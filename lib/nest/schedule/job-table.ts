@@ -1,0 +1,58 @@
+import { LockUsageError } from '../../core/contract/errors.js';
+import { toStoreKey } from '../../core/contract/key.js';
+import { assertKnownOptions } from '../../core/contract/known-options.js';
+import type { JobOptions } from '../../core/contract/options.js';
+import type { Locker } from '../../core/locker.js';
+import type { RunNowOptions } from '../../core/recipes/once/forced-run.js';
+import type { CronJobLike } from './cron-job.js';
+
+/** Options of `LockService.runJob`. Pass `namespace` if the job has its own. */
+export type RunJobOptions = RunNowOptions & Pick<JobOptions, 'namespace'>;
+
+/** A method with `once: 'tick'`. */
+export interface MethodJobEntry {
+  readonly kind: 'method';
+  /** `ReportService.write`, for messages. */
+  readonly name: string;
+  /** The mounted `CronJob` of a `@Cron` method, which defines its schedule. */
+  cronJob?: CronJobLike;
+  runNow(options: RunNowOptions): Promise<unknown>;
+}
+
+/** A job that was created through `LockService`. */
+export interface RuntimeJobEntry {
+  readonly kind: 'runtime';
+  runNow(options: RunNowOptions): Promise<unknown>;
+  /** Stops the timer, because a new job with the same key replaces this one. */
+  handOver(): void;
+}
+
+type JobTable = Map<string, MethodJobEntry | RuntimeJobEntry>;
+
+const tables = new WeakMap<Locker, JobTable>();
+
+/** Returns the application's jobs on one Locker, by their full key. */
+export function getJobTable(locker: Locker): JobTable {
+  let table = tables.get(locker);
+  if (!table) tables.set(locker, (table = new Map() as JobTable));
+  return table;
+}
+
+/** Returns the key with the job's namespace, or with the Locker's default namespace. */
+export function getFullKey(locker: Locker, key: string, { namespace }: Pick<JobOptions, 'namespace'>): string {
+  return toStoreKey(locker.prepare({ namespace }).namespace, key);
+}
+
+/** Implements `LockService.runJob`. */
+export async function runJob(locker: Locker, key: string, options: RunJobOptions = {}): Promise<void> {
+  assertKnownOptions(options, ['wait', 'signal', 'namespace']);
+  const fullKey = getFullKey(locker, key, options);
+  const entry = getJobTable(locker).get(fullKey);
+  if (!entry) {
+    throw new LockUsageError(
+      `This application has no job with the key ${JSON.stringify(fullKey)} on the backend '${locker.name}'. Check the key and the \`namespace\`, and call runJob() after the application has started.`,
+      { key: fullKey },
+    );
+  }
+  await entry.runNow({ wait: options.wait, signal: options.signal });
+}

@@ -1,0 +1,194 @@
+/* Jobs that the application creates at run time through `LockService`. */
+
+import { Logger } from '@nestjs/common';
+import { type Duration, parseDuration } from '../../core/contract/duration.js';
+import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
+import { assertKnownOptions } from '../../core/contract/known-options.js';
+import type { JobOptions } from '../../core/contract/options.js';
+import { detached } from '../../core/lease/current-lease.js';
+import type { Locker } from '../../core/locker.js';
+import type { Job } from '../../core/recipes/once/job.js';
+import type { JobWork } from '../../core/recipes/once/pending-ticks.js';
+import { every, type Schedule } from '../../core/recipes/once/schedule.js';
+import { ignoreCommittedTick } from '../../core/recipes/once/tick-fence.js';
+import * as cron from './cron-job.js';
+import { createCronSchedule } from './cron.schedule.js';
+import { getFullKey, getJobTable, type RuntimeJobEntry } from './job-table.js';
+import { JobTimer } from './job-timer.js';
+
+/** Options of a job that is created at run time. */
+export interface RuntimeJobOptions extends JobOptions {
+  /** When the timer starts, runs the most recent tick if no process has run it and it is no older than this. */
+  readonly catchUp?: Duration | undefined;
+}
+
+/** Options of `LockService.scheduleJob`. Set either `cron` or `every`. */
+export interface ScheduleJobOptions extends RuntimeJobOptions {
+  /** A cron expression, as for `@Cron`. */
+  readonly cron?: string | undefined;
+  /** The time zone of `cron`, such as `Europe/Berlin` or `UTC+3`. Default: the machine's time zone. */
+  readonly timeZone?: string | undefined;
+  /** The time between two ticks. The ticks are aligned to the Unix epoch, so `'1m'` is due at each full minute. */
+  readonly every?: Duration | undefined;
+}
+
+/** A job that was created at run time. */
+export interface ScheduledJob {
+  /** The full key, including the namespace. */
+  readonly key: string;
+  /**
+   * Stops the timer and removes the job from this process. A current run is interrupted, as at shutdown. Does nothing
+   * if a newer job with the same key has replaced this one.
+   */
+  stop(): void;
+}
+
+const OPTION_NAMES = ['catchUp', 'lease', 'minHold', 'maxHold', 'namespace', 'label'];
+/** The default label. The key is not used, because an application can create any number of keys. */
+const DEFAULT_LABEL = 'scheduled job';
+
+const lockedCronJobs = new WeakSet<cron.CronJobLike>();
+
+/** Implements `LockService.scheduleJob`. */
+export function scheduleJob(locker: Locker, key: string, options: ScheduleJobOptions, work: JobWork): ScheduledJob {
+  assertKnownOptions(options, ['cron', 'timeZone', 'every', ...OPTION_NAMES]);
+  if (typeof work !== 'function')
+    throw new LockUsageError('scheduleJob() requires a callback. Call scheduleJob(key, options, callback).');
+  const { cron: expression, timeZone, every: period, ...jobOptions } = options;
+  const schedule = createSchedule(expression, timeZone, period);
+  const runtimeJob = new RuntimeJob(locker, key, jobOptions, () => schedule, work);
+  const timer = detached(() => new JobTimer(schedule, () => void runtimeJob.ring()));
+  const { signal } = runtimeJob.job;
+  const stopTimer = (): void => {
+    timer.stop();
+    signal.removeEventListener('abort', stopTimer);
+  };
+  signal.addEventListener('abort', stopTimer);
+  if (signal.aborted) stopTimer();
+  const handle = runtimeJob.register(stopTimer, () => {
+    // The new timer starts with the next tick, so it would miss a tick that has just become due.
+    timer.fireIfDue();
+    stopTimer();
+  });
+  runtimeJob.onNewSchedule();
+  return handle;
+}
+
+/** Implements `LockService.lockCronJob`. */
+export function lockCronJob(
+  locker: Locker,
+  key: string,
+  cronJob: cron.CronJobLike,
+  options: RuntimeJobOptions = {},
+): ScheduledJob {
+  assertKnownOptions(options, OPTION_NAMES);
+  const callbacks = cron.getCallbacks(cronJob);
+  if (lockedCronJobs.has(cronJob))
+    throw new LockUsageError('lockCronJob() was already called for this CronJob. Create a new CronJob.', { key });
+  const getSchedule = (): Schedule => cron.getCronJobSchedule(cronJob);
+  const runtimeJob = new RuntimeJob(locker, key, options, getSchedule, () => callbacks.run(), callbacks.errorHandler);
+  lockedCronJobs.add(cronJob);
+  const stopTimer = (): void => {
+    if (cron.isTimerActive(cronJob)) void cronJob.stop();
+  };
+  const handle = runtimeJob.register(stopTimer, stopTimer);
+  cron.setCallback(cronJob, () => runtimeJob.ring());
+  cron.mergeDroppedTicks(cronJob);
+  cron.onNewSchedule(cronJob, () => runtimeJob.onNewSchedule());
+  return handle;
+}
+
+function createSchedule(expression: unknown, timeZone: string | undefined, period: unknown): Schedule {
+  if (typeof expression === 'string' && period === undefined) {
+    const schedule = createCronSchedule(expression, { timeZone });
+    if (schedule.nextDue(Date.now()) !== undefined) return schedule;
+    throw new LockOptionsError('cron', `is never due: ${JSON.stringify(expression)}. Check its day and month.`);
+  }
+  if (expression !== undefined || period === undefined)
+    throw new LockOptionsError('cron', 'must be a cron expression, unless `every` is set. Set exactly one of the two.');
+  if (timeZone !== undefined) throw new LockOptionsError('timeZone', 'only applies to `cron`. Remove it.');
+  return every(parseDuration('every', period, { min: 1 }));
+}
+
+/** Connects a timer to the `Job` of its key. No caller waits for a scheduled run, so its errors go to `onError`. */
+class RuntimeJob {
+  readonly #fullKey: string;
+  readonly #options: JobOptions;
+  readonly #catchUpMs: number;
+  #entry: RuntimeJobEntry | undefined;
+  #hasStarted = false;
+
+  constructor(
+    private readonly locker: Locker,
+    private readonly key: string,
+    { catchUp, label = DEFAULT_LABEL, ...options }: RuntimeJobOptions,
+    private readonly getSchedule: () => Schedule,
+    private readonly work: JobWork,
+    private readonly onError?: (error: unknown) => void,
+  ) {
+    this.#options = { ...options, label };
+    this.#catchUpMs = catchUp === undefined ? 0 : parseDuration('catchUp', catchUp);
+    this.#fullKey = getFullKey(locker, key, options);
+    locker.prepare(this.#options);
+    const other = getJobTable(locker).get(this.#fullKey);
+    if (other?.kind === 'method')
+      throw new LockUsageError(`The job ${other.name} already uses this key. Give each job its own key.`, { key });
+    if (!locker.backend.marks) {
+      const message = `'${locker.backend.name}' does not support marks, which a scheduled job needs. Use another backend.`;
+      throw new LockOptionsError('backend', message);
+    }
+  }
+
+  /** The Locker's job, updated with the timer's current schedule. */
+  get job(): Job {
+    return this.locker.job(this.key, this.getSchedule(), this.#options);
+  }
+
+  /** Adds the job to the application's table, where it replaces an earlier job with the same key. */
+  register(stopTimer: () => void, handOver: () => void): ScheduledJob {
+    const table = getJobTable(this.locker);
+    const previous = table.get(this.#fullKey);
+    // This throws for a schedule without ticks, in which case the earlier job must keep running.
+    const { job } = this;
+    if (previous?.kind === 'runtime') previous.handOver();
+    this.#entry = { kind: 'runtime', handOver, runNow: (options) => this.job.runNow(this.work, options) };
+    table.set(this.#fullKey, this.#entry);
+    const stop = (): void => {
+      if (!this.#isRegistered()) return;
+      table.delete(this.#fullKey);
+      stopTimer();
+      job.remove();
+    };
+    return { key: this.#fullKey, stop };
+  }
+
+  ring(): Promise<void> {
+    return this.#runInBackground((job) => job.ring(ignoreCommittedTick(this.work)));
+  }
+
+  /** Catches up when the timer first starts. Later schedules only update the job record. */
+  onNewSchedule(): void {
+    const isFirst = !this.#hasStarted;
+    this.#hasStarted = true;
+    void this.#runInBackground((job) =>
+      isFirst ? job.catchUp(this.#catchUpMs, ignoreCommittedTick(this.work)) : job.syncSchedule(),
+    );
+  }
+
+  #isRegistered(): boolean {
+    return getJobTable(this.locker).get(this.#fullKey) === this.#entry;
+  }
+
+  async #runInBackground(action: (job: Job) => Promise<void>): Promise<void> {
+    try {
+      if (!this.#isRegistered()) {
+        const message = `The CronJob for ${JSON.stringify(this.#fullKey)} was started again after its job was stopped or replaced, so it does not run. Create a new CronJob.`;
+        throw new LockUsageError(message, { key: this.#fullKey });
+      }
+      await detached(() => action(this.job));
+    } catch (error) {
+      if (this.onError) this.onError(error);
+      else new Logger('nestjs-locked').error(error);
+    }
+  }
+}
