@@ -27,12 +27,15 @@ export function createCronSchedule(expression: string, zone: CronZone): Schedule
 
 /** Creates the schedule of an expression that is already parsed. */
 export function createFieldSchedule(expression: string, fields: CronFields, offsetAt: OffsetAt): Schedule {
-  const hasFixedTimes = listsTimesOfDay(expression) && fields.hour.size < 24;
+  const hasFixedTimes = listsTimesOfDay(expression);
   const hasMatch = (localTime: number, lengthMs: number): boolean =>
     (findMatch(fields, localTime) ?? Infinity) < localTime + lengthMs;
-  /** A job runs continuously if it is also due in the hour after the skipped or repeated period. */
+  /**
+   * A job runs continuously if it is also due in the hour after the skipped or repeated period, and does not have fixed
+   * times. A job that lists all 24 hours is an hourly job, so it also runs in the repeated hour.
+   */
   const isContinuous = ({ at, before, after }: OffsetChange): boolean =>
-    !hasFixedTimes && hasMatch(at + Math.max(before, after), HOUR_MS);
+    (!hasFixedTimes || (after < before && fields.hour.size === 24)) && hasMatch(at + Math.max(before, after), HOUR_MS);
 
   const nextDue = (time: number): number | undefined => {
     for (let from = (Math.floor(time / SECOND_MS) + 1) * SECOND_MS; ;) {
