@@ -69,7 +69,6 @@ module.exports = {
       '^lib/backends/',
       FENCED_TRANSACTIONS,
       ...NEST,
-      ...npm('croner'),
       NEST_LOCKS,
     ]),
     {

@@ -19,6 +19,9 @@ export type {
   StoreOptions,
 } from './nest/module/lock.options.js';
 export type { DecoratorOptions, OnBusy, TickOptions } from './nest/invocation/lock.rule.js';
+export type { CronJobLike } from './nest/schedule/cron-job.js';
+export type { RunJobOptions } from './nest/schedule/job-table.js';
+export type { RuntimeJobOptions, ScheduledJob, ScheduleJobOptions } from './nest/schedule/runtime-jobs.js';
 export { LockService } from './nest/module/lock.service.js';
 export {
   composeLocked,

@@ -69,6 +69,7 @@ export type { LeaderWork } from './recipes/leader-election.js';
 export type { MarkStore, ReadMark } from './contract/marks.js';
 export type { Lease, LeaseState, ReleaseResult } from './lease/lease.js';
 export { currentTick } from './recipes/once/current-tick.js';
+export type { RunNowOptions } from './recipes/once/forced-run.js';
 export type { Job } from './recipes/once/job.js';
 export type { JobRun, JobStatus } from './recipes/once/job.status.js';
 export { every, type Schedule } from './recipes/once/schedule.js';

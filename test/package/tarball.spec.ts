@@ -46,8 +46,8 @@ describe('the packed tarball', () => {
     },
   );
 
-  it('has only croner and ms as runtime dependencies', () => {
-    expect(Object.keys(manifest.dependencies)).toEqual(['croner', 'ms']);
+  it('has only ms as a runtime dependency', () => {
+    expect(Object.keys(manifest.dependencies)).toEqual(['ms']);
   });
 
   it('has a CommonJS build without `import()`, which Jest cannot run in CommonJS', async () => {

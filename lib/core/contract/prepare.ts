@@ -21,7 +21,7 @@ export const DEFAULT_SETTINGS: Settings = {
 };
 
 /** Limited because a backend reads all holders of a key whenever it grants a permit. */
-const MAX_PERMITS = 1_000;
+export const MAX_PERMITS = 1_000;
 
 type OptionParser = (value: unknown) => Partial<Settings>;
 

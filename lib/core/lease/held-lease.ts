@@ -1,7 +1,7 @@
 import type { LockMode } from '../contract/backend.js';
 import type { LockerContext } from './context.js';
 import { detached } from './current-lease.js';
-import { type HolderHere, LockLostError, type LockShutdownError, type LostReason } from '../contract/errors.js';
+import { type HolderHere, LockLostError, type LostReason } from '../contract/errors.js';
 import type { HoldMonitor } from './hold-monitor.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
 import { BaseLease } from './base-lease.js';
@@ -121,9 +121,9 @@ export class HeldLease extends BaseLease {
   }
 
   /** Aborts the signal to ask the holder to stop. The lease stays valid until the holder releases it. */
-  requestStop(error: LockShutdownError): void {
+  requestStop(reason: unknown): void {
     const controller = (this.#controller ??= new AbortController());
-    detached(() => controller.abort(error));
+    detached(() => controller.abort(reason));
   }
 
   /** Whether the holder has accessed `signal`, and so may have seen a stop request. */

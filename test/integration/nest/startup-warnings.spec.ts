@@ -101,7 +101,7 @@ describe('minHold of a scheduled method', () => {
     ['30 9,17 * * 1-5', 28_800_000],
     ['0 3 * * *', 86_400_000],
     ['5 4 3', undefined],
-    ['0 MON * * *', undefined],
+    ['0 NOON * * *', undefined],
     ['61 * * * * *', undefined],
     ['@hourly', 3_600_000],
     ['@weekdays', 86_400_000],

@@ -7,7 +7,7 @@ import { Interval } from '@nestjs/schedule';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { Observable, of } from 'rxjs';
 import { DataSource } from 'typeorm';
-import { currentLease, Locked, memory } from 'nestjs-locked';
+import { currentLease, Locked, LockService, memory } from 'nestjs-locked';
 import { currentTransaction, plainTransaction } from 'nestjs-locked/typeorm';
 import { fenceTableDdl } from 'nestjs-locked/fencing';
 import { boot, getResultOrCode } from './support.js';
@@ -152,6 +152,13 @@ describe('@Locked with transaction', () => {
     expect(shop.events).toEqual(['restock']);
     expect(await getStock('a')).toBe(15);
     expect((await backend.marks!.read('restock')).text).toContain('"outcome":"done"');
+  });
+
+  it('does not commit a tick again in a forced run', async () => {
+    await app.get(Shop).restock();
+    await expect(app.get(LockService).runJob('restock')).rejects.toMatchObject({ code: 'LOCK_STALE_TOKEN' });
+    expect(await getStock('a')).toBe(15);
+    expect((await app.get(LockService).jobStatus('restock')).lastRun?.outcome).toBe('done');
   });
 
   it('rejects a call inside another transaction on the same data source, and explains why', async () => {

@@ -222,3 +222,28 @@ export async function withLockService(locks: LockService): Promise<void> {
 
 /** Durations in module options accept any `string`, because they often come from configuration. */
 export const configured = (wait: string): LockModuleOptions => ({ backend: 'memory:', wait, lease: undefined });
+
+export abstract class PerInstanceAndPerCall {
+  readonly tenant = 'a';
+
+  @Locked(
+    function (this: PerInstanceAndPerCall) {
+      return `report:${this.tenant}`;
+    },
+    { once: 'tick' },
+  )
+  report(): Promise<void> {
+    return work();
+  }
+
+  @Locked('export:<dto.orderId>', { permits: (dto: PayDto) => dto.amount })
+  permits(dto: PayDto): Result {
+    return work(dto);
+  }
+
+  // @ts-expect-error TS1270: the permits function does not match the parameters
+  @Locked('export:<id>', { permits: (dto: PayDto) => dto.amount })
+  wrongPermits(id: string): Result {
+    return work(id);
+  }
+}
