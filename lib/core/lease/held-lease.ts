@@ -32,6 +32,8 @@ export class HeldLease extends BaseLease {
   readonly #maxHoldTimer: ClockTimer | undefined;
   lostReason: LostReason | undefined;
   observedCall: ObservedCall | undefined = undefined;
+  /** Called by {@link revokeGracefully}. Unlike a listener on `signal`, it does not count as a use of the signal. */
+  onRevoked: ((error: LockLostError) => void) | undefined;
   #controller: AbortController | undefined;
   #isSignalUsed = false;
   /** Set by {@link revokeGracefully}. `blocksKey` is true until the lease's turn on the hold has ended. */
@@ -158,6 +160,7 @@ export class HeldLease extends BaseLease {
     this.#revocation = { reason, blocksKey: true };
     this.#monitor.retire();
     this.markLost('forced');
+    this.onRevoked?.(this.#createLostError('forced'));
   }
 
   /** Aborts the signal to ask the holder to stop. The lease stays valid until the holder releases it. */

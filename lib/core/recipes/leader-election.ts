@@ -98,6 +98,8 @@ export class LeaderElection {
     if (wasInterrupted) {
       if (failure && !isCausedByLeaseEnd(failure.error, lease))
         this.context.telemetry.backgroundError(this.label, failure.error);
+      // An operator revokes a leader to move its role, so the other candidates go first.
+      if (lease.lostReason === 'forced') await this.#retryLoop.pause(MIN_BACKOFF_MS);
       return;
     }
     const termMs = this.context.clock.mono() - startedAt;

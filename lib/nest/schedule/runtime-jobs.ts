@@ -43,7 +43,7 @@ export interface ScheduledJob {
   stop(): void;
 }
 
-const OPTION_NAMES = ['catchUp', 'lease', 'minHold', 'maxHold', 'namespace', 'label'];
+const OPTION_NAMES = ['catchUp', 'lease', 'minHold', 'maxHold', 'warnAfter', 'namespace', 'label', 'method'];
 /** The default label. The key is not used, because an application can create any number of keys. */
 const DEFAULT_LABEL = 'scheduled job';
 

@@ -13,6 +13,7 @@
  *   over. The callback can therefore run more than once for a tick, but a transaction that is fenced by the tick
  *   commits only once (see `tick-fence.ts`).
  * - A callback that throws while it holds the lock settles the tick as failed, and is not retried.
+ * - A revoked run settles the tick as failed too. This happens immediately, because the callback may never return.
  * - After MAX_ATTEMPTS unfinished attempts, the tick is given up. A run that is interrupted by `stop()` does not count
  *   as an attempt.
  *
@@ -21,18 +22,17 @@
 
 import { randomUUID } from 'node:crypto';
 import type { LockerContext } from '../../lease/context.js';
-import { detached, findJoinableLease, runWithLeases } from '../../lease/current-lease.js';
+import { detached, findJoinableLease } from '../../lease/current-lease.js';
 import { LockLostError, LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import { RetryLoop } from '../retry-loop.js';
-import { setTick } from './current-tick.js';
 import { forceRun, type RunNowOptions } from './forced-run.js';
+import { type Failure, runJobCallback } from './job-callback.js';
 import type { JobDefinition, JobRuntime } from './job-runtime.js';
 import type { JobRecord, StartedRun } from './job-record.js';
 import { type JobRecordSnapshot, JobRecordRepository } from './job-record.repository.js';
 import { getNextField, type Schedule } from './schedule.js';
 import { findMovedTick, RecordCorrector } from './schedule-change.js';
-import { startStallMeter } from './stall-meter.js';
 import { reportUnrunTicks } from './unrun-ticks.js';
 import { type JobWork, PendingTicks } from './pending-ticks.js';
 import { warn } from '../../util/warn.js';
@@ -323,10 +323,13 @@ export class Job {
     if (record.run) this.#publishTick('takenOver', tick);
     reportUnrunTicks(record, tick, this.schedule, (what, newest, count) => this.#publishTick(what, newest, count));
     const startedAt = this.context.clock.mono();
-    const failure = await this.#runCallback(lease, tick, work);
+    const revoked = new Promise<Failure>((resolve) => (lease.onRevoked = (error) => resolve({ error })));
+    const callback = this.#runCallback(lease, tick, work);
+    const failure = await Promise.race([revoked, callback]);
+    const isRevoked = failure !== undefined && lease.revocationReason !== undefined;
     // The callback probably failed because the lock was lost. The tick stays pending for the next holder, which may be
     // this process.
-    if (failure && lease.detectLoss()) {
+    if (failure && !isRevoked && lease.detectLoss()) {
       this.context.telemetry.backgroundError(this.label, failure.error);
       return;
     }
@@ -334,7 +337,7 @@ export class Job {
     const outcome = failure ? 'failed' : 'done';
     const settledRecord: JobRecord = { settled: tick, last: { tick, since, ended, outcome }, ...next };
     // A callback that never read its signal cannot have seen the shutdown, so a normal return means that it completed.
-    const isInterrupted = this.#isStopped() && (failure !== undefined || lease.isSignalUsed);
+    const isInterrupted = !isRevoked && this.#isStopped() && (failure !== undefined || lease.isSignalUsed);
     const isRecorded = await this.#records.replaceWithRetry(
       startedText,
       isInterrupted ? interruptedRecord : settledRecord,
@@ -346,36 +349,21 @@ export class Job {
       await lease.releaseUnused();
       return;
     }
-    await lease[Symbol.asyncDispose]();
+    // A revoked run keeps the key until its callback has settled, or until the lease runs out.
+    if (isRevoked) void callback.then(() => lease[Symbol.asyncDispose]());
+    else await lease[Symbol.asyncDispose]();
     if (failure) this.#publishTick('failed', tick, 1, failure.error);
     const { key } = this;
     const lost = isRecorded ? undefined : new LockLostError(reason, { key, backend: lease.backend, completed: true });
     this.#pendingTicks.settle(tick, failure ?? (lost && { error: lost }));
   }
 
-  async #runCallback(lease: HeldLease, tick: number, work: JobWork): Promise<{ readonly error: unknown } | undefined> {
+  async #runCallback(lease: HeldLease, tick: number, work: JobWork): Promise<Failure> {
     this.#runningLease = lease;
-    setTick(lease, tick);
-    const stopStallMeter = startStallMeter(this.context.clock, lease.lengthMs / 10);
-    try {
-      await runWithLeases(this.locker, [lease], () => work(lease));
-      return undefined;
-    } catch (error) {
-      return { error };
-    } finally {
-      this.#runningLease = undefined;
-      this.#warnIfBlocked(lease, stopStallMeter());
-    }
-  }
-
-  /** A lease is renewed after a third of its length, so a much shorter stall cannot be the reason for its loss. */
-  #warnIfBlocked(lease: HeldLease, stallMs: number): void {
-    if (stallMs < lease.lengthMs / 3) return;
-    const reason = lease.detectLoss();
-    if (reason !== 'expired' && reason !== 'session') return;
-    this.#warn(
-      `lost its lock, because the event loop was blocked or the process was paused for at least ${String(Math.round(stallMs))} ms, and its \`lease\` of ${String(lease.lengthMs)} ms could not be renewed. Another process may run the same tick again. Set \`lease\` to more than twice the longest synchronous step, or move that step to a worker thread.`,
-    );
+    const failure = await runJobCallback(this.locker, lease, tick, work);
+    // The callback of a revoked run can end after a later run has started.
+    if (this.#runningLease === lease) this.#runningLease = undefined;
+    return failure;
   }
 
   async #giveUp({ text, record, now }: JobRecordSnapshot, { tick, since }: TickRun): Promise<void> {

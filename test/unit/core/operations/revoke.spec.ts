@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { LockBackendError, Locker, LockOptionsError, LockUsageError } from '../../../../lib/core/index.js';
+import { every, LockBackendError, Locker, LockOptionsError, LockUsageError } from '../../../../lib/core/index.js';
 import { appliedButFails, delayRequest, fails } from '../support/faulty-backend.js';
 import { watch } from '../support/fixture.js';
 import { SessionBackend } from '../support/session-backend.js';
@@ -218,6 +218,56 @@ describe('revoke()', () => {
     calls[0]?.finish();
     await fleet.clock.advance(0);
     expect(calls[2]?.lease?.state).toBe('held');
+  });
+
+  test('cancels the run of a job: the tick fails, is not repeated, and a hung callback does not stop later ticks', async () => {
+    const runs: string[] = [];
+    const ring = (process: Process, name: string, work: () => unknown) =>
+      watch(process.locks.job('report', every(60_000)).ring(() => (runs.push(name), work())));
+    const hung = ring(holder, 'hung', () => new Promise(() => undefined));
+    await fleet.clock.advance(VISIBLE_MS);
+    const standby = ring(operator, 'takeover', () => undefined);
+    await revoke('report');
+    expect(hung.error).toMatchObject({ reason: 'forced' });
+    expect(await operator.locks.jobStatus('report')).toMatchObject({
+      lastRun: { outcome: 'failed' },
+      running: undefined,
+    });
+    expect((await operator.locks.inspect('report')).state).toBe('held');
+    await fleet.clock.advance(60_000);
+    const later = ring(holder, 'later', () => undefined);
+    await fleet.clock.advance(0);
+    expect([runs, standby.state, later.state]).toEqual([['hung', 'later'], 'done', 'done']);
+  });
+
+  test('frees the key of a job as soon as its callback has stopped', async () => {
+    let runs = 0;
+    watch(
+      holder.locks.job('report', every(60_000)).ring(async ({ signal }) => {
+        runs++;
+        await once(signal, 'abort');
+        signal.throwIfAborted();
+      }),
+    );
+    await fleet.clock.advance(VISIBLE_MS);
+    await revoke('report');
+    await fleet.clock.advance(0);
+    expect([runs, (await operator.locks.inspect('report')).state]).toEqual([1, 'free']);
+  });
+
+  test('moves leadership to another candidate, and the revoked leader rejoins a second later', async () => {
+    const lead = ({ locks }: Process) => watch(locks.lead('feed', ({ signal }) => once(signal, 'abort')));
+    lead(holder);
+    await fleet.clock.advance(VISIBLE_MS);
+    await revoke('feed', holder);
+    await fleet.clock.advance(500);
+    lead(operator);
+    await fleet.clock.advance(1_000);
+    expect([holder.locks.leads('feed'), operator.locks.leads('feed')]).toEqual([false, true]);
+    operator.locks.stepDown();
+    await fleet.clock.advance(100);
+    await fleet.clock.advance(100);
+    expect(holder.locks.leads('feed')).toBe(true);
   });
 
   test('refuses the token of a shared holder', async () => {
