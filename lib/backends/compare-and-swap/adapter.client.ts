@@ -1,0 +1,91 @@
+import { LockBackendError, LockShutdownError } from '../../core/contract/errors.js';
+import type { CompareAndSwapAdapter, ReadResult, StoredRecord, SwapRequest, SwapResult } from './adapter.js';
+
+/** The range of plausible server times: the years 2001 to 2255. A clock in seconds or µs is outside it. */
+const MIN_TIME_MS = 1e12;
+const MAX_TIME_MS = 9e12;
+
+/**
+ * Calls an adapter from its `prepare` to its `close`, and validates its replies. A reply with a wrong unit or type
+ * could otherwise end a lease early.
+ */
+export class AdapterClient {
+  #prepared: Promise<void> | undefined;
+  #isReady = false;
+  #isClosed = false;
+
+  /** @param previousClose settles when the previous client of this adapter has closed it */
+  constructor(
+    private readonly adapter: CompareAndSwapAdapter,
+    private readonly previousClose: Promise<unknown> | undefined,
+  ) {}
+
+  get name(): string {
+    return this.adapter.name;
+  }
+
+  async read(id: string): Promise<ReadResult> {
+    if (!this.#isReady) await this.prepare();
+    const result = await this.adapter.read(id);
+    this.#checkTime('now', (result as ReadResult | undefined)?.now);
+    if (result.record !== undefined) this.#checkRecord(result.record);
+    return result;
+  }
+
+  async swap(request: SwapRequest): Promise<SwapResult> {
+    if (!this.#isReady) await this.prepare();
+    const result = (await this.adapter.swap(request)) as SwapResult | undefined;
+    if (result?.outcome === 'applied') {
+      if (result.writtenAt !== undefined) this.#checkTime('writtenAt', result.writtenAt);
+    } else if (result?.outcome === 'conflict') {
+      if (result.current !== undefined) this.#checkRecord(result.current);
+    } else if (result?.outcome !== 'unknown') {
+      throw this.#invalidReply("`outcome` must be 'applied', 'conflict' or 'unknown'");
+    }
+    return result;
+  }
+
+  /** @throws LockShutdownError after `close`, so that a late retry does not reopen the adapter's connections */
+  async prepare(): Promise<void> {
+    this.#assertOpen();
+    await (this.#prepared ??= this.#prepareAdapter().catch((error: unknown) => {
+      this.#prepared = undefined;
+      throw error;
+    }));
+    this.#assertOpen();
+    this.#isReady = true;
+  }
+
+  /** Refuses all further calls. */
+  close(): void {
+    this.#isClosed = true;
+    this.#isReady = false;
+  }
+
+  async #prepareAdapter(): Promise<void> {
+    await this.previousClose;
+    this.#assertOpen();
+    await this.adapter.prepare?.();
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw new LockShutdownError({ backend: this.name });
+  }
+
+  #checkRecord(record: StoredRecord | null): void {
+    if (typeof record?.version !== 'string' || typeof record.text !== 'string')
+      throw this.#invalidReply('a record must be undefined, or have the strings `version` and `text`');
+    this.#checkTime('writtenAt', record.writtenAt);
+  }
+
+  #checkTime(property: string, time: unknown): void {
+    if (typeof time === 'number' && time >= MIN_TIME_MS && time < MAX_TIME_MS) return;
+    const actual = typeof time === 'number' ? String(time) : `a value of type ${typeof time}`;
+    throw this.#invalidReply(`\`${property}\` must be a number of milliseconds since the Unix epoch, got ${actual}`);
+  }
+
+  #invalidReply(problem: string): LockBackendError {
+    const message = `The adapter '${this.name}' returned an invalid reply: ${problem}. Check the adapter and the stored record.`;
+    return new LockBackendError(message, { backend: this.name, outcome: 'unknown' });
+  }
+}

@@ -1,0 +1,112 @@
+import type { AcquireRequest, Busy, Hold, LockBackend, StoredHold } from '../../core/contract/backend.js';
+import { deadlineOf } from '../../core/contract/deadline.js';
+import { isLockError } from '../../core/contract/errors.js';
+import { warn } from '../../core/util/warn.js';
+import type { CompareAndSwapAdapter } from './adapter.js';
+import { CompareAndSwapHold } from './compare-and-swap.hold.js';
+import { CompareAndSwapMarks } from './compare-and-swap.marks.js';
+import {
+  type CompareAndSwapOptions,
+  type CompareAndSwapSettings,
+  resolveSettings,
+} from './compare-and-swap.options.js';
+import { digestOwner, MAX_TURNS } from './lock.record.js';
+import { Session } from './session.js';
+import type { Watch } from './wait.pacer.js';
+
+/**
+ * Creates a complete backend on any store that has a linearizable read, a compare-and-swap and a server clock. It
+ * supports exclusive and shared locks, permits, fencing tokens, a first come, first served queue between processes, job
+ * records and inspection. It does not call the adapter until it is used.
+ *
+ * @throws LockOptionsError if the adapter is incomplete, or an option is unknown or invalid
+ */
+export function compareAndSwapBackend(
+  adapter: CompareAndSwapAdapter,
+  options: CompareAndSwapOptions = {},
+): LockBackend {
+  return new CompareAndSwapBackend(adapter, resolveSettings(adapter, options));
+}
+
+/**
+ * Keeps the holders, the queue and the last fencing token of each key in one record, and changes it by compare-and-swap.
+ *
+ * Invariants:
+ * - A lease is stored as a length, and runs from the server's timestamp of that write. The holder counts its deadline
+ *   from before it sent the write, so the deadline is earlier than the expiry, whatever the holder's clock says.
+ * - An entry is treated as expired only by a server time that was read together with the record.
+ * - An estimate of the server's clock only decides when to read, and is the lower limit of a new fencing token.
+ * - A token is higher than the record's last token. The record is kept until the clock is `idleTtl` past that token, so
+ *   the first token of a new record, which comes from the clock, is higher too.
+ */
+class CompareAndSwapBackend implements LockBackend {
+  readonly name: string;
+  readonly waits = true;
+  readonly shares = true;
+  readonly maxTurns = MAX_TURNS;
+  readonly ownsConnections: boolean;
+  readonly marks: CompareAndSwapMarks;
+  readonly #adapter: CompareAndSwapAdapter;
+  readonly #settings: CompareAndSwapSettings;
+  #session: Session | undefined;
+  /** Resolves when the latest `close` has ended, even if it failed. */
+  #lastClose: Promise<unknown> | undefined;
+  #hasWarnedOfWatch = false;
+
+  constructor(adapter: CompareAndSwapAdapter, settings: CompareAndSwapSettings) {
+    this.#adapter = adapter;
+    this.#settings = settings;
+    this.name = adapter.name;
+    this.ownsConnections = adapter.ownsConnections === true;
+    this.marks = new CompareAndSwapMarks(this.#getSession, settings.maxTextLength);
+  }
+
+  async acquire(request: AcquireRequest): Promise<Hold | Busy> {
+    const { value, sentAt } = await this.#getSession().acquire(request);
+    if ('busy' in value) return { busy: true, remainingMs: value.remainingMs };
+    return new CompareAndSwapHold(this.#getSession, request, value, deadlineOf(sentAt, request.leaseMs));
+  }
+
+  async abandon(key: string, owner: string): Promise<void> {
+    const session = this.#getSession();
+    await session.updateLock(key, (state) => state.abandon(digestOwner(owner)));
+    session.wakeWaiters(key);
+  }
+
+  async inspect(key: string): Promise<readonly StoredHold[]> {
+    return (await this.#getSession().updateLock(key, (state) => state.listHolds())).value;
+  }
+
+  async ping(): Promise<void> {
+    const { client } = this.#getSession();
+    await client.prepare();
+    // No key is empty, so this record never exists.
+    await (this.#adapter.ping ? this.#adapter.ping() : client.read('lock:'));
+  }
+
+  close(): Promise<void> {
+    const session = this.#session;
+    this.#session = undefined;
+    const closing = Promise.all([this.#lastClose, session?.close()]).then(() => this.#adapter.close?.());
+    this.#lastClose = Promise.allSettled([closing]);
+    return closing;
+  }
+
+  readonly #getSession = (): Session =>
+    (this.#session ??= new Session(this.#adapter, this.#settings, (key) => this.#createWatch(key), this.#lastClose));
+
+  #createWatch(key: string): Watch | undefined {
+    if (!this.#adapter.watch) return undefined;
+    return async (onChange, signal) => {
+      try {
+        await this.#adapter.watch?.(`lock:${key}`, onChange, signal);
+      } catch (error) {
+        if (signal.aborted || this.#hasWarnedOfWatch) return;
+        this.#hasWarnedOfWatch = true;
+        const message = `The lock backend '${this.name}' could not watch a key, so its waiter polls instead. Locks still work. Check the connection and the privileges.`;
+        // A driver's own message may contain credentials.
+        warn('STORE', message, isLockError(error) ? error.message : undefined);
+      }
+    };
+  }
+}

@@ -1,0 +1,44 @@
+import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { assertKnownOptions } from '../../core/contract/known-options.js';
+import type { CompareAndSwapAdapter } from './adapter.js';
+
+/** Options of `compareAndSwapBackend()`. */
+export interface CompareAndSwapOptions {
+  /**
+   * How long the record of a free key is kept: at least 10 minutes, or `Infinity`. Default: 1 day. After that, the
+   * key's next fencing token comes from the server's clock, which must not jump by this much.
+   */
+  readonly idleTtl?: ConfiguredDuration | undefined;
+  /** The longest delay between two reads of a waiter that polls, from 2 ms to 500 ms. Default: 100 ms. */
+  readonly maxPollInterval?: ConfiguredDuration | undefined;
+}
+
+/** The validated options, and the limit of the adapter. */
+export interface CompareAndSwapSettings {
+  readonly idleTtlMs: number;
+  readonly maxPollMs: number;
+  readonly maxTextLength: number;
+}
+
+const MIN_TEXT_LENGTH = 2_000;
+const MAX_TEXT_LENGTH = 65_536;
+
+/** @throws LockOptionsError if the adapter is incomplete, or an option is unknown or invalid */
+export function resolveSettings(
+  adapter: CompareAndSwapAdapter,
+  options: CompareAndSwapOptions,
+): CompareAndSwapSettings {
+  const { name, read, swap, maxTextLength = MAX_TEXT_LENGTH } = Object(adapter) as Record<string, unknown>;
+  if (typeof name !== 'string' || name === '' || typeof read !== 'function' || typeof swap !== 'function')
+    throw new LockOptionsError('adapter', 'must be an object with a `name` and the methods read() and swap().');
+  if (typeof maxTextLength !== 'number' || !(maxTextLength >= MIN_TEXT_LENGTH))
+    throw new LockOptionsError('adapter.maxTextLength', `must be a number of at least ${String(MIN_TEXT_LENGTH)}.`);
+  assertKnownOptions(options, ['idleTtl', 'maxPollInterval']);
+  const { idleTtl = '1d', maxPollInterval = 100 } = options;
+  return {
+    idleTtlMs: idleTtl === Infinity ? Infinity : parseDuration('idleTtl', idleTtl, { min: 10 * 60_000 }),
+    maxPollMs: parseDuration('maxPollInterval', maxPollInterval, { min: 2, max: 500 }),
+    maxTextLength: Math.min(Math.floor(maxTextLength), MAX_TEXT_LENGTH),
+  };
+}

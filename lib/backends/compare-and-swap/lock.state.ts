@@ -1,0 +1,185 @@
+import type { StoredHold, Wish } from '../../core/contract/backend.js';
+import {
+  type Expiry,
+  type Holder,
+  type LockRecord,
+  MAX_RELEASED,
+  RELEASED_DIGEST_LENGTH,
+  type Waiter,
+} from './lock.record.js';
+
+/** One attempt to acquire a key. */
+export interface Attempt extends Wish {
+  /** The digest of the owner ID. */
+  readonly owner: string;
+  readonly leaseMs: number;
+  readonly turns: number;
+  /** Whether to join the queue, or to stay in it, if the key is busy. */
+  readonly joinsQueue: boolean;
+}
+
+/** Identifies a hold in a record. */
+export interface Grant {
+  readonly owner: string;
+  readonly firstToken: number;
+  readonly tokenCount: number;
+  /** The effective permit limit, if it is lower than the requested one. */
+  readonly lowerPermits: number | undefined;
+}
+
+/** The result of an attempt on a busy key. */
+export interface Refusal {
+  readonly busy: true;
+  /** The time until the last of the current holds expires, or the first one for a permit. */
+  readonly remainingMs: number | undefined;
+  /** The number of waiters ahead of the owner. */
+  readonly position: number;
+}
+
+/**
+ * A queue entry expires unless its waiter refreshes it, so that a crashed waiter blocks the queue only briefly. Entries
+ * further back last longer, which limits the rate of writes to a long queue.
+ */
+const MIN_WAITER_TTL_MS = 3_000;
+const MAX_WAITER_TTL_MS = 10_000;
+const WAITER_TTL_PER_POSITION_MS = 200;
+
+/**
+ * The locking rules, as changes to a record without expired entries. They do no I/O, and each can be repeated: an
+ * operation whose write has an unknown outcome is simply run again on the current record.
+ */
+export class LockState {
+  /** Whether the record must be written for the results of the operations to be true. */
+  isChanged = false;
+
+  /**
+   * @param now the server's time, which may be an estimate. It is never used for the expiry of a lease
+   * @param capacity the maximum number of holders, and of waiters
+   */
+  constructor(
+    private readonly record: LockRecord,
+    private readonly now: number,
+    private readonly capacity: number,
+  ) {}
+
+  acquire(attempt: Attempt): Grant | Refusal {
+    const { holders, waiters } = this.record;
+    const existing = holders.find(({ owner }) => owner === attempt.owner);
+    if (existing) return this.#startLease(existing, attempt);
+    const index = waiters.findIndex(({ owner }) => owner === attempt.owner);
+    const ahead = index < 0 ? waiters : waiters.slice(0, index);
+    // The waiters ahead count as holders, so that a request never takes what an earlier one is waiting for.
+    if (holders.length + ahead.length < this.capacity && canCoexist(attempt, [...holders, ...ahead]))
+      return this.#grant(attempt);
+    const position = ahead.length;
+    if (attempt.joinsQueue) this.#keepInQueue(attempt, waiters[index], position);
+    const expiries = holders.map(({ expiry }) => expiry.at - this.now);
+    const waitsForPermit = attempt.permits !== undefined && holders[0]?.mode === 'shared';
+    const remainingMs = waitsForPermit ? Math.min(...expiries) : Math.max(...expiries);
+    return { busy: true, remainingMs: holders.length > 0 ? remainingMs : undefined, position };
+  }
+
+  renew(grant: Grant, leaseMs: number): boolean {
+    const holder = this.#findHolder(grant);
+    if (holder) this.#expireAfterWrite(holder, leaseMs);
+    return holder !== undefined;
+  }
+
+  /** @returns whether the hold has been released, now or by an earlier attempt */
+  release(grant: Grant, usedTokens: number, keepMs: number): boolean {
+    const { record } = this;
+    const holder = this.#findHolder(grant);
+    if (!holder) return record.released.includes(shorten(grant.owner));
+    if (record.lastToken === holder.firstToken + holder.tokenCount - 1)
+      record.lastToken = holder.firstToken + Math.min(usedTokens, holder.tokenCount) - 1;
+    record.released = [...record.released, shorten(grant.owner)].slice(-MAX_RELEASED);
+    if (keepMs > 0) {
+      holder.owner = null;
+      this.#expireAfterWrite(holder, keepMs);
+    } else {
+      record.holders = record.holders.filter((other) => other !== holder);
+    }
+    this.isChanged = true;
+    return true;
+  }
+
+  leaveQueue(owner: string): void {
+    const { waiters } = this.record;
+    this.record.waiters = waiters.filter((waiter) => waiter.owner !== owner);
+    this.isChanged ||= this.record.waiters.length < waiters.length;
+  }
+
+  /** Always writes, because the new version makes a swap of this owner fail if it is still on its way to the store. */
+  abandon(owner: string): void {
+    this.leaveQueue(owner);
+    this.record.holders = this.record.holders.filter((holder) => holder.owner !== owner);
+    this.isChanged = true;
+  }
+
+  hasExclusiveWaiter(): boolean {
+    return this.record.waiters.some(({ mode }) => mode === 'exclusive');
+  }
+
+  listHolds(): StoredHold[] {
+    return this.record.holders.map(({ mode, firstToken, expiry }) => ({
+      mode,
+      token: BigInt(firstToken),
+      remainingMs: expiry.at - this.now,
+    }));
+  }
+
+  #grant(attempt: Attempt): Grant {
+    const { record } = this;
+    const { owner, mode, permits, turns: tokenCount } = attempt;
+    const firstToken = Math.max(record.lastToken + 1, Math.floor(this.now * 1000));
+    const holder: Holder = { owner, mode, permits, expiry: { at: this.now }, firstToken, tokenCount };
+    record.lastToken = firstToken + tokenCount - 1;
+    record.holders.push(holder);
+    record.released = record.released.filter((digest) => digest !== shorten(owner));
+    this.leaveQueue(owner);
+    return this.#startLease(holder, attempt);
+  }
+
+  /** A retried request also starts its lease again, so that its deadline can be counted from this write. */
+  #startLease(holder: Holder, { owner, leaseMs, permits }: Attempt): Grant {
+    this.#expireAfterWrite(holder, leaseMs);
+    const limit = getPermitLimit(this.record.holders);
+    const lowerPermits = permits !== undefined && limit < permits ? limit : undefined;
+    return { owner, firstToken: holder.firstToken, tokenCount: holder.tokenCount, lowerPermits };
+  }
+
+  /** If the queue is full, the owner waits outside it, and tries to join at each attempt. */
+  #keepInQueue({ owner, mode, permits }: Attempt, existing: Waiter | undefined, position: number): void {
+    const ttlMs = Math.min(MIN_WAITER_TTL_MS + position * WAITER_TTL_PER_POSITION_MS, MAX_WAITER_TTL_MS);
+    if (existing) {
+      if (existing.expiry.at - this.now < (ttlMs * 2) / 3) this.#expireAfterWrite(existing, ttlMs);
+    } else if (position < this.capacity) {
+      const waiter: Waiter = { owner, mode, permits, expiry: { at: this.now } };
+      this.record.waiters.push(waiter);
+      this.#expireAfterWrite(waiter, ttlMs);
+    }
+  }
+
+  #expireAfterWrite(entry: { expiry: Expiry }, ms: number): void {
+    entry.expiry = { at: this.now + ms, afterWriteMs: Math.ceil(ms) };
+    this.isChanged = true;
+  }
+
+  #findHolder({ owner, firstToken }: Grant): Holder | undefined {
+    return this.record.holders.find((holder) => holder.owner === owner && holder.firstToken === firstToken);
+  }
+}
+
+function canCoexist(request: Wish, others: readonly Wish[]): boolean {
+  if (others.length === 0) return true;
+  const all = [request, ...others];
+  return all.every(({ mode }) => mode === 'shared') && all.length <= getPermitLimit(all);
+}
+
+function getPermitLimit(entries: readonly Wish[]): number {
+  return Math.min(...entries.map(({ permits }) => permits ?? Infinity));
+}
+
+function shorten(owner: string): string {
+  return owner.slice(0, RELEASED_DIGEST_LENGTH);
+}

@@ -1,0 +1,100 @@
+import { type ClockTimer, systemClock } from '../../core/util/clock.js';
+import { YoungMap } from '../../core/util/young-map.js';
+import type { CompareAndSwapSettings } from './compare-and-swap.options.js';
+import { formatLockRecord, getCapacity, type LockRecord, parseLockRecord } from './lock.record.js';
+import { LockState } from './lock.state.js';
+import type { Plan, RecordStore, Snapshot, Updated } from './record.store.js';
+
+/** An operation on a lock record. It may be run several times, and only the last result counts. */
+export type Operation<T> = (state: LockState) => T;
+
+interface PendingOperation {
+  readonly run: Operation<unknown>;
+  resolve(result: Updated<unknown>): void;
+  reject(error: unknown): void;
+}
+
+/** The operations on one key that have not been sent yet. */
+interface Backlog {
+  operations: PendingOperation[];
+  sentBatches: number;
+  stallTimer?: ClockTimer | undefined;
+}
+
+/** How long operations wait for the previous batch. A request that hangs must not hold up a renewal. */
+const MAX_STALL_MS = 250;
+
+/**
+ * Runs this process's operations on each key in batches, with one swap per batch. They then do not conflict with each
+ * other, and a release and the next request for the key share a round trip. Safety does not depend on the batching.
+ */
+export class LockUpdater {
+  readonly #backlogs = new YoungMap<string, Backlog>();
+  readonly #capacity: number;
+
+  constructor(
+    private readonly store: RecordStore,
+    private readonly settings: CompareAndSwapSettings,
+  ) {
+    this.#capacity = getCapacity(settings.maxTextLength);
+  }
+
+  run<T>(key: string, run: Operation<T>): Promise<Updated<T>> {
+    return new Promise((resolve, reject) => {
+      const operation: PendingOperation = { run, resolve, reject };
+      const existing = this.#backlogs.get(key);
+      if (existing) {
+        existing.operations.push(operation);
+        if (existing.sentBatches > 0)
+          existing.stallTimer ??= systemClock.setTimer(() => void this.#sendBatch(key, existing), MAX_STALL_MS, true);
+      } else {
+        const backlog: Backlog = { operations: [operation], sentBatches: 0 };
+        this.#backlogs.set(key, backlog);
+        queueMicrotask(() => void this.#sendBatch(key, backlog));
+      }
+    });
+  }
+
+  async #sendBatch(key: string, backlog: Backlog): Promise<void> {
+    const batch = backlog.operations;
+    backlog.operations = [];
+    backlog.stallTimer?.cancel();
+    backlog.stallTimer = undefined;
+    const batchNumber = ++backlog.sentBatches;
+    try {
+      const { value: results, sentAt } = await this.store.update('lock', key, (state) => this.#plan(state, batch));
+      for (const [i, operation] of batch.entries()) operation.resolve({ value: results[i], sentAt });
+    } catch (error) {
+      for (const operation of batch) operation.reject(error);
+    }
+    // If this batch stalled and was overtaken, the latest batch takes care of the backlog.
+    if (batchNumber !== backlog.sentBatches) return;
+    if (backlog.operations.length > 0) void this.#sendBatch(key, backlog);
+    else this.#backlogs.delete(key);
+  }
+
+  #plan({ record: stored, now, isRead }: Snapshot, batch: readonly PendingOperation[]): Plan<unknown[]> | undefined {
+    const record: LockRecord = stored
+      ? parseLockRecord(stored.text, stored.writtenAt, stored.isEstimated)
+      : { lastToken: 0, holders: [], waiters: [], released: [] };
+    if (getEntries(record).some(({ expiry }) => expiry.at <= now)) {
+      // An estimate of the clock must never end a lease.
+      if (!isRead) return undefined;
+      record.holders = record.holders.filter(({ expiry }) => expiry.at > now);
+      record.waiters = record.waiters.filter(({ expiry }) => expiry.at > now);
+    }
+    const state = new LockState(record, now, this.#capacity);
+    const value = batch.map(({ run }) => run(state));
+    if (!state.isChanged) return { value };
+    const entries = getEntries(record);
+    // The next write replaces the timestamp from which these entries are counted, so it must be read first.
+    if (entries.some(({ expiry }) => expiry.isEstimated)) return undefined;
+    // The record outlives its entries, and stays until the clock is far past its last token.
+    const neededUntil = Math.max(now, record.lastToken / 1000, ...entries.map(({ expiry }) => expiry.at));
+    return { value, write: { text: formatLockRecord(record), ttlMs: neededUntil - now + this.settings.idleTtlMs } };
+  }
+}
+
+function getEntries({ holders, waiters }: LockRecord): LockRecord['holders' | 'waiters'][number][] {
+  return [...holders, ...waiters];
+}

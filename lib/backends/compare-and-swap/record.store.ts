@@ -1,0 +1,171 @@
+import { randomUUID } from 'node:crypto';
+import { LockBackendError } from '../../core/contract/errors.js';
+import { systemClock } from '../../core/util/clock.js';
+import { exponentialDelay, sleep } from '../../core/util/retry.js';
+import type { AdapterClient } from './adapter.client.js';
+import { type KnownRecord, RecordCache } from './record.cache.js';
+import { UnreadableRecordError } from './record.error.js';
+
+/** The state of a record on which an update is planned. */
+export interface Snapshot {
+  readonly record: KnownRecord | undefined;
+  /** The server's time in ms: read together with the record if `isRead`, and otherwise an estimate that errs late. */
+  readonly now: number;
+  /** Whether this update has just read the record and the clock. Only then may anything be treated as expired. */
+  readonly isRead: boolean;
+}
+
+/** The result of an update, and the write that must be applied for the result to be true. */
+export interface Plan<T> {
+  readonly value: T;
+  readonly write?: { readonly text: string; readonly ttlMs: number } | undefined;
+}
+
+/** Plans an update, and may be called several times. Returns `undefined` to ask for a snapshot with `isRead`. */
+export type Planner<T> = (snapshot: Snapshot) => Plan<T> | undefined;
+
+/** A completed update. */
+export interface Updated<T> {
+  readonly value: T;
+  /** A monotonic time before the applied write was sent, and therefore before the server stamped it. */
+  readonly sentAt: number;
+}
+
+/** A moment on both local clocks. The monotonic clock may stop while the machine is suspended. */
+interface LocalTime {
+  readonly mono: number;
+  readonly wall: number;
+}
+
+/**
+ * How long a reading of the server's clock is used for estimates, and how long a swap may take. Together they limit how
+ * far a new fencing token can be behind the clock, so twice this time must be well below the minimum of `idleTtl`.
+ */
+export const MAX_AGE_MS = 60_000;
+/** A longer TTL is sent as "for ever", because stores limit their TTLs. */
+const MAX_TTL_MS = 365 * 24 * 60 * 60_000;
+const MAX_SWAPS = 40;
+const MAX_UNKNOWN_OUTCOMES = 8;
+/** How many failed swaps are repeated without a delay. The first one usually just had an outdated snapshot. */
+const IMMEDIATE_RETRIES = 2;
+
+/**
+ * Updates records with optimistic concurrency.
+ *
+ * An update first swaps against the last known state of the record, or against "absent", which takes one round trip if
+ * that guess is right. After a conflict or an unknown outcome, it plans again on the current state. A plan that writes
+ * nothing is not confirmed by a swap, so it counts only if it was made on a fresh read.
+ *
+ * Every write has a new random version. A delayed or duplicated swap therefore fails once any other write has been
+ * applied, even one that restored the same text.
+ */
+export class RecordStore {
+  readonly #cache = new RecordCache();
+  #clockReading: { readonly now: number; readonly sent: LocalTime } | undefined;
+
+  constructor(private readonly client: AdapterClient) {}
+
+  async update<T>(kind: 'lock' | 'mark', key: string, planner: Planner<T>): Promise<Updated<T>> {
+    const id = `${kind}:${key}`;
+    const context = { key, backend: this.client.name, outcome: 'unknown' } as const;
+    let started = getLocalTime();
+    let snapshot = this.#estimate(this.#cache.get(id));
+    let swaps = 0;
+    let unknownOutcomes = 0;
+    let cause: unknown;
+    try {
+      for (;;) {
+        if (!snapshot) {
+          started = getLocalTime();
+          snapshot = await this.#read(id);
+        }
+        const plan = planner(snapshot);
+        if (!plan?.write) {
+          if (plan && snapshot.isRead) return { value: plan.value, sentAt: started.mono };
+          snapshot = undefined;
+          continue;
+        }
+        if (swaps === MAX_SWAPS || unknownOutcomes === MAX_UNKNOWN_OUTCOMES) {
+          const message = `The record could not be written in ${String(swaps)} attempts, of which ${String(unknownOutcomes)} had an unknown outcome. Check the health of the backend, or reduce the contention for this key.`;
+          throw new LockBackendError(message, { ...context, cause, transient: true });
+        }
+
+        const { text, ttlMs } = plan.write;
+        const version = randomUUID();
+        const updated = { value: plan.value, sentAt: systemClock.mono() };
+        const estimatedWriteTime = this.#estimate(undefined)?.now ?? snapshot.now;
+        const result = await this.client.swap({
+          id,
+          expectedVersion: snapshot.record?.version,
+          version,
+          text,
+          ttlMs: ttlMs > MAX_TTL_MS ? undefined : Math.ceil(ttlMs),
+        });
+        if (getAgeMs(started) > MAX_AGE_MS) {
+          // In the meantime, the record may have been created, used and cleaned up, with higher fencing tokens.
+          const message = `A write took more than ${String(MAX_AGE_MS)} ms, so its result is not used. Check the backend, and whether this process was paused.`;
+          throw new LockBackendError(message, context);
+        }
+        if (result.outcome === 'applied') {
+          const { writtenAt = estimatedWriteTime } = result;
+          this.#cache.set(id, { version, text, writtenAt, isEstimated: result.writtenAt === undefined });
+          return updated;
+        }
+
+        swaps++;
+        if (result.outcome === 'unknown') {
+          unknownOutcomes++;
+          cause = result.cause;
+        }
+        let current = result.outcome === 'conflict' ? result.current : undefined;
+        if (current) this.#cache.set(id, current);
+        if (swaps > IMMEDIATE_RETRIES && current?.version !== version) {
+          await sleep(Math.random() * exponentialDelay(swaps - IMMEDIATE_RETRIES, 2, 64), { keepAlive: true });
+          current = undefined;
+        }
+        started = getLocalTime();
+        snapshot = (current && this.#estimate(current)) ?? (await this.#read(id));
+        // The write was applied after all: its reply was lost, or the driver sent it twice.
+        if (snapshot.record?.version === version) return updated;
+      }
+    } catch (error) {
+      // Forget the record, so that the next update sees it if an operator repairs or deletes it.
+      this.#cache.set(id, undefined);
+      throw toUpdateError(error, key, this.client.name, unknownOutcomes > 0);
+    }
+  }
+
+  async #read(id: string): Promise<Snapshot> {
+    // The time that `prepare` takes must not count as part of the clock reading.
+    await this.client.prepare();
+    const sent = getLocalTime();
+    const { record, now } = await this.client.read(id);
+    this.#clockReading = { now, sent };
+    this.#cache.set(id, record);
+    return { record, now, isRead: true };
+  }
+
+  /** @returns `undefined` if there is no recent reading of the server's clock */
+  #estimate(record: KnownRecord | undefined): Snapshot | undefined {
+    const reading = this.#clockReading;
+    if (!reading || getAgeMs(reading.sent) > MAX_AGE_MS) return undefined;
+    return { record, now: reading.now + systemClock.mono() - reading.sent.mono, isRead: false };
+  }
+}
+
+function toUpdateError(error: unknown, key: string, backend: string, mayBeApplied: boolean): unknown {
+  const outcome = mayBeApplied ? 'unknown' : 'not-applied';
+  if (error instanceof UnreadableRecordError) return new LockBackendError(error.message, { key, backend, outcome });
+  if (!(mayBeApplied && error instanceof LockBackendError && error.outcome === 'not-applied')) return error;
+  // The last request was not applied, but an earlier swap of the same update may have been.
+  const message = 'A write may have been applied, and the next request failed. Check that the backend is healthy.';
+  return new LockBackendError(message, { key, backend, outcome, cause: error, transient: error.transient });
+}
+
+function getLocalTime(): LocalTime {
+  return { mono: systemClock.mono(), wall: systemClock.wall() };
+}
+
+function getAgeMs({ mono, wall }: LocalTime): number {
+  return Math.max(systemClock.mono() - mono, systemClock.wall() - wall);
+}
