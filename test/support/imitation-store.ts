@@ -30,8 +30,6 @@ export class ImitationStore {
   readonly watchers = new Set<{ readonly id: string; readonly onChange: () => void }>();
   /** How far the store's clock is ahead of the real one, in ms. */
   clockOffsetMs = 0;
-  /** Called after each applied swap. */
-  onWrite: ((request: SwapRequest) => void) | undefined;
 
   get now(): number {
     return Date.now() + this.clockOffsetMs;
@@ -50,7 +48,6 @@ export class ImitationStore {
     if (current?.version !== expectedVersion) return { outcome: 'conflict', current };
     const writtenAt = this.now;
     this.records.set(id, { version, text, writtenAt, removeAt: writtenAt + ttlMs });
-    this.onWrite?.(request);
     for (const watcher of this.watchers) if (watcher.id === id) watcher.onChange();
     return { outcome: 'applied', writtenAt };
   }

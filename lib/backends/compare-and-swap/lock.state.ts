@@ -103,15 +103,12 @@ export class LockState {
     return true;
   }
 
-  leaveQueue(owner: string): void {
-    const { waiters } = this.record;
-    this.record.waiters = waiters.filter((waiter) => waiter.owner !== owner);
-    this.isChanged ||= this.record.waiters.length < waiters.length;
-  }
-
-  /** Always writes, because the new version makes a swap of this owner fail if it is still on its way to the store. */
+  /**
+   * Removes the owner's hold or queue entry. It always writes, because the new version makes a swap of this owner fail
+   * if that swap is still on its way to the store.
+   */
   abandon(owner: string): void {
-    this.leaveQueue(owner);
+    this.record.waiters = this.record.waiters.filter((waiter) => waiter.owner !== owner);
     this.record.holders = this.record.holders.filter((holder) => holder.owner !== owner);
     this.isChanged = true;
   }
@@ -136,7 +133,7 @@ export class LockState {
     record.lastToken = firstToken + tokenCount - 1;
     record.holders.push(holder);
     record.released = record.released.filter((digest) => digest !== shorten(owner));
-    this.leaveQueue(owner);
+    record.waiters = record.waiters.filter((waiter) => waiter.owner !== owner);
     return this.#startLease(holder, attempt);
   }
 

@@ -1,7 +1,14 @@
 import { type ClockTimer, systemClock } from '../../core/util/clock.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import type { CompareAndSwapSettings } from './compare-and-swap.options.js';
-import { formatLockRecord, getCapacity, type LockRecord, parseLockRecord } from './lock.record.js';
+import {
+  formatLockRecord,
+  getCapacity,
+  type Holder,
+  type LockRecord,
+  parseLockRecord,
+  type Waiter,
+} from './lock.record.js';
 import { LockState } from './lock.state.js';
 import type { Plan, RecordStore, Snapshot, Updated } from './record.store.js';
 
@@ -41,7 +48,7 @@ export class LockUpdater {
 
   run<T>(key: string, run: Operation<T>): Promise<Updated<T>> {
     return new Promise((resolve, reject) => {
-      const operation: PendingOperation = { run, resolve, reject };
+      const operation: PendingOperation = { run, resolve: (result) => resolve(result as Updated<T>), reject };
       const existing = this.#backlogs.get(key);
       if (existing) {
         existing.operations.push(operation);
@@ -95,6 +102,6 @@ export class LockUpdater {
   }
 }
 
-function getEntries({ holders, waiters }: LockRecord): LockRecord['holders' | 'waiters'][number][] {
+function getEntries({ holders, waiters }: LockRecord): (Holder | Waiter)[] {
   return [...holders, ...waiters];
 }

@@ -1,5 +1,6 @@
 import type { AcquireRequest } from '../../core/contract/backend.js';
-import { sleep } from '../../core/util/retry.js';
+import { type ClockTimer, systemClock } from '../../core/util/clock.js';
+import { exponentialDelay, sleep } from '../../core/util/retry.js';
 import { AdapterClient } from './adapter.client.js';
 import type { CompareAndSwapAdapter } from './adapter.js';
 import type { CompareAndSwapSettings } from './compare-and-swap.options.js';
@@ -11,6 +12,11 @@ import { WaitPacer, type Watch } from './wait.pacer.js';
 
 /** How long `close` waits for waiters to leave their queues. An entry that remains expires on its own. */
 const CLOSE_TIMEOUT_MS = 1_000;
+/** When a waiter first repeats an attempt that has no reply. Its queue entry has not expired by then. */
+const FIRST_REPEAT_MS = 1_000;
+const MAX_REPEAT_MS = 60_000;
+/** The unused result of an attempt whose copy was answered first. */
+const SUPERSEDED: Refusal = { busy: true, remainingMs: undefined, position: 0 };
 
 /** The state of a backend from its first use until it is closed: the cached records, and the requests that wait. */
 export class Session {
@@ -54,8 +60,7 @@ export class Session {
       turns: Math.min(request.turns, MAX_TURNS),
       joinsQueue: request.mayWait && !signal.aborted,
     };
-    const tryOnce = (): Promise<Updated<Grant | Refusal>> => this.updateLock(key, (state) => state.acquire(attempt));
-    if (!attempt.joinsQueue) return tryOnce();
+    if (!attempt.joinsQueue) return this.updateLock(key, (state) => state.acquire(attempt));
 
     const pacer = new WaitPacer(this.settings.maxPollMs, this.createWatch(key));
     const stop = (): void => pacer.stop();
@@ -63,16 +68,16 @@ export class Session {
     this.#pacers.set(key, pacers.add(pacer));
     signal.addEventListener('abort', stop);
     try {
-      let result = await tryOnce();
+      let result = await this.#attemptUntilAnswered(key, attempt, pacer);
       if ('busy' in result.value) request.onQueued?.();
       while ('busy' in result.value) {
         await pacer.delay(result.value);
         if (pacer.isStopped) {
-          await this.updateLock(key, (state) => state.leaveQueue(attempt.owner));
+          await this.updateLock(key, (state) => state.abandon(attempt.owner));
           this.wakeWaiters(key);
           break;
         }
-        result = await tryOnce();
+        result = await this.#attemptUntilAnswered(key, attempt, pacer);
       }
       return result;
     } finally {
@@ -98,5 +103,30 @@ export class Session {
       await sleep(CLOSE_TIMEOUT_MS, { signal: done.signal, keepAlive: true });
     }
     this.client.close();
+  }
+
+  /**
+   * The core does not time out a request that waits, so one lost reply could stall the waiter for good. The attempt is
+   * therefore repeated at growing intervals, and the first result counts.
+   */
+  async #attemptUntilAnswered(key: string, attempt: Attempt, pacer: WaitPacer): Promise<Updated<Grant | Refusal>> {
+    let timer: ClockTimer | undefined;
+    let isAnswered = false;
+    // A slow copy must not request the key again after another copy's grant has been released.
+    const operation: Operation<Grant | Refusal> = (state) => (isAnswered ? SUPERSEDED : state.acquire(attempt));
+    try {
+      return await new Promise((resolve, reject) => {
+        const send = (repeats: number): void => {
+          if (repeats > 0 && pacer.isStopped) return;
+          this.updateLock(key, operation).then(resolve, reject);
+          const delayMs = exponentialDelay(repeats, FIRST_REPEAT_MS, MAX_REPEAT_MS);
+          timer = systemClock.setTimer(() => send(repeats + 1), delayMs);
+        };
+        send(0);
+      });
+    } finally {
+      isAnswered = true;
+      timer?.cancel();
+    }
   }
 }
