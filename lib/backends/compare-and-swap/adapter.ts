@@ -34,7 +34,7 @@ export interface CompareAndSwapAdapter {
    * Reads a record and the server's clock. If the store returns no clock for a missing record, use a second query. The
    * two queries may run in any order, or concurrently.
    *
-   * @param id `lock:` or `mark:`, followed by a key of up to 512 bytes of UTF-8. IDs must be compared byte by byte
+   * @param id `lock:`, `mark:` or `wait:`, and a key of up to 512 bytes of UTF-8. IDs must be compared byte by byte
    */
   read(id: string): Promise<ReadResult>;
   /**

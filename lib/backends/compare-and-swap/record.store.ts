@@ -5,6 +5,7 @@ import { exponentialDelay, sleep } from '../../core/util/retry.js';
 import type { AdapterClient } from './adapter.client.js';
 import { type KnownRecord, RecordCache } from './record.cache.js';
 import { UnreadableRecordError } from './record.error.js';
+import { WriteThrottle } from './write.throttle.js';
 
 /** The state of a record on which an update is planned. */
 export interface Snapshot {
@@ -48,6 +49,8 @@ const MAX_SWAPS = 40;
 const MAX_UNKNOWN_OUTCOMES = 8;
 /** How many failed swaps are repeated without a delay. The first one usually just had an outdated snapshot. */
 const IMMEDIATE_RETRIES = 2;
+/** After this many conflicts, an update of a lock asks the other writers to pause. */
+const CONFLICTS_PER_PAUSE_REQUEST = 5;
 
 /**
  * Updates records with optimistic concurrency.
@@ -61,16 +64,22 @@ const IMMEDIATE_RETRIES = 2;
  */
 export class RecordStore {
   readonly #cache = new RecordCache();
+  readonly #throttle: WriteThrottle;
   #clockReading: { readonly now: number; readonly sent: LocalTime } | undefined;
 
-  constructor(private readonly client: AdapterClient) {}
+  constructor(private readonly client: AdapterClient) {
+    this.#throttle = new WriteThrottle(client);
+  }
 
   async update<T>(kind: 'lock' | 'mark', key: string, planner: Planner<T>): Promise<Updated<T>> {
     const id = `${kind}:${key}`;
     const context = { key, backend: this.client.name, outcome: 'unknown' } as const;
+    if (kind === 'lock' && this.#throttle.isCheckDue(key)) await this.#throttle.pauseIfRequested(key);
     let started = getLocalTime();
+    const beganAt = started.mono;
     let snapshot = this.#estimate(this.#cache.get(id));
     let swaps = 0;
+    let conflicts = 0;
     let unknownOutcomes = 0;
     let cause: unknown;
     try {
@@ -109,18 +118,25 @@ export class RecordStore {
         if (result.outcome === 'applied') {
           const { writtenAt = estimatedWriteTime } = result;
           this.#cache.set(id, { version, text, writtenAt, isEstimated: result.writtenAt === undefined });
+          if (kind === 'lock') this.#throttle.countWrite(key);
           return updated;
         }
 
         swaps++;
-        if (result.outcome === 'unknown') {
+        if (result.outcome === 'conflict') {
+          conflicts++;
+        } else {
           unknownOutcomes++;
           cause = result.cause;
         }
         let current = result.outcome === 'conflict' ? result.current : undefined;
         if (current) this.#cache.set(id, current);
         if (swaps > IMMEDIATE_RETRIES && current?.version !== version) {
-          await sleep(Math.random() * exponentialDelay(swaps - IMMEDIATE_RETRIES, 2, 64), { keepAlive: true });
+          const backOffMs = Math.random() * exponentialDelay(swaps - IMMEDIATE_RETRIES, 2, 64);
+          const isStarved = result.outcome === 'conflict' && conflicts % CONFLICTS_PER_PAUSE_REQUEST === 0;
+          // The time spent so far is enough for another read and swap, however slow this process's connection is.
+          if (isStarved && kind === 'lock') await this.#throttle.requestPause(key, systemClock.mono() - beganAt);
+          else await sleep(backOffMs, { keepAlive: true });
           current = undefined;
         }
         started = getLocalTime();

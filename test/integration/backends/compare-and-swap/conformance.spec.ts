@@ -15,8 +15,9 @@ function createFixture(options: ImitationOptions): Parameters<typeof describeLoc
     const store = new ImitationStore();
     const random = createSeededRandom(SEED + fixtureCount++);
     const countEntries = (): number =>
-      [...store.records.values()]
-        .map(({ text, writtenAt }) => parseLockRecord(text, writtenAt))
+      [...store.records]
+        .filter(([id]) => id.startsWith('lock:'))
+        .map(([, { text, writtenAt }]) => parseLockRecord(text, writtenAt))
         .reduce((sum, { holders, waiters }) => sum + holders.length + waiters.length, 0);
     return Promise.resolve({
       open: () => compareAndSwapBackend(store.createAdapter({ ...options, random }), { idleTtl: IDLE_TTL_MS }),
