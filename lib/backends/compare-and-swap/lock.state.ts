@@ -54,11 +54,13 @@ export class LockState {
 
   /**
    * @param now the server's time, which may be an estimate. It is never used for the expiry of a lease
+   * @param minToken the lower limit of a new fencing token: the server's time in µs
    * @param capacity the maximum number of holders, and of waiters
    */
   constructor(
     private readonly record: LockRecord,
     private readonly now: number,
+    private readonly minToken: number,
     private readonly capacity: number,
   ) {}
 
@@ -128,7 +130,7 @@ export class LockState {
   #grant(attempt: Attempt): Grant {
     const { record } = this;
     const { owner, mode, permits, turns: tokenCount } = attempt;
-    const firstToken = Math.max(record.lastToken + 1, Math.floor(this.now * 1000));
+    const firstToken = Math.max(record.lastToken + 1, this.minToken);
     const holder: Holder = { owner, mode, permits, expiry: { at: this.now }, firstToken, tokenCount };
     record.lastToken = firstToken + tokenCount - 1;
     record.holders.push(holder);

@@ -80,7 +80,8 @@ export class LockUpdater {
     else this.#backlogs.delete(key);
   }
 
-  #plan({ record: stored, now, isRead }: Snapshot, batch: readonly PendingOperation[]): Plan<unknown[]> | undefined {
+  #plan(snapshot: Snapshot, batch: readonly PendingOperation[]): Plan<unknown[]> | undefined {
+    const { record: stored, now, earliestNow, isRead } = snapshot;
     const record: LockRecord = stored
       ? parseLockRecord(stored.text, stored.writtenAt, stored.isEstimated)
       : { lastToken: 0, holders: [], waiters: [], released: [] };
@@ -90,7 +91,7 @@ export class LockUpdater {
       record.holders = record.holders.filter(({ expiry }) => expiry.at > now);
       record.waiters = record.waiters.filter(({ expiry }) => expiry.at > now);
     }
-    const state = new LockState(record, now, this.#capacity);
+    const state = new LockState(record, now, Math.floor(earliestNow * 1000), this.#capacity);
     const value = batch.map(({ run }) => run(state));
     if (!state.isChanged) return { value };
     const entries = getEntries(record);
@@ -98,7 +99,8 @@ export class LockUpdater {
     if (entries.some(({ expiry }) => expiry.isEstimated)) return undefined;
     // The record outlives its entries, and stays until the clock is far past its last token.
     const neededUntil = Math.max(now, record.lastToken / 1000, ...entries.map(({ expiry }) => expiry.at));
-    return { value, write: { text: formatLockRecord(record), ttlMs: neededUntil - now + this.settings.idleTtlMs } };
+    const ttlMs = neededUntil - earliestNow + this.settings.idleTtlMs;
+    return { value, write: { text: formatLockRecord(record), ttlMs } };
   }
 }
 

@@ -12,6 +12,8 @@ export interface Snapshot {
   readonly record: KnownRecord | undefined;
   /** The server's time in ms: read together with the record if `isRead`, and otherwise an estimate that errs late. */
   readonly now: number;
+  /** Like `now`, but an estimate errs early, so it is not later than the timestamp of the next write. */
+  readonly earliestNow: number;
   /** Whether this update has just read the record and the clock. Only then may anything be treated as expired. */
   readonly isRead: boolean;
 }
@@ -65,7 +67,7 @@ const CONFLICTS_PER_PAUSE_REQUEST = 5;
 export class RecordStore {
   readonly #cache = new RecordCache();
   readonly #throttle: WriteThrottle;
-  #clockReading: { readonly now: number; readonly sent: LocalTime } | undefined;
+  #clockReading: { readonly now: number; readonly sent: LocalTime; readonly receivedAt: number } | undefined;
 
   constructor(private readonly client: AdapterClient) {
     this.#throttle = new WriteThrottle(client);
@@ -156,16 +158,22 @@ export class RecordStore {
     await this.client.prepare();
     const sent = getLocalTime();
     const { record, now } = await this.client.read(id);
-    this.#clockReading = { now, sent };
+    this.#clockReading = { now, sent, receivedAt: systemClock.mono() };
     this.#cache.set(id, record);
-    return { record, now, isRead: true };
+    return { record, now, earliestNow: now, isRead: true };
   }
 
   /** @returns `undefined` if there is no recent reading of the server's clock */
   #estimate(record: KnownRecord | undefined): Snapshot | undefined {
     const reading = this.#clockReading;
     if (!reading || getAgeMs(reading.sent) > MAX_AGE_MS) return undefined;
-    return { record, now: reading.now + systemClock.mono() - reading.sent.mono, isRead: false };
+    const estimateFrom = (readAt: number): number => reading.now + (systemClock.mono() - readAt);
+    return {
+      record,
+      now: estimateFrom(reading.sent.mono),
+      earliestNow: estimateFrom(reading.receivedAt),
+      isRead: false,
+    };
   }
 }
 

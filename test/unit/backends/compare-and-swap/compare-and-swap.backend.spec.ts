@@ -135,6 +135,15 @@ describe('clocks', () => {
     expect((await expectGrant(suspended)).first).toBeGreaterThan(other.first);
   });
 
+  it('issues no token ahead of the clock after a slow read, and keeps the record for `idleTtl` past it', async () => {
+    const backend = open({ read: (id) => delay(500).then(() => store.read(id)) });
+    await settle(warmUp(backend));
+    const hold = await expectGrant(backend);
+    await hold.release({ used: 1 });
+    expect(Number(hold.first)).toBeLessThanOrEqual(store.now * 1000);
+    expect(store.records.get(LOCK_ID)?.removeAt).toBeGreaterThanOrEqual(Number(hold.first) / 1000 + DAY_MS);
+  });
+
   it('asks the store to keep a record for the lease plus `idleTtl`, or for ever', async () => {
     await expectGrant(open({}, { idleTtl: '1h' }), { key: 'a' });
     await expectGrant(open({}, { idleTtl: Infinity }), { key: 'b' });
