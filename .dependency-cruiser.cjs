@@ -36,6 +36,10 @@ module.exports = {
       ...npm('typeorm'),
     ]),
     allowOnly('memory-needs-only-core', '^lib/backends/memory/', ['^lib/backends/memory/', CORE]),
+    allowOnly('compare-and-swap-needs-only-core', '^lib/backends/compare-and-swap/', [
+      '^lib/backends/compare-and-swap/',
+      CORE,
+    ]),
     allowOnly('redis-needs-only-core-and-ioredis', '^lib/backends/redis/', [
       '^lib/backends/redis/',
       CORE,

@@ -42,6 +42,7 @@ describe('importing an entry point', () => {
   it.each([
     ['nestjs-locked', PEERS],
     ['nestjs-locked/memory', PEERS],
+    ['nestjs-locked/compare-and-swap', PEERS],
     ['nestjs-locked/testing', PEERS],
     ['nestjs-locked/fencing', [...PEERS, '@nestjs/common']],
     ['nestjs-locked/postgres', [...PEERS.filter((name) => name !== 'pg'), '@nestjs/common']],
