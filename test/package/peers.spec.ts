@@ -47,6 +47,7 @@ describe('importing an entry point', () => {
     ['nestjs-locked/opentelemetry', [...PEERS, 'prom-client', '@nestjs/terminus']],
     ['nestjs-locked/terminus', ['prom-client', '@opentelemetry/api']],
     ['nestjs-locked/memory', PEERS],
+    ['nestjs-locked/compare-and-swap', PEERS],
     ['nestjs-locked/testing', PEERS],
     ['nestjs-locked/fencing', [...PEERS, '@nestjs/common']],
     ['nestjs-locked/postgres', [...PEERS.filter((name) => name !== 'pg'), '@nestjs/common']],
