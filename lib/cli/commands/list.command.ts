@@ -1,0 +1,46 @@
+import { JSON_FLAG } from '../arguments.js';
+import type { Command } from '../command.js';
+import { EXIT } from '../exit-codes.js';
+import { findBackendGap, getResultExitCode } from '../lock-results.js';
+import { formatKey, printChains, printGaps, printLockTable } from '../output/lock-views.js';
+import { styled } from '../output/output.js';
+import { Target } from '../target.js';
+
+export const list: Command = {
+  operands: '[key-prefix]',
+  summary: 'List the locks that are held or waited for',
+  description: [
+    'Lists the keys that any process holds or waits for, with their holders, waiters and deadlocks. Without a namespace, it lists the keys of all namespaces.',
+    'A lock appears within 2 s. A process that sends no heartbeats, such as an older release, does not appear: use `inspect` for its keys.',
+  ],
+  flags: { limit: { value: '<count>', help: 'The maximum number of keys. Default: 1000' }, ...JSON_FLAG },
+  examples: ['', 'account: --namespace shop --json'],
+  exitCodes: { [EXIT.ok]: 'The locks were listed', [EXIT.problem]: 'There is a deadlock' },
+
+  execute(args, { stdout }) {
+    const [prefix] = args.getOperands(1);
+    const limit = args.isSet('limit') ? Number(args.getText('limit')) : undefined;
+    const target = new Target(args);
+    return target.withLocker('inspect', async (locker) => {
+      const result = await locker.list({ prefix, limit });
+      if (args.isSet('json')) {
+        stdout.json(result);
+        return getResultExitCode(result);
+      }
+      const filter = prefix ? ` that start with ${formatKey(target.getFullKey(prefix))}` : '';
+      stdout.line(styled('dim', `Locks${filter} in ${target.describe()}`));
+      if (result.locks.length > 0) {
+        stdout.line();
+        printLockTable(stdout, result.locks);
+      } else if (!findBackendGap(result.gaps)) {
+        stdout.line();
+        stdout.paragraph(
+          'No process reports a lock. Locks that are less than 2 s old, and processes that send no heartbeats, are not listed.',
+        );
+      }
+      printChains(stdout, result.chains);
+      printGaps(stdout, result.gaps);
+      return getResultExitCode(result);
+    });
+  },
+};

@@ -1,0 +1,106 @@
+import { formatDuration } from '../../core/operations/describe-lock.js';
+import type { LockInspection, RevokeResult } from '../../core/operations/lock-info.js';
+import { quote } from '../../core/operations/record-text.js';
+import { JSON_FLAG } from '../arguments.js';
+import type { Command } from '../command.js';
+import { CliError } from '../errors.js';
+import { EXIT } from '../exit-codes.js';
+import { findBackendGap, warnAboutOtherNamespaces } from '../lock-results.js';
+import { describeGap, describeState, printChains, printGaps, printLockDetails } from '../output/lock-views.js';
+import { styled } from '../output/output.js';
+import { confirmRevocation } from '../revoke/confirm-revocation.js';
+import { parseRevokeRequest, selectHolder } from '../revoke/revoke-request.js';
+import { waitUntilEnded } from '../revoke/wait-until-ended.js';
+import { Target } from '../target.js';
+
+type Result = Omit<RevokeResult, 'outcome'> & { readonly outcome: RevokeResult['outcome'] | 'declined' };
+
+export const revoke: Command = {
+  operands: '<key>',
+  summary: 'End the lease of one holder safely',
+  description: [
+    "Shows the lease, asks for confirmation, and then ends it. The holder's signal aborts, and the key passes on when the holder's work has settled or its lease has run out. Two leases are never valid together.",
+    'Only the grant that was shown is revoked, even if the key has a new holder by the time that you answer. Revoking cannot stop code that ignores its signal.',
+  ],
+  flags: {
+    token: { value: '<token>', help: 'Revoke only the holder with this fencing token' },
+    id: { value: '<id>', help: 'Revoke only the holder with this ID, from `inspect`' },
+    reason: { value: '<text>', help: "The reason for the holder's log. Default: your user and host name" },
+    yes: { short: 'y', help: 'Do not ask. Required without a terminal' },
+    wait: { value: '<duration>', help: 'Wait up to this long until the grant no longer blocks the key' },
+    ...JSON_FLAG,
+  },
+  examples: ['account:a --namespace shop', 'shop:account:a --token 42 --reason "Stuck import" --yes --wait 30s'],
+  exitCodes: {
+    [EXIT.ok]: 'The lease was revoked, or the command was stored for a holder that does not respond',
+    [EXIT.problem]: 'Nothing was revoked',
+    [EXIT.usage]: 'The arguments are invalid, or there is no terminal and no --yes',
+    [EXIT.busy]: 'The grant still blocks the key after --wait',
+  },
+
+  execute(args, { stdout, stderr }) {
+    const key = args.getKey();
+    const request = parseRevokeRequest(args);
+    const waitMs = args.getDuration('wait');
+    const target = new Target(args);
+    const output = args.isSet('json') ? stderr : stdout;
+    return target.withLocker('inspect', async (locker) => {
+      const lock = await locker.inspect(key);
+      const gap = findBackendGap(lock.gaps);
+      if (gap) throw new CliError(`${quote(lock.key)} was not revoked. ${describeGap(gap)}`, EXIT.unavailable);
+      output.line(styled('dim', `Lock in ${target.describe()}`));
+      output.line();
+      printLockDetails(output, lock);
+      printChains(output, lock.chains);
+      printGaps(output, lock.gaps);
+      output.line();
+      if (lock.state === 'free') await warnAboutOtherNamespaces(locker, lock.key, stderr);
+
+      const holder = selectHolder(lock, request);
+      let result: Result = { key: lock.key, outcome: getOutcomeWithoutHolder(lock), holder, freeInMs: undefined };
+      if (holder) {
+        const isConfirmed = args.isSet('yes') || (await confirmRevocation(lock.key, holder));
+        result = isConfirmed
+          ? await locker.revoke(key, { id: holder.id, reason: request.reason })
+          : { ...result, outcome: 'declined' };
+      }
+      output.paragraph(describeResult(result));
+
+      const isRevoked = result.outcome === 'revoked' || result.outcome === 'requested';
+      let hasEnded: boolean | undefined;
+      if (isRevoked && holder && waitMs !== undefined) {
+        const latest = await waitUntilEnded(locker, key, holder, waitMs);
+        hasEnded = latest !== undefined;
+        if (latest) output.paragraph(`The grant has ended. ${describeNewState(latest)}`, 'green');
+        else stderr.error(`The grant still blocks ${quote(lock.key)} after ${formatDuration(waitMs)}.`);
+      }
+      if (args.isSet('json')) stdout.json({ ...result, hasEnded });
+      if (hasEnded === false) return EXIT.busy;
+      return isRevoked ? EXIT.ok : EXIT.problem;
+    });
+  },
+};
+
+function getOutcomeWithoutHolder({ unknownHolders }: LockInspection): Result['outcome'] {
+  return unknownHolders > 0 ? 'unknownHolder' : 'notHeld';
+}
+
+function describeResult({ key, outcome, freeInMs = 0 }: Result): string {
+  const release = freeInMs === 0 ? 'has stopped blocking it' : `stops blocking it within ${formatDuration(freeInMs)}`;
+  switch (outcome) {
+    case 'revoked':
+      return `Revoked the lease on ${quote(key)}. The holder ${release}.`;
+    case 'requested':
+      return `Requested to revoke the lease on ${quote(key)}. The holder has not confirmed, so it is probably dead or paused. Unless it resumes, it ${release}.`;
+    case 'notHeld':
+      return `Nothing was revoked: ${quote(key)} has no such holder, or the grant has already ended.`;
+    case 'unknownHolder':
+      return `Nothing was revoked: only a holder that sends heartbeats can be revoked. Try again in 2 s, or stop the process that holds ${quote(key)}.`;
+    case 'declined':
+      return 'Nothing was revoked.';
+  }
+}
+
+function describeNewState(lock: LockInspection): string {
+  return lock.state === 'free' ? describeState(lock) : `${quote(lock.key)} is now held by another caller.`;
+}

@@ -1,0 +1,106 @@
+import { basename } from 'node:path';
+import { MAX_LEASE_MS } from '../../core/contract/deadline.js';
+import { LockAbortedError, LockBusyError, LockTimeoutError } from '../../core/contract/errors.js';
+import type { CallOptions } from '../../core/contract/options.js';
+import type { Lease } from '../../core/lease/lease.js';
+import type { Locker } from '../../core/locker.js';
+import { quote } from '../../core/operations/record-text.js';
+import type { Command } from '../command.js';
+import { CliError, describeError } from '../errors.js';
+import { EXIT } from '../exit-codes.js';
+import { warnAboutOtherNamespaces } from '../lock-results.js';
+import { printChains, printLockDetails } from '../output/lock-views.js';
+import type { Output } from '../output/output.js';
+import { runUnderLease } from '../run/run-under-lease.js';
+import { SignalRelay } from '../run/signal-relay.js';
+import { Target } from '../target.js';
+
+/** A shorter lease leaves less than 100 ms to kill the command before the key can be granted again. */
+const MIN_LEASE_MS = 1_000;
+const SEPARATOR_ADVICE = 'Put -- between the key and the command: nestjs-locked run <key> -- <command>';
+
+export const run: Command = {
+  operands: '<key> -- <command>',
+  summary: 'Hold a lock while a command runs',
+  description: [
+    'Acquires the key, runs the command in its own process group, and releases the key when every process of the group has exited. Signals are passed on to the group. The command gets the fencing token in LOCK_FENCING_TOKEN, and the full key in LOCK_KEY.',
+    'If the lease is lost, the group is killed immediately. If it is revoked, the group gets SIGTERM, and is killed after at most half a lease.',
+    '`kill -9` of this program leaves the command running without the lock.',
+  ],
+  flags: {
+    wait: { value: '<duration>', help: 'How long to wait for the key. 0 makes one attempt. Default: 15s' },
+    lease: { value: '<duration>', help: 'The length of the lease, which is renewed. Default: 10s' },
+  },
+  examples: [
+    'migrate -n shop --wait 10m -- npm run migrate',
+    "backup --wait 0 -- sh -c 'pg_dump shop | gzip > shop.gz'",
+  ],
+  exitCodes: {
+    [EXIT.ok]: "The command succeeded. Any code that is not listed here is the command's own",
+    [EXIT.busy]: 'The key stayed busy, and the command did not run',
+    [EXIT.lost]: 'The lease was lost or revoked',
+    [EXIT.notExecutable]: 'The command could not be started',
+    [EXIT.notFound]: 'The command was not found',
+  },
+  takesProgram: true,
+
+  execute(args, { stderr }) {
+    const key = args.getKey(SEPARATOR_ADVICE);
+    const [program, ...programArgs] = args.program;
+    if (!program) throw new CliError(`The command is missing. ${SEPARATOR_ADVICE}`);
+    if (process.platform === 'win32')
+      throw new CliError('`run` needs process groups, which Windows does not have. Use WSL or a container.');
+    const wait = args.getDuration('wait');
+    const lease = args.getDuration('lease', { min: MIN_LEASE_MS, max: MAX_LEASE_MS });
+    const target = new Target(args);
+    return target.withLocker('lock', async (locker) => {
+      const signals = new SignalRelay();
+      // Other processes can read this name, so it omits the arguments, which may contain passwords.
+      const method = `nestjs-locked run ${basename(program).slice(0, 50)}`;
+      const fullKey = target.getFullKey(key);
+      stderr.line(`Locking ${quote(fullKey)} in ${target.describe()}`);
+      await warnAboutOtherNamespaces(locker, fullKey, stderr);
+      const held = await acquire(locker, key, { wait, lease, method }, signals, stderr);
+      stderr.line(`Acquired ${quote(fullKey)} with token ${String(held.token)}`);
+      try {
+        signals.assertNotInterrupted();
+        const command = { program, args: programArgs, leaseMs: locker.prepare({ lease }).leaseMs };
+        return await stderr.deferDuring(() => runUnderLease(command, held, signals));
+      } finally {
+        await release(held, stderr);
+      }
+    });
+  },
+};
+
+async function acquire(
+  locker: Locker,
+  key: string,
+  options: CallOptions,
+  signals: SignalRelay,
+  output: Output,
+): Promise<Lease> {
+  try {
+    return await locker.acquire(key, { ...options, signal: signals.interrupted });
+  } catch (error) {
+    if (error instanceof LockAbortedError) signals.assertNotInterrupted();
+    if (!(error instanceof LockBusyError || error instanceof LockTimeoutError)) throw error;
+    const lock = await locker.inspect(key);
+    printLockDetails(output, lock);
+    printChains(output, lock.chains);
+    output.line();
+    throw new CliError(
+      `The command did not run, because ${quote(lock.key)} was busy. Try again, or increase --wait.`,
+      EXIT.busy,
+    );
+  }
+}
+
+/** The command has ended by now, so a failed release only delays the next holder. */
+async function release(lease: Lease, output: Output): Promise<void> {
+  try {
+    await lease.release();
+  } catch (error) {
+    output.warn(`${quote(lease.storeKey)} stays locked until its lease expires. ${describeError(error).message}`);
+  }
+}

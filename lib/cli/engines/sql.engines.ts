@@ -1,0 +1,76 @@
+import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
+import type { SqlEngine } from '../../sql-common/engine.js';
+import { createFinding, type Finding } from '../doctor/finding.js';
+import type { Engine, EngineTarget } from './engine.js';
+
+export const postgresEngine: Engine = {
+  flags: ['table', 'schema'],
+  warnings: { durability: /^synchronous_commit/ },
+  createDdl: (target, includesFences) => createSqlDdl('postgres', target, includesFences),
+
+  async checkSettings({ url }) {
+    const { default: pg } = await import('pg');
+    const timeouts = { connectionTimeoutMillis: OPERATION_TIMEOUT_MS, query_timeout: OPERATION_TIMEOUT_MS };
+    const pool = new pg.Pool({ ...(await getDriverOptions(url)), ...timeouts });
+    try {
+      const { rows } = await pool.query<Record<string, string>>(
+        `SELECT current_setting('synchronous_commit') AS synchronous_commit, current_setting('fsync') AS fsync`,
+      );
+      return [checkDurability(rows[0] ?? {}, (value) => value !== 'off', 'on')];
+    } finally {
+      await pool.end();
+    }
+  },
+};
+
+export const mysqlEngine: Engine = {
+  flags: ['table'],
+  warnings: { durability: /^innodb_flush_log_at_trx_commit/ },
+  createDdl: (target, includesFences) => createSqlDdl('mysql', target, includesFences),
+
+  async checkSettings({ url }) {
+    const { default: mysql2 } = await import('mysql2');
+    const { MysqlPool } = await import('../../backends/sql/mysql/mysql.pool.js');
+    const { createMysql2PoolOpener } = await import('../../backends/sql/mysql/mysql2.driver.js');
+    const openPool = createMysql2PoolOpener(mysql2, await getDriverOptions(url));
+    const pool = new MysqlPool(await openPool({ connectTimeout: OPERATION_TIMEOUT_MS }));
+    try {
+      const { result } = await pool.execute('SELECT @@innodb_flush_log_at_trx_commit', []);
+      const [[flush]] = result as [[number | string]];
+      return [checkDurability({ innodb_flush_log_at_trx_commit: String(flush) }, (value) => value === '1', '1')];
+    } finally {
+      await pool.close();
+    }
+  },
+};
+
+export async function createSqlDdl(
+  engine: SqlEngine,
+  { options: { table, schema } }: EngineTarget,
+  includesFences: boolean,
+): Promise<string[]> {
+  const { lockTableDdl, markTableDdl } = await import('../../backends/sql/sql.ddl.js');
+  const { fenceTableDdl } = await import('../../fencing/fence.ddl.js');
+  const statements = [lockTableDdl(engine, table, schema), markTableDdl(engine, table, schema)];
+  return includesFences ? [...statements, fenceTableDdl(engine, undefined, schema)] : statements;
+}
+
+async function getDriverOptions(url: string): Promise<Readonly<Record<string, unknown>>> {
+  const { parseServerUrl } = await import('../../backends/sql/config/sql.url.js');
+  const parsed = parseServerUrl(url);
+  if (!parsed) throw new Error('The URL does not name a SQL server.');
+  return parsed.driverOptions;
+}
+
+function checkDurability(
+  settings: Readonly<Record<string, string>>,
+  isDurable: (value: string) => boolean,
+  durableValue: string,
+): Finding {
+  const describe = (entries: [string, string][]): string => entries.map((entry) => entry.join(' is ')).join(' and ');
+  const unsafe = Object.entries(settings).filter(([, value]) => !isDurable(value));
+  if (unsafe.length === 0) return createFinding('durability', 'ok', `${describe(Object.entries(settings))}.`);
+  const detail = `${describe(unsafe)}. After a crash, a lock that is still held can be granted again.`;
+  const fix = `Set ${unsafe.map(([name]) => name).join(' and ')} to ${durableValue}.`;
+  return createFinding('durability', 'warning', detail, fix);
+}

@@ -1,0 +1,28 @@
+/* Interprets the results of `list()` and `inspect()` for the commands that share them. */
+
+import type { Locker } from '../core/locker.js';
+import type { Gap, LockList } from '../core/operations/lock-info.js';
+import { quote } from '../core/operations/record-text.js';
+import { EXIT } from './exit-codes.js';
+import type { Output } from './output/output.js';
+
+/** Returns the gap that shows that the backend failed. The result then proves nothing about any key. */
+export function findBackendGap(gaps: readonly Gap[]): Gap | undefined {
+  return gaps.find(({ code }) => code === 'noHeartbeats' || code === 'unverified');
+}
+
+export function getResultExitCode({ chains, gaps }: Pick<LockList, 'chains' | 'gaps'>): number {
+  if (findBackendGap(gaps)) return EXIT.unavailable;
+  return chains.some(({ isCycle }) => isCycle) ? EXIT.problem : EXIT.ok;
+}
+
+/** Warns if a key that differs only in its namespace is in use, which suggests a missing or repeated namespace. */
+export async function warnAboutOtherNamespaces(locker: Locker, fullKey: string, output: Output): Promise<void> {
+  const { locks } = await locker.list({ namespace: null });
+  const withoutNamespace = (key: string): string => key.slice(key.indexOf(':') + 1);
+  const similar = locks.find(
+    ({ key }) => key !== fullKey && (withoutNamespace(key) === fullKey || withoutNamespace(fullKey) === key),
+  );
+  if (similar)
+    output.warn(`${quote(similar.key)} is in use, but this command uses ${quote(fullKey)}. Check --namespace.`);
+}

@@ -1,0 +1,127 @@
+/* How locks, holders, blocking chains and gaps are shown to people. */
+
+import { formatDuration } from '../../core/operations/describe-lock.js';
+import type { BlockingChain, Gap, HolderInfo, LockInfo, WaiterInfo } from '../../core/operations/lock-info.js';
+import { quote } from '../../core/operations/record-text.js';
+import { type Output, styled, type Text } from './output.js';
+import { printFields, printTable } from './table.js';
+
+const UNKNOWN_HOLDER_EXPLANATION =
+  'No heartbeat names the holder. The lock is less than 2 s old, is kept by `minHold`, or belongs to a process that sends no heartbeats, such as an older release.';
+
+const STATES: Readonly<Record<LockInfo['state'], string>> = {
+  held: 'held',
+  heldByUnknown: 'held by an unknown process',
+  free: 'free',
+  unknown: 'in an unknown state',
+};
+
+/** Quotes a key only if its exact characters would otherwise be unclear. */
+export function formatKey(key: string): string {
+  return /[\s"\\\p{C}]/u.test(key) ? quote(key) : key;
+}
+
+export function describeState({ key, state }: LockInfo): string {
+  return `${quote(key)} is ${STATES[state]}.`;
+}
+
+export function printLockTable(output: Output, locks: readonly LockInfo[]): void {
+  const rows = locks.flatMap((lock) => {
+    const holders = lock.holders.map((holder): Text[] => [
+      ...[getCaller(holder), holder.host, String(holder.pid), getMode(holder), formatDuration(holder.ageMs)],
+      styled('yellow', getNotes(holder)),
+    ]);
+    if (lock.unknownHolders > 0 || holders.length === 0) holders.push([styled('dim', describeUnnamedHolders(lock))]);
+    const waiting = lock.waiting === 0 ? '-' : `${lock.waiting} (${formatDuration(lock.longestWaitMs)})`;
+    return holders.map(([caller = '', host = '-', pid = '-', mode = '-', age = '-', notes = '']) => [
+      ...[formatKey(lock.key), caller, host, pid, mode, age, waiting, notes],
+    ]);
+  });
+  printTable(output, ['Key', 'Holder', 'Host', 'PID', 'Mode', 'Held', 'Waiting', 'Notes'], rows);
+}
+
+export function printLockDetails(output: Output, lock: LockInfo): void {
+  const { holders, unknownHolders, expiresInMs, waiters } = lock;
+  const expiry = expiresInMs === undefined ? '' : ` It expires in ${formatDuration(expiresInMs)} unless it is renewed.`;
+  output.line(styled('bold', describeState(lock)), expiry);
+  for (const holder of holders) printHolder(output, holder);
+  if (unknownHolders > 0) {
+    output.heading(`Unknown holders: ${unknownHolders}`);
+    output.paragraph(UNKNOWN_HOLDER_EXPLANATION);
+  }
+  if (waiters.length === 0) return;
+  output.line();
+  printTable(output, ['Waiter', 'Host', 'PID', 'Mode', 'Calls', 'Longest wait'], waiters.map(toWaiterRow));
+}
+
+function printHolder(output: Output, holder: HolderInfo): void {
+  const fields = Object.entries<Text>({
+    Process: `${holder.host}, pid ${holder.pid}, instance ${holder.instance}`,
+    Label: holder.method === undefined ? '' : (holder.label ?? ''),
+    Mode: holder.callers > 1 ? `${getMode(holder)}, ${holder.callers} calls` : getMode(holder),
+    Held: `${formatDuration(holder.ageMs)}, since ${holder.since.toISOString()}`,
+    Heartbeat: `${formatDuration(holder.heartbeatAgeMs)} ago`,
+    Token: holder.token,
+    ID: holder.id,
+    'Waits for': holder.waitsFor.map(formatKey).join(', '),
+    Notes: styled('yellow', getNotes(holder)),
+    Reason: holder.revocation?.reason ?? '',
+  });
+  output.heading(`Holder: ${getCaller(holder)}`);
+  printFields(
+    output,
+    fields.map(([name, value]) => [styled('dim', name), value]),
+  );
+}
+
+export function printChains(output: Output, chains: readonly BlockingChain[]): void {
+  for (const { links, isCycle } of chains) {
+    const keys = links.map(({ key }) => formatKey(key));
+    if (isCycle) output.heading(`Deadlock: ${[...keys, keys[0]].join(' -> ')}`, 'red');
+    else output.heading(`Blocking chain: ${keys.join(' -> ')}`, 'yellow');
+    const fields = links.map(({ key, holder }, index) => {
+      const name = holder ? `${getCaller(holder)} (${holder.host}, pid ${holder.pid})` : 'an unknown process';
+      const next = keys[index + 1] ?? (isCycle ? keys[0] : undefined);
+      const effect = next === undefined ? 'blocks the others' : `waits for ${next}`;
+      return [formatKey(key), `held by ${name}, which ${effect}`] as const;
+    });
+    printFields(output, fields);
+  }
+}
+
+export function printGaps(output: Output, gaps: readonly Gap[]): void {
+  if (gaps.length > 0) output.heading('This result is incomplete:', 'yellow');
+  printFields(
+    output,
+    gaps.map((gap) => ['-', describeGap(gap)]),
+  );
+}
+
+export function describeGap({ message }: Gap): string {
+  // The CLI has no locks of its own, so the library's first sentence would mislead.
+  return message.replace('Only the locks of this process are visible.', 'The heartbeats could not be read.');
+}
+
+function toWaiterRow(waiter: WaiterInfo): string[] {
+  const { host, pid, mode, count, longestWaitMs } = waiter;
+  return [getCaller(waiter), host, String(pid), mode, String(count), formatDuration(longestWaitMs)];
+}
+
+function describeUnnamedHolders({ state, unknownHolders }: LockInfo): string {
+  if (state === 'free') return '(free)';
+  return unknownHolders > 1 ? `(${unknownHolders} unknown)` : '(unknown)';
+}
+
+function getCaller({ method, label }: HolderInfo | WaiterInfo): string {
+  return method || label || '(no label)';
+}
+
+function getMode({ mode, permits, role }: HolderInfo): string {
+  return role ?? (permits === undefined ? mode : `1 of ${permits} permits`);
+}
+
+function getNotes({ isSilent, heartbeatAgeMs, revocation }: HolderInfo): string {
+  const notes = isSilent ? [`last seen ${formatDuration(heartbeatAgeMs)} ago`] : [];
+  if (revocation) notes.push(revocation.isConfirmed ? 'revoked' : 'revoke requested');
+  return notes.join(', ');
+}

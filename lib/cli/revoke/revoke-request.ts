@@ -1,0 +1,44 @@
+import { hostname } from 'node:os';
+import type { HolderInfo, LockInfo } from '../../core/operations/lock-info.js';
+import { quote } from '../../core/operations/record-text.js';
+import type { Arguments } from '../arguments.js';
+import { CliError } from '../errors.js';
+
+/** The limit of `Locker.revoke()`. It is checked here too, so that the error comes before the question. */
+const MAX_REASON_LENGTH = 200;
+
+export interface RevokeRequest {
+  readonly token: bigint | undefined;
+  readonly id: string | undefined;
+  readonly reason: string;
+}
+
+/** @throws CliError if a flag is invalid */
+export function parseRevokeRequest(args: Arguments): RevokeRequest {
+  const [token, id, reason = getDefaultReason()] = ['token', 'id', 'reason'].map((name) => args.getText(name));
+  if (token !== undefined && id !== undefined) throw new CliError('Pass either --token or --id, not both.');
+  if (token !== undefined && !/^\d+$/.test(token))
+    throw new CliError('--token must consist of decimal digits. Copy it from `inspect`.');
+  if (reason.trim() === '' || reason.length > MAX_REASON_LENGTH)
+    throw new CliError(`--reason must have 1 to ${MAX_REASON_LENGTH} characters.`);
+  return { token: token === undefined ? undefined : BigInt(token), id, reason };
+}
+
+/**
+ * Returns the holder that the request names, or the only holder if it names none.
+ *
+ * @throws CliError if several holders match
+ */
+export function selectHolder({ key, holders }: LockInfo, { token, id }: RevokeRequest): HolderInfo | undefined {
+  const matching = holders.filter(
+    (holder) => (id === undefined || holder.id === id) && (token === undefined || BigInt(holder.token) === token),
+  );
+  if (matching.length <= 1) return matching[0];
+  const ids = matching.map((holder) => holder.id).join(', ');
+  throw new CliError(`${quote(key)} has ${matching.length} holders. Choose one with --id: ${ids}.`);
+}
+
+function getDefaultReason(): string {
+  const user = process.env['USER'] ?? process.env['USERNAME'];
+  return `Revoked from the command line${user ? ` by ${user}` : ''} on ${hostname()}`.slice(0, MAX_REASON_LENGTH);
+}

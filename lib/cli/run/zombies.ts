@@ -1,0 +1,36 @@
+import { readdir, readFile } from 'node:fs/promises';
+
+/** Positions in /proc/<pid>/stat, counted from the field after the program's name. */
+const FIELDS = { state: 0, group: 2, threads: 17 };
+
+/**
+ * Whether every process of a group has exited, although the group still exists. In a container without an init process,
+ * nothing collects orphaned processes, so they stay in their group forever. Returns `false` without Linux's /proc.
+ */
+export async function hasOnlyZombies(groupId: number): Promise<boolean> {
+  const first = await listZombies(groupId);
+  if (first.length === 0) return false;
+  // A process may have started another one and exited during the first scan.
+  return String(await listZombies(groupId)) === String(first);
+}
+
+/** Returns the IDs of the group's processes, or none if one of them is still running. */
+async function listZombies(groupId: number): Promise<string[]> {
+  const zombies: string[] = [];
+  const names = await readdir('/proc').catch(() => []);
+  // The group's processes are probably the newest ones.
+  for (const pid of names.filter((name) => /^\d+$/.test(name)).sort((a, b) => Number(b) - Number(a))) {
+    const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch((error: unknown) => error as NodeJS.ErrnoException);
+    if (typeof stat !== 'string') {
+      // A process that cannot be read may be a running member, unless it has just disappeared.
+      if (stat.code === 'ENOENT' || stat.code === 'ESRCH') continue;
+      return [];
+    }
+    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    if (Number(fields[FIELDS.group]) !== groupId) continue;
+    // A process also has the state Z if only its main thread has exited.
+    if (fields[FIELDS.state] !== 'Z' || Number(fields[FIELDS.threads]) > 1) return [];
+    zombies.push(pid);
+  }
+  return zombies;
+}

@@ -1,0 +1,10 @@
+/**
+ * Sends the process warnings, which backends use to report unsafe server settings, to `listener` only. Node's own
+ * listener would print them unescaped.
+ */
+export function redirectWarnings(listener: (message: string) => void): void {
+  process.removeAllListeners('warning').on('warning', ({ name, message }) => {
+    // Node warns about its built-in SQLite module, which an operator can do nothing about.
+    if (name !== 'ExperimentalWarning') listener(message);
+  });
+}
