@@ -1,0 +1,72 @@
+import { Arguments } from '../../../lib/cli/arguments.js';
+import { runCli } from '../../../lib/cli/cli.js';
+import { Output } from '../../../lib/cli/output/output.js';
+import { Target, TARGET_FLAGS } from '../../../lib/cli/target.js';
+
+/** Every case fails or finishes before it would connect. */
+const URL = 'redis://user:secret@127.0.0.1:0';
+
+async function run(...args: string[]) {
+  const written = { stdout: '', stderr: '' };
+  const create = (name: keyof typeof written) =>
+    new Output({ write: (text) => (written[name] += text), on: () => undefined });
+  return { code: await runCli(args, { stdout: create('stdout'), stderr: create('stderr') }), ...written };
+}
+
+describe('the command line', () => {
+  beforeAll(() => void delete process.env['LOCK_URL']);
+
+  it.each([
+    [[URL], 'must be a command'],
+    [['list', URL], 'Pass the URL with --url'],
+    [['list', `--url${URL}`], 'Unknown option'],
+    [['list', '--url='], 'set LOCK_URL'],
+    [['list', '--url', 'redis://user:secret/@127.0.0.1:0'], 'The backend URL has an invalid host'],
+    [['list', '--url', URL, '--table', 'locks'], '--table does not apply'],
+    [['list', '--url', 'sqlite:none.db?table=a', '--table', 'b'], '--table differs'],
+    [['inspect', '--url', URL], 'The key is missing'],
+    [['revoke', 'key', '--token', '1e3'], 'decimal digits'],
+    [['revoke', 'key', '--token', '1', '--id', 'a'], 'not both'],
+    [['run', 'key', 'echo'], 'Put -- between'],
+    [['run', 'key', '--wait', '10', '--', 'true'], '`--wait` needs a unit'],
+    [['run', 'key', '--lease', '500ms', '--', 'true'], '`--lease` must be between 1s'],
+    [['run', 'key', '--url', 'memory:', '--', 'true'], 'private to each process'],
+    [['schema', 'postgres', '--table', 'a; DROP TABLE b'], '`table`'],
+    [['schema', 'redis'], 'no tables'],
+  ])('rejects %j with the exit code 64, and prints no password', async (args, message) => {
+    const result = await run(...args);
+    expect(result).toEqual({ code: 64, stdout: '', stderr: expect.stringContaining(message) });
+    expect(result.stderr).not.toContain('secret');
+  });
+
+  it('reports an error as JSON with --json', async () => {
+    const { stdout } = await run('inspect', '--json');
+    expect(JSON.parse(stdout)).toEqual({ error: { exitCode: 64, message: expect.stringContaining('key is missing') } });
+  });
+
+  it.each(['list', 'inspect', 'revoke', 'jobs', 'forget-job', 'run', 'doctor', 'schema'])(
+    'has help for %s',
+    async (name) => {
+      expect((await run('--help')).stdout).toContain(`\n  ${name} `);
+      const page = new RegExp(`^Usage: nestjs-locked ${name} .*--namespace.*Exit codes:.*Examples:`, 's');
+      expect(await run(name, '--help')).toEqual({ code: 0, stdout: expect.stringMatching(page), stderr: '' });
+    },
+  );
+
+  it('prints the DDL with the table and schema of the URL', async () => {
+    const { stdout } = await run('schema', '--fences', '--url', 'postgres://127.0.0.1:0/shop?table=locks&schema=app');
+    const tables = ['"app"."locks"', '"app"."locks_marks"', '"app"."nestjs_locked_fences"'];
+    expect(stdout.match(/(?<=CREATE TABLE IF NOT EXISTS )\S+/g)).toEqual(tables);
+  });
+
+  it.each([
+    ['redis+sentinel://user:secret@a:1,b:2/main', 'redis+sentinel://a:1,b:2/main'],
+    ['mongodb://db/shop?tlsCertificateKeyFilePassword=secret', 'mongodb://db/shop'],
+    ['postgres://user:se@cret@db/shop', 'postgres://db/shop'],
+    ['zookeeper://user:12/secret@db', 'zookeeper:'],
+    ['mysql://user:12?secret@db/shop', 'mysql:'],
+  ])('describes %s as %s', (url, address) => {
+    const target = new Target(new Arguments(['--url', url, '-n', 'shop'], TARGET_FLAGS));
+    expect(target.describe()).toBe(`${address} (namespace shop)`);
+  });
+});
