@@ -3,7 +3,6 @@ import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { findBackendGap, getResultExitCode } from '../lock-results.js';
 import { formatKey, printChains, printGaps, printLockTable } from '../output/lock-views.js';
-import { styled } from '../output/output.js';
 import { Target } from '../target.js';
 
 export const list: Command = {
@@ -28,7 +27,7 @@ export const list: Command = {
         return getResultExitCode(result);
       }
       const filter = prefix ? ` that start with ${formatKey(target.getFullKey(prefix))}` : '';
-      stdout.line(styled('dim', `Locks${filter} in ${target.describe()}`));
+      stdout.paragraph(`Locks${filter} in ${target.describe()}`, 'dim');
       if (result.locks.length > 0) {
         stdout.line();
         printLockTable(stdout, result.locks);

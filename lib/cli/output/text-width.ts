@@ -1,4 +1,5 @@
-const segmenter = new Intl.Segmenter();
+/** Created on first use, because that delays the start of the program. */
+let segmenter: Intl.Segmenter | undefined;
 
 /** Emoji, and the Unicode blocks of East Asian scripts and full-width forms. They take two columns. */
 const WIDE =
@@ -8,6 +9,7 @@ const WIDE =
 export function getTextWidth(text: string): number {
   if (/^[ -~]*$/.test(text)) return text.length;
   let width = 0;
+  segmenter ??= new Intl.Segmenter();
   for (const { segment } of segmenter.segment(text)) {
     // A combining accent takes no column of its own, but a vowel sign of an Indic script can.
     width += WIDE.test(segment) ? 2 : (segment.match(/[^\p{Mn}\p{Me}]/gu)?.length ?? 0);

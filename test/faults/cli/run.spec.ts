@@ -22,6 +22,7 @@ beforeAll(async () => {
 }, 120_000);
 
 afterAll(async () => {
+  CliProcess.killAll();
   await lockers.stop();
   await server.stop();
 });

@@ -16,6 +16,7 @@ const PTY_SCRIPT = 'import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.
 
 /** The built CLI in a process of its own. */
 export class CliProcess {
+  static readonly #started = new Set<CliProcess>();
   stdout = '';
   stderr = '';
   /** Resolves when the process has exited, and every process that shares its output has closed it. */
@@ -27,6 +28,7 @@ export class CliProcess {
     const [program = '', ...rest] = [...launcher, process.execPath, CLI_PATH, ...args];
     const unset = { LOCK_URL: undefined, LOCK_NAMESPACE: undefined, NODE_OPTIONS: undefined, FORCE_COLOR: undefined };
     this.child = spawn(program, rest, { env: { ...process.env, ...unset, NO_COLOR: '1', ...env } });
+    CliProcess.#started.add(this);
     this.child.stdout.setEncoding('utf8').on('data', (chunk: string) => (this.stdout += chunk));
     this.child.stderr.setEncoding('utf8').on('data', (chunk: string) => (this.stderr += chunk));
     this.result = new Promise((resolve, reject) => {
@@ -38,6 +40,15 @@ export class CliProcess {
   /** Starts the CLI on a terminal. Everything that it prints is in `stdout`. */
   static onTerminal(args: readonly string[], env?: NodeJS.ProcessEnv): CliProcess {
     return new CliProcess(args, env, ['python3', '-c', PTY_SCRIPT]);
+  }
+
+  /** Kills the processes that a failed test has left behind. */
+  static killAll(): void {
+    for (const { child } of CliProcess.#started) {
+      child.kill('SIGKILL');
+      for (const stream of [child.stdin, child.stdout, child.stderr]) stream.destroy();
+    }
+    CliProcess.#started.clear();
   }
 
   /** Waits until stdout or stderr matches, and returns the first group of the pattern. */

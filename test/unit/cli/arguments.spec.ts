@@ -14,7 +14,9 @@ async function run(...args: string[]) {
 }
 
 describe('the command line', () => {
-  beforeAll(() => void delete process.env['LOCK_URL']);
+  beforeAll(() => {
+    delete process.env['LOCK_URL'];
+  });
 
   it.each([
     [[URL], 'must be a command'],
