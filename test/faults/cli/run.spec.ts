@@ -1,9 +1,12 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { jest } from '@jest/globals';
 import type { Locker } from '../../../lib/core/index.js';
 import { CliProcess } from '../../support/cli/cli-process.js';
 import { Lockers } from '../../support/cli/lockers.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { IS_FULL_RUN } from '../../support/rounds.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
+import { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
 /** Starts a grandchild that ignores SIGTERM, and reports its process ID. */
@@ -11,6 +14,9 @@ const STUBBORN = `(trap '' TERM; exec sleep 60) & trap 'echo terminated' TERM; e
 /** Makes the CLI the parent of orphans, as it is when it runs as process 1 of a container. It never collects them. */
 const AS_SUBREAPER =
   'import ctypes, os, sys; ctypes.CDLL(None).prctl(36, 1, 0, 0, 0); os.execv(sys.argv[1], sys.argv[1:])';
+
+// The tests run concurrently, and each one starts processes.
+jest.setTimeout(60_000);
 
 const lockers = new Lockers();
 let server: RedisServer;
@@ -130,6 +136,35 @@ describe('run', () => {
     const { code, stdout, stderr } = await cli.result;
     expect({ code, stderr }).toEqual({ code: 76, stderr: expect.stringContaining('was lost (taken)') });
     expect(stdout).not.toContain('terminated');
+  });
+
+  if (IS_FULL_RUN) {
+    it.concurrent('kills the group in time on ZooKeeper, where a revoked lease is shorter than the session', async () => {
+      const zookeeper = await ZookeeperServer.start({ maxSessionTimeout: '60000' });
+      const ownLockers = new Lockers();
+      try {
+        const url = `${zookeeper.url}?session=60s`;
+        const next = await ownLockers.open(url, { wait: '1m' });
+        const cli = start('revoked', STUBBORN, ['--lease', '3s'], url);
+        const pid = await cli.untilPrinted(/pid (\d+)\./);
+        const { holders } = await Lockers.untilVisible(next, 'revoked');
+        const wasRunningAtHandoff = next.using('revoked', () => isRunning(pid));
+        await next.revoke('revoked', { id: holders[0]!.id, reason: 'test' });
+        expect(await wasRunningAtHandoff).toBe(false);
+        expect((await cli.result).code).toBe(76);
+      } finally {
+        await ownLockers.stop();
+        await zookeeper.stop();
+      }
+    }, 120_000);
+  }
+
+  it.concurrent('kills the group if the CLI crashes', async () => {
+    const crashOnSignal = `--import=data:text/javascript,process.on('SIGURG',()=>{throw(Error())})`;
+    const cli = start('crashed', STUBBORN, ['--lease', '2s'], server.url, ['env', `NODE_OPTIONS=${crashOnSignal}`]);
+    const pid = await cli.untilPrinted(/pid (\d+)\./);
+    cli.child.kill('SIGURG');
+    expect(await other.using('crashed', () => isRunning(pid))).toBe(false);
   });
 
   it.concurrent('leaves the command running after kill -9, as the guide warns', async () => {

@@ -1,9 +1,13 @@
+import { jest } from '@jest/globals';
 import { every } from '../../../lib/core/recipes/once/schedule.js';
 import type { Locker } from '../../../lib/core/index.js';
 import { CliProcess, runCli } from '../../support/cli/cli-process.js';
 import { Lockers } from '../../support/cli/lockers.js';
 import { LOCKER, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+
+// The tests run concurrently, and each one starts processes.
+jest.setTimeout(60_000);
 
 const lockers = new Lockers();
 let server: RedisServer;
