@@ -20,7 +20,7 @@ export const schema: Command = {
     const target = new Target(args, name === undefined ? undefined : `${name}:`);
     if (!target.engine.createDdl) {
       const engines = listEnginesWithDdl().join(', ');
-      throw new CliError(`This backend has no tables to create. Name one of these engines: ${engines}.`);
+      throw new CliError(`There is no DDL for this backend. The command supports these engines: ${engines}.`);
     }
     const statements = await target.engine.createDdl(target, args.isSet('fences'));
     if (args.isSet('json')) {

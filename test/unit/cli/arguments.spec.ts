@@ -34,7 +34,7 @@ describe('the command line', () => {
     [['run', 'key', '--lease', '500ms', '--', 'true'], '`--lease` must be between 1s'],
     [['run', 'key', '--url', 'memory:', '--', 'true'], 'private to each process'],
     [['schema', 'postgres', '--table', 'a; DROP TABLE b'], '`table`'],
-    [['schema', 'redis'], 'no tables'],
+    [['schema', 'redis'], 'no DDL'],
   ])('rejects %j with the exit code 64, and prints no password', async (args, message) => {
     const result = await run(...args);
     expect(result).toEqual({ code: 64, stdout: '', stderr: expect.stringContaining(message) });
