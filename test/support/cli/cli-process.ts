@@ -2,7 +2,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 import { pollUntil } from '../timing/poll-until.js';
 
-export const CLI_PATH = resolve('dist/lib/cli/main.js');
+const CLI_PATH = resolve('dist/lib/cli/main.js');
 
 export interface CliResult {
   /** The exit code, or null if a signal ended the process. */
