@@ -58,6 +58,12 @@ module.exports = {
       CORE,
       ...npm('node-zookeeper-client'),
     ]),
+    allowOnly('cli-needs-no-nestjs', '^lib/cli/', [
+      '^lib/(cli|sql-common|backends/(?!typeorm/))',
+      FENCING,
+      CORE,
+      ...npm('ioredis', 'pg', 'mysql2'),
+    ]),
     allowOnly('testing-needs-only-nest-peers', '^lib/testing/', [
       '^lib/(?!backends/(?!memory/)|fencing/typeorm/)',
       ...NEST,

@@ -3,7 +3,9 @@ import type { LockBackend } from '../core/contract/backend.js';
 import { throwDriverLoadError } from '../core/backend/driver-package.js';
 import { LockOptionsError } from '../core/contract/errors.js';
 
-type BackendLoader = (url: string) => LockBackend | Promise<LockBackend>;
+/** The URL, and any further options of the backend's factory. The factory validates them. */
+type UrlOptions = { readonly url: string };
+type BackendLoader = (options: UrlOptions) => LockBackend | Promise<LockBackend>;
 
 const REDIS_SCHEMES = ['redis', 'rediss'].flatMap((scheme) => [scheme, `${scheme}+sentinel`, `${scheme}+cluster`]);
 
@@ -22,28 +24,29 @@ const LOADERS: Readonly<Record<string, BackendLoader>> = {
 /**
  * Creates the backend for a URL.
  *
+ * @param options options of the backend's factory that a URL cannot express, such as the `prefix` of Redis
  * @throws LockOptionsError if the scheme is unknown, the driver is not installed, or the URL is malformed. The message
  * never includes the URL, which may contain a password.
  */
-export async function loadBackend(url: string): Promise<LockBackend> {
+export async function loadBackend(url: string, options: object = {}): Promise<LockBackend> {
   const scheme = /^([a-z][a-z0-9+.-]*):/i.exec(url)?.[1]?.toLowerCase();
   const supported = Object.keys(LOADERS).map((name) => `${name}:`);
   const load = scheme !== undefined && Object.hasOwn(LOADERS, scheme) ? LOADERS[scheme] : undefined;
-  if (load) return await load(url);
+  if (load) return await load({ ...options, url });
   const problem = scheme === undefined ? 'is not a URL' : `has the unsupported URL scheme '${scheme.slice(0, 20)}:'`;
   throw new LockOptionsError('backend', `${problem}. Use a URL that starts with one of: ${supported.join(', ')}`);
 }
 
-async function loadSqlite(url: string): Promise<LockBackend> {
-  return (await import('./sql/sqlite/sqlite.url.js')).openSqliteUrl(url);
+async function loadSqlite({ url, ...options }: UrlOptions): Promise<LockBackend> {
+  return (await import('./sql/sqlite/sqlite.url.js')).openSqliteUrl(url, options);
 }
 
 // The backend modules below do not import their drivers. Each driver is imported here, directly inside a `try` block,
 // because bundlers only tolerate an `import()` of a missing package in that position.
 
-async function loadRedis(url: string): Promise<LockBackend> {
+async function loadRedis(options: UrlOptions): Promise<LockBackend> {
   const { openRedis } = await import('./redis/redis.options.js');
-  return openRedis({ url }, await importIoredis());
+  return openRedis(options, await importIoredis());
 }
 
 async function importIoredis() {
@@ -54,9 +57,9 @@ async function importIoredis() {
   }
 }
 
-async function loadPostgres(url: string): Promise<LockBackend> {
+async function loadPostgres(options: UrlOptions): Promise<LockBackend> {
   const { openPostgres } = await import('./sql/postgres/postgres.options.js');
-  return openPostgres({ url }, await importPg());
+  return openPostgres(options, await importPg());
 }
 
 async function importPg() {
@@ -67,9 +70,9 @@ async function importPg() {
   }
 }
 
-async function loadMysql(url: string): Promise<LockBackend> {
+async function loadMysql(options: UrlOptions): Promise<LockBackend> {
   const { openMysql } = await import('./sql/mysql/mysql.options.js');
-  return openMysql({ url }, await importMysql2());
+  return openMysql(options, await importMysql2());
 }
 
 async function importMysql2() {
@@ -80,9 +83,9 @@ async function importMysql2() {
   }
 }
 
-async function loadZookeeper(url: string): Promise<LockBackend> {
+async function loadZookeeper(options: UrlOptions): Promise<LockBackend> {
   const { openZookeeper } = await import('./zookeeper/zookeeper.options.js');
-  return openZookeeper({ url }, await importZookeeperClientFactory());
+  return openZookeeper(options, await importZookeeperClientFactory());
 }
 
 async function importZookeeperClientFactory() {
@@ -94,7 +97,7 @@ async function importZookeeperClientFactory() {
   }
 }
 
-function loadMemory(url: string): LockBackend {
+function loadMemory({ url }: UrlOptions): LockBackend {
   const [matched, singleProcess] = /^memory:(?:\?(singleProcess=true))?$/i.exec(url) ?? [];
   if (matched !== undefined) return memory({ singleProcess: singleProcess !== undefined });
   throw new LockOptionsError('backend', 'is not a valid memory URL. Use `memory:` or `memory:?singleProcess=true`.');

@@ -47,6 +47,27 @@ describe('the packed tarball in a NestJS 11 application', () => {
     expect({ code, output }).toEqual({ code: 0, output: 'order:42 function\n' });
   }, 60_000);
 
+  it('runs the command line with npx, without loading NestJS', async () => {
+    const loads = join(packed.folder, 'loads.txt');
+    const recorder = pathToFileURL(resolve('test/package/record-loads.mjs')).href;
+    const args = ['run', 'migrate', '-n', 'shop', '--url', 'memory:?singleProcess=true', '--', 'printenv', 'LOCK_KEY'];
+    const npx = await runNode(['--no', 'nestjs-locked', ...args], { program: 'npx', cwd: packed.folder });
+    expect(npx).toEqual({ code: 0, output: expect.stringMatching(/^shop:migrate$/m) });
+
+    const env = { ...process.env, LOADS: loads };
+    await runNode(['--import', recorder, 'node_modules/.bin/nestjs-locked', ...args], { cwd: packed.folder, env });
+    const loaded = await readFile(loads, 'utf8');
+    expect(loaded).toContain('run.command.js');
+    expect(loaded).not.toMatch(/@nestjs|rxjs|reflect-metadata/);
+  }, 60_000);
+
+  it('names the driver that the command line is missing, and prints its version', async () => {
+    const cli = 'node_modules/.bin/nestjs-locked';
+    const missing = await run(cli, 'list', '--url', 'redis://127.0.0.1:0');
+    expect(missing).toEqual({ code: 64, output: expect.stringContaining('Run: npm install ioredis') });
+    expect(await run(cli, '--version')).toEqual({ code: 0, output: expect.stringMatching(/^\d+\.\d+\.\d+/) });
+  }, 60_000);
+
   it('can be bundled, because its lazily loaded modules import no driver statically', async () => {
     const dist = join(packed.folder, 'node_modules/nestjs-locked/dist/lib');
     const lazyModules = await Promise.all(

@@ -87,7 +87,7 @@ export class SqliteDialect implements Dialect {
 }
 
 /** Picks the same engine for every file, because two engines in one process do not see each other's file locks. */
-async function detectEngine(): Promise<SqliteEngine> {
+export async function detectEngine(): Promise<SqliteEngine> {
   const engine = (await betterSqlite3()) ?? (await libsql()) ?? nodeSqlite();
   if (engine) return engine;
   throw Object.assign(

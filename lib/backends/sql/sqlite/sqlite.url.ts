@@ -12,6 +12,11 @@ const SQLITE_URL_FORMS = 'sqlite:./locks.db or sqlite:/absolute/locks.db';
  * @throws LockOptionsError if the URL is invalid. The message omits the URL, which may contain a password by mistake
  */
 export function openSqliteUrl(url: string, options: object = {}): LockBackend {
+  return openSqlite({ ...options, ...parseSqliteUrl(url) });
+}
+
+/** Returns the file, and the options from the query string. */
+export function parseSqliteUrl(url: string): { readonly file: string } {
   const [, path, query] = /^sqlite:([^?#]*)(?:\?([^#]*))?$/i.exec(url) ?? [];
   if (path === undefined)
     throw new LockOptionsError('url', `is not a valid SQLite URL. Use ${SQLITE_URL_FORMS}, and encode # as %23.`);
@@ -21,5 +26,5 @@ export function openSqliteUrl(url: string, options: object = {}): LockBackend {
       `contains a host, but a SQLite URL takes only a file path. Use ${SQLITE_URL_FORMS}.`,
     );
   const queryOptions = Object.fromEntries(new URLSearchParams(query));
-  return openSqlite({ ...options, ...queryOptions, file: decodeUrlPart(path.replace(/^\/\/\//, '/')) });
+  return { ...queryOptions, file: decodeUrlPart(path.replace(/^\/\/\//, '/')) };
 }
