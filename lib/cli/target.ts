@@ -35,7 +35,7 @@ export class Target {
   /** @throws CliError if there is no URL, or a flag does not fit the URL */
   constructor(
     args: Arguments,
-    readonly url = args.getText('url') ?? process.env['LOCK_URL'] ?? '',
+    readonly url = (args.getText('url') ?? process.env['LOCK_URL'] ?? '').trim(),
   ) {
     if (url === '') throw new CliError('The backend URL is missing. Pass it with --url, or set LOCK_URL.');
     this.namespace = args.getText('namespace') ?? process.env['LOCK_NAMESPACE'] ?? '';

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { jest } from '@jest/globals';
 import type { Locker } from '../../../lib/core/index.js';
-import { CliProcess } from '../../support/cli/cli-process.js';
+import { CliProcess, installPython } from '../../support/cli/cli-process.js';
 import { Lockers } from '../../support/cli/lockers.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
@@ -46,6 +46,8 @@ function isRunning(pid: string): boolean {
     return false;
   }
 }
+
+beforeAll(installPython, 120_000);
 
 describe('run', () => {
   it.concurrent('holds the key until the last process of the group has exited', async () => {

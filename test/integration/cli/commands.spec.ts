@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
 import { every } from '../../../lib/core/recipes/once/schedule.js';
 import type { Locker } from '../../../lib/core/index.js';
-import { CliProcess, runCli } from '../../support/cli/cli-process.js';
+import { CliProcess, runCli, installPython } from '../../support/cli/cli-process.js';
 import { Lockers } from '../../support/cli/lockers.js';
 import { LOCKER, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -33,6 +33,8 @@ async function hold(key: string, method = 'Shop.work') {
   await Lockers.untilVisible(observer, key);
   return lease;
 }
+
+beforeAll(installPython, 120_000);
 
 describe('list and inspect', () => {
   it.concurrent('prints JSON with the full key, and filters by a key prefix', async () => {

@@ -1,5 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { resolve } from 'node:path';
+import { findOrInstall } from '../servers/programs.js';
 import { pollUntil } from '../timing/poll-until.js';
 
 const CLI_PATH = resolve('dist/lib/cli/main.js');
@@ -13,6 +14,12 @@ export interface CliResult {
 
 /** Runs a program on a pseudo-terminal, and copies its own stdin and stdout to and from that terminal. */
 const PTY_SCRIPT = 'import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))';
+
+/** Node cannot open a pseudo-terminal or adopt orphans, so those tests start the CLI through Python. */
+export async function installPython(): Promise<void> {
+  if (!(await findOrInstall({ program: 'python3', packages: ['python3'] }, process.env)))
+    throw new Error('This test needs Python 3 (Debian: apt-get install python3).');
+}
 
 /** The built CLI in a process of its own. */
 export class CliProcess {
