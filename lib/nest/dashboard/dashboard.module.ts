@@ -1,0 +1,78 @@
+import { type DynamicModule, Inject, Module, type NestModule } from '@nestjs/common';
+import { HttpAdapterHost, ModuleRef } from '@nestjs/core';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { addPageRoute, createDashboardController } from './dashboard.controller.js';
+import {
+  type LockDashboardAsyncOptions,
+  type LockDashboardOptions,
+  type LockDashboardSettings,
+  parseSettings,
+  ROUTE_OPTIONS,
+  SETTINGS,
+  validateRoute,
+} from './dashboard.options.js';
+import { DashboardService } from './dashboard.service.js';
+
+const SETTINGS_TOKEN = Symbol('nestjs-locked:dashboard-settings');
+const ADD_PAGE_ROUTE = Symbol('nestjs-locked:dashboard-page-route');
+
+/**
+ * Serves a page that shows the locks, blocking chains, jobs and leaders of all processes, for every backend of
+ * `LockModule`. The page is at `/locks` by default, and is read-only unless `allowRevoke` is set.
+ *
+ * ```ts
+ * LockDashboardModule.forRoot({ guards: [AdminGuard], imports: [AuthModule] });
+ * ```
+ */
+@Module({})
+export class LockDashboardModule implements NestModule {
+  /** @internal Created by NestJS. */
+  constructor(@Inject(ADD_PAGE_ROUTE) private readonly addPageRoute: () => void) {}
+
+  /** @throws LockOptionsError if `guards` is missing or empty, or another option is invalid */
+  static forRoot(options: LockDashboardOptions): DynamicModule {
+    validateRoute(options);
+    assertKnownOptions(options, [...ROUTE_OPTIONS, ...SETTINGS]);
+    const { allowRevoke, allNamespaces, limit, ...route } = options;
+    return LockDashboardModule.forRootAsync({ ...route, useFactory: () => ({ allowRevoke, allNamespaces, limit }) });
+  }
+
+  /**
+   * Like {@link LockDashboardModule.forRoot}, but `useFactory` returns the settings.
+   *
+   * @throws LockOptionsError if `guards` is missing or empty, or another option is invalid
+   */
+  static forRootAsync(options: LockDashboardAsyncOptions): DynamicModule {
+    validateRoute(options);
+    assertKnownOptions(options, [...ROUTE_OPTIONS, 'inject', 'useFactory']);
+    const { imports = [], inject = [], useFactory } = options;
+    if (typeof useFactory !== 'function')
+      throw new LockOptionsError('useFactory', 'must be a function that returns the settings of the dashboard.');
+    const controller = createDashboardController(options);
+    return {
+      module: LockDashboardModule,
+      imports,
+      controllers: [controller],
+      providers: [
+        { provide: SETTINGS_TOKEN, inject, useFactory },
+        {
+          provide: DashboardService,
+          inject: [ModuleRef, SETTINGS_TOKEN],
+          useFactory: (moduleRef: ModuleRef, settings: LockDashboardSettings) =>
+            new DashboardService(moduleRef, parseSettings(settings)),
+        },
+        {
+          provide: ADD_PAGE_ROUTE,
+          inject: [HttpAdapterHost],
+          useFactory: (host: HttpAdapterHost) => () => addPageRoute(controller, host.httpAdapter.getType()),
+        },
+      ],
+    };
+  }
+
+  /** @internal NestJS calls this when the HTTP platform is known, and before it registers the routes. */
+  configure(): void {
+    this.addPageRoute();
+  }
+}

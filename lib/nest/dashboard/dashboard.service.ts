@@ -1,0 +1,75 @@
+import { BadRequestException, ForbiddenException, Logger, NotFoundException, type OnModuleInit } from '@nestjs/common';
+import type { ModuleRef } from '@nestjs/core';
+import { LockKeyError, LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
+import { isObject, quote } from '../../core/operations/record-text.js';
+import { DEFAULT_BACKEND } from '../module/default-backend.js';
+import type { Lockers } from '../module/lock.service.js';
+import { LOCKERS } from '../module/open-lockers.js';
+import { BackendView } from './backend.view.js';
+import type { DashboardState, RevokeRequest, RevokeResponse } from './dashboard.messages.js';
+import type { ParsedSettings } from './dashboard.options.js';
+
+/** Answers the requests of the page. It has no `#private` fields, because tracing packages wrap providers in a Proxy. */
+export class DashboardService implements OnModuleInit {
+  private readonly logger = new Logger('nestjs-locked');
+  private readonly views = new Map<string, BackendView>();
+
+  constructor(
+    private readonly moduleRef: ModuleRef,
+    private readonly settings: ParsedSettings,
+  ) {}
+
+  onModuleInit(): void {
+    for (const [name, locker] of this.findLockers()) this.views.set(name, new BackendView(locker, this.settings));
+  }
+
+  async getState(backend = DEFAULT_BACKEND): Promise<DashboardState> {
+    const state = await this.getView(backend).read();
+    return { ...state, backend, backends: [...this.views.keys()], allowRevoke: this.settings.allowRevoke };
+  }
+
+  async revoke(body: unknown): Promise<RevokeResponse> {
+    if (!this.settings.allowRevoke)
+      throw new ForbiddenException('This dashboard is read-only. Set `allowRevoke` to enable revoking.');
+    if (!isRevokeRequest(body)) {
+      throw new BadRequestException(
+        'The body must be JSON with the texts `backend`, `key`, `id` and `reason`. Check that the application parses JSON bodies on this route.',
+      );
+    }
+    const { backend, key, id, reason } = body;
+    try {
+      const { outcome, freeInMs } = await this.getView(backend).revoke(body);
+      this.logger.warn(
+        `A dashboard user asked to revoke the grant ${id} of the lock ${quote(key)} in the backend ${quote(backend)}, with the reason ${quote(reason)}. Outcome: ${outcome}.`,
+      );
+      return { outcome, freeInMs };
+    } catch (error) {
+      // The invalid key, ID or reason came from the request.
+      if (error instanceof LockOptionsError || error instanceof LockKeyError)
+        throw new BadRequestException(error.message, { cause: error });
+      throw error;
+    }
+  }
+
+  private getView(backend: string): BackendView {
+    const view = this.views.get(backend);
+    if (view) return view;
+    throw new NotFoundException(
+      `LockModule has no backend with that name. Use one of: ${[...this.views.keys()].join(', ')}.`,
+    );
+  }
+
+  /** Searches the whole application, so that LockModule does not have to be global. */
+  private findLockers(): Lockers {
+    try {
+      return this.moduleRef.get<Lockers>(LOCKERS, { strict: false });
+    } catch (cause) {
+      const message = 'LockDashboardModule needs LockModule. Import LockModule.forRoot() in the root module.';
+      throw new LockUsageError(message, { cause });
+    }
+  }
+}
+
+function isRevokeRequest(body: unknown): body is RevokeRequest {
+  return isObject(body) && ['backend', 'key', 'id', 'reason'].every((name) => typeof body[name] === 'string');
+}

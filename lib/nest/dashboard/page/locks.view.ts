@@ -1,0 +1,120 @@
+/* The tables of locks and of leaders. A key has one row for each holder. */
+
+import type { Holder, Lock } from './api.js';
+import { type Child, h } from './dom.js';
+import { escapeInvisible, formatCount, formatDuration, formatTime } from './format.js';
+import { badge, badges, caller, cell, keyText, note, table } from './parts.js';
+
+const WORDING = {
+  locks: { holder: 'Holder', age: 'Held for', waiters: 'Waiters', waiter: 'waiter' },
+  leaders: { holder: 'Leader', age: 'Leading for', waiters: 'Candidates', waiter: 'candidate' },
+};
+
+const ROLES = { leader: undefined, job: 'Job', once: 'Run once', cache: 'Cache load' };
+
+export interface TableOptions {
+  readonly name: keyof typeof WORDING;
+  readonly allowRevoke: boolean;
+  readonly deadlockedKeys: ReadonlySet<string | undefined>;
+}
+
+export function lockTable(locks: readonly Lock[], options: TableOptions): HTMLElement {
+  const { holder, age, waiters } = WORDING[options.name];
+  const headings = ['Key', holder, age, 'Token', waiters, ...(options.allowRevoke ? ['Action'] : [])];
+  return table(
+    options.name,
+    headings,
+    locks.map((lock) => lockRows(lock, options)),
+  );
+}
+
+function lockRows(lock: Lock, { name, allowRevoke, deadlockedKeys }: TableOptions): HTMLElement {
+  const wording = WORDING[name];
+  // `undefined` stands for the row that explains missing holders.
+  const holders = lock.holders.length === 0 || lock.unknownHolders > 0 ? [...lock.holders, undefined] : lock.holders;
+  const keyCell = h('th', { scope: 'rowgroup' }, keyText(lock.key), keyBadges(lock, deadlockedKeys.has(lock.key)));
+  const waitersCell = cell(wording.waiters, waiterList(lock, wording.waiter));
+  for (const shared of [keyCell, waitersCell]) shared.setAttribute('rowspan', String(holders.length));
+  // The first row has a fixed ID, so that the key and the waiters keep their elements when the holder changes.
+  const rows = holders.map((holder, index) =>
+    h(
+      'tr',
+      { 'data-id': index === 0 ? 'first' : (holder?.id ?? 'unknown') },
+      index === 0 && keyCell,
+      cell(wording.holder, ...(holder ? holderDetails(holder) : missingHolder(lock))),
+      cell(wording.age, ...(holder ? age(holder) : [note('–')])),
+      cell('Token', holder ? h('code', { class: 'token' }, holder.token) : note('–')),
+      index === 0 && waitersCell,
+      allowRevoke && cell('Action', holder && !holder.revocation && revokeButton(lock.key, holder)),
+    ),
+  );
+  return h('tbody', { 'data-id': lock.key }, ...rows);
+}
+
+function keyBadges({ holders, unknownHolders }: Lock, isDeadlocked: boolean): Child {
+  const { mode, permits, role } = holders[0] ?? {};
+  const roleName = role && ROLES[role];
+  return badges(
+    isDeadlocked && badge('danger', 'Deadlock'),
+    permits === undefined
+      ? mode === 'shared' && badge('info', 'Shared')
+      : badge('info', `${holders.length + unknownHolders} of ${formatCount(permits, 'permit')}`),
+    roleName && badge('neutral', roleName),
+  );
+}
+
+function holderDetails(holder: Holder): Child[] {
+  const { callers, isSilent, heartbeatAgeMs, revocation, waitsFor } = holder;
+  return [
+    caller(holder),
+    badges(
+      callers > 1 && badge('neutral', formatCount(callers, 'call')),
+      isSilent && badge('warning', `Last seen ${formatDuration(heartbeatAgeMs)} ago`),
+      revocation && badge('warning', revocation.isConfirmed ? 'Revoked' : 'Revoke requested'),
+    ),
+    revocation && note('Reason: ', h('bdi', {}, revocation.reason)),
+    ...waitsFor.map((key) => note('waits for ', keyText(key))),
+  ];
+}
+
+function missingHolder({ state, unknownHolders, expiresInMs }: Lock): Child[] {
+  if (state === 'free') return [badge('good', 'Free'), note('A waiter is about to acquire the key.')];
+  if (state === 'unknown') return [badge('warning', 'Unknown'), note('The backend could not be asked.')];
+  const expiry = expiresInMs === undefined ? '' : ` Expires in ${formatDuration(expiresInMs)} unless it is renewed.`;
+  return [
+    badge('warning', formatCount(unknownHolders, 'unknown holder')),
+    note(`The grant is new, or its process sends no heartbeats.${expiry}`),
+  ];
+}
+
+function age({ ageMs, since }: Holder): Child[] {
+  return [h('div', { class: 'figure' }, formatDuration(ageMs)), note(`since ${formatTime(since)}`)];
+}
+
+function waiterList({ waiters, waiting, longestWaitMs }: Lock, noun: string): HTMLElement {
+  if (waiting === 0) return note('None');
+  const items = waiters.map((waiter) =>
+    h(
+      'li',
+      { 'data-id': `${waiter.host} ${waiter.pid} ${waiter.instance} ${waiter.mode}` },
+      caller(waiter),
+      note(`${formatCount(waiter.count, `${waiter.mode} call`)}, longest ${formatDuration(waiter.longestWaitMs)}`),
+    ),
+  );
+  const summary = h(
+    'summary',
+    {},
+    h('span', { class: 'figure' }, formatCount(waiting, noun)),
+    h('span', { class: 'note' }, `longest ${formatDuration(longestWaitMs)}`),
+  );
+  return h('details', {}, summary, h('ul', {}, ...items));
+}
+
+function revokeButton(key: string, { id, instance }: Holder): HTMLElement {
+  const label = escapeInvisible(`Revoke ${key} from ${instance}`);
+  return h(
+    'button',
+    { type: 'button', class: 'revoke', 'aria-label': label, 'data-id': id, 'data-revoke': key },
+    'Revoke',
+  );
+}

@@ -1,0 +1,51 @@
+/* The small elements that several sections use. */
+
+import type { Holder, Waiter } from './api.js';
+import { type Child, h } from './dom.js';
+
+export type Tone = 'neutral' | 'info' | 'good' | 'warning' | 'danger';
+
+export function badge(tone: Tone, text: string): HTMLElement {
+  return h('span', { class: `badge ${tone}`, 'data-id': text }, text);
+}
+
+export function badges(...children: Child[]): Child {
+  return children.some(Boolean) && h('div', { class: 'badges', 'data-id': 'badges' }, ...children);
+}
+
+export function keyText(key: string): HTMLElement {
+  return h('code', { class: 'key' }, key);
+}
+
+/** A secondary line of text. */
+export function note(...children: Child[]): HTMLElement {
+  return h('div', { class: 'note' }, ...children);
+}
+
+export function notice(tone: Tone, title: string, ...children: Child[]): HTMLElement {
+  return h('div', { class: `notice ${tone}` }, h('strong', {}, title), ...children);
+}
+
+/** Names the code that holds or waits for a lock, and its process. */
+export function caller({ method, label, instance, host, pid }: Holder | Waiter): HTMLElement {
+  return h(
+    'div',
+    { 'data-id': 'caller' },
+    h('div', { class: 'method' }, method ?? label ?? 'Unnamed call'),
+    note(h('bdi', {}, instance), ' · ', h('bdi', {}, host), ' · ', h('span', { class: 'nowrap' }, `pid ${pid}`)),
+  );
+}
+
+/** On a narrow screen, the table has no header row, and each cell shows its `heading` instead. */
+export function cell(heading: string, ...children: Child[]): HTMLElement {
+  return h('td', { 'data-id': heading, 'data-heading': heading }, h('div', {}, ...children));
+}
+
+export function table(name: string, headings: readonly string[], bodies: readonly HTMLElement[]): HTMLElement {
+  const header = h('tr', {}, ...headings.map((heading) => h('th', { scope: 'col', 'data-heading': heading }, heading)));
+  return h('table', { class: name, 'aria-labelledby': `${name}-title` }, h('thead', {}, header), ...bodies);
+}
+
+export function emptyState(title: string, explanation: string): HTMLElement {
+  return h('div', { class: 'empty' }, h('strong', {}, title), note(explanation));
+}

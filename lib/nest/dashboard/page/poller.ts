@@ -1,0 +1,64 @@
+import { fetchState, getMessage, type State } from './api.js';
+
+const INTERVAL_MS = 2_000;
+/** After this time without a response, the page stops claiming to be live. */
+const SLOW_AFTER_MS = 3_000;
+
+/** Reads the state of one backend repeatedly, while the tab is visible and the user has not paused it. */
+export class Poller {
+  /** The last successful reading of `backend`. It is kept when a later request fails. */
+  reading: { readonly state: State; readonly at: Date } | undefined;
+  /** Why the last request failed. */
+  error: string | undefined;
+  isSlow = false;
+  isPaused = false;
+  backend = 'default';
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  /** Identifies the latest request. The responses to earlier ones are ignored. */
+  #requestNumber = 0;
+
+  constructor(private readonly onChange: () => void) {
+    document.addEventListener('visibilitychange', () => this.#poll());
+  }
+
+  select(backend: string): void {
+    this.backend = backend;
+    this.reading = undefined;
+    this.error = undefined;
+    void this.refresh();
+    this.onChange();
+  }
+
+  togglePause(): void {
+    this.isPaused = !this.isPaused;
+    if (this.isPaused) this.#cancel();
+    else this.#poll();
+    this.onChange();
+  }
+
+  async refresh(): Promise<void> {
+    this.#cancel();
+    const requestNumber = this.#requestNumber;
+    this.#timer = setTimeout(() => {
+      this.isSlow = true;
+      this.onChange();
+    }, SLOW_AFTER_MS);
+    const result = await fetchState(this.backend).catch(getMessage);
+    if (requestNumber !== this.#requestNumber) return;
+    this.#cancel();
+    this.error = typeof result === 'string' ? result : undefined;
+    if (typeof result !== 'string') this.reading = { state: result, at: new Date() };
+    this.#timer = setTimeout(() => this.#poll(), INTERVAL_MS);
+    this.onChange();
+  }
+
+  #poll(): void {
+    if (!this.isPaused && !document.hidden) void this.refresh();
+  }
+
+  #cancel(): void {
+    clearTimeout(this.#timer);
+    this.#requestNumber++;
+    this.isSlow = false;
+  }
+}

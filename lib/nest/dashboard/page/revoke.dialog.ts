@@ -1,0 +1,106 @@
+import type { RevokeRequest, RevokeResponse } from '../dashboard.messages.js';
+import { getMessage, type Holder, sendRevoke } from './api.js';
+import { type Child, getElement, h, render } from './dom.js';
+import { formatCount, formatDuration } from './format.js';
+import { caller, keyText, notice } from './parts.js';
+
+/** Confirms and sends a revocation. It names the grant that the user saw, even if the key has passed on since. */
+export class RevokeDialog {
+  readonly #dialog = getElement('revoke', HTMLDialogElement);
+  readonly #fields = getElement('revoke-fields', HTMLElement);
+  readonly #reason = getElement('revoke-reason', HTMLInputElement);
+  readonly #submit = getElement('revoke-submit', HTMLButtonElement);
+  readonly #close = getElement('revoke-close', HTMLButtonElement);
+  #grant: Omit<RevokeRequest, 'reason'> | undefined;
+
+  constructor(private readonly onSent: () => void) {
+    this.#close.addEventListener('click', () => this.#dialog.close());
+    this.#dialog.addEventListener('submit', (event) => {
+      event.preventDefault();
+      void this.#send();
+    });
+    this.#dialog.addEventListener('close', () => {
+      // The browser returns the focus to the Revoke button, but a refresh may have removed that button.
+      const focused = document.activeElement;
+      if (focused === document.body || this.#dialog.contains(focused))
+        getElement('sections', HTMLElement).focus({ preventScroll: true });
+    });
+  }
+
+  open(backend: string, key: string, holder: Holder): void {
+    this.#grant = { backend, key, id: holder.id };
+    render(
+      'revoke-grant',
+      ...entry('Key', keyText(key)),
+      ...entry('Holder', caller(holder)),
+      ...entry('Held for', formatDuration(holder.ageMs)),
+      ...entry('Token', h('code', {}, holder.token)),
+    );
+    render('revoke-effect', describeSpecialEffect(holder));
+    render('revoke-result');
+    this.#reason.value = '';
+    this.#showStep('confirm');
+    this.#dialog.showModal();
+  }
+
+  async #send(): Promise<void> {
+    const grant = this.#grant;
+    if (!grant) return;
+    this.#showStep('sending');
+    render('revoke-result', notice('neutral', 'Waiting for the holder to confirm…'));
+    const [step, result] = await sendRevoke({ ...grant, reason: this.#reason.value }).then(
+      (response) => ['done', describeOutcome(response)] as const,
+      (error: unknown) => ['confirm', notice('danger', 'The request failed', getMessage(error))] as const,
+    );
+    this.onSent();
+    // The user may have opened the dialog for another grant in the meantime.
+    if (this.#grant !== grant) return;
+    render('revoke-result', result);
+    this.#showStep(step);
+    (step === 'done' ? this.#close : this.#reason).focus();
+  }
+
+  #showStep(step: 'confirm' | 'sending' | 'done'): void {
+    this.#submit.disabled = step !== 'confirm';
+    this.#submit.hidden = step === 'done';
+    this.#fields.hidden = step === 'done';
+    // A request that has been sent cannot be cancelled.
+    this.#close.textContent = step === 'confirm' ? 'Cancel' : 'Close';
+  }
+}
+
+function entry(term: string, value: Child): HTMLElement[] {
+  return [h('dt', {}, term), h('dd', {}, value)];
+}
+
+function describeSpecialEffect({ role, mode, callers }: Holder): string | undefined {
+  if (role === 'leader') return 'A new election follows, which the same process can win.';
+  if (role === 'job' || role === 'once') return 'The interrupted run can be started again, in any process.';
+  if (mode !== 'shared') return undefined;
+  return `This grant is used by ${formatCount(callers, 'call')}. The other holders of the key keep their grants.`;
+}
+
+function describeOutcome({ outcome, freeInMs = 0 }: RevokeResponse): HTMLElement {
+  const free =
+    freeInMs > 0
+      ? `It stops blocking the key within ${formatDuration(Math.ceil(freeInMs / 1_000) * 1_000)}`
+      : 'It no longer blocks the key';
+  switch (outcome) {
+    case 'revoked':
+      return notice('good', 'Revoked', `The holder's lease has ended. ${free}.`);
+    case 'requested':
+      return notice(
+        'warning',
+        'Not confirmed',
+        `The holder is probably dead or paused. ${free}, unless it resumes first. In that case, it is revoked.`,
+      );
+    case 'notHeld':
+      return notice('neutral', 'Already ended', 'This grant no longer holds the key. Nothing was changed.');
+    case 'unknownHolder':
+      return notice(
+        'warning',
+        'Not revoked',
+        'No heartbeat names this grant any more, so it has probably ended. Nothing was changed.',
+      );
+  }
+}

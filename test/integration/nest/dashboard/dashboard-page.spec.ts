@@ -1,0 +1,329 @@
+/* Tests the page in Chromium. If LOCKED_SCREENSHOTS names a folder, the layout tests save their screenshots there. */
+
+import { join } from 'node:path';
+import { VersioningType } from '@nestjs/common';
+import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
+import { detached, Locker, memory } from 'nestjs-locked';
+import type { DashboardState } from '../../../../lib/nest/dashboard/dashboard.messages.js';
+import { launchChromium } from '../../../support/launch-chromium.js';
+import { pollUntil } from '../../../support/timing/poll-until.js';
+import { closeDashboards, PLATFORMS, startDashboard } from './dashboard.fixture.js';
+import {
+  createHolder,
+  createLock,
+  EMPTY_STATE,
+  INCIDENT_STATE,
+  NOW,
+  SCRIPT_KEY,
+  UNUSUAL_STATE,
+} from './sample-state.js';
+
+let browser: Browser;
+/** Uncaught errors and violations of the Content-Security-Policy. */
+let pageErrors: string[];
+
+beforeAll(async () => void (browser = await launchChromium()), 300_000);
+afterAll(() => browser.close());
+beforeEach(() => void (pageErrors = []));
+afterEach(async () => {
+  await Promise.all(browser.contexts().map((context) => context.close()));
+  await closeDashboards();
+  expect(pageErrors).toEqual([]);
+});
+
+async function newPage(options: BrowserContextOptions = {}): Promise<Page> {
+  const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, timezoneId: 'UTC', ...options });
+  page.setDefaultTimeout(15_000);
+  page.on('pageerror', ({ message }) => pageErrors.push(message));
+  page.on('console', (message) => /Content.Security|Trusted/.test(message.text()) && pageErrors.push(message.text()));
+  return page;
+}
+
+/** Opens the real page with an invented state. Its clock is stopped, so it refreshes only when the test says so. */
+async function openWithState(state: DashboardState, options?: BrowserContextOptions) {
+  const [{ url }, page] = await Promise.all([startDashboard(), newPage(options)]);
+  const server = { response: { json: state } as object, requests: 0 };
+  await page.route('**/api/state?*', (route) => {
+    server.requests++;
+    return route.fulfill(server.response);
+  });
+  await page.clock.install({ time: NOW - 3_600_000 });
+  await page.clock.pauseAt(NOW);
+  await page.goto(`${url}/locks`);
+  await page.getByText('Live').waitFor();
+  const refreshWith = async (response: object): Promise<void> => {
+    server.response = response;
+    await page.clock.runFor(2_000);
+  };
+  return { page, server, refreshWith };
+}
+
+const getSection = (page: Page, name: string): Locator => page.getByRole('region', { name, exact: true });
+const getKeys = (page: Page, section = 'Locks'): Promise<string[]> =>
+  getSection(page, section).locator('th .key').allTextContents();
+const getFocusedName = (page: Page): Promise<unknown> =>
+  page.evaluate('document.activeElement.ariaLabel ?? document.activeElement.id');
+
+describe('with a real backend, the page', () => {
+  it.each(PLATFORMS)('loads on %s under a prefix and a version, and requests nothing else', async (platform) => {
+    const { url, locks } = await startDashboard({
+      platform,
+      dashboard: { version: '1' },
+      prepare: (app) => app.setGlobalPrefix('api').enableVersioning({ type: VersioningType.URI }),
+    });
+    await locks.acquire('a');
+    const page = await newPage();
+    const requested = new Set<string>();
+    page.on('request', (request) => requested.add(request.url().replace(`${url}/api/v1`, '')));
+
+    for (const path of ['locks', 'locks/']) {
+      await page.goto(`${url}/api/v1/${path}`);
+      await page.getByText('shop:a').waitFor();
+    }
+
+    expect([...requested].sort()).toEqual(['/locks', '/locks/', '/locks/api/state?backend=default']);
+    expect(await page.getByRole('button', { name: /Revoke/ }).count()).toBe(0);
+  });
+
+  it('shows a key with markup as text, and revokes its grant in another Locker by keyboard alone', async () => {
+    const backend = memory();
+    const { url } = await startDashboard({ locks: { backend, namespace: 'shop' }, dashboard: { allowRevoke: true } });
+    const other = new Locker(backend, { instance: '<u>web</u>' });
+    const hanging = other
+      .using(SCRIPT_KEY, ({ signal }) => new Promise((resolve) => signal.addEventListener('abort', resolve)))
+      .catch((error: unknown) => error);
+    const page = await newPage();
+    await page.goto(`${url}/locks`);
+    await page.getByText(SCRIPT_KEY).waitFor();
+
+    await page.keyboard.press('/');
+    await page.keyboard.press('Tab');
+    expect(await getFocusedName(page)).toBe(`Revoke ${SCRIPT_KEY} from <u>web</u>`);
+    await page.keyboard.press('Enter');
+    await page.getByRole('dialog').getByText(SCRIPT_KEY).waitFor();
+    expect(await page.locator('main :is(script, img, u), dialog :is(script, img, u)').count()).toBe(0);
+    await page.keyboard.type('The call hangs');
+    await page.keyboard.press('Enter');
+
+    await page.getByRole('status').getByText('Revoked', { exact: true }).waitFor();
+    expect(await hanging).toMatchObject({ reason: 'forced' });
+    await page.getByText('No locks to show').waitFor();
+    await page.keyboard.press('Enter');
+    await pollUntil('the focus is back in the page', async () => (await getFocusedName(page)) === 'sections');
+    await other.close();
+  });
+
+  it('shows a deadlock and a leader, and switches to another backend', async () => {
+    const { url, locks } = await startDashboard({ locks: { backends: { default: memory(), ledger: memory() } } });
+    const start = (work: () => Promise<unknown>): void => void detached(work).catch(() => 'ended by the shutdown');
+    let held = 0;
+    const lockBoth = (first: string, second: string) =>
+      locks.using(first, async () => {
+        held++;
+        await pollUntil('both keys are held', async () => held === 2);
+        await locks.using(second, { wait: '1m' }, () => undefined);
+      });
+    start(() => lockBoth('a', 'b'));
+    start(() => lockBoth('b', 'a'));
+    start(() => locks.lead('relay', ({ signal }) => new Promise((end) => signal.addEventListener('abort', end))));
+    await locks.on('ledger').acquire('books');
+    const page = await newPage();
+    await page.goto(`${url}/locks`);
+
+    await getSection(page, 'Blocking chains').getByText('Deadlock').waitFor();
+    expect([(await getKeys(page)).sort(), await getKeys(page, 'Leaders')]).toEqual([['a', 'b'], ['relay']]);
+
+    await page.getByRole('button', { name: 'ledger' }).click();
+    await page.getByText('books').waitFor();
+    await page.reload();
+    await page.getByText('books').waitFor();
+    expect(await getKeys(page)).toEqual(['books']);
+  });
+
+  it('cannot be framed or used by a page of another origin', async () => {
+    const { url, locks } = await startDashboard({
+      dashboard: { allowRevoke: true },
+      prepare: (app) => app.enableCors({ origin: true, credentials: true }),
+    });
+    const lease = await locks.acquire('a');
+    const body = { backend: 'default', key: 'shop:a', id: (await locks.inspect('a')).holders[0]?.id, reason: 'test' };
+    const otherApp = await startDashboard({
+      prepare: (app) =>
+        app.use('/other', (_: unknown, response: { send(html: string): void }) =>
+          response.send(`<iframe src="${url}/locks"></iframe>`),
+        ),
+    });
+    const page = await browser.newPage();
+    await page.goto(`${otherApp.url}/other`);
+
+    const init = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) };
+    const status = await page.evaluate(`fetch('${url}/locks/api/revoke', ${JSON.stringify(init)}).then(r => r.status)`);
+
+    expect([status, lease.signal.aborted]).toEqual([403, false]);
+    expect(page.frames()[1]?.url()).toMatch(/^chrome-error:/);
+  });
+});
+
+describe('with an invented state, the page', () => {
+  it('keeps the focus, the selection and open details when a refresh reorders the rows', async () => {
+    const { page, refreshWith } = await openWithState(INCIDENT_STATE);
+    await page.getByText('14 waiters').click();
+    await page.getByRole('button', { name: 'Revoke shop:partner:north from web-3' }).focus();
+    await page.evaluate(`getSelection().selectAllChildren(document.querySelector('[data-id$=north] .key'))`);
+    const [account, order, , partner] = INCIDENT_STATE.locks;
+    const added = createLock('shop:new', [createHolder(1, 'Orders.place', 2)]);
+
+    await refreshWith({ json: { ...INCIDENT_STATE, chains: [], locks: [partner, added, order, account] } });
+
+    await page.getByText('shop:new').waitFor();
+    expect(await getKeys(page)).toEqual(['shop:partner:north', 'shop:new', 'shop:order:1042', 'shop:account:a']);
+    expect(await getFocusedName(page)).toBe('Revoke shop:partner:north from web-3');
+    expect(await page.evaluate('String(getSelection())')).toBe('shop:partner:north');
+    expect(await page.getByText('9 exclusive calls').isVisible()).toBe(true);
+  });
+
+  it('says when a refresh fails, keeps the last state, and recovers', async () => {
+    const { page, refreshWith } = await openWithState(INCIDENT_STATE);
+
+    for (const [response, message] of [
+      [{ status: 502, body: '<h1>Bad gateway</h1>' }, 'status 502'],
+      [{ status: 401, json: {} }, 'sign in again'],
+      [{ status: 200, body: '<h1>Sign in</h1>' }, 'not JSON'],
+      [{ status: 302, headers: { Location: '/login' } }, 'redirected'],
+    ] as const) {
+      await refreshWith(response);
+      await page.getByRole('alert').getByText(message).waitFor();
+    }
+    expect(await page.getByRole('alert').textContent()).toContain('This is the state at 14:32:10');
+    expect(await page.locator('#status').textContent()).toContain('Not updating');
+    expect(await getKeys(page)).toContain('shop:account:a');
+    await saveScreenshot(page, 'failure');
+
+    await refreshWith({ json: EMPTY_STATE });
+    await page.getByText('Live').waitFor();
+    expect(await page.getByRole('alert').count()).toBe(0);
+  });
+
+  it('stops claiming to be live while the server does not respond', async () => {
+    const { page } = await openWithState(EMPTY_STATE);
+    await page.route('**/api/state?*', () => undefined);
+
+    await page.clock.runFor(5_000);
+
+    expect(await page.locator('#status').textContent()).toContain('Waiting');
+  });
+
+  it('sends no requests while it is paused', async () => {
+    const { page, server } = await openWithState(EMPTY_STATE);
+    await page.getByRole('button', { name: 'Pause' }).click();
+    await page.clock.runFor(10_000);
+    server.response = { json: INCIDENT_STATE };
+
+    await page.getByRole('button', { name: 'Resume' }).click();
+
+    await page.getByText('shop:account:a').waitFor();
+    expect(server.requests).toBe(2);
+  });
+
+  it('filters every section by key, method and process, and keeps the filter in the URL', async () => {
+    const { page } = await openWithState(INCIDENT_STATE);
+    const filterBy = async (text: string): Promise<string[]> => {
+      await page.getByRole('searchbox').fill(text);
+      return await page.locator('th .key').allTextContents();
+    };
+
+    expect(await filterBy('ACCOUNT')).toEqual(['shop:account:a']);
+    expect(await getSection(page, 'Blocking chains').textContent()).toContain('No matches');
+    expect(await filterBy('pricesjob')).toEqual(['shop:sync:prices']);
+    expect(await filterBy('node-1 quote')).toEqual(['shop:partner:north']);
+    await page.reload();
+    await page.getByText('Live').waitFor();
+    expect(await getKeys(page)).toEqual(['shop:partner:north']);
+  });
+
+  it('shows gaps, job states, silent and unknown holders, and invisible characters', async () => {
+    const { page, refreshWith } = await openWithState(UNUSUAL_STATE);
+
+    const text = await page.getByRole('main').textContent();
+
+    for (const expected of [
+      ...['2 heartbeats are invalid', 'Last seen 40 s ago', '1 unknown holder', 'shop:file:\\u202efdp.exe'],
+      ...['Reason: The import hangs', 'Root blocker', 'A key in another namespace', 'Running', 'Unreadable'],
+    ])
+      expect(text).toContain(expected);
+    await refreshWith({ json: INCIDENT_STATE });
+    await getSection(page, 'Jobs').getByText('12 min 10 s late').waitFor();
+    await refreshWith({ json: { ...EMPTY_STATE, jobsError: 'The table is missing.' } });
+    await getSection(page, 'Jobs').getByText('The table is missing.').waitFor();
+  });
+
+  it('revokes the grant that the dialog shows, even if the key has passed on, and shows a failure', async () => {
+    const { page, refreshWith } = await openWithState(INCIDENT_STATE);
+    await page.getByRole('button', { name: 'Revoke shop:account:a' }).click();
+    await refreshWith({
+      json: { ...INCIDENT_STATE, locks: [createLock('shop:account:a', [createHolder(2, 'Next', 1)])] },
+    });
+    await page.getByText('Next', { exact: true }).waitFor();
+    await page.getByLabel('Reason').fill('hangs');
+
+    const sent = page.waitForRequest('**/api/revoke');
+    await page.keyboard.press('Enter');
+
+    expect((await sent).postDataJSON()).toMatchObject({ id: INCIDENT_STATE.locks[0]?.holders[0]?.id });
+    // Unlike the invented state, the real server is read-only.
+    await page.getByRole('dialog').getByText('This dashboard is read-only').waitFor();
+  });
+
+  it("follows the system's theme, and remembers the user's choice", async () => {
+    const { page } = await openWithState(EMPTY_STATE, { colorScheme: 'dark' });
+    const getBackground = () => page.evaluate('getComputedStyle(document.body).backgroundColor');
+    const dark = await getBackground();
+    await page.emulateMedia({ colorScheme: 'light' });
+    expect(await getBackground()).not.toBe(dark);
+
+    await page.getByRole('button', { name: /light and dark/ }).click();
+    await page.reload();
+
+    expect(await getBackground()).toBe(dark);
+  });
+});
+
+describe('the layout', () => {
+  const narrow = { viewport: { width: 360, height: 740 } };
+
+  it.each([
+    ['dashboard', INCIDENT_STATE, {}],
+    ['dark', INCIDENT_STATE, { colorScheme: 'dark' }],
+    ['narrow', INCIDENT_STATE, narrow],
+    ['empty', EMPTY_STATE, {}],
+    ['unusual', UNUSUAL_STATE, { viewport: { width: 1024, height: 800 } }],
+    ['unusual-narrow', UNUSUAL_STATE, { ...narrow, colorScheme: 'dark' }],
+  ] as const)('of the view "%s" fits the width of the screen', async (name, state, options) => {
+    const { page } = await openWithState(state, options);
+    await saveScreenshot(page, name);
+    await expectNoOverflow(page);
+  });
+
+  it.each([
+    ['revoke', {}],
+    ['revoke-narrow', { ...narrow, colorScheme: 'dark' }],
+  ] as const)('of the dialog "%s" fits the width of the screen', async (name, options) => {
+    const { page } = await openWithState(UNUSUAL_STATE, options);
+    await page.getByRole('button', { name: `Revoke ${SCRIPT_KEY}` }).click();
+    await saveScreenshot(page, name, false);
+    await expectNoOverflow(page);
+  });
+});
+
+async function expectNoOverflow(page: Page): Promise<void> {
+  const overflowing = await page.evaluate(`
+    [...document.querySelectorAll('html, section, dialog, td, th')]
+      .filter((element) => element.scrollWidth > element.clientWidth)
+      .map((element) => element.tagName + ' ' + element.textContent.slice(0, 40))`);
+  expect(overflowing).toEqual([]);
+}
+
+async function saveScreenshot(page: Page, name: string, fullPage = true): Promise<void> {
+  const folder = process.env['LOCKED_SCREENSHOTS'];
+  if (folder) await page.screenshot({ path: join(folder, `${name}.png`), fullPage });
+}
