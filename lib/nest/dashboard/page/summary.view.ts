@@ -17,24 +17,20 @@ export function summaryTiles({ locks: all, chains, jobs, jobsError }: State): HT
   const longestMs = Math.max(0, ...locks.map(({ longestWaitMs }) => longestWaitMs));
   const deadlocks = chains.filter(({ isCycle }) => isCycle).length;
   const overdue = jobsError === undefined ? jobs.filter(isOverdue).length : undefined;
+  const jobsDetail = jobsError === undefined ? jobs.length > 0 && `of ${formatCount(jobs.length, 'job')}` : 'unknown';
   return [
-    tile('Held locks', held, 'info', oldestMs > 0 ? `oldest ${formatDuration(oldestMs)}` : 'no known holders'),
-    tile('Waiters', waiting, 'warning', waiting > 0 ? `longest ${formatDuration(longestMs)}` : 'no waiting calls'),
-    tile('Deadlocks', deadlocks, 'danger', formatCount(chains.length, 'blocking chain')),
-    tile(
-      'Overdue jobs',
-      overdue,
-      'danger',
-      overdue === undefined ? 'unavailable' : `of ${formatCount(jobs.length, 'job')}`,
-    ),
+    tile('Held locks', held, 'info', oldestMs > 0 && `oldest ${formatDuration(oldestMs)}`),
+    tile('Waiters', waiting, 'warning', waiting > 0 && `longest ${formatDuration(longestMs)}`),
+    tile('Deadlocks', deadlocks, 'danger', chains.length > 0 && `of ${formatCount(chains.length, 'blocking chain')}`),
+    tile('Overdue jobs', overdue, 'danger', jobsDetail),
   ];
 }
 
-function tile(title: string, count: number | undefined, tone: Tone, detail: string): HTMLElement {
+function tile(title: string, count: number | undefined, tone: Tone, detail: string | false): HTMLElement {
   return h(
     'div',
     { class: `tile ${count ? tone : 'neutral'}` },
     h('dt', {}, title),
-    h('dd', {}, h('strong', {}, count?.toLocaleString('en-GB') ?? '–'), note(detail)),
+    h('dd', {}, h('strong', {}, count?.toLocaleString('en-GB') ?? '–'), detail && note(detail)),
   );
 }

@@ -253,6 +253,7 @@ describe('with an invented state, the page', () => {
       expect(text).toContain(expected);
     await refreshWith({ json: INCIDENT_STATE });
     await getSection(page, 'Jobs').getByText('12 min 10 s late').waitFor();
+    expect(await page.locator('#summary strong').allTextContents()).toEqual(['4', '16', '1', '1']);
     await refreshWith({ json: { ...EMPTY_STATE, jobsError: 'The table is missing.' } });
     await getSection(page, 'Jobs').getByText('The table is missing.').waitFor();
   });
