@@ -3,6 +3,8 @@
 import { escapeInvisible } from './format.js';
 
 export type Child = Node | string | false | undefined;
+/** The nodes that have the focus and the text selection. */
+type NodesInUse = readonly (Node | null)[];
 
 /** Creates an element. `data-id` identifies it among its siblings across refreshes. */
 export function h(tag: string, attributes: Readonly<Record<string, string>>, ...children: Child[]): HTMLElement {
@@ -20,7 +22,9 @@ export function getElement<T extends HTMLElement>(id: string, type: new () => T)
 
 /** Updates the children of the element with this ID. */
 export function render(id: string, ...children: Child[]): void {
-  patchChildren(getElement(id, HTMLElement), toNodes(children));
+  // Read only once, because reading the selection after a change makes the browser compute the layout again.
+  const inUse = [document.activeElement, getSelection()?.anchorNode ?? null];
+  patchChildren(getElement(id, HTMLElement), toNodes(children), inUse);
 }
 
 function toNodes(children: readonly Child[]): Node[] {
@@ -31,23 +35,24 @@ function toNodes(children: readonly Child[]): Node[] {
 }
 
 /** Reuses the existing nodes, because replacing or moving a node ends its focus and its text selection. */
-function patchChildren(parent: Node, wanted: readonly Node[]): void {
+function patchChildren(parent: Node, wanted: readonly Node[], inUse: NodesInUse): void {
   const unused = Map.groupBy<string, ChildNode>(parent.childNodes, identify);
   const nodes = wanted.map((node) => {
     const existing = unused.get(identify(node))?.shift();
-    if (existing) patchNode(existing, node);
+    if (existing) patchNode(existing, node, inUse);
     return existing ?? node;
   });
   for (const node of [...unused.values()].flat()) node.remove();
   let cursor = parent.firstChild;
   for (const node of nodes) {
     // A node that is in use stays where it is. The siblings that this skips are moved behind it later in the loop.
-    if (node === cursor || (isInUse(node) && follows(node, cursor))) cursor = node.nextSibling;
+    if (node === cursor || (inUse.some((used) => node.contains(used)) && follows(node, cursor)))
+      cursor = node.nextSibling;
     else parent.insertBefore(node, cursor);
   }
 }
 
-function patchNode(node: Node, wanted: Node): void {
+function patchNode(node: Node, wanted: Node, inUse: NodesInUse): void {
   if (!(node instanceof Element && wanted instanceof Element)) {
     if (node.nodeValue !== wanted.nodeValue) node.nodeValue = wanted.nodeValue;
     return;
@@ -57,15 +62,11 @@ function patchNode(node: Node, wanted: Node): void {
     if (name !== 'open' && !wanted.hasAttribute(name)) node.removeAttribute(name);
   for (const { name, value } of wanted.attributes)
     if (node.getAttribute(name) !== value) node.setAttribute(name, value);
-  patchChildren(node, [...wanted.childNodes]);
+  patchChildren(node, [...wanted.childNodes], inUse);
 }
 
 function identify(node: Node): string {
   return node instanceof HTMLElement ? `${node.nodeName} ${node.dataset['id'] ?? ''}` : node.nodeName;
-}
-
-function isInUse(node: Node): boolean {
-  return node.contains(document.activeElement) || node.contains(getSelection()?.anchorNode ?? null);
 }
 
 function follows(node: Node, other: Node | null): boolean {

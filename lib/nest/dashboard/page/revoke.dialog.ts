@@ -74,8 +74,10 @@ function entry(term: string, value: Child): HTMLElement[] {
 }
 
 function describeSpecialEffect({ role, mode, callers }: Holder): string | undefined {
-  if (role === 'leader') return 'A new election follows, which the same process can win.';
-  if (role === 'job' || role === 'once') return 'The interrupted run can be started again, in any process.';
+  if (role === 'leader') return 'Another candidate takes over. This process then rejoins the election.';
+  if (role === 'job')
+    return 'This run is recorded as failed and is not repeated, unless its process is dead. Later ticks run as usual.';
+  if (role === 'once') return 'If the work throws an error, the next caller runs it again.';
   if (mode !== 'shared') return undefined;
   return `This grant is used by ${formatCount(callers, 'call')}. The other holders of the key keep their grants.`;
 }

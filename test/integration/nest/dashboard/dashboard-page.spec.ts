@@ -275,6 +275,16 @@ describe('with an invented state, the page', () => {
     await page.getByRole('dialog').getByText('This dashboard is read-only').waitFor();
   });
 
+  it('explains what revoking a job means, and returns the focus to the button after Escape', async () => {
+    const { page } = await openWithState(UNUSUAL_STATE);
+    await page.getByRole('button', { name: 'Revoke shop:export' }).press('Enter');
+    expect(await page.getByRole('dialog').textContent()).toContain('recorded as failed and is not repeated');
+
+    await page.keyboard.press('Escape');
+
+    expect(await getFocusedName(page)).toBe('Revoke shop:export from web-1');
+  });
+
   it("follows the system's theme, and remembers the user's choice", async () => {
     const { page } = await openWithState(EMPTY_STATE, { colorScheme: 'dark' });
     const getBackground = () => page.evaluate('getComputedStyle(document.body).backgroundColor');
