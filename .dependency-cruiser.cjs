@@ -10,6 +10,13 @@ const LOADER = '^lib/backends/backend\\.loader\\.ts$';
 const NEST = ['(^|/)node_modules/@nestjs/(common|core)/', '(^|/)node_modules/rxjs/'];
 /** The lock module of NestJS itself, an optional peer that few applications install. */
 const NEST_LOCKS = '(^|/)@nestjs/locks(/|$)';
+/** The folders in `lib/monitoring/` that are subpaths, each with its optional peer. */
+const INTEGRATIONS = {
+  opentelemetry: '@opentelemetry/api',
+  'prom-client': 'prom-client',
+  terminus: '@nestjs/terminus',
+};
+const MONITORING_BASE = ['^lib/monitoring/(metrics/|[^/]+$)', CORE, '^lib/nest/', ...NEST];
 const npm = (...names) => names.map((name) => `(^|/)node_modules/(@types/)?${name}/`);
 
 /**
@@ -36,6 +43,10 @@ module.exports = {
       ...npm('typeorm'),
     ]),
     allowOnly('memory-needs-only-core', '^lib/backends/memory/', ['^lib/backends/memory/', CORE]),
+    allowOnly('compare-and-swap-needs-only-core', '^lib/backends/compare-and-swap/', [
+      '^lib/backends/compare-and-swap/',
+      CORE,
+    ]),
     allowOnly('redis-needs-only-core-and-ioredis', '^lib/backends/redis/', [
       '^lib/backends/redis/',
       CORE,
@@ -58,6 +69,14 @@ module.exports = {
       CORE,
       ...npm('node-zookeeper-client'),
     ]),
+    allowOnly('monitoring-needs-no-integration', '^lib/monitoring/(metrics/|[^/]+$)', MONITORING_BASE),
+    ...Object.entries(INTEGRATIONS).map(([folder, peer]) =>
+      allowOnly(`${folder}-needs-only-its-peer`, `^lib/monitoring/${folder}/`, [
+        `^lib/monitoring/${folder}/`,
+        ...MONITORING_BASE,
+        ...npm(peer),
+      ]),
+    ),
     allowOnly('testing-needs-only-nest-peers', '^lib/testing/', [
       '^lib/(?!backends/(?!memory/)|fencing/typeorm/)',
       ...NEST,
@@ -69,7 +88,6 @@ module.exports = {
       '^lib/backends/',
       FENCED_TRANSACTIONS,
       ...NEST,
-      ...npm('croner'),
       NEST_LOCKS,
     ]),
     {

@@ -19,6 +19,7 @@ import type {
 } from './contract/options.js';
 import { prepare, prepareForReuse } from './contract/prepare.js';
 import { LockOrderChecker } from './diagnostics/lock-order.js';
+import { setProbe } from './diagnostics/locker-probe.js';
 import { Telemetry } from './diagnostics/telemetry.js';
 import type { LockerContext } from './lease/context.js';
 import { runWithLeases } from './lease/current-lease.js';
@@ -26,7 +27,7 @@ import type { HeldLease } from './lease/held-lease.js';
 import type { Lease } from './lease/lease.js';
 import { LeaseSet } from './lease/lease-set.js';
 import type { InternalLease } from './lease/internal-lease.js';
-import { validateLockerOptions, type LockerOptions, parseQuota } from './locker-options.js';
+import { validateLockerOptions, type LockerOptions, parseOperationTimeout, parseQuota } from './locker-options.js';
 import type {
   JobInfo,
   KeyScope,
@@ -84,9 +85,9 @@ export class Locker {
   ) {
     validateLockerOptions(backend, options);
     const { name = 'default', quota, clock: baseClock = systemClock, checkOrder, ...otherOptions } = options;
-    const { instance = this.id.slice(0, 8), heartbeat = true, logger, ...defaults } = otherOptions;
+    const { instance = this.id.slice(0, 8), heartbeat = true, logger, operationTimeout, ...defaults } = otherOptions;
     const clock = new TimerQueue(baseClock);
-    const client = new BackendClient(backend, clock);
+    const client = new BackendClient(backend, clock, parseOperationTimeout(operationTimeout));
     const reporting = { lockerId: this.id, instance, heartbeat, logger };
     this.#operations = new Operations(client, clock, () => this.#queues.values(), reporting);
     this.name = name;
@@ -112,6 +113,7 @@ export class Locker {
     this.#refresher = new Refresher(this.#context, this, (key, settings) =>
       this.#acquirer.joinOrEnqueue(key, settings, true),
     );
+    setProbe(this, { context: this.#context, queues: this.#queues, recipes: this.#recipes });
   }
 
   /**
@@ -168,6 +170,7 @@ export class Locker {
     settings: Settings,
     work: Work<Lease | LeaseSet, unknown>,
   ): Promise<unknown> {
+    const call = this.#context.telemetry.startCall(settings);
     let leases: InternalLease[];
     try {
       const { clock } = this.#context;
@@ -180,8 +183,10 @@ export class Locker {
         if (!hasStaleLease(leases)) break;
       }
     } catch (error) {
+      call?.onRefused(error);
       return await handleBusy(error, settings);
     }
+    call?.onGranted(leases);
     let result: unknown;
     try {
       result = await runWithLeases(this, leases, () => work(toLeaseOrSet(keys, leases)));
@@ -235,8 +240,8 @@ export class Locker {
    * running until `lease.signal` aborts. If it returns or throws earlier, the process gives up leadership and rejoins
    * the election after a delay, which grows from 1 s to 30 s.
    *
-   * @returns a promise that resolves only at shutdown, after `work` has finished. Do not await it during application
-   * startup
+   * @returns a promise that resolves at shutdown or when `options.signal` aborts, after `work` has finished. Do not
+   * await it during application startup
    * @throws LockOptionsError or LockKeyError if an argument is invalid
    * @throws LockShutdownError if the application is already shutting down
    */
@@ -299,7 +304,8 @@ export class Locker {
       );
     const { settings, keepMs } = prepareOnce(options as OnceOptions | undefined, this.#defaults);
     const storeKey = toStoreKey(settings.namespace, key);
-    const acquire = (): Promise<HeldLease> => this.#acquirer.acquireExclusive(key, storeKey, settings);
+    const acquire = (): Promise<HeldLease> =>
+      this.#context.telemetry.observeCall(settings, () => this.#acquirer.acquireExclusive(key, storeKey, settings));
     return await new Once(this.#context, this, storeKey, settings.label, keepMs, acquire).run(work);
   }
 
@@ -319,7 +325,7 @@ export class Locker {
 
   /**
    * Returns a job that runs in one process for each tick of its schedule. A tick runs again if that process dies or
-   * loses the lock. Every call with the same key returns the same job.
+   * loses the lock. Every call with the same key returns the same job, which then follows the given schedule.
    *
    * `@Locked` with `once: 'tick'` uses this method. Without NestJS, call {@link Job.ring} from your own timer.
    */
@@ -432,6 +438,7 @@ export class Locker {
     this.stepDown();
     await this.#queues.drain(drainMs);
     this.#operations.close();
+    this.#context.telemetry.close();
     await this.#context.client.close();
     this.#context.clock.close();
   }
@@ -440,12 +447,21 @@ export class Locker {
     const { clock } = this.#context;
     const acquirer = this.#acquirer;
     const staleRetry = new StaleLeaseRetry(settings, clock.mono(), clock);
-    for (let attemptSettings = settings; ;) {
-      const leases = isKeyList(keys)
-        ? await acquirer.acquireAll(keys, attemptSettings, false)
-        : [await acquirer.acquire(keys, attemptSettings, false)];
-      if (!hasStaleLease(leases)) return toLeaseOrSet(keys, leases);
-      attemptSettings = await staleRetry.prepareNextAttempt(leases);
+    const call = this.#context.telemetry.startCall(settings);
+    try {
+      for (let attemptSettings = settings; ;) {
+        const leases = isKeyList(keys)
+          ? await acquirer.acquireAll(keys, attemptSettings, false)
+          : [await acquirer.acquire(keys, attemptSettings, false)];
+        if (!hasStaleLease(leases)) {
+          call?.onGranted(leases);
+          return toLeaseOrSet(keys, leases);
+        }
+        attemptSettings = await staleRetry.prepareNextAttempt(leases);
+      }
+    } catch (error) {
+      call?.onRefused(error);
+      throw error;
     }
   }
 }

@@ -75,10 +75,9 @@ export class LeaderElection {
    * Aborts the current term's `lease.signal` and prevents further terms. The lock stays held until the callback
    * settles.
    */
-  stop(): void {
-    const error = new LockShutdownError({ key: this.key, backend: this.context.backend.name });
-    this.#stop.abort(error);
-    this.#lease?.requestStop(error);
+  stop(reason: unknown = new LockShutdownError({ key: this.key, backend: this.context.backend.name })): void {
+    this.#stop.abort(reason);
+    this.#lease?.requestStop(reason);
   }
 
   async #runTerm(): Promise<void> {
@@ -99,6 +98,8 @@ export class LeaderElection {
     if (wasInterrupted) {
       if (failure && !isCausedByLeaseEnd(failure.error, lease))
         this.context.telemetry.backgroundError(this.label, failure.error);
+      // An operator revokes a leader to move its role, so the other candidates go first.
+      if (lease.lostReason === 'forced') await this.#retryLoop.pause(MIN_BACKOFF_MS);
       return;
     }
     const termMs = this.context.clock.mono() - startedAt;
