@@ -34,6 +34,7 @@ export default {
     '^nestjs-locked/(core|fencing|testing)$': '<rootDir>/lib/$1/index.ts',
     '^nestjs-locked/nestjs-locks$': '<rootDir>/lib/nest/nestjs-locks/index.ts',
     '^nestjs-locked/(opentelemetry|prom-client|terminus)$': '<rootDir>/lib/monitoring/$1/index.ts',
+    '^nestjs-locked/dashboard$': '<rootDir>/lib/nest/dashboard/index.ts',
     // A stub, because the package is not in the npm registry yet.
     '^@nestjs/locks$': '<rootDir>/test/support/nestjs-locks/index.js',
     '^nestjs-locked/(compare-and-swap|memory|redis|typeorm|zookeeper)$': '<rootDir>/lib/backends/$1/index.ts',

@@ -6,7 +6,7 @@ import { main, ScriptError } from './support/script.mjs';
 /** The options of all demos. */
 const FLAGS = [
   ...['buyers', 'stock', 'workers', 'kill', 'pause', 'once', 'ticks', 'transfers', 'requests'],
-  ...['lock', 'database', 'json'],
+  ...['lock', 'database', 'json', 'dashboard'],
 ];
 
 /** In `npm start --json`, npm consumes `--json` itself, and only exposes it as an environment variable. */

@@ -29,6 +29,7 @@ const ONLY_IN_ALL = [
   'mysql-8.spec.ts', // Installs MySQL, which Debian does not package.
   'kafka.spec.ts', // Downloads Kafka with Maven.
   'frozen-process.spec.ts', // Freezes a real process for seconds. A unit test covers it with a fake clock.
+  'dashboard-page.spec.ts', // Installs Chromium.
   'old-program.spec.ts', // Checks a fixture of other specs.
   'flash-sale-under-faults.spec.ts', // Combines faults that other specs inject one at a time.
 ];

@@ -1,4 +1,5 @@
 import { createCacheDemo } from './cache/cache.demo.js';
+import { createIncidentDemo } from './incident/incident.demo.js';
 import { createJobsDemo } from './jobs/jobs.demo.js';
 import { createLimitDemo } from './limit/limit.demo.js';
 import { createSaleDemo } from './flash-sale/sale.demo.js';
@@ -20,6 +21,7 @@ const DEMOS: ReadonlyMap<string, DemoEntry> = new Map([
   ['transfer', { summary: 'money transfers with two keys and a transaction', create: createTransferDemo }],
   ['sync', { summary: 'a read-write lock on a catalog', create: createSyncDemo }],
   ['limit', { summary: 'a semaphore for an API with a concurrency limit', create: createLimitDemo }],
+  ['incident', { summary: 'finding and revoking a lock whose holder hangs', create: createIncidentDemo }],
 ]);
 
 /** Parses the command line and returns the demo that the first argument names. The default is the flash sale. */

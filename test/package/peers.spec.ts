@@ -49,6 +49,7 @@ describe('importing an entry point', () => {
     ['nestjs-locked/memory', PEERS],
     ['nestjs-locked/compare-and-swap', PEERS],
     ['nestjs-locked/testing', PEERS],
+    ['nestjs-locked/dashboard', PEERS],
     ['nestjs-locked/fencing', [...PEERS, '@nestjs/common']],
     ['nestjs-locked/postgres', [...PEERS.filter((name) => name !== 'pg'), '@nestjs/common']],
     ['nestjs-locked/mysql', [...PEERS.filter((name) => name !== 'mysql2'), '@nestjs/common']],

@@ -6,9 +6,11 @@ export interface Environment {
   readonly LOCK_URL: string;
   /** The lease duration, such as `10s`. If empty, the shop uses its short default, `LEASE_MS`. */
   readonly LOCK_LEASE: string;
+  /** The name of this process in logs and in the dashboard. If empty, it gets a random name. */
+  readonly INSTANCE: string;
   /** The port that this process listens on, at 127.0.0.1. */
   readonly PORT: number;
-  /** The URL of the external API that the quotes and rates services call. */
+  /** The URL of the external API that the quotes, rates and payouts services call. */
   readonly PARTNER_URL: string;
   /** The ports of the order workers, separated by commas. Only the gateway uses them. */
   readonly WORKER_PORTS: readonly number[];
@@ -26,6 +28,7 @@ export function readEnvironment(env: Record<string, unknown>): Environment {
     ),
     LOCK_URL: readVariable(env, 'LOCK_URL', /^[a-z]+:/, 'a URL, for example sqlite:<file>'),
     LOCK_LEASE: readVariable(env, 'LOCK_LEASE', /^(\d+m?s)?$/, 'a duration, for example 10s', ''),
+    INSTANCE: readVariable(env, 'INSTANCE', /^.{0,100}$/, 'a name of at most 100 characters', ''),
     PORT: Number(readVariable(env, 'PORT', /^\d+$/, 'a port', '0')),
     PARTNER_URL: readVariable(env, 'PARTNER_URL', /^(https?:.+)?$/, 'a URL, for example http://localhost:8080', ''),
     WORKER_PORTS: readVariable(env, 'WORKER_PORTS', /^(\d+(,\d+)*)?$/, 'ports, separated by commas', '')

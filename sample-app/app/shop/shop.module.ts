@@ -22,6 +22,7 @@ export const LEASE_MS = 2_000;
         backend: config.getOrThrow<string>('LOCK_URL'),
         namespace: 'shop',
         lease: config.get<string>('LOCK_LEASE') || LEASE_MS,
+        instance: config.get<string>('INSTANCE') || undefined,
       }),
     }),
   ],
