@@ -6,8 +6,9 @@ import { escapeInvisible, formatCount, formatDuration, formatTime } from './form
 import { badge, badges, caller, cell, keyText, note, table } from './parts.js';
 
 const WORDING = {
-  locks: { holder: 'Holder', age: 'Held for', waiters: 'Waiters', waiter: 'waiter' },
-  leaders: { holder: 'Leader', age: 'Leading for', waiters: 'Candidates', waiter: 'candidate' },
+  locks: { holder: 'Holder', age: 'Held for', waiters: 'Waiters' },
+  // Candidates send no heartbeats, so the leaders have no column for waiters.
+  leaders: { holder: 'Leader', age: 'Leading for', waiters: undefined },
 };
 
 const ROLES = { leader: undefined, job: 'Job', once: 'Run once', cache: 'Cache load' };
@@ -20,7 +21,14 @@ export interface TableOptions {
 
 export function lockTable(locks: readonly Lock[], options: TableOptions): HTMLElement {
   const { holder, age, waiters } = WORDING[options.name];
-  const headings = ['Key', holder, age, 'Token', waiters, ...(options.allowRevoke ? ['Action'] : [])];
+  const headings = [
+    'Key',
+    holder,
+    age,
+    'Token',
+    ...(waiters ? [waiters] : []),
+    ...(options.allowRevoke ? ['Action'] : []),
+  ];
   return table(
     options.name,
     headings,
@@ -33,8 +41,8 @@ function lockRows(lock: Lock, { name, allowRevoke, deadlockedKeys }: TableOption
   // `undefined` stands for the row that explains missing holders.
   const holders = lock.holders.length === 0 || lock.unknownHolders > 0 ? [...lock.holders, undefined] : lock.holders;
   const keyCell = h('th', { scope: 'rowgroup' }, keyText(lock.key), keyBadges(lock, deadlockedKeys.has(lock.key)));
-  const waitersCell = cell(wording.waiters, waiterList(lock, wording.waiter));
-  for (const shared of [keyCell, waitersCell]) shared.setAttribute('rowspan', String(holders.length));
+  const waitersCell = wording.waiters === undefined ? undefined : cell(wording.waiters, waiterList(lock));
+  for (const shared of [keyCell, waitersCell]) shared?.setAttribute('rowspan', String(holders.length));
   // The first row has a fixed ID, so that the key and the waiters keep their elements when the holder changes.
   const rows = holders.map((holder, index) =>
     h(
@@ -91,7 +99,7 @@ function age({ ageMs, since }: Holder): Child[] {
   return [h('div', { class: 'figure' }, formatDuration(ageMs)), note(`since ${formatTime(since)}`)];
 }
 
-function waiterList({ waiters, waiting, longestWaitMs }: Lock, noun: string): HTMLElement {
+function waiterList({ waiters, waiting, longestWaitMs }: Lock): HTMLElement {
   if (waiting === 0) return note('None');
   const items = waiters.map((waiter) =>
     h(
@@ -104,7 +112,7 @@ function waiterList({ waiters, waiting, longestWaitMs }: Lock, noun: string): HT
   const summary = h(
     'summary',
     {},
-    h('span', { class: 'figure' }, formatCount(waiting, noun)),
+    h('span', { class: 'figure' }, formatCount(waiting, 'waiter')),
     h('span', { class: 'note' }, `longest ${formatDuration(longestWaitMs)}`),
   );
   return h('details', {}, summary, h('ul', {}, ...items));

@@ -67,11 +67,7 @@ export const INCIDENT_STATE: DashboardState = {
       createHolder(1, 'QuotesService.quote', 4, { mode: 'shared', permits: 5 }),
       createHolder(3, 'QuotesService.quote', 3, { mode: 'shared', permits: 5 }),
     ]),
-    createLock(
-      'shop:outbox',
-      [createHolder(3, 'OutboxRelay.run', 19_020, { role: 'leader' })],
-      [createWaiter(1, 'OutboxRelay.run', 1, 19_000), createWaiter(2, 'OutboxRelay.run', 1, 18_000)],
-    ),
+    createLock('shop:outbox', [createHolder(3, 'OutboxRelay.run', 19_020, { role: 'leader' })]),
   ],
   chains: [
     {
