@@ -3,6 +3,7 @@ import type { Settings } from '../contract/options.js';
 import { getHeldKeys } from '../diagnostics/lock-order.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { Clock, ClockTimer } from '../util/clock.js';
+import { warn } from '../util/warn.js';
 import { describeCaller, formatDuration } from './describe-lock.js';
 import { explainTimeout } from './describe-timeout.js';
 import type { Inspector, Snapshot } from './inspector.js';
@@ -80,8 +81,7 @@ export class IncidentLog {
 
   logReportingFailure(consequence: string, error: unknown): void {
     if (!this.#admit('reporting failures', consequence)) return;
-    const cause = escapeInvisible(error instanceof Error ? error.message : String(error));
-    this.#warn(`${consequence} Locking is not affected. ${cause}`);
+    this.#warn(`${consequence} Locking is not affected. ${describeError(error)}`);
   }
 
   /** Ends the current window, and logs how many lines were omitted in it. */
@@ -121,8 +121,16 @@ export class IncidentLog {
     return snapshot.reading;
   }
 
-  /** The logger runs later, because it is the user's code: if it throws, it must not interrupt a state change. */
+  /** The logger is the user's code, so it runs later, and its failure neither interrupts locking nor ends the process. */
   #warn(message: string): void {
-    queueMicrotask(() => this.logger.warn(message));
+    Promise.resolve()
+      .then(() => this.logger.warn(message))
+      .catch((error: unknown) => {
+        warn('LOGGER', `The logger failed to write the following warning. ${describeError(error)}`, message);
+      });
   }
+}
+
+function describeError(error: unknown): string {
+  return escapeInvisible(error instanceof Error ? error.message : String(error));
 }

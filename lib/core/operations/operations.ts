@@ -60,7 +60,11 @@ export class Operations implements IncidentListener<HeldLease> {
   ) {
     const slots = new HeartbeatSlots(client);
     const local = new LocalActivity(lockerId, instance, clock, getQueues);
-    const getProblem = (): string | undefined => (heartbeat ? this.#failure?.message : '`heartbeat` is false.');
+    const getProblem = (): string | undefined => {
+      if (!heartbeat) return '`heartbeat` is false.';
+      // A Locker with nothing to report does not retry, so its last failure may be long over.
+      return this.#failure && local.hasEntriesOlderThan(HEARTBEAT_INTERVAL_MS) ? this.#failure.message : undefined;
+    };
     this.#local = local;
     this.inspector = new Inspector(client, clock, slots, local, getProblem);
     this.revoker = new Revoker(client, clock, slots, local, this.inspector);

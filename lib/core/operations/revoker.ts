@@ -78,7 +78,9 @@ export class Revoker {
     reports: readonly Report<ReportedHolder>[],
   ): Promise<Outcome> {
     const stored = await this.#readHolds(key);
-    const known = new Set(matchHolds(reports, stored ?? []).values());
+    // A local handover may have passed a reported hold to a newer grant since the last heartbeat.
+    const current = reports.filter(({ entry }) => !isLaterTurn(token, entry));
+    const known = new Set(matchHolds(current, stored ?? []).values());
     const mayExist =
       stored?.some((hold) => !known.has(hold) && !isOlderThan(token, hold.token, this.client.backend.maxTurns)) ?? true;
     return mayExist ? { outcome: 'unknownHolder', freeInMs: undefined } : NOT_HELD;
@@ -140,6 +142,11 @@ function findHolder(heartbeat: StoredHeartbeat | undefined, id: string): Reporte
 
 function toRevokedOutcome(freeInMs: number | undefined): Outcome {
   return freeInMs === undefined ? NOT_HELD : { outcome: 'revoked', freeInMs: Math.max(0, Math.ceil(freeInMs)) };
+}
+
+/** Whether `token` follows the holder's token in the same block. */
+function isLaterTurn(token: string | undefined, { token: reported, block: [first, count] }: ReportedHolder): boolean {
+  return token !== undefined && BigInt(token) > BigInt(reported) && BigInt(token) < BigInt(first) + BigInt(count);
 }
 
 /** Whether `token` is too old to be in the same block as a token that the backend stores. */

@@ -16,7 +16,7 @@ export class ExclusiveKeyQueue extends KeyQueue implements HoldListener, LeaseIs
   #monitor: HoldMonitor | undefined;
   #lease: HeldLease | undefined;
 
-  endTurn(keepMs: number): Promise<ReleaseResult> {
+  endTurn(keepMs: number, lease: HeldLease): Promise<ReleaseResult> {
     this.#lease = undefined;
     const monitor = this.#monitor;
     if (!monitor) return RELEASED;
@@ -26,7 +26,7 @@ export class ExclusiveKeyQueue extends KeyQueue implements HoldListener, LeaseIs
       return RELEASED;
     }
     this.#monitor = undefined;
-    return this.releaseHold(monitor, Math.max(0, keepMs));
+    return this.releaseHold(monitor, Math.max(0, keepMs), lease);
   }
 
   onLost(reason: LostReason): void {

@@ -134,8 +134,10 @@ export abstract class KeyQueue implements AcquireLoopListener {
   /**
    * Releases a hold in the backend, and retries in the background on failure. Not `async`, because this is a hot path
    * and extra promises are slow.
+   *
+   * @param lease the last lease on the hold, if there was one
    */
-  protected releaseHold(monitor: HoldMonitor, keepMs: number): Promise<ReleaseResult> {
+  protected releaseHold(monitor: HoldMonitor, keepMs: number, lease?: HeldLease): Promise<ReleaseResult> {
     if (monitor.lostReason) return Promise.resolve({ released: false, reason: monitor.lostReason });
     this.#releasesInFlight++;
     monitor.markReleased();
@@ -147,6 +149,8 @@ export abstract class KeyQueue implements AcquireLoopListener {
     return new Promise((resolve, reject) => {
       client.releaseWithHandlers(this.storeKey, hold, request, {
         resolve: (wasHeld) => {
+          // Only the release has revealed this loss, so it has not been logged yet.
+          if (!wasHeld && lease && !lease.lostReason) this.context.incidents.onLost(lease, 'taken');
           this.#onReleaseSettled();
           resolve(wasHeld ? { released: true } : { released: false, reason: 'taken' });
         },

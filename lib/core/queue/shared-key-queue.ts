@@ -49,7 +49,7 @@ export class SharedKeyQueue extends KeyQueue {
       return RELEASED;
     }
     this.#removeHold(hold);
-    return this.releaseHold(monitor, Math.max(0, hold.keepUntil - now));
+    return this.releaseHold(monitor, Math.max(0, hold.keepUntil - now), lease);
   }
 
   onHoldLost(hold: SharedHold, reason: LostReason): void {

@@ -12,8 +12,11 @@ import { toAsciiJson } from '../record-text.js';
 import { getRecordTtlMs, type HeartbeatRecord } from './heartbeat-record.js';
 import type { HeartbeatSlots } from './heartbeat-slots.js';
 
-/** The slot is read at least this often, which keeps the estimate of the backend's clock accurate. */
+/** The slot and the number of slots are read at least this often, which also corrects the estimate of the backend's clock. */
 const READ_INTERVAL_MS = 60_000;
+/** The backend's time in a slower reply is too old to rely on, so the next read follows after a shorter interval. */
+const SLOW_READ_MS = 250;
+const SLOW_READ_INTERVAL_MS = 5_000;
 /** Commands can keep changing the slot. After this many conflicts, the next heartbeat tries again. */
 const MAX_CONFLICTS = 3;
 
@@ -30,6 +33,7 @@ export class HeartbeatWriter {
   #text: string | undefined;
   #isReporting = false;
   #lastRead = { mono: -Infinity, backendTime: 0 };
+  #nextReadAt = -Infinity;
 
   constructor(
     private readonly slots: HeartbeatSlots,
@@ -44,7 +48,11 @@ export class HeartbeatWriter {
 
   /** Writes one heartbeat. Calls must not overlap. */
   async beat(): Promise<void> {
-    if (this.clock.mono() - this.#lastRead.mono > READ_INTERVAL_MS) await this.#readSlot();
+    if (this.#slot !== undefined && this.clock.mono() >= this.#nextReadAt) {
+      await this.#readSlot();
+      // The backend may have lost the number of slots, for example through eviction. Readers would then skip this slot.
+      if (this.#text !== undefined) await this.#includeSlot(this.#slot);
+    }
     for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
       if (this.#slot === undefined || this.#text === undefined) {
         await this.#claimSlot();
@@ -63,8 +71,7 @@ export class HeartbeatWriter {
   /** Executes the commands in the slot, or notices that the slot has expired or belongs to another Locker. */
   async #readSlot(): Promise<void> {
     if (this.#slot === undefined) return;
-    const { heartbeat, now } = await this.slots.read(this.#slot);
-    this.#setBackendTime(now);
+    const { heartbeat } = await this.slots.read(this.#slot);
     const own = heartbeat?.record.locker === this.source.lockerId ? heartbeat : undefined;
     this.#text = own?.text;
     for (const { id, revoke } of own?.record.holders ?? []) if (revoke !== undefined) this.source.revoke(id, revoke);
@@ -75,7 +82,7 @@ export class HeartbeatWriter {
     await this.#readSlot();
     if (this.#text !== undefined) return;
     for (const slot of this.slots.candidates()) {
-      this.#setBackendTime(await this.slots.include(slot));
+      await this.#includeSlot(slot);
       this.#slot = slot;
       if (await this.#write(slot, undefined)) return;
     }
@@ -97,7 +104,12 @@ export class HeartbeatWriter {
     return true;
   }
 
-  #setBackendTime(backendTime: number): void {
-    this.#lastRead = { mono: this.clock.mono(), backendTime };
+  /** Makes sure that readers see `slot`, and updates the estimate of the backend's clock. */
+  async #includeSlot(slot: number): Promise<void> {
+    const sentAt = this.clock.mono();
+    const backendTime = await this.slots.include(slot);
+    const mono = this.clock.mono();
+    this.#lastRead = { mono, backendTime };
+    this.#nextReadAt = mono + (mono - sentAt > SLOW_READ_MS ? SLOW_READ_INTERVAL_MS : READ_INTERVAL_MS);
   }
 }

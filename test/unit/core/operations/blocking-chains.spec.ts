@@ -79,6 +79,18 @@ describe('blocking chains', () => {
     expect(await list()).toEqual(['cycle b@two pool@one']);
   });
 
+  test('a deadlock through once() is named', async () => {
+    const { locks } = fleet.start('one');
+    watch(
+      locks.using('a', async () => {
+        await pause(fleet.clock, 10);
+        await locks.once('b', () => undefined);
+      }),
+    );
+    holdThenWait('two', 'b', 'a');
+    expect(await list()).toEqual(['cycle a@one b@two']);
+  });
+
   test('one reader that waits for a writer deadlocks it, even if other readers are running', async () => {
     fleet.start('running').hold('a', { mode: 'shared' });
     holdThenWait('reader', 'a', 'b', { first: { mode: 'shared' } });

@@ -1,3 +1,4 @@
+import { jest } from '@jest/globals';
 import { LockTimeoutError } from '../../../../lib/core/index.js';
 import { blackhole } from '../support/faulty-backend.js';
 import { watch } from '../support/fixture.js';
@@ -67,6 +68,40 @@ describe('the incident log', () => {
     call.finish();
     await fleet.clock.advance(0);
     expect(holder.logs).toEqual([expect.stringContaining('was lost after 100 ms (reason: taken)')]);
+  });
+
+  test.each(['exclusive', 'shared'] as const)(
+    'a loss that only the release of a manual %s lease reveals is logged',
+    async (mode) => {
+      const lease = await holder.locks.acquire('a', { mode });
+      await fleet.real.abandon('a', holder.backend.calls[0]!.owner!);
+      await lease[Symbol.asyncDispose]();
+      await fleet.clock.advance(60_000);
+      expect(holder.logs).toEqual([expect.stringContaining('(reason: taken)')]);
+    },
+  );
+
+  test.each([
+    [
+      'throws',
+      () => {
+        throw new Error('The log stream is closed.');
+      },
+    ],
+    ['rejects', () => Promise.reject(new Error('The log stream is closed.'))],
+  ])('a logger that %s does not crash the process', async (_, fail: () => unknown) => {
+    const emitWarning = jest.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    const call = fleet.start('web-3', { logger: { warn: fail } }).hold('a', { warnAfter: '1s' });
+    await fleet.clock.advance(2_000);
+    const warnings = [...emitWarning.mock.calls];
+    emitWarning.mockRestore();
+    expect(warnings).toEqual([
+      [
+        expect.stringContaining('The log stream is closed.'),
+        expect.objectContaining({ code: 'NESTJS_LOCKED_LOGGER', detail: expect.stringContaining('has been held') }),
+      ],
+    ]);
+    expect(call.lease?.state).toBe('held');
   });
 
   test('a long hold is logged once, after the threshold of the call or of the module; a leader is exempt', async () => {

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { LockBackendError, type LockBackend, Locker, LockOptionsError } from '../../../../lib/core/index.js';
 import { getSlotKey, SLOT_COUNT_KEY } from '../../../../lib/core/operations/record-keys.js';
-import { appliedButFails, fails } from '../support/faulty-backend.js';
+import { appliedButFails, delayReply, fails } from '../support/faulty-backend.js';
 import { watch } from '../support/fixture.js';
 import { Fleet, type Process, VISIBLE_MS } from './fleet.js';
 
@@ -182,6 +182,30 @@ describe('list() and inspect()', () => {
     expect(await listKeys()).toEqual([]);
     await fleet.clock.advance(1_000);
     expect(await listKeys()).toEqual(['a']);
+  });
+
+  test('a process becomes visible again after the backend has lost only the number of slots', async () => {
+    holder.hold('a');
+    await fleet.clock.advance(VISIBLE_MS);
+    await fleet.real.marks.replace(SLOT_COUNT_KEY, (await fleet.real.marks.read(SLOT_COUNT_KEY)).text, 'gone', 0);
+    await fleet.clock.advance(61_000);
+    expect(await listKeys()).toEqual(['a']);
+  });
+
+  test("one slow reply does not make a process's later heartbeats look old", async () => {
+    holder.backend.next.readMark = [delayReply(1_900)];
+    holder.hold('a');
+    await fleet.clock.advance(10_000);
+    expect((await operator.locks.inspect('a')).holders).toMatchObject([{ heartbeatAgeMs: 0, ageMs: 10_000 }]);
+  });
+
+  test('do not blame an old heartbeat failure when the process has nothing to report', async () => {
+    holder.backend.next.readMark = [fails(new Error('reset'))];
+    const { finish } = holder.hold('a');
+    await fleet.clock.advance(1_500);
+    finish();
+    await fleet.clock.advance(600_000);
+    expect(gapCodes(await holder.locks.list())).toEqual([]);
   });
 
   test('a claim whose reply was lost does not leave a second slot behind', async () => {

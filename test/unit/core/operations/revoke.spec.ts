@@ -107,6 +107,18 @@ describe('revoke()', () => {
     expect(next.lease?.state).toBe('held');
   });
 
+  test('does not report a grant as ended while the heartbeat still names the previous turn of its hold', async () => {
+    const options = { handOver: { time: '5s' } } as const;
+    const first = holder.hold('a', options);
+    const second = holder.hold('a', options);
+    await fleet.clock.advance(VISIBLE_MS);
+    first.finish();
+    await fleet.clock.advance(0);
+    expect(holder.backend.count('acquire')).toBe(1);
+    const result = await operator.locks.revoke('a', { token: second.lease!.token, reason: 'stuck' });
+    expect(result.outcome).toBe('unknownHolder');
+  });
+
   test('a dead holder keeps the key until its lease ends', async () => {
     holder.hold('a');
     await fleet.clock.advance(VISIBLE_MS);
