@@ -73,7 +73,7 @@ export class Acquirer {
     if (findJoinableLease(this.locker, storeKey)) throw createSelfDeadlockError(this.#errorContext(storeKey));
     this.#checkOrder(key, settings);
     this.assertOpen(storeKey);
-    return await this.queues.getOrCreate(storeKey).enqueue(key, settings, false);
+    return await this.queues.getOrCreate(storeKey).enqueue(key, { ...settings, held: getLeaseScope() }, false);
   }
 
   /** Like {@link acquire}, without the lock-order check. */

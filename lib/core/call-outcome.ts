@@ -41,8 +41,6 @@ function releaseOne(lease: InternalLease, { awaitRelease }: Settings): Promise<I
   const outcome = releasing.then(
     ({ released }) => {
       if (released) return undefined;
-      // Only the release has revealed this loss, so it has not been logged yet.
-      if (lease.lostReason === undefined) lease.context.incidents.onLost(lease, 'taken');
       if (isAwaited) return lease;
       if (lease.lostReason === undefined) lease.reportError(createLateLossError(lease));
       return undefined;

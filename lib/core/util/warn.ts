@@ -1,4 +1,15 @@
-type Topic = 'CACHE' | 'JOB' | 'KEY' | 'LEADER' | 'METRICS' | 'REDIS' | 'SQL' | 'STORE' | 'URL' | 'ZOOKEEPER';
+type Topic =
+  | 'CACHE'
+  | 'JOB'
+  | 'KEY'
+  | 'LEADER'
+  | 'LOGGER'
+  | 'METRICS'
+  | 'REDIS'
+  | 'SQL'
+  | 'STORE'
+  | 'URL'
+  | 'ZOOKEEPER';
 
 /** Emits a process warning of type `LockWarning`. Applications filter on its code, `NESTJS_LOCKED_<topic>`. */
 export function warn(topic: Topic, message: string, detail?: string): void {
