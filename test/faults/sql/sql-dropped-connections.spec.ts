@@ -8,6 +8,21 @@ import { pollUntil } from '../../support/timing/poll-until.js';
 
 const POOL_SIZE = 5;
 
+/** Delays each insert into the lock table by more than half of the default operation timeout, like a slow disk. */
+const SLOW_INSERTS = {
+  postgres: {
+    create: [
+      'CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(1.1); RETURN NEW; END $$',
+      'CREATE TRIGGER slow BEFORE INSERT ON nestjs_locked FOR EACH ROW EXECUTE FUNCTION slow()',
+    ],
+    drop: 'DROP FUNCTION slow CASCADE',
+  },
+  mariadb: {
+    create: ['CREATE TRIGGER slow AFTER INSERT ON nestjs_locked FOR EACH ROW SET @slept = SLEEP(1.1)'],
+    drop: 'DROP TRIGGER slow',
+  },
+};
+
 /** The proxy imitates a NAT that has forgotten its connections: it discards their traffic, but accepts new ones. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: connections that are dropped silently', (engine) => {
   let fixture: SqlFixture;
@@ -77,6 +92,18 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: connections that are dropped
     proxy.cut();
     await lease.release();
   }, 30_000);
+
+  it('lets a slow statement finish on an idle connection, and sends it only once', async () => {
+    const { proxy, locker } = await openFullPool();
+    jest.spyOn(systemClock, 'mono').mockImplementation(() => performance.now() + 600_000);
+    for (const statement of SLOW_INSERTS[engine].create) await fixture.sql(statement);
+    try {
+      expect(await locker.using('slow', { wait: 0 }, () => 'acquired')).toBe('acquired');
+      expect(proxy.closedCount).toBe(0);
+    } finally {
+      await fixture.sql(SLOW_INSERTS[engine].drop);
+    }
+  });
 
   it('keeps its connections while the server replies', async () => {
     const { proxy, locker } = await openFullPool();

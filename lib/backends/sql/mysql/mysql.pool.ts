@@ -21,6 +21,7 @@ interface DriverConnection {
     values: readonly unknown[],
     callback: (error: Error | null, result: unknown) => void,
   ): unknown;
+  ping(callback: (error?: Error | null) => void): unknown;
   on(event: 'error', listener: () => void): unknown;
   release(): void;
   /** Removes the connection from the pool. The socket stays open until the server closes its side. */
@@ -55,17 +56,12 @@ export class MysqlPool {
     return new Promise((resolve, reject) => {
       let connection: DriverConnection | undefined;
       let isTimedOut = false;
-      let { timeoutMs } = this.#monitor;
-      const onTimeout = (): void => {
+      const { timeoutMs } = this.#monitor;
+      const timer = systemClock.setTimer(() => {
         isTimedOut = true;
         if (connection) this.#destroy(connection);
-        reject(
-          Object.assign(new Error(`The statement timed out after ${String(timeoutMs)} ms.`), {
-            code: 'PROTOCOL_SEQUENCE_TIMEOUT',
-          }),
-        );
-      };
-      let timer = systemClock.setTimer(onTimeout, timeoutMs);
+        reject(createTimeoutError('statement', timeoutMs));
+      }, timeoutMs);
       this.#getConnection((connectError, acquired) => {
         if (connectError) {
           timer.cancel();
@@ -78,13 +74,7 @@ export class MysqlPool {
         }
         connection = acquired;
         this.#track(acquired);
-        const sent = systemClock.mono();
-        const statementTimeoutMs = this.#monitor.begin(acquired, sent);
-        if (statementTimeoutMs < timeoutMs) {
-          timeoutMs = statementTimeoutMs;
-          timer.cancel();
-          timer = systemClock.setTimer(onTimeout, timeoutMs);
-        }
+        const sent = this.#monitor.recordSend(acquired);
         // mysql2 is faster without options, and only a statement that returns rows needs them.
         acquired.execute(RETURNS_ROWS.test(sql) ? { sql, rowsAsArray: true } : sql, values, (error, result) => {
           if (isTimedOut) return;
@@ -118,16 +108,34 @@ export class MysqlPool {
     destroySockets();
   }
 
-  /** Gets a connection from the pool, and replaces suspect ones on the way. */
+  /** Gets a connection from the pool. It replaces suspect connections on the way, and pings an idle one. */
   #getConnection(callback: Parameters<Mysql2Pool['getConnection']>[0]): void {
     this.pool.getConnection((error, connection) => {
-      if (error || !this.#monitor.isSuspect(connection)) {
-        callback(error, connection);
-        return;
-      }
-      this.#destroy(connection);
-      this.#getConnection(callback);
+      if (error) callback(error, connection);
+      else if (this.#monitor.isSuspect(connection)) {
+        this.#destroy(connection);
+        this.#getConnection(callback);
+      } else if (this.#monitor.needsPing(connection))
+        this.#ping(connection, (failure) => callback(failure, connection));
+      else callback(null, connection);
     });
+  }
+
+  /** Destroys the connection if the ping fails. */
+  #ping(connection: DriverConnection, callback: (error: Error | null) => void): void {
+    const { pingTimeoutMs } = this.#monitor;
+    let isSettled = false;
+    const settle = (error?: Error | null): void => {
+      if (isSettled) return;
+      isSettled = true;
+      timer.cancel();
+      if (error) this.#destroy(connection);
+      else this.#monitor.recordReply(connection);
+      callback(error ?? null);
+    };
+    const timer = systemClock.setTimer(() => settle(createTimeoutError('ping', pingTimeoutMs)), pingTimeoutMs);
+    this.#monitor.recordSend(connection);
+    connection.ping(settle);
   }
 
   #release(connection: DriverConnection): void {
@@ -149,4 +157,10 @@ export class MysqlPool {
     connection.stream.destroy();
     this.#connections.delete(connection);
   }
+}
+
+/** Has the code of mysql2's own timeout, so that it is diagnosed as a connection failure. */
+function createTimeoutError(request: 'statement' | 'ping', timeoutMs: number): Error {
+  const error = new Error(`The ${request} timed out after ${String(timeoutMs)} ms.`);
+  return Object.assign(error, { code: 'PROTOCOL_SEQUENCE_TIMEOUT' });
 }

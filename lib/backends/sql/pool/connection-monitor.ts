@@ -11,7 +11,8 @@ const OVERDUE_MS = 1_000;
  *
  * - When a statement loses its connection or is overdue, every connection that has had no reply since that statement
  *   was sent is suspect. The pool replaces a suspect connection instead of using it.
- * - The first statement on an idle connection gets half of the timeout. The other half is left for the retry.
+ * - An idle connection must answer a ping within half of the timeout. The other half is left for the retry. The
+ *   statement itself keeps its whole timeout, because it may only be slow, and the server would still apply it.
  */
 export class ConnectionMonitor {
   readonly #lastReplyAt = new WeakMap<object, number>();
@@ -20,8 +21,12 @@ export class ConnectionMonitor {
   /** The time at which the latest statement that lost its connection was sent. */
   #failedSentAt = -Infinity;
 
+  readonly pingTimeoutMs: number;
+
   /** @param timeoutMs the driver's timeout for a statement */
-  constructor(readonly timeoutMs: number) {}
+  constructor(readonly timeoutMs: number) {
+    this.pingTimeoutMs = Math.round(timeoutMs / 2);
+  }
 
   /** A new connection is never suspect. */
   isSuspect(connection: object): boolean {
@@ -32,11 +37,16 @@ export class ConnectionMonitor {
     return false;
   }
 
-  /** Records that a statement is being sent, and returns its timeout in ms. */
-  begin(connection: object, sentAt: number): number {
+  /** A new connection needs no ping. */
+  needsPing(connection: object): boolean {
+    return systemClock.mono() - (this.#lastReplyAt.get(connection) ?? Infinity) > IDLE_MS;
+  }
+
+  /** Records that a statement or a ping is being sent, and returns the current time. */
+  recordSend(connection: object): number {
+    const sentAt = systemClock.mono();
     this.#sentAt.set(connection, sentAt);
-    const isIdle = sentAt - (this.#lastReplyAt.get(connection) ?? sentAt) > IDLE_MS;
-    return isIdle ? Math.round(this.timeoutMs / 2) : this.timeoutMs;
+    return sentAt;
   }
 
   /** Records that the server has replied, even if the reply was an error. */

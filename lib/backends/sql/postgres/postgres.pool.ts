@@ -1,5 +1,4 @@
 import { hash } from 'node:crypto';
-import { systemClock } from '../../../core/util/clock.js';
 import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
 import type { SentAt } from '../table/lock-table.js';
@@ -128,18 +127,19 @@ export class PostgresPool {
     this.#monitor = new ConnectionMonitor(timeoutMs);
   }
 
-  /** Like `query` of pg, but also returns the time at which it got a connection. Rows are returned as arrays. */
+  /** Like `query` of pg, but also returns the time at which it was sent. Rows are returned as arrays. */
   async query(query: Pick<PgQuery, 'name' | 'text' | 'values'>): Promise<TimedResult<readonly unknown[]>> {
     let client = await checkOutClient(this.driverPool);
     while (this.#monitor.isSuspect(client)) {
       discard(client);
       client = await checkOutClient(this.driverPool);
     }
-    const sent = systemClock.mono();
     // No connection option or query option can override `pg.defaults.binary`.
     client.binary = false;
     let failure: unknown;
     try {
+      if (this.#monitor.needsPing(client)) await this.#ping(client);
+      const sent = this.#monitor.recordSend(client);
       // Object spread is avoided here, because it is slow in Node 20.
       const { rows, rowCount } = await client.query({
         name: query.name,
@@ -147,7 +147,7 @@ export class PostgresPool {
         values: query.values,
         rowMode: 'array',
         types: TYPE_PARSERS,
-        query_timeout: this.#monitor.begin(client, sent),
+        query_timeout: this.timeoutMs,
       });
       return { rows, rowCount, sent };
     } catch (error) {
@@ -159,6 +159,12 @@ export class PostgresPool {
       client.off('error', ignoreError);
       client.release(failure);
     }
+  }
+
+  async #ping(client: PooledClient): Promise<void> {
+    this.#monitor.recordSend(client);
+    await client.query({ text: 'SELECT 1', query_timeout: this.#monitor.pingTimeoutMs });
+    this.#monitor.recordReply(client);
   }
 }
 
