@@ -119,6 +119,24 @@ describe.each([...SINGLE_LAYER, ...TWO_LAYERS])('%s', (_name, create) => {
     expect(fixture.backgroundErrors.map(String)).toEqual([expect.stringContaining('NOPERM')]);
   });
 
+  it('does not blame a write for the errors of another key', async () => {
+    await fixture.server.administer((admin) => admin.rpush('cache::cache:list', 'item'));
+    const shared = fixture.createKeyv();
+    const errors: unknown[] = [];
+    shared.on('error', (error) => errors.push(error));
+    const cache = await create(shared);
+    const locks = fixture.createLocker();
+    let loads = 0;
+    const load = () => {
+      // The error reply to this read arrives while refresh() writes its value.
+      void shared.get('list');
+      return ++loads;
+    };
+    for (let call = 0; call < 3; call++) await locks.refresh(cache, 'rates', { fresh: '1m' }, load);
+    expect(String(errors[0])).toContain('WRONGTYPE');
+    expect([loads, fixture.backgroundErrors]).toEqual([1, []]);
+  });
+
   it('caches null, and loads again after the key is deleted', async () => {
     const cache = await create(fixture.createKeyv());
     const locks = fixture.createLocker();

@@ -391,6 +391,22 @@ describe('locks.refresh', () => {
       expect(await cache.get('rates')).toBe('new');
     });
 
+    test('returns to background reloads after another process has replaced the value', async () => {
+      await seedAndStartReload(load);
+      fixture.backend.always.renew = blackhole;
+      fixture.clock[freeze](MINUTE);
+      await advance(LOAD_MS);
+      await advance(MINUTE);
+      await refresh(lockers[1]!, () => 'from another process');
+      await fixture.settle();
+      expect(await refresh(fixture.locker)).toBe('from another process');
+
+      await advance(6 * MINUTE);
+      const next = watch(refresh(fixture.locker));
+      await fixture.settle();
+      expect(next.value).toBe('from another process');
+    });
+
     test('returns the stale value if the new load fails', async () => {
       await seedAndStartReload(never);
       fixture.clock[freeze](MINUTE);

@@ -4,6 +4,7 @@
  * so they are recognised by their public properties.
  */
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { RefreshCache } from './refresh.cache.js';
 
 /** A Keyv instance. Its `get` returns `undefined` for a miss. */
@@ -21,25 +22,31 @@ export function findStores(cache: unknown): KeyvStore[] {
   return ['get', 'set', 'on', 'hooks', 'stats'].every((name) => name in cache) ? [cache as KeyvStore] : [];
 }
 
-/** The latest error of each store. The wrapper object tells two occurrences of the same error apart. */
-const latestErrors = new WeakMap<KeyvStore, { readonly error?: unknown }>();
+interface WriteErrors {
+  first?: { readonly error: unknown };
+}
+
+/** The errors of the write that is running in the current asynchronous context. */
+const writeErrors = new AsyncLocalStorage<WriteErrors>();
+const watchedStores = new WeakSet<KeyvStore>();
 
 /**
- * Runs a write, and throws if one of the stores emits an error meanwhile. By default, that event is the only sign of a
- * failed write. The error may belong to a concurrent operation, which only costs one more load.
+ * Runs a write, and throws if it makes one of the stores emit an error. By default, that event is the only sign of a
+ * failed write. The event does not name a key, so its asynchronous context tells which operation has failed.
  */
 export async function throwOnStoreError<T>(stores: readonly KeyvStore[], write: () => T): Promise<Awaited<T>> {
-  const before = stores.map(getLatestError);
-  const result = await write();
-  const failure = stores.map(getLatestError).find((latest) => !before.includes(latest));
-  if (failure) throw failure.error;
+  for (const store of stores) {
+    if (!watchedStores.has(store)) store.on('error', recordWriteError);
+    watchedStores.add(store);
+  }
+  const errors: WriteErrors = {};
+  const result = await writeErrors.run(errors, write);
+  if (errors.first) throw errors.first.error;
   return result;
 }
 
-function getLatestError(store: KeyvStore): { readonly error?: unknown } | undefined {
-  if (!latestErrors.has(store)) {
-    latestErrors.set(store, {});
-    store.on('error', (error) => latestErrors.set(store, { error }));
-  }
-  return latestErrors.get(store);
+function recordWriteError(error: unknown): void {
+  const errors = writeErrors.getStore();
+  // Keeps only one error, because a connection that the write has opened stays in its context.
+  if (errors) errors.first ??= { error };
 }

@@ -91,7 +91,10 @@ export class Refresher {
     const entry = new CacheEntry(this.context, this.locker.id, state, key, request);
     const snapshot = await entry.read();
     if (isUsable(snapshot) && snapshot.metadata.by !== this.locker.id) this.#unsharedKeys.delete(lockKey);
-    if (snapshot.state === 'fresh') return snapshot.value;
+    if (snapshot.state === 'fresh') {
+      this.#interrupted.delete(lockKey);
+      return snapshot.value;
+    }
 
     const { running } = state;
     const isInterrupted = this.#interrupted.has(lockKey) || running.get(key)?.pauses.hasPaused() === true;
