@@ -105,6 +105,20 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: connections that are dropped
     }
   });
 
+  it('does not wait for the operation timeout if the purge at shutdown gets no reply', async () => {
+    const { proxy, locker } = await openFullPool({ operationTimeout: '1m' });
+    await locker.using('used', () => undefined);
+    await pollUntil('the lock is released', async () => (await fixture.row('used'))['owner'] === null);
+    proxy.freeze();
+    let isClosed = false;
+    void locker.close().then(() => (isClosed = true));
+    try {
+      await pollUntil('the locker is closed', () => Promise.resolve(isClosed), 5_000);
+    } finally {
+      proxy.cut();
+    }
+  }, 30_000);
+
   it('keeps its connections while the server replies', async () => {
     const { proxy, locker } = await openFullPool();
     jest.spyOn(systemClock, 'mono').mockImplementation(() => performance.now() + 600_000);

@@ -1,10 +1,8 @@
 import { systemClock } from '../../../core/util/clock.js';
 import type { SentAt } from '../table/lock-table.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
+import { CLOSE_TIMEOUT_MS } from '../pool/server.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
-
-/** How long `close` waits for a graceful disconnect before it destroys the sockets. */
-const CLOSE_TIMEOUT_MS = 500;
 
 /** Matches the statements that return rows: queries and MariaDB batches. */
 const RETURNS_ROWS = /^(SELECT|SET STATEMENT)/;

@@ -38,6 +38,9 @@ export function getDriverTimeoutMs(operationTimeoutMs = OPERATION_TIMEOUT_MS): n
  */
 export const KEEP_ALIVE_MS = 10_000;
 
+/** How long a pool waits for a graceful disconnect when it closes, before it destroys the sockets. */
+export const CLOSE_TIMEOUT_MS = 500;
+
 /** Runs one statement without parameters. */
 export type RunSql = (sql: string) => Promise<unknown>;
 

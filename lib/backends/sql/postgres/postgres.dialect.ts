@@ -72,14 +72,7 @@ export class PostgresDialect implements Dialect {
       onGiveUp: () => this.settings.onWarning(NO_NOTIFICATIONS_WARNING),
       notify: (payload) => scheduler.run('acquirer', () => prepared.run(sql.notify, { channel: table, payload })),
     });
-    return new PostgresTable(
-      pool.driverPool,
-      sql,
-      prepared,
-      scheduler,
-      wakeChannel,
-      this.#createMarkTable(pool, scheduler),
-    );
+    return new PostgresTable(pool, sql, prepared, scheduler, wakeChannel, this.#createMarkTable(pool, scheduler));
   }
 
   #createMarkTable(pool: PostgresPool, scheduler: ConnectionScheduler): MarkTable {

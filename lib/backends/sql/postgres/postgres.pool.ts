@@ -1,6 +1,8 @@
 import { hash } from 'node:crypto';
+import { sleep } from '../../../core/util/retry.js';
 import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
+import { CLOSE_TIMEOUT_MS } from '../pool/server.js';
 import type { SentAt } from '../table/lock-table.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
 
@@ -118,6 +120,7 @@ export class PreparedStatements {
 /** Wraps a pg pool. It runs statements with a timeout, and replaces connections that may have been dropped. */
 export class PostgresPool {
   readonly #monitor: ConnectionMonitor;
+  readonly #busyClients = new Set<PooledClient>();
 
   /** @param timeoutMs the timeout of a statement */
   constructor(
@@ -134,6 +137,7 @@ export class PostgresPool {
       discard(client);
       client = await checkOutClient(this.driverPool);
     }
+    this.#busyClients.add(client);
     // No connection option or query option can override `pg.defaults.binary`.
     client.binary = false;
     let failure: unknown;
@@ -156,9 +160,18 @@ export class PostgresPool {
     } finally {
       if (failure !== undefined && diagnosePostgres(failure).kind === 'connection') this.#monitor.recordFailure(client);
       else this.#monitor.recordReply(client);
+      this.#busyClients.delete(client);
       client.off('error', ignoreError);
       client.release(failure);
     }
+  }
+
+  /** Closes the connections gracefully, and destroys the sockets of statements that get no reply in time. */
+  async close(): Promise<void> {
+    const timeout = new AbortController();
+    await Promise.race([this.driverPool.end(), sleep(CLOSE_TIMEOUT_MS, { signal: timeout.signal })]);
+    timeout.abort();
+    for (const client of this.#busyClients) client.connection?.stream.destroy();
   }
 
   async #ping(client: PooledClient): Promise<void> {

@@ -24,7 +24,7 @@ import { parseRow, type SnapshotColumn, parseSnapshot, parseToken } from '../tab
 import type { Columns, Params, Statement } from '../table/statement.js';
 import { keyHash } from '../waiting/wake-registry.js';
 import { createPostgresBatch, type TimedRow } from './postgres.batch.js';
-import type { PgPool, PreparedStatements, TimedResult } from './postgres.pool.js';
+import type { PostgresPool, PreparedStatements, TimedResult } from './postgres.pool.js';
 import type { postgresStatements } from './postgres.statements.js';
 import type { WakeChannel } from './wake-channel.js';
 
@@ -43,7 +43,7 @@ export class PostgresTable implements LockTable {
   readonly #freeBatcher: Batcher<unknown>;
 
   constructor(
-    private readonly pool: PgPool,
+    private readonly pool: PostgresPool,
     private readonly sql: ReturnType<typeof postgresStatements>,
     private readonly prepared: PreparedStatements,
     private readonly scheduler: ConnectionScheduler,
@@ -172,7 +172,7 @@ export class PostgresTable implements LockTable {
 
   async close(): Promise<void> {
     this.wakeChannel.close();
-    await this.pool.end();
+    await this.pool.close();
   }
 
   /** Tries the fast path, in a batch or with `take`. Returns `undefined` synchronously if it sends no statement. */
