@@ -1,7 +1,8 @@
 import { hash } from 'node:crypto';
-import { systemClock } from '../../../core/util/clock.js';
+import { sleep } from '../../../core/util/retry.js';
 import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
+import { CLOSE_TIMEOUT_MS } from '../pool/server.js';
 import type { SentAt } from '../table/lock-table.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
 
@@ -119,6 +120,7 @@ export class PreparedStatements {
 /** Wraps a pg pool. It runs statements with a timeout, and replaces connections that may have been dropped. */
 export class PostgresPool {
   readonly #monitor: ConnectionMonitor;
+  readonly #busyClients = new Set<PooledClient>();
 
   /** @param timeoutMs the timeout of a statement */
   constructor(
@@ -128,18 +130,20 @@ export class PostgresPool {
     this.#monitor = new ConnectionMonitor(timeoutMs);
   }
 
-  /** Like `query` of pg, but also returns the time at which it got a connection. Rows are returned as arrays. */
+  /** Like `query` of pg, but also returns the time at which it was sent. Rows are returned as arrays. */
   async query(query: Pick<PgQuery, 'name' | 'text' | 'values'>): Promise<TimedResult<readonly unknown[]>> {
     let client = await checkOutClient(this.driverPool);
     while (this.#monitor.isSuspect(client)) {
       discard(client);
       client = await checkOutClient(this.driverPool);
     }
-    const sent = systemClock.mono();
+    this.#busyClients.add(client);
     // No connection option or query option can override `pg.defaults.binary`.
     client.binary = false;
     let failure: unknown;
     try {
+      if (this.#monitor.needsPing(client)) await this.#ping(client);
+      const sent = this.#monitor.recordSend(client);
       // Object spread is avoided here, because it is slow in Node 20.
       const { rows, rowCount } = await client.query({
         name: query.name,
@@ -147,7 +151,7 @@ export class PostgresPool {
         values: query.values,
         rowMode: 'array',
         types: TYPE_PARSERS,
-        query_timeout: this.#monitor.begin(client, sent),
+        query_timeout: this.timeoutMs,
       });
       return { rows, rowCount, sent };
     } catch (error) {
@@ -156,9 +160,24 @@ export class PostgresPool {
     } finally {
       if (failure !== undefined && diagnosePostgres(failure).kind === 'connection') this.#monitor.recordFailure(client);
       else this.#monitor.recordReply(client);
+      this.#busyClients.delete(client);
       client.off('error', ignoreError);
       client.release(failure);
     }
+  }
+
+  /** Closes the connections gracefully, and destroys the sockets of statements that get no reply in time. */
+  async close(): Promise<void> {
+    const timeout = new AbortController();
+    await Promise.race([this.driverPool.end(), sleep(CLOSE_TIMEOUT_MS, { signal: timeout.signal })]);
+    timeout.abort();
+    for (const client of this.#busyClients) client.connection?.stream.destroy();
+  }
+
+  async #ping(client: PooledClient): Promise<void> {
+    this.#monitor.recordSend(client);
+    await client.query({ text: 'SELECT 1', query_timeout: this.#monitor.pingTimeoutMs });
+    this.#monitor.recordReply(client);
   }
 }
 
