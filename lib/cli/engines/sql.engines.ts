@@ -33,7 +33,7 @@ export const mysqlEngine: Engine = {
     const { MysqlPool } = await import('../../backends/sql/mysql/mysql.pool.js');
     const { createMysql2PoolOpener } = await import('../../backends/sql/mysql/mysql2.driver.js');
     const openPool = createMysql2PoolOpener(mysql2, await getDriverOptions(url));
-    const pool = new MysqlPool(await openPool({ connectTimeout: OPERATION_TIMEOUT_MS }));
+    const pool = new MysqlPool(await openPool({ connectTimeout: OPERATION_TIMEOUT_MS }), OPERATION_TIMEOUT_MS);
     try {
       const { result } = await pool.execute('SELECT @@innodb_flush_log_at_trx_commit', []);
       const [[flush]] = result as [[number | string]];

@@ -23,6 +23,7 @@ let server: RedisServer;
 let other: Locker;
 
 beforeAll(async () => {
+  await installPython();
   server = await startRedis();
   other = await lockers.open(server.url, { wait: '1m' });
 }, 120_000);
@@ -46,8 +47,6 @@ function isRunning(pid: string): boolean {
     return false;
   }
 }
-
-beforeAll(installPython, 120_000);
 
 describe('run', () => {
   it.concurrent('holds the key until the last process of the group has exited', async () => {

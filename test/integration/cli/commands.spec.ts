@@ -16,6 +16,7 @@ let shop: Locker;
 let observer: Locker;
 
 beforeAll(async () => {
+  await installPython();
   server = await startRedis();
   env = { LOCK_URL: server.url, LOCK_NAMESPACE: 'shop' };
   shop = await lockers.open(server.url, { namespace: 'shop' });
@@ -33,8 +34,6 @@ async function hold(key: string, method = 'Shop.work') {
   await Lockers.untilVisible(observer, key);
   return lease;
 }
-
-beforeAll(installPython, 120_000);
 
 describe('list and inspect', () => {
   it.concurrent('prints JSON with the full key, and filters by a key prefix', async () => {

@@ -106,9 +106,11 @@ describe(`${INJECTIONS.length} injection strings`, () => {
 it.each(['root', 'url'])('rejects invalid or traversing ZooKeeper paths in `%s`', (option) => {
   const url = 'zookeeper://127.0.0.1';
   const create = (path: string) => zookeeper(option === 'root' ? { url, root: path } : { url: `${url}${path}` });
-  // In a URL, an empty path and trailing slashes are valid, and text without a leading slash is part of the host.
+  // In a URL, an empty path, trailing slashes and trailing white space are valid, and text without a leading slash is part of the host.
   const invalidPaths =
-    option === 'root' ? PATHS : PATHS.filter((path) => !['a', '', '/a/', '//', '\\a'].includes(path));
+    option === 'root'
+      ? PATHS
+      : PATHS.filter((path) => !['a', '', '/a/', '//', '\\a', '/a\n', '/a\u2028'].includes(path));
   expect(invalidPaths.filter((path) => !isRejected(() => create(path)))).toEqual([]);
   expect(isRejected(() => create('/locks'))).toBe(false);
 });
