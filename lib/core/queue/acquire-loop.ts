@@ -81,6 +81,8 @@ export class AcquireLoop<Granted> {
   /** Called when a blocking backend has queued the request. The backend then sends nothing more until the grant. */
   onQueued(): void {
     this.waiters.recordReply(this.context.clock.mono());
+    // The backend works again. If this request fails too, the field is set again, so the loop still abandons it.
+    this.#failingSince = undefined;
     this.listener.onBusy();
   }
 

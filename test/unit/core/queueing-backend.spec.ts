@@ -1,5 +1,5 @@
 import { LockBackendError, Locker } from '../../../lib/core/index.js';
-import { delayRequest, blackhole, fails, replyLost } from './support/faulty-backend.js';
+import { appliedButFails, delayRequest, blackhole, fails, replyLost } from './support/faulty-backend.js';
 import { QueueingBackend } from './support/queueing-backend.js';
 import { NO_LEAKS, Fixture, watch } from './support/fixture.js';
 
@@ -128,6 +128,35 @@ describe('a backend with its own queue', () => {
       expect(waiting.state).toBe(outcome);
       await waiting.value?.release();
     }
+  });
+
+  test('starts a new retry period once the request is queued again', async () => {
+    const theirs = await fixture.createLocker().acquire('k');
+    const waiting = watch(locker.acquire('k', { wait: '1m' }));
+    await fixture.settle();
+    for (let i = 0; i < 2; i++) {
+      backend.next.acquire = [fails(new LockBackendError('no replica', { outcome: 'not-applied', transient: true }))];
+      await fixture.clock.advance(5_000);
+      expect(backend.next.acquire).toEqual([]);
+    }
+    await theirs.release();
+    await fixture.settle();
+    expect(waiting.value?.state).toBe('held');
+  });
+
+  test('abandons a request that was queued and then failed, if its last waiter leaves before the retry', async () => {
+    const theirs = await fixture.createLocker().acquire('k');
+    const controller = new AbortController();
+    watch(locker.acquire('k', { signal: controller.signal }));
+    await fixture.settle();
+    const error = new LockBackendError('connection lost', { outcome: 'unknown', transient: true });
+    backend.next.acquire = [appliedButFails(error)];
+    await theirs.release();
+    await fixture.settle();
+    expect(await fixture.real.inspect('k')).toHaveLength(1);
+    controller.abort();
+    await fixture.settle();
+    expect(await fixture.real.inspect('k')).toEqual([]);
   });
 
   test('R07, R10: an unanswered cancellation blocks other callers only until the request timeout', async () => {
