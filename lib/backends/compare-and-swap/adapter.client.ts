@@ -1,15 +1,21 @@
 import { LockBackendError, LockShutdownError } from '../../core/contract/errors.js';
+import { type ClockTimer, systemClock } from '../../core/util/clock.js';
+import { TimerQueue } from '../../core/util/timer-queue.js';
 import type { CompareAndSwapAdapter, ReadResult, StoredRecord, SwapRequest, SwapResult } from './adapter.js';
+import type { CompareAndSwapSettings } from './compare-and-swap.options.js';
 
 /** The range of plausible server times: the years 2001 to 2255. A clock in seconds or µs is outside it. */
 const MIN_TIME_MS = 1e12;
 const MAX_TIME_MS = 9e12;
 
 /**
- * Calls an adapter from its `prepare` to its `close`, and validates its replies. A reply with a wrong unit or type
- * could otherwise end a lease early.
+ * Calls an adapter from its `prepare` to its `close`, times out each request, and validates the replies. A reply with a
+ * wrong unit or type could otherwise end a lease early.
  */
 export class AdapterClient {
+  /** How long the latest request with a reply took, in ms. */
+  roundTripMs = 0;
+  readonly #timers = new TimerQueue(systemClock);
   #prepared: Promise<void> | undefined;
   #isReady = false;
   #isClosed = false;
@@ -17,6 +23,7 @@ export class AdapterClient {
   /** @param previousClose settles when the previous client of this adapter has closed it */
   constructor(
     private readonly adapter: CompareAndSwapAdapter,
+    private readonly settings: CompareAndSwapSettings,
     private readonly previousClose: Promise<unknown> | undefined,
   ) {}
 
@@ -24,17 +31,21 @@ export class AdapterClient {
     return this.adapter.name;
   }
 
+  get timeoutMs(): number {
+    return this.settings.operationTimeoutMs;
+  }
+
   async read(id: string): Promise<ReadResult> {
-    if (!this.#isReady) await this.prepare();
-    const result = await this.adapter.read(id);
+    if (!this.#isReady) await this.waitUntilReady();
+    const result = await this.#request('read', () => this.adapter.read(id));
     this.#checkTime('now', (result as ReadResult | undefined)?.now);
     if (result.record !== undefined) this.#checkRecord(result.record);
     return result;
   }
 
   async swap(request: SwapRequest): Promise<SwapResult> {
-    if (!this.#isReady) await this.prepare();
-    const result = (await this.adapter.swap(request)) as SwapResult | undefined;
+    if (!this.#isReady) await this.waitUntilReady();
+    const result = (await this.#request('swap', () => this.adapter.swap(request))) as SwapResult | undefined;
     if (result?.outcome === 'applied') {
       if (result.writtenAt !== undefined) this.#checkTime('writtenAt', result.writtenAt);
     } else if (result?.outcome === 'conflict') {
@@ -56,10 +67,36 @@ export class AdapterClient {
     this.#isReady = true;
   }
 
+  /** Like {@link prepare}, but with the timeout of a request. The adapter's `prepare` continues after a timeout. */
+  async waitUntilReady(): Promise<void> {
+    if (!this.#isReady) await this.#request('prepare', () => this.prepare());
+  }
+
   /** Refuses all further calls. */
   close(): void {
     this.#isClosed = true;
     this.#isReady = false;
+    this.#timers.close();
+  }
+
+  async #request<T>(method: string, send: () => Promise<T>): Promise<T> {
+    const { timeoutMs } = this;
+    const sentAt = systemClock.mono();
+    let timer: ClockTimer | undefined;
+    try {
+      const reply = await new Promise<T>((resolve, reject) => {
+        const fail = (): void => {
+          const message = `The lock backend did not respond to a ${method} request within ${String(timeoutMs)} ms. Check that the backend is reachable. If it is only slow, increase \`operationTimeout\`.`;
+          reject(new LockBackendError(message, { backend: this.name, outcome: 'unknown', transient: true }));
+        };
+        timer = this.#timers.at(sentAt + timeoutMs, fail, { afterIo: true });
+        Promise.resolve(send()).then(resolve, reject);
+      });
+      this.roundTripMs = systemClock.mono() - sentAt;
+      return reply;
+    } finally {
+      timer?.cancel();
+    }
   }
 
   async #prepareAdapter(): Promise<void> {

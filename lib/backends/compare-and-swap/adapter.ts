@@ -9,8 +9,8 @@
  * - **A server clock**, which stamps each write and is returned with each read. Never substitute the client's clock.
  *
  * Report a failure by throwing a `LockBackendError`. Set `transient` if a retry is likely to succeed, and `unprepared`
- * if a table is missing. Any other error is reported as a permanent failure with an unknown outcome. The core times
- * out each operation, but the adapter's promises must still settle eventually, so set the driver's own timeouts.
+ * if a table is missing. Any other error is reported as a permanent failure with an unknown outcome. The backend
+ * waits up to `operationTimeout` for each call, but cannot cancel it, so set the driver's own timeouts too.
  */
 export interface CompareAndSwapAdapter {
   /** A short name for errors and telemetry, such as `mongodb`. It must not contain credentials. */
@@ -26,8 +26,13 @@ export interface CompareAndSwapAdapter {
    */
   readonly ownsConnections?: boolean | undefined;
   /**
+   * Receives the `operationTimeout` option, in ms, when a Locker with that option is created. Without the option, this
+   * method is not called, and the timeout is 2 s. Implement it if the adapter or its driver has timeouts of its own.
+   */
+  setOperationTimeout?(timeoutMs: number): void;
+  /**
    * Connects, and runs the startup checks, such as whether the table exists. The backend awaits it before any other
-   * call except `close`. It runs once, and again after it has failed or after `close`.
+   * request, but may call `close` while it is running. It runs once, and again after it has failed or after `close`.
    */
   prepare?(): Promise<void>;
   /**

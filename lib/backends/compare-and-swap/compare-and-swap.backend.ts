@@ -43,6 +43,8 @@ class CompareAndSwapBackend implements LockBackend {
   readonly name: string;
   readonly waits = true;
   readonly shares = true;
+  /** One operation can take several requests, so the timeout applies to each request. */
+  readonly hasTimeouts = true;
   readonly maxTurns = MAX_TURNS;
   readonly ownsConnections: boolean;
   readonly marks: CompareAndSwapMarks;
@@ -59,6 +61,11 @@ class CompareAndSwapBackend implements LockBackend {
     this.name = adapter.name;
     this.ownsConnections = adapter.ownsConnections === true;
     this.marks = new CompareAndSwapMarks(this.#getSession, settings.maxTextLength);
+  }
+
+  setOperationTimeout(timeoutMs: number): void {
+    this.#settings.operationTimeoutMs = timeoutMs;
+    this.#adapter.setOperationTimeout?.(timeoutMs);
   }
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {

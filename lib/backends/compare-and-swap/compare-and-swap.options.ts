@@ -1,3 +1,4 @@
+import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { assertKnownOptions } from '../../core/contract/known-options.js';
@@ -19,6 +20,8 @@ export interface CompareAndSwapSettings {
   readonly idleTtlMs: number;
   readonly maxPollMs: number;
   readonly maxTextLength: number;
+  /** The timeout of one request to the adapter. A Locker with the `operationTimeout` option replaces it. */
+  operationTimeoutMs: number;
 }
 
 const MIN_TEXT_LENGTH = 2_000;
@@ -40,5 +43,6 @@ export function resolveSettings(
     idleTtlMs: idleTtl === Infinity ? Infinity : parseDuration('idleTtl', idleTtl, { min: 10 * 60_000 }),
     maxPollMs: parseDuration('maxPollInterval', maxPollInterval, { min: 2, max: 500 }),
     maxTextLength: Math.min(Math.floor(maxTextLength), MAX_TEXT_LENGTH),
+    operationTimeoutMs: OPERATION_TIMEOUT_MS,
   };
 }

@@ -56,12 +56,14 @@ export class LockState {
    * @param now the server's time, which may be an estimate. It is never used for the expiry of a lease
    * @param minToken the lower limit of a new fencing token: the server's time in µs
    * @param capacity the maximum number of holders, and of waiters
+   * @param minWaiterTtlMs the shortest life of a queue entry that leaves enough time to refresh it on this store
    */
   constructor(
     private readonly record: LockRecord,
     private readonly now: number,
     private readonly minToken: number,
     private readonly capacity: number,
+    private readonly minWaiterTtlMs: number,
   ) {}
 
   acquire(attempt: Attempt): Grant | Refusal {
@@ -149,7 +151,8 @@ export class LockState {
 
   /** If the queue is full, the owner waits outside it, and tries to join at each attempt. */
   #keepInQueue({ owner, mode, permits }: Attempt, existing: Waiter | undefined, position: number): void {
-    const ttlMs = Math.min(MIN_WAITER_TTL_MS + position * WAITER_TTL_PER_POSITION_MS, MAX_WAITER_TTL_MS);
+    const usualTtlMs = Math.min(MIN_WAITER_TTL_MS + position * WAITER_TTL_PER_POSITION_MS, MAX_WAITER_TTL_MS);
+    const ttlMs = Math.max(usualTtlMs, this.minWaiterTtlMs);
     if (existing) {
       if (existing.expiry.at - this.now < (ttlMs * 2) / 3) this.#expireAfterWrite(existing, ttlMs);
     } else if (position < this.capacity) {

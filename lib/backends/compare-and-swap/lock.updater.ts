@@ -10,7 +10,7 @@ import {
   type Waiter,
 } from './lock.record.js';
 import { LockState } from './lock.state.js';
-import type { Plan, RecordStore, Snapshot, Updated } from './record.store.js';
+import { type Plan, type RecordStore, ROUND_TRIPS_PER_UPDATE, type Snapshot, type Updated } from './record.store.js';
 
 /** An operation on a lock record. It may be run several times, and only the last result counts. */
 export type Operation<T> = (state: LockState) => T;
@@ -28,8 +28,16 @@ interface Backlog {
   stallTimer?: ClockTimer | undefined;
 }
 
-/** How long operations wait for the previous batch. A request that hangs must not hold up a renewal. */
-const MAX_STALL_MS = 250;
+/**
+ * How long operations wait for the previous batch: this many ms or round trips, whichever is longer. A request that hangs
+ * must not hold up a renewal. But on a slow store, batches that overlap would keep conflicting with each other.
+ */
+const MAX_STALL = { ms: 250, roundTrips: ROUND_TRIPS_PER_UPDATE };
+/**
+ * On a slow store, a queue entry lasts this many round trips, so that its refresh survives a few conflicts. The limit in
+ * timeouts applies if the measured round trip includes a pause of this process.
+ */
+const SLOW_WAITER_TTL = { roundTrips: 12, maxTimeouts: 4 };
 
 /**
  * Runs this process's operations on each key in batches, with one swap per batch. They then do not conflict with each
@@ -52,8 +60,9 @@ export class LockUpdater {
       const existing = this.#backlogs.get(key);
       if (existing) {
         existing.operations.push(operation);
-        if (existing.sentBatches > 0)
-          existing.stallTimer ??= systemClock.setTimer(() => void this.#sendBatch(key, existing), MAX_STALL_MS, true);
+        if (existing.sentBatches === 0) return;
+        const stallMs = Math.max(MAX_STALL.ms, MAX_STALL.roundTrips * this.store.roundTripMs);
+        existing.stallTimer ??= systemClock.setTimer(() => void this.#sendBatch(key, existing), stallMs, true);
       } else {
         const backlog: Backlog = { operations: [operation], sentBatches: 0 };
         this.#backlogs.set(key, backlog);
@@ -91,7 +100,11 @@ export class LockUpdater {
       record.holders = record.holders.filter(({ expiry }) => expiry.at > now);
       record.waiters = record.waiters.filter(({ expiry }) => expiry.at > now);
     }
-    const state = new LockState(record, now, Math.floor(earliestNow * 1000), this.#capacity);
+    const minWaiterTtlMs = Math.min(
+      SLOW_WAITER_TTL.roundTrips * this.store.roundTripMs,
+      SLOW_WAITER_TTL.maxTimeouts * this.settings.operationTimeoutMs,
+    );
+    const state = new LockState(record, now, Math.floor(earliestNow * 1000), this.#capacity, minWaiterTtlMs);
     const value = batch.map(({ run }) => run(state));
     if (!state.isChanged) return { value };
     const entries = getEntries(record);

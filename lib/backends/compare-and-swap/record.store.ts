@@ -3,6 +3,7 @@ import { LockBackendError } from '../../core/contract/errors.js';
 import { systemClock } from '../../core/util/clock.js';
 import { exponentialDelay, sleep } from '../../core/util/retry.js';
 import type { AdapterClient } from './adapter.client.js';
+import type { SwapRequest } from './adapter.js';
 import { type KnownRecord, RecordCache } from './record.cache.js';
 import { UnreadableRecordError } from './record.error.js';
 import { WriteThrottle } from './write.throttle.js';
@@ -45,6 +46,8 @@ interface LocalTime {
  * far a new fencing token can be behind the clock, so twice this time must be well below the minimum of `idleTtl`.
  */
 export const MAX_AGE_MS = 60_000;
+/** An update of a record that another process has changed takes a failed swap, a read and a second swap. */
+export const ROUND_TRIPS_PER_UPDATE = 3;
 /** A longer TTL is sent as "for ever", because stores limit their TTLs. */
 const MAX_TTL_MS = 365 * 24 * 60 * 60_000;
 const MAX_SWAPS = 40;
@@ -73,6 +76,11 @@ export class RecordStore {
     this.#throttle = new WriteThrottle(client);
   }
 
+  /** How long the latest request with a reply took, in ms. */
+  get roundTripMs(): number {
+    return this.client.roundTripMs;
+  }
+
   async update<T>(kind: 'lock' | 'mark', key: string, planner: Planner<T>): Promise<Updated<T>> {
     const id = `${kind}:${key}`;
     const context = { key, backend: this.client.name, outcome: 'unknown' } as const;
@@ -84,6 +92,8 @@ export class RecordStore {
     let conflicts = 0;
     let unknownOutcomes = 0;
     let cause: unknown;
+    /** The latest swap with an unknown outcome. It can still be applied while the record has the expected version. */
+    let unconfirmed: SwapRequest | undefined;
     try {
       for (;;) {
         if (!snapshot) {
@@ -92,11 +102,19 @@ export class RecordStore {
         }
         const plan = planner(snapshot);
         if (!plan?.write) {
-          if (plan && snapshot.isRead) return { value: plan.value, sentAt: started.mono };
-          snapshot = undefined;
-          continue;
+          if (!plan || !snapshot.isRead) {
+            snapshot = undefined;
+            continue;
+          }
+          if (!unconfirmed || unconfirmed.expectedVersion !== snapshot.record?.version)
+            return { value: plan.value, sentAt: started.mono };
+          // The plan has changed, for example because a mark has expired. The earlier swap could contradict its result.
+          const message = 'A write was not confirmed, and may still be applied. Check that the backend is healthy.';
+          throw new LockBackendError(message, { ...context, cause, transient: true });
         }
-        if (swaps === MAX_SWAPS || unknownOutcomes === MAX_UNKNOWN_OUTCOMES) {
+        // However slow the store is, the update gets one attempt after its first request for a pause.
+        const isOverdue = swaps > CONFLICTS_PER_PAUSE_REQUEST && systemClock.mono() - beganAt > this.client.timeoutMs;
+        if (isOverdue || swaps === MAX_SWAPS || unknownOutcomes === MAX_UNKNOWN_OUTCOMES) {
           const message = `The record could not be written in ${String(swaps)} attempts, of which ${String(unknownOutcomes)} had an unknown outcome. Check the health of the backend, or reduce the contention for this key.`;
           throw new LockBackendError(message, { ...context, cause, transient: true });
         }
@@ -105,13 +123,14 @@ export class RecordStore {
         const version = randomUUID();
         const updated = { value: plan.value, sentAt: systemClock.mono() };
         const estimatedWriteTime = this.#estimate(undefined)?.now ?? snapshot.now;
-        const result = await this.client.swap({
+        const request: SwapRequest = {
           id,
           expectedVersion: snapshot.record?.version,
           version,
           text,
           ttlMs: ttlMs > MAX_TTL_MS ? undefined : Math.ceil(ttlMs),
-        });
+        };
+        const result = await this.client.swap(request);
         if (getAgeMs(started) > MAX_AGE_MS) {
           // In the meantime, the record may have been created, used and cleaned up, with higher fencing tokens.
           const message = `A write took more than ${String(MAX_AGE_MS)} ms, so its result is not used. Check the backend, and whether this process was paused.`;
@@ -130,6 +149,7 @@ export class RecordStore {
         } else {
           unknownOutcomes++;
           cause = result.cause;
+          unconfirmed = request;
         }
         let current = result.outcome === 'conflict' ? result.current : undefined;
         if (current) this.#cache.set(id, current);
@@ -155,7 +175,7 @@ export class RecordStore {
 
   async #read(id: string): Promise<Snapshot> {
     // The time that `prepare` takes must not count as part of the clock reading.
-    await this.client.prepare();
+    await this.client.waitUntilReady();
     const sent = getLocalTime();
     const { record, now } = await this.client.read(id);
     this.#clockReading = { now, sent, receivedAt: systemClock.mono() };

@@ -1,20 +1,15 @@
 import type { AcquireRequest } from '../../core/contract/backend.js';
 import { type ClockTimer, systemClock } from '../../core/util/clock.js';
-import { exponentialDelay, sleep } from '../../core/util/retry.js';
+import { sleep } from '../../core/util/retry.js';
 import { AdapterClient } from './adapter.client.js';
 import type { CompareAndSwapAdapter } from './adapter.js';
 import type { CompareAndSwapSettings } from './compare-and-swap.options.js';
 import { digestOwner, MAX_TURNS } from './lock.record.js';
 import type { Attempt, Grant, Refusal } from './lock.state.js';
 import { LockUpdater, type Operation } from './lock.updater.js';
-import { type Planner, RecordStore, type Updated } from './record.store.js';
+import { type Planner, RecordStore, ROUND_TRIPS_PER_UPDATE, type Updated } from './record.store.js';
 import { WaitPacer, type Watch } from './wait.pacer.js';
 
-/** How long `close` waits for waiters to leave their queues. An entry that remains expires on its own. */
-const CLOSE_TIMEOUT_MS = 1_000;
-/** When a waiter first repeats an attempt that has no reply. Its queue entry has not expired by then. */
-const FIRST_REPEAT_MS = 1_000;
-const MAX_REPEAT_MS = 60_000;
 /** The unused result of an attempt whose copy was answered first. */
 const SUPERSEDED: Refusal = { busy: true, remainingMs: undefined, position: 0 };
 
@@ -33,7 +28,7 @@ export class Session {
     private readonly createWatch: (key: string) => Watch | undefined,
     previousClose: Promise<unknown> | undefined,
   ) {
-    this.client = new AdapterClient(adapter, previousClose);
+    this.client = new AdapterClient(adapter, settings, previousClose);
     this.#store = new RecordStore(this.client);
     this.#updater = new LockUpdater(this.#store, settings);
   }
@@ -100,14 +95,15 @@ export class Session {
       const done = new AbortController();
       this.#onNoWaiters = () => done.abort();
       for (const pacers of this.#pacers.values()) for (const pacer of pacers) pacer.stop();
-      await sleep(CLOSE_TIMEOUT_MS, { signal: done.signal, keepAlive: true });
+      // The core times out the whole `close`. An entry that remains in a queue expires on its own.
+      await sleep(this.client.timeoutMs / 2, { signal: done.signal, keepAlive: true });
     }
     this.client.close();
   }
 
   /**
-   * The core does not time out a request that waits, so one lost reply could stall the waiter for good. The attempt is
-   * therefore repeated at growing intervals, and the first result counts.
+   * Repeats an attempt that has no result after half of the timeout, and uses the first result. If the waiter waited
+   * for the timeout instead, one lost reply could let its queue entry expire.
    */
   async #attemptUntilAnswered(key: string, attempt: Attempt, pacer: WaitPacer): Promise<Updated<Grant | Refusal>> {
     let timer: ClockTimer | undefined;
@@ -116,13 +112,14 @@ export class Session {
     const operation: Operation<Grant | Refusal> = (state) => (isAnswered ? SUPERSEDED : state.acquire(attempt));
     try {
       return await new Promise((resolve, reject) => {
-        const send = (repeats: number): void => {
-          if (repeats > 0 && pacer.isStopped) return;
-          this.updateLock(key, operation).then(resolve, reject);
-          const delayMs = exponentialDelay(repeats, FIRST_REPEAT_MS, MAX_REPEAT_MS);
-          timer = systemClock.setTimer(() => send(repeats + 1), delayMs);
-        };
-        send(0);
+        const send = (): void => void this.updateLock(key, operation).then(resolve, reject);
+        send();
+        const delayMs = this.client.timeoutMs / 2;
+        timer = systemClock.setTimer(() => {
+          // On a slow store the attempt is probably still running, and a copy would only delay the first renewal.
+          const isSlow = ROUND_TRIPS_PER_UPDATE * this.client.roundTripMs > delayMs;
+          if (!pacer.isStopped && !isSlow) send();
+        }, delayMs);
       });
     } finally {
       isAnswered = true;

@@ -13,7 +13,10 @@ interface Activity {
 
 const MARKER_PATTERN = /^1:(\d{1,3})$/;
 const MARKER_LIFETIME_MS = 1_000;
-const MAX_PAUSE_MS = 200;
+/** The longest pause that a process requests: this many ms or round trips, whichever is longer. */
+const MAX_PAUSE = { ms: 200, roundTrips: 4 };
+/** The largest number that a marker can contain. */
+const MAX_MARKER_MS = 999;
 const WRITES_PER_CHECK = 16;
 /** A key that is written less often than this leaves others enough time, so its writes are not counted. */
 const ACTIVITY_TIMEOUT_MS = 1_000;
@@ -48,7 +51,7 @@ export class WriteThrottle {
     if (!record || record.version === activity.markerVersion || now - record.writtenAt > MARKER_LIFETIME_MS) return;
     activity.markerVersion = record.version;
     const pauseMs = Number(MARKER_PATTERN.exec(record.text)?.[1] ?? 0);
-    await sleep(Math.min(pauseMs, MAX_PAUSE_MS), { keepAlive: true });
+    await sleep(pauseMs, { keepAlive: true });
   }
 
   /** Asks the other writers of the key to pause. A conflict is ignored, because another process has then just asked. */
@@ -57,7 +60,8 @@ export class WriteThrottle {
     const { record } = await this.client.read(id);
     if (record && !MARKER_PATTERN.test(record.text)) return;
     const version = (this.#touch(key).markerVersion = randomUUID());
-    const text = `1:${String(Math.min(Math.ceil(pauseMs), MAX_PAUSE_MS))}`;
+    const maxPauseMs = Math.max(MAX_PAUSE.ms, MAX_PAUSE.roundTrips * this.client.roundTripMs);
+    const text = `1:${String(Math.ceil(Math.min(pauseMs, maxPauseMs, MAX_MARKER_MS)))}`;
     await this.client.swap({ id, expectedVersion: record?.version, version, text, ttlMs: MARKER_LIFETIME_MS });
   }
 

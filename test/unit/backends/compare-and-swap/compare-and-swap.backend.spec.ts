@@ -192,7 +192,8 @@ describe('lost, late and duplicated messages', () => {
     swap.mockImplementationOnce(async (request) => {
       await advance(1_000);
       await expectGrant(open());
-      await advance(2 * DAY_MS);
+      // The machine is suspended, so the request does not time out.
+      jest.setSystemTime(Date.now() + 2 * DAY_MS);
       store.removeExpired();
       return store.swap(request);
     });
@@ -259,7 +260,7 @@ describe('waiting', () => {
   it('skips a crashed waiter after 3 s', async () => {
     const hold = await expectGrant(open());
     const read = jest.fn((id: string) => Promise.resolve(store.read(id)));
-    void acquire(open({ read }), { mayWait: true, onQueued: () => read.mockReturnValue(NEVER) });
+    void Promise.allSettled([acquire(open({ read }), { mayWait: true, onQueued: () => read.mockReturnValue(NEVER) })]);
     await advance(0);
     await hold.release({ used: 1 });
     expect(await acquire(open())).toMatchObject({ busy: true });
@@ -352,6 +353,15 @@ describe('marks', () => {
       expect((await marks.read(key)).text).toHaveLength(maxLength);
     }
     expect(store.records.get('mark:1980')?.text.length).toBeLessThanOrEqual(2_000);
+  });
+
+  it('does not report `false` while a swap with an unknown outcome can still be applied', async () => {
+    const [backend, swap] = openWithFault();
+    const marks = marksOf(backend);
+    await marks.replace(KEY, undefined, 'a', 1_000);
+    swap.mockImplementationOnce(() => delay(1_500).then(() => ({ outcome: 'unknown' })));
+    await expect(settle(marks.replace(KEY, 'a', 'b'))).rejects.toMatchObject({ outcome: 'unknown', transient: true });
+    expect(store.swap(swap.mock.calls[1]?.[0] as SwapRequest).outcome).toBe('applied');
   });
 
   it('does not replace a mark that has expired only by its estimate of the server clock', async () => {

@@ -47,7 +47,7 @@ async function withBusyProcess<T>(wish: Wish, task: () => Promise<T>, limitMs: n
 }
 
 describe('while another process writes the record once per round trip', () => {
-  it.each([2, 20])('a process with a round trip of %i ms gets the key', async (roundTripMs) => {
+  it.each([2, 20, 300])('a process with a round trip of %i ms gets the key', async (roundTripMs) => {
     const takeTurn = async (): Promise<boolean> =>
       (await expectGrant(open(roundTripMs), { mayWait: true })).release({ used: 1 });
     expect(await withBusyProcess({ mode: 'exclusive' }, takeTurn, 100 + 30 * roundTripMs)).toBe(true);
