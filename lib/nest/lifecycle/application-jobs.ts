@@ -7,7 +7,7 @@ import { callWithAction, getMethodJob, type JobAction, missingScheduleError } fr
 import { getBoundLockService } from '../invocation/lock.binding.js';
 import type { JobRule } from '../invocation/lock.rule.js';
 import { mayCallSuper, type LockedMember, getLockedMethods } from '../decorators/lock.metadata.js';
-import { mergeDroppedTicks, onNewSchedule } from '../schedule/cron-job.js';
+import { isReadableCronJob, mergeDroppedTicks, onNewSchedule } from '../schedule/cron-job.js';
 import { getFullKey, getJobTable, type MethodJobEntry } from '../schedule/job-table.js';
 import { type DeclaredTimer, getDeclaredTimer, isValidInterval } from '../schedule/method.schedule.js';
 import { MountedTimers } from '../schedule/mounted-timers.js';
@@ -17,6 +17,7 @@ import { checkBackend } from './backend.check.js';
 
 /** A `once: 'tick'` method of one instance. */
 interface MethodJob {
+  readonly name: string;
   readonly instance: object;
   readonly property: string | symbol;
   readonly key: string;
@@ -63,7 +64,8 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
     if (this.#jobs.length === 0) return;
     const timers = new MountedTimers(this.discovery);
     for (const job of this.#jobs.splice(0)) {
-      if (job.timer.kind === 'cron') this.#followCronJob(job, timers);
+      if (timers.isUnreadable(job.timer)) this.#warnUnreadable(job);
+      else if (job.timer.kind === 'cron') this.#followCronJob(job, timers);
       else if (timers.hasInterval(job.timer)) this.#catchUp(job);
     }
   }
@@ -92,16 +94,18 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
     const entry = this.#addToTable(locker, getFullKey(locker, key, rule.options), {
       kind: 'method',
       name,
+      declaredKey: JSON.stringify([member.rule.backendName, rule.options.namespace, key]),
+      cronJobs: new Map(),
       runNow: (options) => call((job, body) => job.runNow(body, options)),
     });
     await checkBackend(locker, () => locker.jobStatus(name));
-    this.#jobs.push({ instance, property, key, rule, timer, locker, entry, call });
+    this.#jobs.push({ name, instance, property, key, rule, timer, locker, entry, call });
   }
 
   /**
    * @returns the entry for the key, which belongs to the first instance if several share the key
-   * @throws LockUsageError if two jobs share a key, because a tick that one job ran would also count as done for the
-   * other
+   * @throws LockUsageError if two jobs declare the same key, because a tick that one job ran would also count as done
+   * for the other
    */
   #addToTable(locker: Locker, fullKey: string, entry: MethodJobEntry): MethodJobEntry {
     const table = getJobTable(locker);
@@ -115,22 +119,40 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
       return other;
     }
     const otherName = other.kind === 'method' ? other.name : `${JSON.stringify(fullKey)} (created at run time)`;
-    throw new LockUsageError(`The jobs ${otherName} and ${entry.name} use the same key. Give each job its own key.`);
+    const problem = `The jobs ${otherName} and ${entry.name} use the same key`;
+    if (other.kind !== 'method' || other.declaredKey === entry.declaredKey)
+      throw new LockUsageError(`${problem}. Give each job its own key.`);
+    // Release 3d77914 does not detect this conflict, and the applications that start with it must still start.
+    this.#logger.warn(
+      `${problem}, ${JSON.stringify(fullKey)}, once the namespace is applied. A tick that one of them has run also counts as done for the other. Give each job its own key.`,
+    );
+    return other;
   }
 
   #followCronJob(job: MethodJob, timers: MountedTimers): void {
     const { instance, property, key, rule, timer, locker, entry } = job;
     let hasStarted = false;
     timers.watchCronJob(instance, property, timer, (cronJob) => {
-      entry.cronJob = cronJob;
+      if (!isReadableCronJob(cronJob)) {
+        entry.cronJobs.delete(timer.options);
+        this.#warnUnreadable(job);
+        return;
+      }
+      entry.cronJobs.set(timer.options, cronJob);
       mergeDroppedTicks(cronJob);
       onNewSchedule(cronJob, () => {
-        entry.cronJob = cronJob;
+        entry.cronJobs.set(timer.options, cronJob);
         if (hasStarted) this.#logFailure(getMethodJob(locker, key, rule, timer).syncSchedule());
         else this.#catchUp(job);
         hasStarted = true;
       });
     });
+  }
+
+  #warnUnreadable({ name }: MethodJob): void {
+    this.#logger.warn(
+      `Cannot read the timer of the job ${name}, probably because the installed version of @nestjs/schedule or cron is not supported. The job runs on the schedule in its decorator, but it does not catch up at startup and does not follow setTime(). Update nestjs-locked, or use version 3 or 4 of cron.`,
+    );
   }
 
   #catchUp({ rule, call }: MethodJob): void {

@@ -2,7 +2,7 @@
 
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { Schedule } from '../../core/recipes/once/schedule.js';
-import { type CronFieldName, createCronFields, MINUTE_MS } from './cron.fields.js';
+import { CRON_FIELD_NAMES, type CronFieldName, createCronFields, MINUTE_MS } from './cron.fields.js';
 import { createFieldSchedule, createOneTimeSchedule } from './cron.schedule.js';
 
 /** A `CronJob` of the `cron` package, version 3 or 4. */
@@ -36,6 +36,21 @@ interface CronJob extends CronJobLike {
 }
 
 const schedules = new WeakMap<CronTime, Schedule>();
+
+/**
+ * Whether the private fields have the form that we expect. With another form, we would compute wrong ticks, or none at
+ * all.
+ */
+export function isReadableCronJob(cronJob: CronJobLike): boolean {
+  const { cronTime, isActive, running } = Object(cronJob) as Partial<CronJob>;
+  if (typeof (isActive ?? running) !== 'boolean' || !cronTime) return false;
+  if (typeof cronTime.source !== 'string') return Number.isFinite(Number(cronTime.source));
+  const hasValues = (name: CronFieldName): boolean => {
+    const flags = Object.values(Object(cronTime[name]) as object);
+    return flags.length > 0 && flags.every((flag) => flag === true);
+  };
+  return CRON_FIELD_NAMES.every(hasValues);
+}
 
 /** Returns the current schedule of a `CronJob`, with the fields and the time zone that its timer uses. */
 export function getCronJobSchedule(cronJob: CronJobLike): Schedule {
@@ -104,7 +119,7 @@ interface CronCallbacks {
 /** @throws LockUsageError if the value is not a `CronJob` */
 export function getCallbacks(cronJob: CronJobLike): CronCallbacks {
   const { _callbacks, context, onComplete, errorHandler } = Object(cronJob) as CronJob;
-  if (!Array.isArray(_callbacks))
+  if (!Array.isArray(_callbacks) || !isReadableCronJob(cronJob))
     throw new LockUsageError('lockCronJob() requires a CronJob of the `cron` package, version 3 or 4.');
   const callbacks = [..._callbacks];
   return {

@@ -14,8 +14,10 @@ export interface MethodJobEntry {
   readonly kind: 'method';
   /** `ReportService.write`, for messages. */
   readonly name: string;
-  /** The mounted `CronJob` of a `@Cron` method, which defines its schedule. */
-  cronJob?: CronJobLike;
+  /** The backend name, namespace and key as they are written in the decorator, without the module's defaults. */
+  readonly declaredKey: string;
+  /** The mounted `CronJob` of each `@Cron` that uses the key, by the decorator's options. It defines the schedule. */
+  readonly cronJobs: Map<object, CronJobLike>;
   runNow(options: RunNowOptions): Promise<unknown>;
 }
 
@@ -38,6 +40,15 @@ export function getJobTable(locker: Locker): JobTable {
   return table;
 }
 
+type JobFinder = (fullKey: string) => Pick<MethodJobEntry, 'runNow'> | undefined;
+
+const finders = new WeakMap<Locker, JobFinder>();
+
+/** Lets `runJob()` find jobs that are not in the table. Fake locks need this, because they have no startup hook. */
+export function setJobFinder(locker: Locker, finder: JobFinder): void {
+  finders.set(locker, finder);
+}
+
 /** Returns the key with the job's namespace, or with the Locker's default namespace. */
 export function getFullKey(locker: Locker, key: string, { namespace }: Pick<JobOptions, 'namespace'>): string {
   return toStoreKey(locker.prepare({ namespace }).namespace, key);
@@ -47,7 +58,7 @@ export function getFullKey(locker: Locker, key: string, { namespace }: Pick<JobO
 export async function runJob(locker: Locker, key: string, options: RunJobOptions = {}): Promise<void> {
   assertKnownOptions(options, ['wait', 'signal', 'namespace']);
   const fullKey = getFullKey(locker, key, options);
-  const entry = getJobTable(locker).get(fullKey);
+  const entry = getJobTable(locker).get(fullKey) ?? finders.get(locker)?.(fullKey);
   if (!entry) {
     throw new LockUsageError(
       `This application has no job with the key ${JSON.stringify(fullKey)} on the backend '${locker.name}'. Check the key and the \`namespace\`, and call runJob() after the application has started.`,

@@ -8,8 +8,9 @@ const CRON = 'SCHEDULE_CRON_OPTIONS';
 const INTERVAL = 'SCHEDULE_INTERVAL_OPTIONS';
 const NAME = 'SCHEDULER_NAME';
 const TYPE = 'SCHEDULER_TYPE';
-/** The value of `TYPE` if `@Cron` is the method's topmost scheduling decorator, which is the one that takes effect. */
+/** The values of `TYPE`, which names the method's topmost scheduling decorator. Only that one takes effect. */
 const CRON_TYPE = 1;
+const TIMEOUT_TYPE = 2;
 
 interface CronOptions extends CronZone {
   /** A cron expression, or a single point in time as a `Date` or a Luxon `DateTime`. */
@@ -17,7 +18,11 @@ interface CronOptions extends CronZone {
 }
 
 /** The arguments of a method's `@Cron` or `@Interval`. */
-export type DeclaredTimer = { readonly name: string | undefined } & (
+export type DeclaredTimer = {
+  readonly name: string | undefined;
+  /** Whether a `@Timeout` above the decorator prevents it from being mounted. */
+  readonly isReplaced: boolean;
+} & (
   | { readonly kind: 'cron'; readonly options: CronOptions }
   | { readonly kind: 'interval'; readonly options: { readonly timeout: unknown } }
 );
@@ -27,9 +32,10 @@ export function getDeclaredTimer(method: object): DeclaredTimer | undefined {
   const name = Reflect.getMetadata(NAME, method) as string | undefined;
   const cron = Reflect.getMetadata(CRON, method) as CronOptions | undefined;
   const interval = Reflect.getMetadata(INTERVAL, method) as { readonly timeout: unknown } | undefined;
-  if (cron && (!interval || Reflect.getMetadata(TYPE, method) === CRON_TYPE))
-    return { kind: 'cron', name, options: cron };
-  return interval && { kind: 'interval', name, options: interval };
+  const type: unknown = Reflect.getMetadata(TYPE, method);
+  const isReplaced = type === TIMEOUT_TYPE;
+  if (cron && (!interval || type === CRON_TYPE)) return { kind: 'cron', name, isReplaced, options: cron };
+  return interval && { kind: 'interval', name, isReplaced, options: interval };
 }
 
 const schedules = new WeakMap<object, Schedule>();

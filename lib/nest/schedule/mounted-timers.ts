@@ -2,8 +2,10 @@ import type { DiscoveryService } from '@nestjs/core';
 import type { CronJobLike } from './cron-job.js';
 import { type DeclaredTimer, getDeclaredTimer } from './method.schedule.js';
 
-/** Injection token of the ScheduleModule options. It identifies the module. */
+/** Injection token of the ScheduleModule options. Early versions of the module have no options. */
 const SCHEDULE_MODULE_OPTIONS = 'SCHEDULE_MODULE_OPTIONS';
+/** The name of the provider that finds the decorated methods. */
+const EXPLORER = 'ScheduleExplorer';
 
 interface SchedulerRegistry {
   getCronJobs(): ReadonlyMap<string, CronJobLike>;
@@ -16,8 +18,15 @@ interface SchedulerRegistry {
  * registry. A method without a name gets a random one, which is stored only here.
  */
 interface Orchestrator {
-  readonly cronJobs: Readonly<Record<string, { readonly options: object }>>;
-  readonly intervals: Readonly<Record<string, { readonly timeout: unknown }>>;
+  readonly cronJobs?: Readonly<Record<string, { readonly options: object }>>;
+  readonly intervals?: Readonly<Record<string, { readonly timeout: unknown }>>;
+}
+
+/** One import of `ScheduleModule.forRoot()`. A part is `undefined` if this version of the module does not have it. */
+interface Scheduler {
+  readonly options: { readonly cronJobs?: boolean; readonly intervals?: boolean } | undefined;
+  readonly registry: SchedulerRegistry | undefined;
+  readonly orchestrator: Orchestrator | undefined;
 }
 
 type Wrapper = ReturnType<DiscoveryService['getProviders']>[number];
@@ -25,35 +34,41 @@ type CronJobListener = (cronJob: CronJobLike) => void;
 
 /** Finds the timers that `@nestjs/schedule` has mounted for decorated methods. Create it after they are mounted. */
 export class MountedTimers {
-  /** One entry for each import of `ScheduleModule.forRoot()`. */
-  readonly #schedulers: { readonly registry: SchedulerRegistry; readonly orchestrator: Orchestrator }[] = [];
+  readonly #schedulers: Scheduler[] = [];
   /** The singletons, in the order in which `@nestjs/schedule` mounts their methods. */
   readonly #instances: unknown[];
 
   constructor(discovery: DiscoveryService) {
     const providers = discovery.getProviders();
-    for (const { host } of providers.filter(({ token }) => token === SCHEDULE_MODULE_OPTIONS)) {
+    const markers = providers.filter(({ token, name }) => token === SCHEDULE_MODULE_OPTIONS || name === EXPLORER);
+    for (const host of new Set(markers.map((marker) => marker.host))) {
       const siblings = providers.filter((provider) => provider.host === host);
-      const registry = findByMethod(siblings, 'getCronJobs') as SchedulerRegistry | undefined;
-      const orchestrator = findByMethod(siblings, 'mountCron') as Orchestrator | undefined;
-      if (registry && orchestrator) this.#schedulers.push({ registry, orchestrator });
+      this.#schedulers.push({
+        options: siblings.find(({ token }) => token === SCHEDULE_MODULE_OPTIONS)?.instance as Scheduler['options'],
+        registry: findByMethod(siblings, 'getCronJobs') as SchedulerRegistry | undefined,
+        orchestrator: findByMethod(siblings, 'mountCron') as Orchestrator | undefined,
+      });
     }
     this.#instances = [...discovery.getControllers(), ...providers]
       .filter((wrapper) => wrapper.isDependencyTreeStatic())
       .map(({ instance }): unknown => instance);
   }
 
-  /** Whether the timer of an `@Interval` is running. Intervals without a name can only be identified by their delay. */
-  hasInterval({ name, options }: DeclaredTimer & { readonly kind: 'interval' }): boolean {
-    return this.#schedulers.some(({ registry, orchestrator }) =>
-      registry
-        .getIntervals()
-        .some((mountedName) =>
-          name === undefined
-            ? Object.is(orchestrator.intervals[mountedName]?.timeout, options.timeout)
-            : mountedName === name,
-        ),
-    );
+  /** Whether a ScheduleModule must have mounted the timer, but its private state does not show that timer. */
+  isUnreadable(timer: DeclaredTimer): boolean {
+    return this.#schedulers.some((scheduler) => {
+      const { options, registry } = scheduler;
+      const isEnabled = !options || (timer.kind === 'cron' ? options.cronJobs : options.intervals);
+      return isEnabled && !timer.isReplaced && (!registry || findMountedNames(scheduler, timer).length === 0);
+    });
+  }
+
+  /** Whether the timer of an `@Interval` is running. */
+  hasInterval(timer: DeclaredTimer): boolean {
+    return this.#schedulers.some((scheduler) => {
+      const names = timer.name === undefined ? findMountedNames(scheduler, timer) : [timer.name];
+      return scheduler.registry?.getIntervals().some((name) => names.includes(name));
+    });
   }
 
   /**
@@ -62,11 +77,11 @@ export class MountedTimers {
    */
   watchCronJob(instance: object, property: string | symbol, timer: DeclaredTimer, listener: CronJobListener): void {
     const position = this.#instances.filter((other) => hasTimer(other, property, timer)).indexOf(instance);
-    for (const { registry, orchestrator } of this.#schedulers) {
-      // All instances of a class share the decorator's options.
-      const mounted = Object.entries(orchestrator.cronJobs).filter(([, { options }]) => options === timer.options);
-      const name = (mounted[position] ?? mounted[0])?.[0];
-      if (name === undefined) continue;
+    for (const scheduler of this.#schedulers) {
+      const { registry } = scheduler;
+      const names = findMountedNames(scheduler, timer);
+      const name = names[position] ?? names[0];
+      if (!registry || name === undefined) continue;
       const cronJob = registry.getCronJobs().get(name);
       if (cronJob) listener(cronJob);
       const addCronJob = registry.addCronJob.bind(registry);
@@ -76,6 +91,20 @@ export class MountedTimers {
       };
     }
   }
+}
+
+/**
+ * Returns the names under which a timer was mounted. All instances of a class share the options of its `@Cron`.
+ * Intervals can only be identified by their delay.
+ */
+function findMountedNames({ orchestrator }: Scheduler, timer: DeclaredTimer): string[] {
+  const mounted =
+    timer.kind === 'cron'
+      ? Object.entries(orchestrator?.cronJobs ?? {}).filter(([, { options }]) => options === timer.options)
+      : Object.entries(orchestrator?.intervals ?? {}).filter(([, { timeout }]) =>
+          Object.is(timeout, timer.options.timeout),
+        );
+  return mounted.map(([name]) => name);
 }
 
 function findByMethod(wrappers: readonly Wrapper[], method: string): unknown {

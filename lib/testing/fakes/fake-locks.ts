@@ -1,13 +1,19 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Provider } from '@nestjs/common';
+import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { LockUsageError } from '../../core/contract/errors.js';
 import { bindLockService } from '../../nest/invocation/lock.binding.js';
+import { discoverInstances } from '../../nest/lifecycle/instances.js';
 import { getLocksToken } from '../../nest/module/inject-locks.decorator.js';
 import { DEFAULT_BACKEND } from '../../nest/module/default-backend.js';
 import { LockService } from '../../nest/module/lock.service.js';
 import type { TransactionRunner } from '../../nest/module/lock.transactions.js';
 import { FakeBackend } from './fake-backend.js';
+import { findJobsIn } from './fake-jobs.js';
 import { FakeLocker } from './fake-locker.js';
+
+/** The instances that were passed to {@link bindLocks}, for the lock service of each `FakeLocks`. */
+const boundInstances = new WeakMap<LockService, Set<object>>();
 
 /**
  * Runs methods that have the `transaction` option without a transaction. A test supplies their `currentTransaction()`
@@ -59,6 +65,19 @@ export class FakeLocks {
     this.#backends = backends.map(([, backend]) => backend);
     this.locks = new LockService(lockers, DEFAULT_BACKEND, new FakeTransactionRunner());
     this.providers = names.map((name) => ({ provide: getLocksToken(name), useValue: this.locks.on(name) }));
+    let discovery: DiscoveryService | undefined;
+    this.providers.push({
+      provide: Symbol('nestjs-locked:fake-job-discovery'),
+      inject: [ModulesContainer],
+      useFactory: (modules: ModulesContainer) => (discovery = new DiscoveryService(modules)),
+    });
+    const bound = new Set<object>();
+    boundInstances.set(this.locks, bound);
+    const getInstances = (): object[] => {
+      const provided = discovery ? [...discoverInstances(discovery)] : [];
+      return [...bound, ...provided.filter(({ isSingleton }) => isSingleton).map(({ instance }) => instance)];
+    };
+    for (const locker of lockers.values()) findJobsIn(locker, getInstances);
   }
 
   /** The keys that have been acquired so far, in order. */
@@ -117,6 +136,8 @@ export function provideFakeLocks(...stores: string[]): FakeLocks {
  * @param locks defaults to a new {@link FakeLocks}
  */
 export function bindLocks<T extends object>(instance: T, locks: FakeLocks | LockService = new FakeLocks()): T {
-  bindLockService(instance, locks instanceof FakeLocks ? locks.locks : locks);
+  const service = locks instanceof FakeLocks ? locks.locks : locks;
+  bindLockService(instance, service);
+  boundInstances.get(service)?.add(instance);
   return instance;
 }

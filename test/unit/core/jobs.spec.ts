@@ -1,4 +1,4 @@
-import { once } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { jest } from '@jest/globals';
 import {
   type Clock,
@@ -580,6 +580,17 @@ describe('scheduled jobs', () => {
     expect(ticks).toEqual([1, 3]);
   });
 
+  test('keeps watching the job record only for the latest of many schedule changes', async () => {
+    const locker = startProcess();
+    await fixture.clock.advance(MINUTE);
+    const change = async (times: number): Promise<number> => {
+      for (let i = 0; i < times; i++) await locker.job('report', every((i % 2 ? 997 : 991) * MINUTE)).syncSchedule();
+      return getEventListeners(locker.job('report', minutely).signal, 'abort').length;
+    };
+    const before = await change(2);
+    expect(await change(12)).toBe(before);
+  });
+
   describe('runNow()', () => {
     test('waits for a scheduled run in another process, and makes the next tick wait', async () => {
       const [jobA, jobB] = [startProcess().job('report', minutely), startProcess().job('report', minutely)];
@@ -639,6 +650,18 @@ describe('scheduled jobs', () => {
       await fixture.clock.advance(10);
       expect(forced.error).toMatchObject({ code: 'LOCK_SHUTDOWN' });
       expect(await fixture.locker.jobStatus('report')).toEqual(before);
+    });
+
+    test('does not make the next tick report a takeover if its process dies after the tick was done', async () => {
+      await fixture.clock.advance(MINUTE);
+      const [dying, other] = [startProcess(), startProcess()];
+      await other.job('report', minutely).ring(() => undefined);
+      watch(dying.job('report', minutely).runNow(() => gate().opened));
+      await fixture.clock.advance(10);
+      kill(dying);
+      await fixture.clock.advance(MINUTE);
+      await other.job('report', minutely).ring(() => undefined);
+      expect(tickEvents).toEqual([]);
     });
 
     test('throws LockLostError if a scheduled run has started after the lease was lost', async () => {

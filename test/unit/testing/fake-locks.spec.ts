@@ -1,4 +1,5 @@
 import { Inject, Injectable } from '@nestjs/common';
+import { Cron } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { currentLease, InjectLocks, Locked, LockService } from 'nestjs-locked';
 import { currentTransaction, insideTransaction } from 'nestjs-locked/typeorm';
@@ -209,5 +210,38 @@ describe('bindLocks', () => {
     const fake = new FakeLocks();
     expect(await bindLocks(new Orders(), fake.locks).pay('7')).toBe('held7');
     expect(fake.keys).toEqual(['shop:order:7']);
+  });
+});
+
+describe('runJob() with fake locks', () => {
+  @Injectable()
+  class Report {
+    runs = 0;
+
+    @Cron('0 3 * * *')
+    @Locked('report', { once: 'tick', backend: 'ledger', namespace: 'shop' })
+    write(): Promise<void> {
+      this.runs++;
+      return Promise.resolve();
+    }
+  }
+
+  it('runs a job of the testing module', async () => {
+    const fake = provideFakeLocks('ledger');
+    const app = await Test.createTestingModule({ providers: [Report, Orders, ...fake.providers] }).compile();
+    const ledger = app.get(LockService).on('ledger');
+    await ledger.runJob('report', { namespace: 'shop' });
+    await ledger.runJob('report', { namespace: 'shop' });
+    expect([app.get(Report).runs, fake.keys]).toEqual([2, ['shop:report', 'shop:report']]);
+    await expect(ledger.runJob('report')).rejects.toThrow(/no job with the key "report"/);
+    await expect(fake.locks.runJob('report', { namespace: 'shop' })).rejects.toThrow(/no job with the key/);
+    await app.close();
+  });
+
+  it('runs a job of an instance that was passed to bindLocks()', async () => {
+    const fake = provideFakeLocks('ledger');
+    const report = bindLocks(new Report(), fake.locks);
+    await fake.locks.on('ledger').runJob('report', { namespace: 'shop' });
+    expect(report.runs).toBe(1);
   });
 });

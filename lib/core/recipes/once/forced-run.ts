@@ -1,7 +1,8 @@
 /*
  * A forced run executes the job for its most recent tick, even if that tick is settled. It holds the job's lock, so it
  * never overlaps a scheduled run, and it writes the job record like a scheduled run. It belongs to its caller: errors
- * are thrown instead of retried, and a run that is interrupted leaves the record as it was.
+ * are thrown instead of retried, and a run that is interrupted leaves the record as it was. A revoked run fails
+ * its tick, like a scheduled run.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -10,6 +11,7 @@ import { assertKnownOptions } from '../../contract/known-options.js';
 import type { CallOptions } from '../../contract/options.js';
 import { prepare } from '../../contract/prepare.js';
 import type { HeldLease } from '../../lease/held-lease.js';
+import type { CallbackResult } from './job-callback.js';
 import type { JobRecord } from './job-record.js';
 import type { JobRuntime } from './job-runtime.js';
 import { getNextField } from './schedule.js';
@@ -18,15 +20,18 @@ import { isTickCommitted } from './tick-fence.js';
 /** Limits how long a forced run waits for the job's current run. By default, it waits for up to 24 h. */
 export type RunNowOptions = Pick<CallOptions, 'wait' | 'signal'>;
 
-type RunCallback = (lease: HeldLease, tick: number) => Promise<{ readonly error: unknown } | undefined>;
+type RunCallback = (lease: HeldLease, tick: number) => Promise<CallbackResult>;
 
 export async function forceRun(job: JobRuntime, options: RunNowOptions, runCallback: RunCallback): Promise<void> {
   const lease = await acquire(job, options);
+  let result: CallbackResult | undefined;
   try {
-    await runAndRecord(job, lease, runCallback);
+    await runAndRecord(job, lease, async (_lease, tick) => (result = await runCallback(lease, tick)));
   } finally {
-    // Ignores `minHold`, which would delay the next scheduled run.
-    await lease.releaseUnused();
+    // Ignores `minHold`, which would delay the next scheduled run. A revoked run keeps the key until its callback has
+    // settled, or until the lease runs out.
+    if (result?.revokedCallback) void result.revokedCallback.then(() => lease.releaseUnused());
+    else await lease.releaseUnused();
   }
 }
 
@@ -62,8 +67,8 @@ async function runAndRecord(job: JobRuntime, lease: HeldLease, runCallback: RunC
     throw createLostError(false);
   }
   const startedAt = context.clock.mono();
-  const failure = await runCallback(lease, tick);
-  if (isInterrupted(lease, stopSignal, failure !== undefined)) {
+  const { failure, revokedCallback } = await runCallback(lease, tick);
+  if (!revokedCallback && isInterrupted(lease, stopSignal, failure !== undefined)) {
     await records.replaceWithRetry(startedText, before, label);
     throw failure ? failure.error : stopSignal.reason;
   }

@@ -5,19 +5,40 @@ import { setTick } from './current-tick.js';
 import type { JobWork } from './pending-ticks.js';
 import { startStallMeter } from './stall-meter.js';
 
-export type Failure = { readonly error: unknown } | undefined;
+type Failure = { readonly error: unknown } | undefined;
 
-/** Runs a job's callback under its lease, and warns if a blocked event loop cost it the lock. Never rejects. */
-export async function runJobCallback(locker: object, lease: HeldLease, tick: number, work: JobWork): Promise<Failure> {
+/** How the run of a job's callback ended. */
+export interface CallbackResult {
+  readonly failure: Failure;
+  /** Set if the run was revoked. Resolves when the callback has settled, which may never happen. */
+  readonly revokedCallback?: Promise<unknown>;
+}
+
+/**
+ * Runs a job's callback under its lease, and warns if a blocked event loop cost it the lock. A revoked run fails
+ * immediately. Never rejects.
+ */
+export async function runJobCallback(
+  locker: object,
+  lease: HeldLease,
+  tick: number,
+  work: JobWork,
+): Promise<CallbackResult> {
   setTick(lease, tick);
   const stopStallMeter = startStallMeter(lease.context.clock, lease.lengthMs / 10);
+  const revoked = new Promise<Failure>((resolve) => (lease.onRevoked = (error) => resolve({ error })));
+  const callback = catchFailure(() => runWithLeases(locker, [lease], () => work(lease)));
+  const failure = await Promise.race([revoked, callback]);
+  warnIfBlocked(lease, stopStallMeter());
+  return failure && lease.revocationReason !== undefined ? { failure, revokedCallback: callback } : { failure };
+}
+
+async function catchFailure(callback: () => unknown): Promise<Failure> {
   try {
-    await runWithLeases(locker, [lease], () => work(lease));
+    await callback();
     return undefined;
   } catch (error) {
     return { error };
-  } finally {
-    warnIfBlocked(lease, stopStallMeter());
   }
 }
 

@@ -39,6 +39,11 @@ export interface JobRecord {
   readonly next?: number;
 }
 
+/** Whether the record has a run that must be taken over. A forced run of a settled tick need not be. */
+export function hasUnsettledRun({ run, settled = -Infinity }: JobRecord): boolean {
+  return run !== undefined && (run.tick ?? Infinity) > settled;
+}
+
 const TIME_FIELDS = new Set(['settled', 'tick', 'since', 'ended', 'next']);
 
 /** Writes times as ISO strings, so that people can read the stored record. */

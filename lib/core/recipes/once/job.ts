@@ -27,12 +27,12 @@ import { LockLostError, LockShutdownError, LockUsageError } from '../../contract
 import type { HeldLease } from '../../lease/held-lease.js';
 import { RetryLoop } from '../retry-loop.js';
 import { forceRun, type RunNowOptions } from './forced-run.js';
-import { type Failure, runJobCallback } from './job-callback.js';
+import { type CallbackResult, runJobCallback } from './job-callback.js';
 import type { JobDefinition, JobRuntime } from './job-runtime.js';
-import type { JobRecord, StartedRun } from './job-record.js';
+import { hasUnsettledRun, type JobRecord, type StartedRun } from './job-record.js';
 import { type JobRecordSnapshot, JobRecordRepository } from './job-record.repository.js';
 import { getNextField, type Schedule } from './schedule.js';
-import { findMovedTick, RecordCorrector } from './schedule-change.js';
+import { findMovedTick, findTickToCatchUp, getNextFieldOfRun, RecordCorrector } from './schedule-change.js';
 import { reportUnrunTicks } from './unrun-ticks.js';
 import { type JobWork, PendingTicks } from './pending-ticks.js';
 import { warn } from '../../util/warn.js';
@@ -153,14 +153,12 @@ export class Job {
    */
   async catchUp(withinMs: number, work: JobWork): Promise<void> {
     const calledAt = this.context.clock.wall();
-    const snapshot = await this.#retryLoop.retry(() => this.#readOrCreateRecord());
+    const snapshot = await this.#retryLoop.retry(() => this.#readOrCreateRecord(calledAt));
     if (!snapshot) return;
     const { record, now } = snapshot;
     const pending = this.#getTicksLostToSkew(now).map((tick) => this.#enqueueTick(tick, work));
     const movedTick = findMovedTick(snapshot, this.schedule, calledAt);
-    const latest = this.schedule.lastDue(now);
-    // The run under the previous schedule stands for a moved tick, so only that run may need to be finished.
-    const tick = movedTick !== undefined && movedTick === latest ? record.run?.tick : latest;
+    const tick = findTickToCatchUp(snapshot, this.schedule, movedTick);
     const isUnsettled = tick !== undefined && tick > (record.settled ?? -Infinity);
     if (isUnsettled && (now - tick <= withinMs || record.run?.tick === tick))
       pending.push(this.#enqueueTick(tick, work));
@@ -179,7 +177,7 @@ export class Job {
    */
   async syncSchedule(): Promise<void> {
     const calledAt = this.context.clock.wall();
-    const snapshot = await this.#retryLoop.retry(() => this.#readOrCreateRecord());
+    const snapshot = await this.#retryLoop.retry(() => this.#readOrCreateRecord(calledAt));
     if (snapshot) await this.#corrector.correct(snapshot, findMovedTick(snapshot, this.schedule, calledAt));
   }
 
@@ -216,10 +214,12 @@ export class Job {
     this.onRemoved(this);
   }
 
-  async #readOrCreateRecord(): Promise<JobRecordSnapshot> {
+  async #readOrCreateRecord(calledAt: number): Promise<JobRecordSnapshot> {
     const snapshot = await this.#records.read();
     if (snapshot.text !== undefined) return snapshot;
-    await this.#records.replace(undefined, { settled: snapshot.now, ...getNextField(this.schedule, snapshot.now) });
+    // The backend may have taken a while to reply. A tick that has become due since the call must still run.
+    const settled = Math.min(calledAt, snapshot.now);
+    await this.#records.replace(undefined, { settled, ...getNextField(this.schedule, settled) });
     // Another process may have created the record first, and may already have started a run.
     return await this.#records.read();
   }
@@ -304,7 +304,7 @@ export class Job {
   async #run(lease: HeldLease, snapshot: JobRecordSnapshot, run: TickRun, work: JobWork): Promise<void> {
     const { tick, since } = run;
     const { record } = snapshot;
-    const next = getNextField(this.schedule, tick);
+    const next = getNextFieldOfRun(record, this.schedule, tick);
     const startedText = await this.#retryLoop.retry(() =>
       this.#records.replace(snapshot.text, { ...record, run, ...next }),
     );
@@ -320,13 +320,11 @@ export class Job {
       await lease.releaseUnused();
       return;
     }
-    if (record.run) this.#publishTick('takenOver', tick);
+    if (hasUnsettledRun(record)) this.#publishTick('takenOver', tick);
     reportUnrunTicks(record, tick, this.schedule, (what, newest, count) => this.#publishTick(what, newest, count));
     const startedAt = this.context.clock.mono();
-    const revoked = new Promise<Failure>((resolve) => (lease.onRevoked = (error) => resolve({ error })));
-    const callback = this.#runCallback(lease, tick, work);
-    const failure = await Promise.race([revoked, callback]);
-    const isRevoked = failure !== undefined && lease.revocationReason !== undefined;
+    const { failure, revokedCallback } = await this.#runCallback(lease, tick, work);
+    const isRevoked = revokedCallback !== undefined;
     // The callback probably failed because the lock was lost. The tick stays pending for the next holder, which may be
     // this process.
     if (failure && !isRevoked && lease.detectLoss()) {
@@ -350,7 +348,7 @@ export class Job {
       return;
     }
     // A revoked run keeps the key until its callback has settled, or until the lease runs out.
-    if (isRevoked) void callback.then(() => lease[Symbol.asyncDispose]());
+    if (isRevoked) void revokedCallback.then(() => lease[Symbol.asyncDispose]());
     else await lease[Symbol.asyncDispose]();
     if (failure) this.#publishTick('failed', tick, 1, failure.error);
     const { key } = this;
@@ -358,12 +356,12 @@ export class Job {
     this.#pendingTicks.settle(tick, failure ?? (lost && { error: lost }));
   }
 
-  async #runCallback(lease: HeldLease, tick: number, work: JobWork): Promise<Failure> {
+  async #runCallback(lease: HeldLease, tick: number, work: JobWork): Promise<CallbackResult> {
     this.#runningLease = lease;
-    const failure = await runJobCallback(this.locker, lease, tick, work);
-    // The callback of a revoked run can end after a later run has started.
+    const result = await runJobCallback(this.locker, lease, tick, work);
+    // A forced run that has lost its lease can end after a later run has started.
     if (this.#runningLease === lease) this.#runningLease = undefined;
-    return failure;
+    return result;
   }
 
   async #giveUp({ text, record, now }: JobRecordSnapshot, { tick, since }: TickRun): Promise<void> {

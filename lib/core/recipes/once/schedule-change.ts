@@ -12,6 +12,7 @@
 
 import { detached } from '../../lease/current-lease.js';
 import { sleep } from '../../util/retry.js';
+import { hasUnsettledRun, type JobRecord } from './job-record.js';
 import type { JobRecordSnapshot } from './job-record.repository.js';
 import type { JobRuntime } from './job-runtime.js';
 import { getNextField, type Schedule } from './schedule.js';
@@ -42,12 +43,35 @@ export function findMovedTick(snapshot: JobRecordSnapshot, schedule: Schedule, a
   return isMoved && isFromOtherSchedule(snapshot, schedule) ? tick : undefined;
 }
 
+/** Returns the most recent tick, or the tick of an unfinished run that takes its place after a schedule change. */
+export function findTickToCatchUp(
+  { record: { run }, now }: JobRecordSnapshot,
+  schedule: Schedule,
+  movedTick: number | undefined,
+): number | undefined {
+  const latest = schedule.lastDue(now);
+  if (latest === undefined) return undefined;
+  // The run under the previous schedule stands for a moved tick, so only that run may need to be finished.
+  return movedTick === latest ? run?.tick : Math.max(latest, run?.tick ?? latest);
+}
+
+/**
+ * Returns the `next` field for a run. A takeover of another schedule's tick keeps that schedule's field, so that the
+ * processes that start during the run can still detect the change.
+ */
+export function getNextFieldOfRun({ run, next }: JobRecord, schedule: Schedule, tick: number): Pick<JobRecord, 'next'> {
+  const isOtherTick = run?.tick === tick && schedule.lastDue(tick) !== tick;
+  return isOtherTick && next !== undefined ? { next } : getNextField(schedule, tick);
+}
+
 /** Corrects the record of one job after its schedule has changed. */
 export class RecordCorrector {
-  /** Identifies the current series of checks. A newer series replaces it. */
-  #watchId = 0;
+  /** Ends the current series of checks, when a newer series replaces it or the job stops. */
+  #stopWatch: AbortController | undefined;
 
-  constructor(private readonly job: JobRuntime) {}
+  constructor(private readonly job: JobRuntime) {
+    job.stopSignal.addEventListener('abort', () => this.#stopWatch?.abort());
+  }
 
   /** Does nothing if the snapshot fits the job's schedule. */
   async correct(snapshot: JobRecordSnapshot, movedTick: number | undefined): Promise<void> {
@@ -66,7 +90,7 @@ export class RecordCorrector {
         const snapshot = await records.read();
         const { schedule } = this.job.definition;
         const { settled = -Infinity, run, last } = snapshot.record;
-        const newSettled = run ? settled : Math.max(settled, movedTick ?? settled);
+        const newSettled = hasUnsettledRun(snapshot.record) ? settled : Math.max(settled, movedTick ?? settled);
         if (!lease.isSafe || (newSettled === settled && !isFromOtherSchedule(snapshot, schedule))) return;
         await records.replace(snapshot.text, {
           ...(Number.isFinite(newSettled) && { settled: newSettled }),
@@ -83,15 +107,17 @@ export class RecordCorrector {
   /** @param outdated the most recent snapshot that the other schedule wrote */
   async #watch(outdated: JobRecordSnapshot): Promise<void> {
     const { context, records, retryLoop, stopSignal } = this.job;
-    const id = ++this.#watchId;
+    if (stopSignal.aborted) return;
+    this.#stopWatch?.abort();
+    const { signal } = (this.#stopWatch = new AbortController());
     for (let { now } = outdated; ;) {
       const { next, run, settled } = outdated.record;
       const previous = run?.tick ?? settled;
       if (next === undefined || previous === undefined) return;
       const periodMs = next - previous;
       if (now > Math.max(next, outdated.now) + 2 * periodMs + GRACE_MS) return;
-      await sleep(Math.max(periodMs / 2, MIN_CHECK_INTERVAL_MS), { signal: stopSignal, clock: context.clock });
-      const snapshot = id === this.#watchId ? await retryLoop.retry(() => records.read()) : undefined;
+      await sleep(Math.max(periodMs / 2, MIN_CHECK_INTERVAL_MS), { signal, clock: context.clock });
+      const snapshot = signal.aborted ? undefined : await retryLoop.retry(() => records.read());
       if (!snapshot) return;
       now = snapshot.now;
       if (!isFromOtherSchedule(snapshot, this.job.definition.schedule)) continue;

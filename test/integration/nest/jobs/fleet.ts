@@ -49,8 +49,13 @@ class Fleet {
     return Report;
   }
 
-  async start(providers: Provider[] = [], options: ScheduleModuleOptions = {}): Promise<INestApplicationContext> {
-    const app = await boot({ imports: [ScheduleModule.forRoot(options)], providers }, { backend: this.backend });
+  async start(
+    providers: Provider[] = [],
+    options: ScheduleModuleOptions = {},
+    lockOptions: { readonly namespace?: string } = {},
+  ): Promise<INestApplicationContext> {
+    const metadata = { imports: [ScheduleModule.forRoot(options)], providers };
+    const app = await boot(metadata, { backend: this.backend, ...lockOptions });
     this.#apps.add(app);
     await this.advance(0);
     return app;

@@ -47,6 +47,18 @@ describe('LockService.scheduleJob()', () => {
     expect(fleet.runs).toEqual(['05T02:01:00', '05T02:02:00']);
   });
 
+  it('runs the first tick of a new job if the backend only becomes available after that tick', async () => {
+    const locks = await startLocks();
+    const marks = fleet.backend.marks!;
+    const read = marks.read.bind(marks);
+    await fleet.advanceTo('05T02:59:59.500');
+    const available = sleep(SECOND);
+    jest.spyOn(marks, 'read').mockImplementation((...args) => available.then(() => read(...args)));
+    locks.scheduleJob('report', { cron: '0 3 * * *', timeZone: 'UTC' }, fleet.recordRun);
+    await fleet.advance(MINUTE);
+    expect(fleet.runs).toEqual(['05T03:00:00']);
+  });
+
   it('stops a job, whose key can then be scheduled again', async () => {
     const locks = await startLocks();
     locks.scheduleJob('report', { every: '1m' }, fleet.recordRun).stop();

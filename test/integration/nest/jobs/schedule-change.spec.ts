@@ -1,6 +1,7 @@
+import { once } from 'node:events';
 import { Cron, SchedulerRegistry } from '@nestjs/schedule';
 import { CronTime } from 'cron';
-import { lockChannels, type TickEvent } from 'nestjs-locked';
+import { currentLease, lockChannels, type TickEvent } from 'nestjs-locked';
 import { subscribeTo } from '../../../support/subscribe-to.js';
 import { formatTime, HOUR, MINUTE, SECOND, sleep, useFleet } from './fleet.js';
 
@@ -40,6 +41,16 @@ describe('a deployment that moves a daily job with catchUp', () => {
     await expectHealthy('06T03:01:00');
   });
 
+  it('runs it once if a process has died during a forced run', async () => {
+    const tick = '2026-05-05T01:00:00.000Z';
+    const run = { id: 'forced', tick, since: '2026-05-05T01:10:00.000Z', attempt: 0 };
+    const record = { settled: tick, run, next: '2026-05-06T01:00:00.000Z' };
+    await fleet.backend.marks!.replace('report', undefined, JSON.stringify(record));
+    await deploy('30 1 * * *');
+    await deploy('30 1 * * *');
+    expect(fleet.runs).toEqual([]);
+  });
+
   it('catches up if the job has not run that day, because the time moved forward', async () => {
     await deploy('0 20 * * *');
     await fleet.advanceTo('06T04:00');
@@ -55,6 +66,35 @@ describe('a deployment that moves a daily job with catchUp', () => {
     await fleet.advanceTo('05T06:00');
     await deploy('0 3,5 * * *');
     expect(fleet.runs).toEqual(['05T03:00:00', '05T05:00:00']);
+  });
+});
+
+describe('a deployment that interrupts the run at 03:00 and moves the job', () => {
+  async function interruptRun(): Promise<void> {
+    await deploy('0 3 * * *', 'UTC', () => fleet.runs.length > 1 && once(currentLease().signal, 'abort'));
+    await fleet.advanceTo('06T03:02');
+    await fleet.stop();
+    expect(fleet.runs.splice(0)).toEqual(['05T03:00:00', '06T03:00:00']);
+  }
+
+  it.each([
+    ['0 2 * * *', undefined],
+    ['0 2 * * *', '1d'],
+    ['0 5 * * *', undefined],
+    ['0 5 * * *', '1d'],
+  ] as const)('to %s finishes the interrupted tick, with catchUp %s', async (expression, catchUp) => {
+    await interruptRun();
+    await fleet.start([fleet.defineJob(Cron(expression, { timeZone: 'UTC' }), catchUp && { catchUp })]);
+    expect([fleet.runs, (await fleet.status()).running]).toEqual([['06T03:00:00'], undefined]);
+  });
+
+  it('to a time that has passed runs it once, if another instance starts during the takeover', async () => {
+    await interruptRun();
+    await deploy('1 3 * * *', 'UTC', () => sleep(MINUTE));
+    await deploy('1 3 * * *');
+    await fleet.advance(5 * MINUTE);
+    expect(fleet.runs).toEqual(['06T03:00:00']);
+    await expectHealthy('07T03:01:00');
   });
 });
 

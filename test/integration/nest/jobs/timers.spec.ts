@@ -171,7 +171,7 @@ describe('catchUp', () => {
       Timeout(MINUTE)(...target);
     };
     await fleet.start([fleet.defineJob(timer, { catchUp })]);
-    expect(fleet.runs).toEqual([]);
+    expect([fleet.runs, fleet.warnings]).toEqual([[], []]);
   });
 
   it('runs for an @Interval that is mounted', async () => {
@@ -216,5 +216,29 @@ describe('a job class with one instance per tenant', () => {
     await apps[0]!.get(LockService).runJob('report:c');
     expect(fleet.runs).toEqual(['b 05T02:30:00', 'a 05T03:00:00', 'c 05T03:00:00', 'c 05T03:01:00']);
     expect(fleet.warnings).toEqual([]);
+  });
+});
+
+describe('two jobs whose keys are only equal with the namespace of the module', () => {
+  it('start with a warning, and keep their own schedules', async () => {
+    class Reports {
+      @Cron('0 3 * * *', UTC)
+      @Locked('report', { once: 'tick' })
+      early(): Promise<void> {
+        fleet.recordRun();
+        return Promise.resolve();
+      }
+
+      @Cron('0 4 * * *', UTC)
+      @Locked('report', { once: 'tick', namespace: 'shop' })
+      late(): Promise<void> {
+        fleet.recordRun();
+        return Promise.resolve();
+      }
+    }
+    await fleet.start([Reports], {}, { namespace: 'shop' });
+    await fleet.advanceTo('05T04:01');
+    expect(fleet.runs).toEqual(['05T03:00:00', '05T04:00:00']);
+    expect(fleet.warnings).toEqual([expect.stringMatching(/Reports\.early and Reports\.late use the same key/)]);
   });
 });

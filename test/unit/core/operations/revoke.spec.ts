@@ -240,6 +240,41 @@ describe('revoke()', () => {
     expect([runs, standby.state, later.state]).toEqual([['hung', 'later'], 'done', 'done']);
   });
 
+  test('cancels a forced run of a job in the same way', async () => {
+    const forced = watch(holder.locks.job('report', every(60_000)).runNow(() => new Promise(() => undefined)));
+    await fleet.clock.advance(VISIBLE_MS);
+    const next = watch(operator.locks.acquire('report', { wait: '1m' }));
+    await revoke('report');
+    expect(forced.error).toMatchObject({ reason: 'forced' });
+    expect(await operator.locks.jobStatus('report')).toMatchObject({
+      lastRun: { outcome: 'failed' },
+      running: undefined,
+    });
+    await fleet.clock.advance(1_000);
+    expect(next.state).toBe('pending');
+    await fleet.clock.advance(15_000);
+    expect(next.state).toBe('done');
+  });
+
+  test('does not repeat a tick whose forced run was revoked', async () => {
+    const runs: string[] = [];
+    const [job, standby] = [holder, operator].map(({ locks }) => locks.job('report', every(60_000)));
+    await job!.syncSchedule();
+    await fleet.clock.advance(60_000);
+    watch(
+      job!.runNow(async ({ signal }) => {
+        runs.push('forced');
+        await once(signal, 'abort');
+        signal.throwIfAborted();
+      }),
+    );
+    await fleet.clock.advance(VISIBLE_MS);
+    const ring = watch(standby!.ring(() => runs.push('takeover')));
+    await revoke('report');
+    await fleet.clock.advance(1_000);
+    expect([runs, ring.state]).toEqual([['forced'], 'done']);
+  });
+
   test('frees the key of a job as soon as its callback has stopped', async () => {
     let runs = 0;
     watch(
