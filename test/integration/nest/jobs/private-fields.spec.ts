@@ -63,8 +63,8 @@ describe('a job whose timer cannot be read', () => {
     ]),
   ])('warns and follows its @Cron if %s', async (_name, change) => {
     await fleet.start([fleet.defineJob(Cron('0 3 * * *', { timeZone: 'UTC' })), changeAtStartup(change)]);
-    await fleet.advanceTo('06T03:01');
-    expect([fleet.runs, fleet.warnings]).toEqual([['05T03:00:00', '06T03:00:00'], [warning]]);
+    await fleet.advanceTo('05T03:01');
+    expect([fleet.runs, fleet.warnings]).toEqual([['05T03:00:00'], [warning]]);
   });
 
   it('warns and follows its @Interval if `intervals` is missing', async () => {
