@@ -44,9 +44,8 @@ export class LockInterceptor implements NestInterceptor {
       if (!delivery) return await rule.run(locker, resolveKeys(), { signal, args }, callback);
       const handler = `${context.getClass().name}.${context.getHandler().name}`;
       return await delivery.run({
-        ...rule.describeCall(locker, { signal, args }),
+        ...rule.describeCall(locker, { signal, args }, resolveKeys),
         handler,
-        resolveKeys,
         body: callback,
       });
     };

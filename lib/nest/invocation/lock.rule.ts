@@ -75,6 +75,13 @@ interface CallDetails {
   readonly self?: unknown;
 }
 
+interface CallDescription {
+  readonly locker: Locker;
+  readonly settings: Settings;
+  readonly limitsWait: boolean;
+  readonly resolveKeys: () => string | readonly string[];
+}
+
 export type LeaseOrSet = Lease | LeaseSet;
 
 type KeyResolver = (self: unknown, args: readonly unknown[]) => string | readonly string[];
@@ -166,9 +173,17 @@ export class LockRule {
   }
 
   /** Returns what a message handler needs to acquire the lock itself, instead of calling {@link run}. */
-  describeCall(locker: Locker, call: CallDetails): { locker: Locker; settings: Settings; limitsWait: boolean } {
+  describeCall(locker: Locker, call: CallDetails, resolveKeys: CallDescription['resolveKeys']): CallDescription {
     const limitsWait = this.#options.wait !== undefined || this.#options.onBusy !== undefined;
-    return { locker, settings: this.#getCallSettings(locker, call), limitsWait };
+    try {
+      return { locker, settings: this.#getCallSettings(locker, call), limitsWait, resolveKeys };
+    } catch (error) {
+      // The `permits` function has failed. The message must be settled like one with an invalid key.
+      const fail = (): never => {
+        throw error;
+      };
+      return { locker, settings: this.getSettings(locker), limitsWait, resolveKeys: fail };
+    }
   }
 
   /** Whether the current async context already holds all of these keys. */

@@ -26,9 +26,8 @@ export function callLocked(locked: LockedMethod, method: Method, self: unknown, 
         : (unsubscribeSignal ?? disconnectSignal);
     if (context?.delivery) {
       return context.delivery.run({
-        ...rule.describeCall(locker, { signal, args, self }),
+        ...rule.describeCall(locker, { signal, args, self }, () => locked.resolveKeys(self, args)),
         handler: name,
-        resolveKeys: () => locked.resolveKeys(self, args),
         body,
         wrap: (callback) => withTransaction(locked, self, callback),
       });

@@ -1,7 +1,10 @@
+import type { AddressInfo, Server } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { Controller, type ExecutionContext, Get, Injectable } from '@nestjs/common';
-import { Locked, LockService, memory, UseLock } from 'nestjs-locked';
+import { ClientProxyFactory, EventPattern, Transport } from '@nestjs/microservices';
+import { type DroppedEvent, lockChannels, Locked, LockService, memory, UseLock } from 'nestjs-locked';
 import request from 'supertest';
+import { subscribeTo } from '../../support/subscribe-to.js';
 import { boot, serve, until } from './support.js';
 
 interface Customer {
@@ -75,6 +78,35 @@ describe('`permits` as a function', () => {
     await request(app.getHttpServer()).get('/1').expect(409);
     await held.release();
     await app.close();
+  });
+
+  it.each([
+    ['@Locked', (permits: () => number) => Locked('export', { permits }) as MethodDecorator],
+    ['@UseLock', (permits: () => number) => UseLock(() => 'export', { permits })],
+  ])('refuses an event like an invalid key if it fails, with %s', async (_name, createDecorator) => {
+    let calls = 0;
+    const lock = createDecorator(() => (calls++, 0));
+    @Controller()
+    class Consumer {
+      @EventPattern('export')
+      @lock
+      async run(_event: unknown): Promise<void> {}
+    }
+    const dropped: unknown[] = [];
+    const unsubscribe = subscribeTo<DroppedEvent>(lockChannels.dropped, ({ error }) => void dropped.push(error));
+    const host = '127.0.0.1';
+    const app = await serve({ controllers: [Consumer] }, async (hybrid) => {
+      hybrid.connectMicroservice({ transport: Transport.TCP, options: { host, port: 0 } });
+      await hybrid.startAllMicroservices();
+    });
+    const { port } = app.getMicroservices()[0]!.unwrap<Server>().address() as AddressInfo;
+    const client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host, port } });
+    client.emit('export', {});
+    await until(() => calls > 0);
+    await client.close();
+    await app.close();
+    unsubscribe();
+    expect(dropped).toEqual([expect.objectContaining({ code: 'LOCK_OPTIONS' })]);
   });
 
   it.each([{ mode: 'exclusive' }, { transaction: true }, { once: 'tick' }])('cannot be combined with %j', (options) => {
