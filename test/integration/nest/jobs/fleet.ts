@@ -17,7 +17,7 @@ export const MINUTE = 60_000;
 export const HOUR = 3_600_000;
 
 /** Converts a day and a time in UTC, such as `05T03:00`, to an instant in May 2026. The 5th is a Tuesday. */
-export const may = (time: string): number => Date.parse(`2026-05-${time}Z`);
+const may = (time: string): number => Date.parse(`2026-05-${time}Z`);
 export const formatTime = (time: Date | undefined): string | undefined => time?.toISOString().slice(8, 19);
 
 /** Applications that share a memory backend, and run the real timers of `@nestjs/schedule` on Jest's fake clock. */
