@@ -1,0 +1,115 @@
+// Stores each record as one document, and performs both reads and swaps with a single `findOneAndUpdate`.
+//
+// A read is a write too. An ordinary read can be stale on a primary that has been replaced without noticing, and on a
+// standalone server it can see a write that is not in the journal yet. An update that a majority has journaled has
+// neither problem, on any topology, and it returns the server's clock in the same round trip. MongoDB skips an update
+// that changes nothing, so every operation increments a counter in the document.
+
+import type { Document } from 'mongodb';
+import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
+import { LockBackendError } from '../../core/contract/errors.js';
+import type {
+  CompareAndSwapAdapter,
+  ReadResult,
+  StoredRecord,
+  SwapRequest,
+  SwapResult,
+} from '../compare-and-swap/adapter.js';
+import { BACKEND_NAME, toBackendError } from './mongodb.errors.js';
+import type { LockCollection, MongodbSource } from './mongodb.source.js';
+import { runStartupChecks } from './startup-checks.js';
+
+/** A document of the lock collection. Reading a missing record leaves a placeholder without `version`. */
+interface LockDocument {
+  _id: string;
+  version?: string;
+  text: string;
+  writtenAt: Date;
+  /** When the TTL index may delete the document. Absent if the record is kept for ever. */
+  purgeAt?: Date;
+  readAt: Date;
+  reads: number;
+}
+
+/** Includes connecting and creating the collection. */
+const PREPARE_TIMEOUT_MS = 10_000;
+
+const STORED_VERSION = { $ifNull: ['$version', null] };
+
+/** The last stage of every update. */
+const READ_STAGE = {
+  $set: {
+    readAt: '$$NOW',
+    reads: { $add: [{ $ifNull: ['$reads', 0] }, 1] },
+    purgeAt: { $cond: [STORED_VERSION, '$purgeAt', '$$NOW'] },
+  },
+};
+
+export class MongodbAdapter implements CompareAndSwapAdapter {
+  readonly name = BACKEND_NAME;
+  readonly ownsConnections: boolean;
+
+  constructor(private readonly source: MongodbSource) {
+    this.ownsConnections = source.ownsClient;
+  }
+
+  prepare(): Promise<void> {
+    return this.#run(PREPARE_TIMEOUT_MS, runStartupChecks);
+  }
+
+  async read(id: string): Promise<ReadResult> {
+    const document = await this.#update(id, []);
+    return { record: toRecord(document), now: document.readAt.getTime() };
+  }
+
+  async swap({ id, expectedVersion, version, text, ttlMs }: SwapRequest): Promise<SwapResult> {
+    const replacement = {
+      _id: '$_id',
+      // Without `$literal`, a string that starts with `$` would be read as an expression.
+      version: { $literal: version },
+      text: { $literal: text },
+      writtenAt: '$$NOW',
+      ...(ttlMs !== undefined && { purgeAt: { $add: ['$$NOW', ttlMs] } }),
+    };
+    const isExpected = { $eq: [STORED_VERSION, { $literal: expectedVersion ?? null }] };
+    const swapStage = { $replaceWith: { $cond: [isExpected, replacement, '$$ROOT'] } };
+    try {
+      const current = toRecord(await this.#update(id, [swapStage]));
+      if (current?.version === version) return { outcome: 'applied', writtenAt: current.writtenAt };
+      return { outcome: 'conflict', current };
+    } catch (cause) {
+      if (cause instanceof LockBackendError && cause.transient) return { outcome: 'unknown', cause };
+      throw cause;
+    }
+  }
+
+  close(): Promise<void> {
+    return this.source.close();
+  }
+
+  async #update(id: string, stages: readonly Document[]): Promise<LockDocument> {
+    const options = { upsert: true, returnDocument: 'after', maxTimeMS: OPERATION_TIMEOUT_MS } as const;
+    const document = await this.#run(OPERATION_TIMEOUT_MS, (collection) =>
+      collection.findOneAndUpdate({ _id: id }, [...stages, READ_STAGE], options),
+    );
+    // An upsert always returns a document.
+    return document as LockDocument;
+  }
+
+  /** Applies its own timeout, because the application's client may wait for a reply for ever. */
+  #run<T>(timeoutMs: number, operation: (collection: LockCollection) => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const fail = (error: unknown): void => reject(toBackendError(error, this.source.collectionName));
+      const timer = setTimeout(() => fail(new Error(`No reply within ${String(timeoutMs)} ms.`)), timeoutMs);
+      void this.source
+        .getCollection()
+        .then(operation)
+        .then(resolve, fail)
+        .finally(() => clearTimeout(timer));
+    });
+  }
+}
+
+function toRecord({ version, text, writtenAt }: LockDocument): StoredRecord | undefined {
+  return version === undefined ? undefined : { version, text, writtenAt: writtenAt.getTime() };
+}

@@ -1,0 +1,81 @@
+// Errors are recognised by name and code, because an application's client may come from another copy of the driver.
+
+import { LockBackendError } from '../../core/contract/errors.js';
+
+export const BACKEND_NAME = 'mongodb';
+
+export const UNSUPPORTED_SERVER =
+  'The server lacks a feature that the MongoDB backend needs: update pipelines with `$$NOW`, and majority writes. Use MongoDB 4.4 or later.';
+
+const UNAUTHORIZED = 13;
+const AUTHENTICATION_FAILED = 18;
+
+/** FailedToParse, TypeMismatch, CommandNotSupported, InvalidPipelineOperator, and an unknown variable or stage. */
+const UNSUPPORTED_CODES = new Set([9, 14, 115, 168, 17_276, 40_324]);
+
+const TRANSIENT_CODES = new Set([
+  // The network between servers, timeouts, and overload.
+  ...[6, 7, 24, 50, 64, 89, 262, 462, 9001],
+  // A shutdown, an election, or an interrupted operation.
+  ...[91, 133, 134, 189, 10_107, 11_600, 11_601, 11_602, 13_435, 13_436],
+  // A write conflict, and two upserts that race to insert the same document.
+  ...[112, 11_000],
+]);
+
+const CLOSED_CLIENT_ERRORS = new Set(['MongoNotConnectedError', 'MongoTopologyClosedError']);
+const CONFIGURATION_ERRORS = new Set([
+  ...['MongoAPIError', 'MongoInvalidArgumentError', 'MongoParseError'],
+  ...['MongoMissingCredentialsError', 'MongoMissingDependencyError'],
+]);
+
+interface DriverError {
+  readonly name?: unknown;
+  readonly message?: unknown;
+  readonly code?: unknown;
+}
+
+export function createPermanentError(message: string, cause?: Error): LockBackendError {
+  return new LockBackendError(message, { backend: BACKEND_NAME, outcome: 'not-applied', cause });
+}
+
+/** Converts an error of the driver into an error that says how to fix the problem. */
+export function toBackendError(error: unknown, collection: string): LockBackendError {
+  if (error instanceof LockBackendError) return error;
+  const cause = copyWithoutData(Object(error) as DriverError);
+  const problem = describeSetupProblem(cause, collection);
+  if (problem !== undefined) return createPermanentError(problem, cause);
+
+  const context = { backend: BACKEND_NAME, cause };
+  if (typeof cause.code === 'number' && !TRANSIENT_CODES.has(cause.code)) {
+    // A write concern fails after the primary has applied the write.
+    const outcome = cause.name === 'MongoWriteConcernError' ? 'unknown' : 'not-applied';
+    const message = `MongoDB rejected an operation on the collection '${collection}' with the error code ${String(cause.code)}. See the error's \`cause\`.`;
+    return new LockBackendError(message, { ...context, outcome });
+  }
+  const message =
+    'MongoDB did not confirm the operation. Check that the server is reachable. A replica set needs a primary and a majority of its members.';
+  return new LockBackendError(message, { ...context, outcome: 'unknown', transient: true });
+}
+
+function describeSetupProblem({ name, message, code }: Error & DriverError, collection: string): string | undefined {
+  if (code === AUTHENTICATION_FAILED)
+    return 'MongoDB rejected the credentials. Check the user name, the password and `authSource`.';
+  if (code === UNAUTHORIZED)
+    return `The MongoDB user lacks privileges on the collection '${collection}', or no credentials were given. Grant the actions find, insert and update, or the role readWrite.`;
+  if (UNSUPPORTED_CODES.has(code as number) || name === 'MongoCompatibilityError' || message.includes('wire version'))
+    return UNSUPPORTED_SERVER;
+  if (CLOSED_CLIENT_ERRORS.has(name))
+    return 'The MongoDB client has been closed. Close it only after the locks have been released.';
+  if (CONFIGURATION_ERRORS.has(name) || code === 'ENOENT')
+    return "The MongoDB driver cannot use its connection settings. See the error's `cause`.";
+  return undefined;
+}
+
+/**
+ * The server quotes the command in some messages, and the driver attaches the document to some errors. Neither belongs in
+ * a log, so the copy has only the name, the code, and the message up to its first quoted document.
+ */
+function copyWithoutData({ name, message, code }: DriverError): Error & DriverError {
+  const text = typeof message === 'string' ? message.replace(/\s*\{.*/s, '') : '';
+  return Object.assign(new Error(text), typeof name === 'string' && { name }, code !== undefined && { code });
+}

@@ -1,0 +1,16 @@
+import { MongoClient } from 'mongodb';
+import type { LockBackend } from '../../core/contract/backend.js';
+import { type MongodbLockOptions, openMongodb } from './mongodb.options.js';
+
+/**
+ * Creates a backend that stores locks in MongoDB 4.4 or later, on a standalone server or a replica set. Requires the
+ * `mongodb` package, which Mongoose also installs.
+ *
+ * Locks always use journaled majority writes on the primary, and are never part of the application's transactions.
+ *
+ * @throws LockOptionsError if an option is missing, unknown or invalid
+ * @throws LockBackendError if the installed `mongodb` is older than 6.0
+ */
+export function mongodb(options: MongodbLockOptions): LockBackend {
+  return openMongodb(options, MongoClient);
+}

@@ -1,0 +1,36 @@
+import type { MongoClient, MongoClientOptions } from 'mongodb';
+import { LockOptionsError } from '../../core/contract/errors.js';
+
+export type MongoClientClass = new (url: string, options: MongoClientOptions) => MongoClient;
+
+/** Applied unless the URL has the same parameter. The driver's own timeouts are longer than a lease, or infinite. */
+const DEFAULTS = {
+  appName: 'nestjs-locked',
+  connectTimeoutMS: 5_000,
+  serverSelectionTimeoutMS: 5_000,
+  socketTimeoutMS: 5_000,
+  waitQueueTimeoutMS: 5_000,
+};
+
+/**
+ * Creates a client that is not connected yet. The driver parses the URL now, but resolves an SRV name only when it
+ * connects.
+ *
+ * @throws LockOptionsError if the URL is invalid. The driver's message can quote the password, so it is not included
+ */
+export function createClient(Client: MongoClientClass, url: unknown): MongoClient {
+  if (typeof url !== 'string' || !/^mongodb(\+srv)?:\/\//.test(url))
+    throw new LockOptionsError('url', 'must start with mongodb:// or mongodb+srv://.');
+  const query = url.split('?')[1] ?? '';
+  const given = new Set([...new URLSearchParams(query).keys()].map((name) => name.toLowerCase()));
+  const defaults = Object.entries(DEFAULTS).filter(([name]) => !given.has(name.toLowerCase()));
+  try {
+    // The backend retries by itself, and retryable writes would make the server store a copy of each document.
+    return new Client(url, { ...Object.fromEntries(defaults), retryWrites: false });
+  } catch {
+    throw new LockOptionsError(
+      'url',
+      'is not a valid MongoDB connection string. Check the hosts, check that the driver knows every parameter, and percent-encode special characters in the user name and password. A mongodb+srv:// URL has one host and no port.',
+    );
+  }
+}

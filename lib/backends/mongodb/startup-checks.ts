@@ -1,0 +1,66 @@
+import { warn } from '../../core/util/warn.js';
+import { createPermanentError, toBackendError, UNSUPPORTED_SERVER } from './mongodb.errors.js';
+import type { LockCollection } from './mongodb.source.js';
+
+const TTL_INDEX = { purgeAt: 1 };
+const BAD_VALUE = 2;
+
+/**
+ * Creates the collection with its TTL index, and tests everything that locks depend on. The tests try the operations
+ * instead of reading the server's catalogue, so they need no extra privileges, and they also apply to servers that only
+ * imitate MongoDB.
+ *
+ * @throws LockBackendError if the collection or the server is unsuitable. Driver errors are rethrown unchanged
+ */
+export async function runStartupChecks(collection: LockCollection): Promise<void> {
+  // The index comes first: on a collection that has documents, MongoDB waits for all members to build it.
+  const indexError = await createTtlIndex(collection);
+  await checkUpdate(collection);
+  if (indexError === undefined || (await hasTtlIndex(collection))) return;
+  warn(
+    'MONGODB',
+    `The MongoDB collection '${collection.namespace}' has no TTL index, and the backend could not create it. Locks work, but the documents of idle keys are never deleted. ` +
+      `Grant the createIndex action, or run: db.getCollection('${collection.collectionName}').createIndex({ purgeAt: 1 }, { expireAfterSeconds: 0 })`,
+    indexError.message,
+  );
+}
+
+/** Returns the reason if the server refuses to create the index. An administrator may have created it already. */
+async function createTtlIndex(collection: LockCollection): Promise<Error | undefined> {
+  try {
+    await collection.createIndex(TTL_INDEX, { expireAfterSeconds: 0 });
+    return undefined;
+  } catch (cause) {
+    const error = toBackendError(cause, collection.collectionName);
+    if (error.transient) throw error;
+    return error.cause as Error;
+  }
+}
+
+async function checkUpdate(collection: LockCollection): Promise<void> {
+  // 'B' comes before 'a' in byte order, but after it in the collation of every language.
+  const document = await collection.findOneAndUpdate(
+    { _id: 'check' },
+    [{ $set: { purgeAt: '$$NOW', comparesBytes: { $lt: ['B', 'a'] } } }],
+    { upsert: true, returnDocument: 'after' },
+  );
+  if (Object.prototype.toString.call(document?.['purgeAt']) !== '[object Date]')
+    throw createPermanentError(UNSUPPORTED_SERVER);
+  if (document?.['comparesBytes'] !== true) {
+    throw createPermanentError(
+      `The MongoDB collection '${collection.namespace}' has a default collation, so different keys, such as 'a' and 'A', could be the same lock. ` +
+        'Recreate the collection without a collation, or set `collection` to another name.',
+    );
+  }
+}
+
+/** A query that names a missing index fails. Unlike `listIndexes`, it needs only the `find` action. */
+async function hasTtlIndex(collection: LockCollection): Promise<boolean> {
+  try {
+    await collection.findOne({}, { hint: TTL_INDEX });
+    return true;
+  } catch (error) {
+    if ((error as { code?: unknown }).code === BAD_VALUE) return false;
+    throw error;
+  }
+}

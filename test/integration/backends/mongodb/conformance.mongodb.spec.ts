@@ -1,0 +1,37 @@
+import { randomUUID } from 'node:crypto';
+import { MongoClient } from 'mongodb';
+import { mongodb } from '../../../../lib/backends/mongodb/index.js';
+import { describeLockBackend } from '../../../../lib/testing/index.js';
+import { listLiveEntries } from '../../../support/clients/mongodb-locks.js';
+import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
+import { startMongodb } from '../../../support/servers/mongodb-server.js';
+import type { Server } from '../../../support/servers/start-server.js';
+
+describe.each<[string, () => Promise<Server>]>([
+  ['a standalone server', startMongodb],
+  ['a replica set of three members', () => MongodbReplicaSet.start()],
+])('on %s', (_, start) => {
+  let server: Server;
+  let admin: MongoClient;
+
+  beforeAll(async () => {
+    server = await start();
+    admin = new MongoClient(server.url);
+  }, 300_000);
+
+  afterAll(async () => {
+    await admin.close();
+    await server.stop();
+  });
+
+  describeLockBackend('mongodb', () => {
+    const collection = admin.db().collection(`locks_${randomUUID()}`);
+    return Promise.resolve({
+      // Every operation waits for the journal of up to three servers on this machine.
+      leaseMs: 600,
+      open: () => mongodb({ url: server.url, collection: collection.collectionName }),
+      residue: async () => (await listLiveEntries(collection)).length,
+      close: async () => void (await collection.drop()),
+    });
+  });
+});
