@@ -93,7 +93,7 @@ export class MongodbAdapter implements CompareAndSwapAdapter {
       collection.findOneAndUpdate({ _id: id }, [...stages, READ_STAGE], options),
     );
     // An upsert always returns a document.
-    return document as LockDocument;
+    return document as unknown as LockDocument;
   }
 
   /** Applies its own timeout, because the application's client may wait for a reply for ever. */

@@ -28,7 +28,7 @@ export async function runStartupChecks(collection: LockCollection): Promise<void
 /** Returns the reason if the server refuses to create the index. An administrator may have created it already. */
 async function createTtlIndex(collection: LockCollection): Promise<Error | undefined> {
   try {
-    await collection.createIndex(TTL_INDEX, { expireAfterSeconds: 0 });
+    await collection.createIndexes([{ key: TTL_INDEX, expireAfterSeconds: 0 }]);
     return undefined;
   } catch (cause) {
     const error = toBackendError(cause, collection.collectionName);

@@ -60,7 +60,8 @@ export async function fencedUpdate(
   const notNewer = model ? model.base.trusted({ $lte: token }) : { $lte: token };
   // An explicit `session: undefined` would stop Mongoose from using the session of the surrounding transaction.
   const session = options.session ? { session: options.session as ClientSession } : {};
-  const { [field]: _oldToken, ...changes } = update;
+  // Mongoose treats a top-level field as part of `$set`, where an old token could replace the new one.
+  const changes = Object.fromEntries(Object.entries(update).filter(([name]) => name !== field));
 
   // A model's `updateOne` takes the same arguments as a collection's.
   const { acknowledged, matchedCount } = await (target as Collection).updateOne(
@@ -77,12 +78,13 @@ export async function fencedUpdate(
 
   const stored = await readField(target, filter, field, session);
   if (stored === undefined || stored === null) return 0;
-  if (!isInteger(stored)) {
+  const storedToken = toBigInt(stored);
+  if (storedToken === undefined) {
     const message = `The field \`${field}\` of the document does not contain a fencing token. Set the \`field\` option to an unused field.`;
     throw new LockUsageError(message, context);
   }
   // A document with a lower token started to match the filter after the update.
-  if (BigInt(stored.toString()) <= fence.token) return 0;
+  if (storedToken <= fence.token) return 0;
   throw new StaleTokenError(context);
 }
 
@@ -122,9 +124,9 @@ interface ModelReader {
 }
 
 /** Depending on its options, the driver returns an integer as a number, a bigint or a BSON wrapper such as `Long`. */
-function isInteger(value: unknown): value is { toString(): string } {
+function toBigInt(value: unknown): bigint | undefined {
   const isNumeric = typeof value === 'number' || typeof value === 'bigint' || '_bsontype' in Object(value);
-  return isNumeric && /^-?\d+$/.test(String(value));
+  return isNumeric && /^-?\d+$/.test(String(value)) ? BigInt(String(value)) : undefined;
 }
 
 /** Also recognises objects from another realm, such as a Jest sandbox. */

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
+import { mkdir, rename, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import lockfile from 'proper-lockfile';
 import { locate } from './programs.js';
 import type { ServerDefinition } from './server-definition.js';
 
@@ -37,20 +37,17 @@ export function createMongodbDefinition(extraArguments: readonly string[] = []):
 export async function findMongod(env: NodeJS.ProcessEnv = process.env): Promise<string | undefined> {
   const known = env['LOCKED_MONGOD'] ?? locate('mongod', env);
   if (known) return known;
-  const program = join(INSTALL_FOLDER, 'env/bin/mongod');
+  const link = join(INSTALL_FOLDER, 'mongod');
+  if (existsSync(link)) return link;
   const micromamba = locate('micromamba', env);
-  if (!micromamba) return existsSync(program) ? program : undefined;
+  if (!micromamba) return undefined;
 
-  // Several Jest workers may get here at the same time, and only one of them must install the program.
+  // Several Jest workers may install at the same time, so each uses its own folder, and publishes a link at the end.
+  process.stderr.write('Installing MongoDB 8 with micromamba …\n');
+  const prefix = join(INSTALL_FOLDER, randomUUID());
   await mkdir(INSTALL_FOLDER, { recursive: true });
-  const unlock = await lockfile.lock(INSTALL_FOLDER, { retries: { retries: 1_200, factor: 1, minTimeout: 250 } });
-  try {
-    if (existsSync(program)) return program;
-    process.stderr.write('Installing MongoDB 8 with micromamba …\n');
-    const prefix = join(INSTALL_FOLDER, 'env');
-    await promisify(execFile)(micromamba, ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', 'mongodb=8']);
-    return program;
-  } finally {
-    await unlock();
-  }
+  await promisify(execFile)(micromamba, ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', 'mongodb=8']);
+  await symlink(join(prefix, 'bin/mongod'), join(prefix, 'link'));
+  await rename(join(prefix, 'link'), link);
+  return link;
 }

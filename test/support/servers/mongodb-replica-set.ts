@@ -41,8 +41,17 @@ export class MongodbReplicaSet {
     return `mongodb://${this.members.map(({ address }) => address).join(',')}/${MONGODB_DATABASE}?replicaSet=${NAME}`;
   }
 
-  /** Waits until one of these members is the primary, and returns it. All of them must be running. */
-  async primary(candidates = this.members): Promise<MongodbServer> {
+  /** Waits until there is a primary, and returns it. All members must be running. */
+  primary(): Promise<MongodbServer> {
+    return this.#findPrimary(this.members);
+  }
+
+  /** Waits until another member has replaced a primary that is killed or paused, and returns that member. */
+  successorOf(primary: MongodbServer): Promise<MongodbServer> {
+    return this.#findPrimary(this.members.filter((member) => member !== primary));
+  }
+
+  async #findPrimary(candidates: readonly MongodbServer[]): Promise<MongodbServer> {
     let index = -1;
     const isElected = async (): Promise<boolean> => {
       index = (await Promise.all(candidates.map(sayHello))).findIndex((hello) => hello.isWritablePrimary);

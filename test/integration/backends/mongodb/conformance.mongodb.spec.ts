@@ -31,7 +31,9 @@ describe.each<[string, () => Promise<Server>]>([
       leaseMs: 600,
       open: () => mongodb({ url: server.url, collection: collection.collectionName }),
       residue: async () => (await listLiveEntries(collection)).length,
-      close: async () => void (await collection.drop()),
+      close: async () => {
+        await collection.drop();
+      },
     });
   });
 });

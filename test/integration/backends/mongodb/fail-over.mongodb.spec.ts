@@ -73,6 +73,6 @@ describe('the MongoDB backend on a replica set with default election settings', 
   async function kill(): Promise<void> {
     const primary = await replicaSet.primary();
     await primary.kill();
-    await replicaSet.primary(replicaSet.members.filter((member) => member !== primary));
+    await replicaSet.successorOf(primary);
   }
 });

@@ -76,7 +76,7 @@ describe('the startup checks of the MongoDB backend', () => {
     const url = await createUser(['find', 'insert', 'update']);
     expect(await boot(url)).toBe('mongodb');
     expect(warnings).toEqual([expect.stringContaining('createIndex({ purgeAt: 1 }, { expireAfterSeconds: 0 })')]);
-    await db.collection('nestjs_locked').createIndex({ purgeAt: 1 }, { expireAfterSeconds: 0 });
+    await db.collection('nestjs_locked').createIndexes([{ key: { purgeAt: 1 }, expireAfterSeconds: 0 }]);
     await boot(url);
     expect(warnings).toHaveLength(1);
   });

@@ -30,6 +30,12 @@ describe('fencedUpdate on MongoDB', () => {
       expect(await fixture.stock.countDocuments()).toBe(1);
     });
 
+    it('stores the token with an empty update', async () => {
+      const { stale, newer } = await fixture.twoHolders();
+      expect(await fencedUpdate(fixture.stock, newer, LAMP, {})).toBe(1);
+      await expect(fencedUpdate(fixture.stock, stale, LAMP, SELL)).rejects.toThrow(StaleTokenError);
+    });
+
     it("keeps the filter's own $and and $or", async () => {
       const { newer } = await fixture.twoHolders();
       for (const operator of ['$and', '$or'])
