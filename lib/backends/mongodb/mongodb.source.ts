@@ -34,24 +34,33 @@ export function ownClient(
   database: string | undefined,
   collectionName: string,
 ): MongodbSource {
-  let connecting: Promise<MongoClient> | undefined;
-  const connect = (): Promise<MongoClient> => {
-    const attempt = createClient().connect();
-    attempt.catch(() => {
-      if (connecting === attempt) connecting = undefined;
-    });
-    return attempt;
+  let current: { readonly client: MongoClient; readonly connected: Promise<MongoClient> } | undefined;
+
+  const connect = async (client: MongoClient): Promise<MongoClient> => {
+    try {
+      await client.connect();
+    } catch (error) {
+      if (current?.client === client) current = undefined;
+      throw error;
+    }
+    // A client that was closed while it resolved an SRV name still connects, so it must be closed again.
+    if (current?.client !== client) await client.close();
+    return client;
   };
+
   return {
     collectionName,
     ownsClient: true,
-    getCollection: async () =>
-      (await (connecting ??= connect())).db(database).collection(collectionName, COLLECTION_OPTIONS),
+    getCollection: async () => {
+      if (!current) {
+        const client = createClient();
+        current = { client, connected: connect(client) };
+      }
+      return (await current.connected).db(database).collection(collectionName, COLLECTION_OPTIONS);
+    },
     close: async () => {
-      const attempt = connecting;
-      connecting = undefined;
-      // The driver has already closed a client that failed to connect, and the caller of that attempt got the error.
-      const client = await attempt?.catch(() => undefined);
+      const client = current?.client;
+      current = undefined;
       await client?.close();
     },
   };

@@ -7,7 +7,9 @@ export type MongoClientClass = new (url: string, options: MongoClientOptions) =>
 const DEFAULTS = {
   appName: 'nestjs-locked',
   connectTimeoutMS: 5_000,
-  serverSelectionTimeoutMS: 5_000,
+  // The driver reports why no server is usable, for example that it is too old, only after this time. The report must
+  // arrive before the operation times out.
+  serverSelectionTimeoutMS: 1_500,
   socketTimeoutMS: 5_000,
   waitQueueTimeoutMS: 5_000,
 };

@@ -29,7 +29,7 @@ describe('the options of the MongoDB backend', () => {
 
   it('shortens the timeouts of the driver, unless the URL sets them', () => {
     const { options } = createClient(MongoClient, `${URL}?connecttimeoutms=9000&retryWrites=true`);
-    expect(options).toMatchObject({ connectTimeoutMS: 9_000, serverSelectionTimeoutMS: 5_000, retryWrites: false });
+    expect(options).toMatchObject({ connectTimeoutMS: 9_000, serverSelectionTimeoutMS: 1_500, retryWrites: false });
   });
 
   it('rejects an unknown parameter of the URL', () => {
