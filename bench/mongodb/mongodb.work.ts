@@ -1,7 +1,7 @@
 import { acquireOrThrow, type AdapterSettings, type LockAdapter, loadAdapter } from '../support/adapter.js';
 import type { Metrics } from '../support/benchmark.js';
 import { keyName, timePairs } from '../support/pairs.js';
-import type { Subject } from '../support/subject.js';
+import { NESTJS_LOCKED, type Subject } from '../support/subject.js';
 import { type GrantLog, runWorkload, type Workload } from '../support/workload.js';
 
 type Settings = Subject & AdapterSettings;
@@ -14,9 +14,11 @@ export function measureOneKey(input: Settings & { readonly ms: number }): Promis
 /** Runs the workers of one process. */
 export function runWorkers(input: Settings & Workload): Promise<GrantLog> {
   return withAdapter(input, async (adapter) => {
-    // Warm up concurrently, so that the driver opens its connections before the start.
-    const keys = Array.from({ length: input.workers }, (_, i) => `warm-up ${String(process.pid)} ${String(i)}`);
-    await Promise.all(keys.map((key) => lockOnce(adapter, key)));
+    // Open the connections before the start. The bare lock uses one per worker, and nestjs-locked one per key.
+    const length = input.module.endsWith(NESTJS_LOCKED) ? 1 : input.workers;
+    await Promise.all(
+      Array.from({ length }, (_, i) => lockOnce(adapter, `warm-up ${String(process.pid)} ${String(i)}`)),
+    );
     return await runWorkload(adapter, input);
   });
 }

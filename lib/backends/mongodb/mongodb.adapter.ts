@@ -25,7 +25,7 @@ interface LockDocument {
   version?: string;
   text: string;
   writtenAt: Date;
-  /** When the TTL index may delete the document. Absent if the record is kept for ever. */
+  /** When the TTL index may delete the document. Absent if the record is kept forever. */
   purgeAt?: Date;
   readAt: Date;
   reads: number;
@@ -96,7 +96,7 @@ export class MongodbAdapter implements CompareAndSwapAdapter {
     return document as unknown as LockDocument;
   }
 
-  /** Applies its own timeout, because the application's client may wait for a reply for ever. */
+  /** Applies its own timeout, because the application's client may wait for a reply forever. */
   #run<T>(timeoutMs: number, operation: (collection: LockCollection) => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const fail = (error: unknown): void => reject(toBackendError(error, this.source.collectionName));

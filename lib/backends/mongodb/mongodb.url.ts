@@ -27,7 +27,7 @@ export function createClient(Client: MongoClientClass, url: unknown): MongoClien
   const given = new Set([...new URLSearchParams(query).keys()].map((name) => name.toLowerCase()));
   const defaults = Object.entries(DEFAULTS).filter(([name]) => !given.has(name.toLowerCase()));
   try {
-    // The backend retries by itself, and retryable writes would make the server store a copy of each document.
+    // The backend has its own retries, and retryable writes would make the server store a copy of each document.
     return new Client(url, { ...Object.fromEntries(defaults), retryWrites: false });
   } catch {
     throw new LockOptionsError(
