@@ -12,5 +12,5 @@ beforeAll(() => findMongod(), 300_000);
 for (const kind of [mongodbBackend, mongodbReplicaSetBackend]) {
   const faults = FAULTS.filter(({ name, applies }) => NAMES.includes(name) && applies(kind));
   const title = `${kind.isVariant ? 'a MongoDB replica set' : 'a standalone MongoDB server'} under faults`;
-  describeFaults(title, kind, faults, { ms: 5 * kind.leaseMs, processes: 4 });
+  describeFaults(title, kind, faults, { leaseMs: kind.leaseMs, ms: 5 * kind.leaseMs, processes: 4 });
 }

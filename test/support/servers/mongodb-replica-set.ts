@@ -1,3 +1,4 @@
+import type { MongoClient } from 'mongodb';
 import { pollUntil } from '../timing/poll-until.js';
 import { MONGODB_DATABASE } from './mongodb-definition.js';
 import { MongodbServer, withMongodb } from './mongodb-server.js';
@@ -61,13 +62,28 @@ export class MongodbReplicaSet {
     return candidates[index]!;
   }
 
-  /** Resolves when one member is the primary, and all others are secondaries. */
+  /** Resolves when one member is the primary, all others are secondaries, and writes succeed. */
   async untilReady(): Promise<void> {
     const isReady = async (): Promise<boolean> => {
       const others = (await Promise.all(this.members.map(sayHello))).filter(({ secondary }) => !secondary);
       return others.length === 1 && others[0]!.isWritablePrimary;
     };
     await pollUntil('the replica set has a primary and all its secondaries', isReady, READY_TIMEOUT_MS);
+    await this.untilWritable();
+  }
+
+  /**
+   * Resolves when a majority acknowledges a write. This can be many seconds after an election, because a secondary may
+   * still be waiting for data from an unresponsive member.
+   */
+  async untilWritable(): Promise<void> {
+    const write = (client: MongoClient) =>
+      client
+        .db()
+        .collection('probes')
+        .insertOne({}, { writeConcern: { w: 'majority' }, maxTimeMS: 1_000 });
+    const isWritable = async (): Promise<boolean> => (await withMongodb(this.url, write)).acknowledged;
+    await pollUntil('a majority acknowledges a write', isWritable, READY_TIMEOUT_MS);
   }
 
   stop(): Promise<void> {

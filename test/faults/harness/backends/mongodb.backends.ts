@@ -15,8 +15,8 @@ export const mongodbBackend = defineBackend<MongodbServer>({
 });
 
 /**
- * Three members. The driver connects to the members' own addresses, so it would bypass a proxy. An election takes about
- * one lease, so some leases survive it and others are lost.
+ * Three members. The driver connects to the members' own addresses, so it would bypass a proxy.
+ * Elections are quicker than by default.
  */
 export const mongodbReplicaSetBackend = defineBackend<MongodbReplicaSet>({
   ...{ name: 'mongodb', leaseMs: 2_000, hasProxy: false, isVariant: true },
@@ -28,6 +28,7 @@ export const mongodbReplicaSetBackend = defineBackend<MongodbReplicaSet>({
       const primary = await replicaSet.primary();
       await primary.kill();
       await replicaSet.successorOf(primary);
+      await replicaSet.untilWritable();
       return async () => {
         await primary.restart('kept');
         await replicaSet.untilReady();
@@ -38,6 +39,7 @@ export const mongodbReplicaSetBackend = defineBackend<MongodbReplicaSet>({
       const primary = await replicaSet.primary();
       primary.signal('SIGSTOP');
       await replicaSet.successorOf(primary);
+      await replicaSet.untilWritable();
       return async () => {
         primary.signal('SIGCONT');
         await replicaSet.untilReady();
