@@ -16,11 +16,11 @@ export const mongodbBackend = defineBackend<MongodbServer>({
 
 /**
  * Three members. The driver connects to the members' own addresses, so it would bypass a proxy.
- * Elections are quicker than by default.
+ * Elections are quicker than by default, but not so quick that a busy machine causes them.
  */
 export const mongodbReplicaSetBackend = defineBackend<MongodbReplicaSet>({
   ...{ name: 'mongodb', leaseMs: 2_000, hasProxy: false, isVariant: true },
-  start: () => MongodbReplicaSet.start({ electionTimeoutMs: 1_500 }),
+  start: () => MongodbReplicaSet.start({ electionTimeoutMs: 4_000 }),
   url: ({ url }) => url,
   residue: ({ url }) => listResidue(url),
   disruptions: {
