@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { jest } from '@jest/globals';
 import { MongoClient } from 'mongodb';
 import { mongodb } from '../../../../lib/backends/mongodb/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
@@ -6,6 +7,9 @@ import { listLiveEntries } from '../../../support/clients/mongodb-locks.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
 import { startMongodb } from '../../../support/servers/mongodb-server.js';
 import type { Server } from '../../../support/servers/start-server.js';
+
+// One rule makes 2,000 majority writes, with three servers on this machine.
+jest.setTimeout(120_000);
 
 describe.each<[string, () => Promise<Server>]>([
   ['a standalone server', startMongodb],
