@@ -2,7 +2,7 @@
 // published types.
 
 const CORE = '^lib/core/';
-const FENCING = '^lib/fencing/(?!typeorm/)';
+const FENCING = '^lib/fencing/(?!typeorm/|mongodb/)';
 const FENCED_TRANSACTIONS = '^lib/fencing/typeorm/';
 const NEST_LAYER = ['^lib/nest/', '^lib/[^/]+$'];
 /** The module that loads a backend for a URL. */
@@ -61,6 +61,17 @@ module.exports = {
       '^lib/backends/zookeeper/',
       CORE,
       ...npm('node-zookeeper-client'),
+    ]),
+    allowOnly('mongodb-fencing-needs-no-backend', '^lib/fencing/mongodb/', [
+      '^lib/fencing/(?!typeorm/)',
+      CORE,
+      ...npm('mongodb'),
+    ]),
+    allowOnly('mongodb-needs-only-core-and-its-driver', '^lib/backends/mongodb/', [
+      '^lib/backends/(compare-and-swap|mongodb)/',
+      '^lib/fencing/mongodb/',
+      CORE,
+      ...npm('mongodb'),
     ]),
     allowOnly('testing-needs-only-nest-peers', '^lib/testing/', [
       '^lib/(?!backends/(?!memory/)|fencing/typeorm/)',

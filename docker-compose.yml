@@ -43,3 +43,12 @@ services:
       test: ['CMD-SHELL', 'echo ruok | nc -w 1 127.0.0.1 2181 | grep -q imok']
       interval: 1s
       retries: 60
+
+  mongodb:
+    image: mongo:8
+    ports: ['127.0.0.1:${MONGODB_PORT:-27017}:27017']
+    tmpfs: ['/data/db']
+    healthcheck:
+      test: ['CMD', 'mongosh', '--quiet', '--eval', 'db.hello()']
+      interval: 1s
+      retries: 60

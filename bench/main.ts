@@ -4,6 +4,7 @@ import { decorator } from './decorator.bench.js';
 import { localHandover } from './handover.bench.js';
 import { manyHeld } from './held.bench.js';
 import { keysOnEachBackend } from './keys.bench.js';
+import { mongodbBenchmarks } from './mongodb/mongodb.bench.js';
 import { permitsUnderFaults } from './permits.bench.js';
 import { readersBenchmarks } from './readers.bench.js';
 import { redisContended, redisOneProcess } from './redis/contended/throughput.bench.js';
@@ -58,6 +59,7 @@ const BENCHMARKS = {
   permits: permitsUnderFaults,
   ...readersBenchmarks,
   ...zookeeperBenchmarks,
+  ...mongodbBenchmarks,
   sale: flashSale,
 };
 

@@ -16,6 +16,8 @@ const LOADERS: Readonly<Record<string, BackendLoader>> = {
   mysql: loadMysql,
   mariadb: loadMysql,
   zookeeper: loadZookeeper,
+  mongodb: loadMongodb,
+  'mongodb+srv': loadMongodb,
   ...Object.fromEntries(REDIS_SCHEMES.map((scheme) => [scheme, loadRedis])),
 };
 
@@ -91,6 +93,19 @@ async function importZookeeperClientFactory() {
     return client.createClient;
   } catch (cause) {
     return throwDriverLoadError(cause, 'backend', 'node-zookeeper-client@1.1.3');
+  }
+}
+
+async function loadMongodb(url: string): Promise<LockBackend> {
+  const { openMongodb } = await import('./mongodb/mongodb.options.js');
+  return openMongodb({ url }, await importMongoClient());
+}
+
+async function importMongoClient() {
+  try {
+    return (await import('mongodb')).MongoClient;
+  } catch (cause) {
+    return throwDriverLoadError(cause, 'backend', 'mongodb');
   }
 }
 

@@ -1,4 +1,4 @@
-type Topic = 'CACHE' | 'JOB' | 'LEADER' | 'REDIS' | 'SQL' | 'STORE' | 'ZOOKEEPER';
+type Topic = 'CACHE' | 'JOB' | 'LEADER' | 'MONGODB' | 'REDIS' | 'SQL' | 'STORE' | 'ZOOKEEPER';
 
 /** Emits a process warning of type `LockWarning`. Applications filter on its code, `NESTJS_LOCKED_<topic>`. */
 export function warn(topic: Topic, message: string, detail?: string): void {

@@ -24,7 +24,7 @@ export function readEnvironment(env: Record<string, unknown>): Environment {
       DATABASE_URL_PATTERN,
       'sqlite:<file>, postgres://…, mysql://… or mariadb://…',
     ),
-    LOCK_URL: readVariable(env, 'LOCK_URL', /^[a-z]+:/, 'a URL, for example sqlite:<file>'),
+    LOCK_URL: readVariable(env, 'LOCK_URL', /^[a-z+]+:/, 'a URL, for example sqlite:<file>'),
     LOCK_LEASE: readVariable(env, 'LOCK_LEASE', /^(\d+m?s)?$/, 'a duration, for example 10s', ''),
     PORT: Number(readVariable(env, 'PORT', /^\d+$/, 'a port', '0')),
     PARTNER_URL: readVariable(env, 'PARTNER_URL', /^(https?:.+)?$/, 'a URL, for example http://localhost:8080', ''),
