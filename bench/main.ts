@@ -5,6 +5,7 @@ import { localHandover } from './handover.bench.js';
 import { manyHeld } from './held.bench.js';
 import { keysOnEachBackend } from './keys.bench.js';
 import { listOnEachBackend } from './list.bench.js';
+import { mongodbBenchmarks } from './mongodb/mongodb.bench.js';
 import { permitsUnderFaults } from './permits.bench.js';
 import { readersBenchmarks } from './readers.bench.js';
 import { redisContended, redisOneProcess } from './redis/contended/throughput.bench.js';
@@ -60,6 +61,7 @@ const BENCHMARKS = {
   permits: permitsUnderFaults,
   ...readersBenchmarks,
   ...zookeeperBenchmarks,
+  ...mongodbBenchmarks,
   sale: flashSale,
 };
 

@@ -5,6 +5,7 @@ type Topic =
   | 'LEADER'
   | 'LOGGER'
   | 'METRICS'
+  | 'MONGODB'
   | 'REDIS'
   | 'SQL'
   | 'STORE'

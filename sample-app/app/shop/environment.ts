@@ -26,7 +26,7 @@ export function readEnvironment(env: Record<string, unknown>): Environment {
       DATABASE_URL_PATTERN,
       'sqlite:<file>, postgres://…, mysql://… or mariadb://…',
     ),
-    LOCK_URL: readVariable(env, 'LOCK_URL', /^[a-z]+:/, 'a URL, for example sqlite:<file>'),
+    LOCK_URL: readVariable(env, 'LOCK_URL', /^[a-z+]+:/, 'a URL, for example sqlite:<file>'),
     LOCK_LEASE: readVariable(env, 'LOCK_LEASE', /^(\d+m?s)?$/, 'a duration, for example 10s', ''),
     INSTANCE: readVariable(env, 'INSTANCE', /^.{0,100}$/, 'a name of at most 100 characters', ''),
     PORT: Number(readVariable(env, 'PORT', /^\d+$/, 'a port', '0')),

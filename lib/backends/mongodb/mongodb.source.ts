@@ -1,0 +1,67 @@
+import type { Collection, CollectionOptions, Db, MongoClient } from 'mongodb';
+
+/** These options override those of the URL, the client and the Mongoose connection. */
+const COLLECTION_OPTIONS: CollectionOptions = {
+  // With a weaker write concern, a failover or a crash could undo a grant, and the key would get a second holder.
+  writeConcern: { w: 'majority', journal: true },
+  readPreference: 'primary',
+  raw: false,
+};
+
+export type LockCollection = Collection<{ _id: string; [field: string]: unknown }>;
+
+/** Provides the lock collection, from a client of the backend or of the application. */
+export interface MongodbSource {
+  readonly collectionName: string;
+  readonly ownsClient: boolean;
+  getCollection(): Promise<LockCollection>;
+  close(): Promise<void>;
+}
+
+/** Uses the application's client, and never closes it. Mongoose replaces its client when a connection is reopened. */
+export function borrowClient(getDb: () => Db | Promise<Db>, collectionName: string): MongodbSource {
+  return {
+    collectionName,
+    ownsClient: false,
+    getCollection: async () => (await getDb()).collection(collectionName, COLLECTION_OPTIONS),
+    close: () => Promise.resolve(),
+  };
+}
+
+/** Connects a client on first use, and a new one after a failed connection attempt or after `close`. */
+export function ownClient(
+  createClient: () => MongoClient,
+  database: string | undefined,
+  collectionName: string,
+): MongodbSource {
+  let current: { readonly client: MongoClient; readonly connected: Promise<MongoClient> } | undefined;
+
+  const connect = async (client: MongoClient): Promise<MongoClient> => {
+    try {
+      await client.connect();
+    } catch (error) {
+      if (current?.client === client) current = undefined;
+      throw error;
+    }
+    // A client that was closed while it resolved an SRV name still connects, so it must be closed again.
+    if (current?.client !== client) await client.close();
+    return client;
+  };
+
+  return {
+    collectionName,
+    ownsClient: true,
+    getCollection: async () => {
+      if (!current) {
+        const client = createClient();
+        current = { client, connected: connect(client) };
+      }
+      return (await current.connected).db(database).collection(collectionName, COLLECTION_OPTIONS);
+    },
+    close: async () => {
+      const client = current?.client;
+      current = undefined;
+      await client?.close();
+    },
+  };
+}
