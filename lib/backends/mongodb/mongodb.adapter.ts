@@ -52,7 +52,7 @@ export class MongodbAdapter implements CompareAndSwapAdapter {
   }
 
   setOperationTimeout(timeoutMs: number): void {
-    this.#timeoutMs = timeoutMs;
+    this.#timeoutMs = Math.ceil(timeoutMs);
   }
 
   prepare(): Promise<void> {
@@ -105,7 +105,7 @@ export class MongodbAdapter implements CompareAndSwapAdapter {
       const fail = (error: unknown): void => reject(toBackendError(error, this.source.collectionName));
       const timer = setTimeout(() => fail(new Error(`No reply within ${String(timeoutMs)} ms.`)), timeoutMs);
       void this.source
-        .getCollection()
+        .getCollection(this.#timeoutMs)
         .then(operation)
         .then(resolve, fail)
         .finally(() => clearTimeout(timer));

@@ -66,7 +66,7 @@ export function createSource(options: MongodbLockOptions, Client: MongoClientCla
   }
   // Reports an invalid URL now. A client that never connects holds no resources.
   createClient(Client, url);
-  return ownClient(() => createClient(Client, url), database, collection);
+  return ownClient((timeoutMs) => createClient(Client, url, timeoutMs), database, collection);
 }
 
 function validateDatabaseName(name: unknown): string | undefined {

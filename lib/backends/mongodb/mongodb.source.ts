@@ -14,7 +14,8 @@ export type LockCollection = Collection<{ _id: string; [field: string]: unknown 
 export interface MongodbSource {
   readonly collectionName: string;
   readonly ownsClient: boolean;
-  getCollection(): Promise<LockCollection>;
+  /** @param timeoutMs the operation timeout, from which a new client's own timeouts are derived */
+  getCollection(timeoutMs: number): Promise<LockCollection>;
   close(): Promise<void>;
 }
 
@@ -30,7 +31,7 @@ export function borrowClient(getDb: () => Db | Promise<Db>, collectionName: stri
 
 /** Connects a client on first use, and a new one after a failed connection attempt or after `close`. */
 export function ownClient(
-  createClient: () => MongoClient,
+  createClient: (timeoutMs: number) => MongoClient,
   database: string | undefined,
   collectionName: string,
 ): MongodbSource {
@@ -51,9 +52,9 @@ export function ownClient(
   return {
     collectionName,
     ownsClient: true,
-    getCollection: async () => {
+    getCollection: async (timeoutMs) => {
       if (!current) {
-        const client = createClient();
+        const client = createClient(timeoutMs);
         current = { client, connected: connect(client) };
       }
       return (await current.connected).db(database).collection(collectionName, COLLECTION_OPTIONS);

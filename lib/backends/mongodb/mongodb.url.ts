@@ -1,18 +1,22 @@
 import type { MongoClient, MongoClientOptions } from 'mongodb';
+import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 
 export type MongoClientClass = new (url: string, options: MongoClientOptions) => MongoClient;
 
 /** Applied unless the URL has the same parameter. The driver's own timeouts are longer than a lease, or infinite. */
-const DEFAULTS = {
-  appName: 'nestjs-locked',
-  connectTimeoutMS: 5_000,
-  // The driver reports why no server is usable, for example that it is too old, only after this time. The report must
-  // arrive before the operation times out.
-  serverSelectionTimeoutMS: 1_500,
-  socketTimeoutMS: 5_000,
-  waitQueueTimeoutMS: 5_000,
-};
+function getDefaults(timeoutMs: number): MongoClientOptions {
+  const longerMs = Math.ceil(2.5 * timeoutMs);
+  return {
+    appName: 'nestjs-locked',
+    connectTimeoutMS: longerMs,
+    // The driver reports why no server is usable, for example that it is too old, only after this time. The report must
+    // arrive before the operation times out.
+    serverSelectionTimeoutMS: Math.ceil(0.75 * timeoutMs),
+    socketTimeoutMS: longerMs,
+    waitQueueTimeoutMS: longerMs,
+  };
+}
 
 /**
  * Creates a client that is not connected yet. The driver parses the URL now, but resolves an SRV name only when it
@@ -20,12 +24,13 @@ const DEFAULTS = {
  *
  * @throws LockOptionsError if the URL is invalid. The driver's message can quote the password, so it is not included
  */
-export function createClient(Client: MongoClientClass, url: unknown): MongoClient {
-  if (typeof url !== 'string' || !/^mongodb(\+srv)?:\/\//.test(url))
+export function createClient(Client: MongoClientClass, text: unknown, timeoutMs = OPERATION_TIMEOUT_MS): MongoClient {
+  const url = typeof text === 'string' ? text.trim() : '';
+  if (!/^mongodb(\+srv)?:\/\//.test(url))
     throw new LockOptionsError('url', 'must start with mongodb:// or mongodb+srv://.');
   const query = url.split('?')[1] ?? '';
   const given = new Set([...new URLSearchParams(query).keys()].map((name) => name.toLowerCase()));
-  const defaults = Object.entries(DEFAULTS).filter(([name]) => !given.has(name.toLowerCase()));
+  const defaults = Object.entries(getDefaults(timeoutMs)).filter(([name]) => !given.has(name.toLowerCase()));
   try {
     // The backend has its own retries, and retryable writes would make the server store a copy of each document.
     return new Client(url, { ...Object.fromEntries(defaults), retryWrites: false });

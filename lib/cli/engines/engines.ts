@@ -14,6 +14,12 @@ const zookeeperEngine: Engine = {
   },
 };
 
+const mongodbEngine: Engine = {
+  flags: ['collection'],
+  checkSettings: () =>
+    Promise.resolve([createFinding('durability', 'ok', 'Locks always use a journaled majority write concern.')]),
+};
+
 const memoryEngine: Engine = {
   flags: [],
   verify({ url }, access) {
@@ -36,6 +42,7 @@ const ENGINES: ReadonlyMap<string, Engine> = new Map(
     mariadb: mysqlEngine,
     sqlite: sqliteEngine,
     zookeeper: zookeeperEngine,
+    mongodb: mongodbEngine,
     memory: memoryEngine,
   }),
 );

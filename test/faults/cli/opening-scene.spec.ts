@@ -1,7 +1,4 @@
-import { hostname } from 'node:os';
-import { Bank } from '../../support/cli/bank.js';
-import { runCli } from '../../support/cli/cli-process.js';
-import { Lockers } from '../../support/cli/lockers.js';
+import { findAndFreeHungLock } from '../../support/cli/free-hung-lock.js';
 import { createLockTables } from '../../support/fixtures/sql.fixture.js';
 import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
 import { startRedis } from '../../support/servers/redis-server.js';
@@ -40,25 +37,7 @@ it.concurrent.each(Object.keys(SERVERS))(
   'names the process and method that hang on %s with one command, and frees the key with another',
   async (name) => {
     const { url } = await SERVERS[name]!();
-    const env = { LOCK_URL: url, LOCK_NAMESPACE: 'bank' };
-    const [bank, lockers] = [track(await Bank.start(url)), new Lockers()];
-    try {
-      bank.send('withdraw', 'a');
-      await bank.until('holds a');
-      const other = await lockers.open(url, { namespace: 'bank' });
-      await Lockers.untilVisible(other, 'account:a');
-
-      const listed = await runCli(['list'], env);
-      const row = ['bank:account:a', 'AccountsService.withdraw', hostname(), String(bank.pid), 'exclusive'];
-      expect(listed).toMatchObject({ code: 0, stdout: expect.stringMatching(row.join(' +')) });
-
-      const revoked = await runCli(['revoke', 'account:a', '--yes', '--wait', '1m'], env);
-      expect(revoked).toMatchObject({ code: 0, stdout: expect.stringContaining('"bank:account:a" is free.') });
-      await bank.until('forced a');
-      expect(await other.tryAcquire('account:a')).toBeDefined();
-    } finally {
-      await stopAll([lockers, bank]);
-    }
+    await expect(findAndFreeHungLock(url)).resolves.toBeUndefined();
   },
   120_000,
 );

@@ -1,4 +1,6 @@
 import type { Results } from '../../../sample-app/demos/jobs/result.js';
+import { findAndFreeHungLock } from '../../support/cli/free-hung-lock.js';
+import { runCli } from '../../support/cli/cli-process.js';
 import { SALE_TEST_TIMEOUT_MS, SMALL_SALE_ARGS, useSale } from '../../support/processes/sale.fixture.js';
 import { startMongodb } from '../../support/servers/mongodb-server.js';
 import type { Server } from '../../support/servers/start-server.js';
@@ -35,4 +37,11 @@ describe('npm start -- --lock mongodb://…', () => {
     },
     SALE_TEST_TIMEOUT_MS,
   );
+
+  it('works with the command line', async () => {
+    await findAndFreeHungLock(server.url);
+    const env = { LOCK_URL: server.url };
+    expect(await runCli(['doctor'], env)).toMatchObject({ code: 0, stdout: expect.stringContaining('majority') });
+    expect(await runCli(['run', 'migrate', '--', 'echo', 'done'], env)).toMatchObject({ code: 0, stdout: 'done\n' });
+  }, 120_000);
 });

@@ -2,6 +2,8 @@ import { inspect } from 'node:util';
 import { MongoClient } from 'mongodb';
 import { loadBackend } from '../../../../lib/backends/backend.loader.js';
 import { mongodb } from '../../../../lib/backends/mongodb/index.js';
+import { openMongodb } from '../../../../lib/backends/mongodb/mongodb.options.js';
+import { Locker } from '../../../../lib/core/index.js';
 import { createClient } from '../../../../lib/backends/mongodb/mongodb.url.js';
 
 // No test in this file connects or resolves a name.
@@ -30,6 +32,20 @@ describe('the options of the MongoDB backend', () => {
   it('shortens the timeouts of the driver, unless the URL sets them', () => {
     const { options } = createClient(MongoClient, `${URL}?connecttimeoutms=9000&retryWrites=true`);
     expect(options).toMatchObject({ connectTimeoutMS: 9_000, serverSelectionTimeoutMS: 1_500, retryWrites: false });
+  });
+
+  it("derives the driver's timeouts from `operationTimeout`", async () => {
+    const created: MongoClient[] = [];
+    class UnconnectedClient extends MongoClient {
+      override connect(): Promise<this> {
+        created.push(this);
+        return Promise.reject(new Error('This test does not connect.'));
+      }
+    }
+    const locker = new Locker(openMongodb({ url: ` ${URL}\r` }, UnconnectedClient), { operationTimeout: '10s' });
+    await expect(locker.ping()).rejects.toMatchObject({ code: 'LOCK_BACKEND' });
+    await locker.close();
+    expect(created[0]?.options).toMatchObject({ serverSelectionTimeoutMS: 7_500, socketTimeoutMS: 25_000 });
   });
 
   it('rejects an unknown parameter of the URL', () => {
