@@ -39,15 +39,24 @@ describe.each(Object.entries(CONTENDED_BACKENDS))('inspection and revoking on %s
 
     const summarise = async (): Promise<string[]> =>
       (await operator.list()).locks
-        .map((lock) => `${lock.key} ${lock.holders.map(({ instance }) => instance).join()} ${String(lock.waiting)}`)
+        .map(
+          (lock) =>
+            `${lock.key} ${lock.holders
+              .map(({ instance }) => instance)
+              .sort()
+              .join()} ${String(lock.waiting)}`,
+        )
         .sort();
     const expected = ['api first,first 0', 'catalog first,second 0', `${key} first 1`];
     await pollUntil('all locks are listed', async () => String(await summarise()) === String(expected));
     expect(await operator.inspect('unreported')).toMatchObject({ state: 'heldByUnknown', gaps: [] });
     expect(await operator.inspect('unused')).toMatchObject({ state: 'free', gaps: [] });
 
-    const revokeOldest = async (sharedKey: string) =>
-      operator.revoke(sharedKey, { id: (await operator.inspect(sharedKey)).holders[0]!.id, reason: 'stuck' });
+    const revokeOldest = async (sharedKey: string) => {
+      // Times from different processes are estimates, so only the order within a process is certain.
+      const oldest = (await operator.inspect(sharedKey)).holders.find(({ instance }) => instance === 'first');
+      await operator.revoke(sharedKey, { id: oldest!.id, reason: 'stuck' });
+    };
     const revoked = [exclusive, permits[0]!, readers[0]!];
     const aborted = Promise.all(revoked.map(({ signal }) => once(signal, 'abort')));
     await Promise.all([

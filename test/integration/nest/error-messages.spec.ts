@@ -159,6 +159,10 @@ describe('errors sent to clients', () => {
     jest.restoreAllMocks();
   });
 
+  /** Leaves out the lines that name the holder after a timeout, which have their own limit. */
+  const getRequestWarnings = (): string[] =>
+    warn.mock.calls.map(([message]) => String(message)).filter((message) => !message.startsWith('The wait of'));
+
   it.each([
     ['LOCK_BUSY', '/busy', { seat: '7' }, 409, BUSY, /key "seat:7".*`wait`/],
     ['LOCK_TIMEOUT', '/timeout', { seat: '7' }, 423, TIMEOUT, /key "seat:7".*\d+ ms/],
@@ -166,18 +170,18 @@ describe('errors sent to clients', () => {
   ])('sends a short message for %s and logs the details', async (code, path, body, statusCode, message, details) => {
     const response = await postWhileLocked(path, body);
     expect([response.status, response.body]).toEqual([statusCode, { statusCode, code, message }]);
-    expect(warn.mock.calls).toEqual([[expect.stringMatching(details)]]);
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining(code));
+    expect(getRequestWarnings()).toEqual([expect.stringMatching(details)]);
+    expect(getRequestWarnings()[0]).toContain(code);
   });
 
   it('logs the same warning at most once a minute, whatever the key', async () => {
     for (const seat of ['a', 'b', 'c']) await postWhileLocked('/timeout', { seat });
-    expect(warn).toHaveBeenCalledTimes(1);
+    expect(getRequestWarnings()).toHaveLength(1);
     await postWhileLocked('/busy', { seat: 'a' });
-    expect(warn).toHaveBeenCalledTimes(2);
+    expect(getRequestWarnings()).toHaveLength(2);
     clockOffsetMs += 60_000;
     await postWhileLocked('/timeout', { seat: 'a' });
-    expect(warn).toHaveBeenCalledTimes(3);
+    expect(getRequestWarnings()).toHaveLength(3);
   });
 
   it.each<[LockError]>([

@@ -14,7 +14,7 @@ const ADMIN = { user: 'admin', password: 'admin-secret' };
 const LOCKER = { user: 'locker', password: 'locker-secret' };
 
 /** The actions that the backend needs on its collection. docs/backends/mongodb.md lists the same actions. */
-export const LOCK_ACTIONS = ['find', 'insert', 'update', 'createIndex'];
+const LOCK_ACTIONS = ['find', 'insert', 'update', 'createIndex'];
 
 /**
  * Returns the server from `LOCKED_MONGODB_URL`, if that is set. Otherwise starts a temporary standalone server without
