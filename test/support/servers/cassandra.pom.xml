@@ -1,0 +1,14 @@
+<!-- The JAR files of the Cassandra node that cassandra-definition.ts starts. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>nestjs-locked</groupId>
+  <artifactId>cassandra-for-tests</artifactId>
+  <version>0</version>
+  <dependencies>
+    <dependency>
+      <groupId>org.apache.cassandra</groupId>
+      <artifactId>cassandra-all</artifactId>
+      <version>5.0.5</version>
+    </dependency>
+  </dependencies>
+</project>
