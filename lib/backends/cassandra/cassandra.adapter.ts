@@ -1,0 +1,122 @@
+import { randomUUID } from 'node:crypto';
+import type { QueryOptions, types } from 'cassandra-driver';
+import type {
+  CompareAndSwapAdapter,
+  ReadResult,
+  StoredRecord,
+  SwapRequest,
+  SwapResult,
+} from '../compare-and-swap/adapter.js';
+import { type Connection, type Driver, REQUEST_TIMEOUT_MS } from './cassandra.connection.js';
+import { toBackendError } from './cassandra.errors.js';
+import type { Statements } from './cassandra.statements.js';
+
+/** A schema change waits for the disk, so it takes much longer than other statements. */
+const CREATE_TIMEOUT_MS = 20_000;
+/** Records with a longer TTL are kept for ever, because Cassandra rejects a TTL that ends after January 2038. */
+const MAX_TTL_SECONDS = 366 * 24 * 60 * 60;
+const NO_TTL = 0;
+
+export interface AdapterSettings {
+  readonly statements: Statements;
+  readonly createTable: boolean;
+  /** Whether to use `LOCAL_SERIAL` instead of `SERIAL`. */
+  readonly isLocal: boolean;
+}
+
+/** The columns of a result. All except `now` are `null` or absent if the record does not exist. */
+interface Row {
+  readonly '[applied]'?: boolean;
+  readonly version?: types.Uuid | null;
+  readonly record: string;
+  readonly written_at: Date;
+  readonly now: Date;
+}
+
+/**
+ * Stores each record in one row. Every write is a lightweight transaction, and every read is a serial read. A serial
+ * read first completes any write that a majority may have accepted, so it also resolves a write that timed out.
+ */
+export class CassandraAdapter implements CompareAndSwapAdapter {
+  readonly name = 'cassandra';
+  readonly ownsConnections: boolean;
+  readonly #connection: Connection;
+  readonly #settings: AdapterSettings;
+  readonly #readOptions: QueryOptions;
+  readonly #swapOptions: QueryOptions;
+
+  constructor({ types: { consistencies }, policies }: Driver, connection: Connection, settings: AdapterSettings) {
+    this.#connection = connection;
+    this.#settings = settings;
+    this.ownsConnections = connection.close !== undefined;
+    const serial = settings.isLocal ? consistencies.localSerial : consistencies.serial;
+    const quorum = settings.isLocal ? consistencies.localQuorum : consistencies.quorum;
+    // These override the defaults of the application's client, whose retry policy may ignore an error or retry with a
+    // weaker consistency level.
+    const retry = new policies.retry.FallthroughRetryPolicy();
+    const common = { prepare: true, isIdempotent: false, retry, readTimeout: REQUEST_TIMEOUT_MS };
+    this.#readOptions = { ...common, consistency: serial };
+    this.#swapOptions = { ...common, consistency: quorum, serialConsistency: serial };
+  }
+
+  async prepare(): Promise<void> {
+    const { statements, createTable } = this.#settings;
+    try {
+      await this.#connection.connect();
+      await this.#checkTable().catch(async (error: unknown) => {
+        if (!createTable || !toBackendError(error, statements.table).unprepared) throw error;
+        await this.#execute(statements.create, [], { prepare: false, readTimeout: CREATE_TIMEOUT_MS });
+        await this.#checkTable();
+      });
+    } catch (error) {
+      throw toBackendError(error, statements.table);
+    }
+  }
+
+  async read(id: string): Promise<ReadResult> {
+    const { read, table } = this.#settings.statements;
+    try {
+      const row = await this.#execute(read, [id], this.#readOptions);
+      return { record: toRecord(row), now: row.now.getTime() };
+    } catch (error) {
+      throw toBackendError(error, table);
+    }
+  }
+
+  async swap({ id, expectedVersion, version, text, ttlMs }: SwapRequest): Promise<SwapResult> {
+    const { swap, table } = this.#settings.statements;
+    try {
+      const parameters = [toTtlSeconds(ttlMs), version, text, id, expectedVersion ?? null];
+      const row = await this.#execute(swap, parameters, this.#swapOptions);
+      return row['[applied]'] === true ? { outcome: 'applied' } : { outcome: 'conflict', current: toRecord(row) };
+    } catch (error) {
+      const failure = toBackendError(error, table);
+      if (failure.outcome === 'unknown') return { outcome: 'unknown', cause: failure };
+      throw failure;
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#connection.close?.();
+  }
+
+  /** Checks the columns and the privileges with a write whose condition is never true. */
+  async #checkTable(): Promise<void> {
+    const unused = randomUUID();
+    await this.#execute(this.#settings.statements.swap, [1, unused, '-', unused, unused], this.#swapOptions);
+  }
+
+  async #execute(statement: string, parameters: unknown[], options: QueryOptions): Promise<Row> {
+    return (await this.#connection.execute(statement, parameters, options)).first() as unknown as Row;
+  }
+}
+
+function toRecord({ version, record, written_at }: Row): StoredRecord | undefined {
+  return version ? { version: version.toString(), text: record, writtenAt: written_at.getTime() } : undefined;
+}
+
+/** Cassandra counts a TTL from the start of the current second, so one more second is needed. */
+function toTtlSeconds(ttlMs = Infinity): number {
+  const seconds = Math.ceil(ttlMs / 1000) + 1;
+  return seconds > MAX_TTL_SECONDS ? NO_TTL : seconds;
+}

@@ -1,0 +1,111 @@
+import type { ConnectionOptions } from 'node:tls';
+import type { Client } from 'cassandra-driver';
+import { checkDriverVersion } from '../../core/backend/driver-package.js';
+import type { LockBackend } from '../../core/contract/backend.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { compareAndSwapBackend, type CompareAndSwapOptions } from '../compare-and-swap/index.js';
+import { CassandraAdapter } from './cassandra.adapter.js';
+import { borrowClient, type Connection, type Driver, OwnClient } from './cassandra.connection.js';
+import { buildStatements } from './cassandra.statements.js';
+import { parseCassandraUrl } from './cassandra.url.js';
+
+/** Options for `cassandra()`. Set either `url` or `client`. The other options override the values in the URL. */
+export interface CassandraLockOptions extends CompareAndSwapOptions {
+  /**
+   * The cluster's URL: `cassandra://user:password@host:9042,host:9042/keyspace?localDataCenter=dc1`. Percent-encode the
+   * user name and password. `table`, `createTable`, `serialConsistency`, `localDataCenter` and `tls` can be query
+   * parameters.
+   */
+  readonly url?: string | undefined;
+  /**
+   * The application's client, which does not need to be connected. The backend never closes it, and ignores its default
+   * consistency levels and its retry policy.
+   */
+  readonly client?: Client | undefined;
+  /** The keyspace of the lock table, which must exist. Case-sensitive. Default: the keyspace of the URL or client. */
+  readonly keyspace?: string | undefined;
+  /** The name of the lock table. Case-sensitive. Default: `nestjs_locked`. */
+  readonly table?: string | undefined;
+  /**
+   * Creates the table if it is missing, which requires the CREATE permission on the keyspace. Default: `false`, so
+   * create it with the statement from `lockTableCql()`.
+   */
+  readonly createTable?: boolean | undefined;
+  /**
+   * With `'SERIAL'` (the default), a majority of all replicas agrees on each grant. `'LOCAL_SERIAL'` only asks the
+   * replicas in one data centre, so **processes that use different data centres can hold a lock at the same time**.
+   */
+  readonly serialConsistency?: 'SERIAL' | 'LOCAL_SERIAL' | undefined;
+  /**
+   * With `url` only: the data centre whose nodes receive the requests. Required for `'LOCAL_SERIAL'`. By default, the
+   * requests go to the nodes of all data centres.
+   */
+  readonly localDataCenter?: string | undefined;
+  /**
+   * With `url` only: `true` or the options of `tls.connect()` encrypt the connections. Certificates are verified
+   * against the IP address of each node. Default: `false`.
+   */
+  readonly tls?: boolean | ConnectionOptions | undefined;
+}
+
+const URL_ONLY_OPTIONS = ['localDataCenter', 'tls'] as const;
+const OPTIONS = ['url', 'client', 'keyspace', 'table', 'createTable', 'serialConsistency', ...URL_ONLY_OPTIONS, 'idleTtl', 'maxPollInterval'];
+
+/** A connection, and the options with the defaults of its URL or client. */
+type Source = [connection: Connection, options: CassandraLockOptions];
+
+/** Implements `cassandra()` for an already loaded driver. */
+export function openCassandra(options: CassandraLockOptions, driver: Driver): LockBackend {
+  const adapter = createCassandraAdapter(options, driver);
+  return compareAndSwapBackend(adapter, { idleTtl: options.idleTtl, maxPollInterval: options.maxPollInterval });
+}
+
+/** @throws LockOptionsError if an option is missing, unknown or invalid */
+export function createCassandraAdapter(given: CassandraLockOptions, driver: Driver): CassandraAdapter {
+  checkDriverVersion('cassandra-driver', { minimum: '4.7.2' }, 'cassandra');
+  assertKnownOptions(given, OPTIONS);
+  if ((given.url === undefined) === (given.client === undefined))
+    throw new LockOptionsError('url', 'or `client` is required. Set exactly one of them.');
+  const [connection, options] = given.client === undefined ? fromUrl(given, driver) : fromClient(given.client, given);
+  const { keyspace, table, createTable = false, serialConsistency = 'SERIAL' } = options;
+  if (keyspace === undefined)
+    throw new LockOptionsError('keyspace', "is required. Set it here, in the URL's path, or on the client.");
+  if (typeof createTable !== 'boolean') throw new LockOptionsError('createTable', 'must be true or false.');
+  if (!['SERIAL', 'LOCAL_SERIAL'].includes(serialConsistency))
+    throw new LockOptionsError('serialConsistency', "must be 'SERIAL' or 'LOCAL_SERIAL'.");
+  const statements = buildStatements(keyspace, table);
+  return new CassandraAdapter(driver, connection, { statements, createTable, isLocal: serialConsistency !== 'SERIAL' });
+}
+
+function fromUrl(given: CassandraLockOptions, driver: Driver): Source {
+  if (typeof given.url !== 'string') throw new LockOptionsError('url', 'must be a string.');
+  const target = parseCassandraUrl(given.url);
+  const overrides = Object.entries(given).filter(([, value]) => value !== undefined);
+  const options: CassandraLockOptions = { ...target.options, ...Object.fromEntries(overrides) };
+  const { localDataCenter, serialConsistency } = options;
+  if (localDataCenter !== undefined && (typeof localDataCenter !== 'string' || localDataCenter === ''))
+    throw new LockOptionsError('localDataCenter', 'must be the name of a data centre.');
+  if (localDataCenter === undefined && serialConsistency === 'LOCAL_SERIAL') {
+    throw new LockOptionsError(
+      'localDataCenter',
+      'is required for LOCAL_SERIAL, because each data centre could grant the same lock. Use the same one in all processes.',
+    );
+  }
+  return [new OwnClient(driver, { ...target, localDataCenter, tls: parseTls(options.tls) }), options];
+}
+
+function parseTls(tls: unknown = false): ConnectionOptions | undefined {
+  if (typeof tls === 'boolean') return tls ? {} : undefined;
+  if (typeof tls === 'object' && tls !== null) return tls;
+  throw new LockOptionsError('tls', 'must be true, false or the options of tls.connect().');
+}
+
+function fromClient(client: Client, given: CassandraLockOptions): Source {
+  const { connect, execute, keyspace } = Object(client) as { connect?: unknown; execute?: unknown; keyspace?: string };
+  if (typeof connect !== 'function' || typeof execute !== 'function')
+    throw new LockOptionsError('client', 'must be a Client of cassandra-driver.');
+  const misplaced = URL_ONLY_OPTIONS.find((name) => given[name] !== undefined);
+  if (misplaced) throw new LockOptionsError(misplaced, 'only applies to `url`. Configure it on your client instead.');
+  return [borrowClient(client), { ...given, keyspace: given.keyspace ?? keyspace }];
+}

@@ -1,0 +1,3 @@
+export { cassandra } from './cassandra.factory.js';
+export type { CassandraLockOptions } from './cassandra.options.js';
+export { lockTableCql } from './cassandra.statements.js';
