@@ -34,8 +34,12 @@ interface Row {
 }
 
 /**
- * Stores each record in one row. Every write is a lightweight transaction, and every read is a serial read. A serial
- * read first completes any write that a majority may have accepted, so it also resolves a write that timed out.
+ * Stores each record in one row, which only lightweight transactions change.
+ *
+ * - A write is reported as applied after a quorum has committed it. A quorum read therefore sees every such write, and
+ *   only sees writes that Paxos has decided. Unlike a serial read, it does not compete with writes for the Paxos round,
+ *   so waiters that poll cannot delay a renewal or a release.
+ * - A write that failed or timed out may have been accepted without being committed. A serial read completes it.
  */
 export class CassandraAdapter implements CompareAndSwapAdapter {
   readonly name = 'cassandra';
@@ -43,6 +47,7 @@ export class CassandraAdapter implements CompareAndSwapAdapter {
   readonly #connection: Connection;
   readonly #settings: AdapterSettings;
   readonly #readOptions: QueryOptions;
+  readonly #serialReadOptions: QueryOptions;
   readonly #swapOptions: QueryOptions;
 
   constructor({ types: { consistencies }, policies }: Driver, connection: Connection, settings: AdapterSettings) {
@@ -55,7 +60,8 @@ export class CassandraAdapter implements CompareAndSwapAdapter {
     // weaker consistency level.
     const retry = new policies.retry.FallthroughRetryPolicy();
     const common = { prepare: true, isIdempotent: false, retry, readTimeout: REQUEST_TIMEOUT_MS };
-    this.#readOptions = { ...common, consistency: serial };
+    this.#readOptions = { ...common, consistency: quorum };
+    this.#serialReadOptions = { ...common, consistency: serial };
     this.#swapOptions = { ...common, consistency: quorum, serialConsistency: serial };
   }
 
@@ -91,13 +97,22 @@ export class CassandraAdapter implements CompareAndSwapAdapter {
       return row['[applied]'] === true ? { outcome: 'applied' } : { outcome: 'conflict', current: toRecord(row) };
     } catch (error) {
       const failure = toBackendError(error, table);
-      if (failure.outcome === 'unknown') return { outcome: 'unknown', cause: failure };
+      if (failure.outcome === 'unknown') return await this.#resolve(id, version, failure);
       throw failure;
     }
   }
 
   async close(): Promise<void> {
     await this.#connection.close?.();
+  }
+
+  /** If the read fails or finds another version, the outcome stays unknown: the write may still be on its way. */
+  async #resolve(id: string, version: string, cause: unknown): Promise<SwapResult> {
+    const reading = this.#execute(this.#settings.statements.read, [id], this.#serialReadOptions);
+    const record = await reading.then(toRecord, () => undefined);
+    return record?.version === version
+      ? { outcome: 'applied', writtenAt: record.writtenAt }
+      : { outcome: 'unknown', cause };
   }
 
   /** Checks the columns and the privileges with a write whose condition is never true. */

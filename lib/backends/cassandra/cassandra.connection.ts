@@ -1,10 +1,9 @@
-import type { EventEmitter } from 'node:events';
 import type { ConnectionOptions } from 'node:tls';
 import type * as cassandra from 'cassandra-driver';
 import type { CassandraTarget } from './cassandra.url.js';
 
 /** The parts of `cassandra-driver` that the backend uses. */
-export type Driver = Pick<typeof cassandra, 'Client' | 'policies' | 'types'>;
+export type Driver = Pick<typeof cassandra, 'Client' | 'errors' | 'policies' | 'types'>;
 
 /** Slightly longer than Cassandra's default write timeout, so that the server can report a timeout itself. */
 export const REQUEST_TIMEOUT_MS = 2_500;
@@ -14,7 +13,11 @@ const RECONNECT_MS = { first: 50, longest: 1_000 };
 /** Sends statements through the application's client, or through a client that the backend owns. */
 export interface Connection {
   connect(): Promise<void>;
-  execute(statement: string, parameters: unknown[], options: cassandra.QueryOptions): Promise<cassandra.types.ResultSet>;
+  execute(
+    statement: string,
+    parameters: unknown[],
+    options: cassandra.QueryOptions,
+  ): Promise<cassandra.types.ResultSet>;
   /** Absent for the application's client. */
   close?(): Promise<void>;
 }
@@ -32,43 +35,63 @@ export function borrowClient(client: cassandra.Client): Connection {
   };
 }
 
-/** A client that the backend owns. A closed client cannot connect again, so `connect` then creates a new one. */
+/**
+ * A client that the backend owns. When it has lost all nodes, the next statement replaces it with a new client, which
+ * resolves the host names again.
+ *
+ * The driver has its own recovery for that case, but it leaks timers and connections that outlive `shutdown()` and keep
+ * the process alive. `connectClient` therefore disables it.
+ */
 export class OwnClient implements Connection {
-  readonly #create: () => cassandra.Client;
-  #client: cassandra.Client;
-  #connecting: Promise<void> | undefined;
-  #isClosed = false;
+  readonly #driver: Driver;
+  readonly #settings: ClientSettings;
+  #client: cassandra.Client | undefined;
+  #replacing: Promise<cassandra.Client> | undefined;
+  #isOpen = false;
 
   constructor(driver: Driver, settings: ClientSettings) {
-    this.#create = () => createClient(driver, settings);
-    this.#client = this.#create();
+    this.#driver = driver;
+    this.#settings = settings;
   }
 
-  connect(): Promise<void> {
-    if (this.#isClosed) this.#client = this.#create();
-    this.#isClosed = false;
-    return (this.#connecting = this.#client.connect());
+  async connect(): Promise<void> {
+    this.#isOpen = true;
+    await this.#getClient();
   }
 
   async execute(statement: string, parameters: unknown[], options: cassandra.QueryOptions) {
-    return await this.#client.execute(statement, parameters, options);
+    return await (await this.#getClient()).execute(statement, parameters, options);
   }
 
   async close(): Promise<void> {
+    this.#isOpen = false;
+    // The driver ignores a shutdown while it is connecting. If connecting fails, its caller gets the error.
+    await Promise.allSettled([this.#replacing]);
+    await this.#shutDownClient();
+  }
+
+  async #getClient(): Promise<cassandra.Client> {
+    if (!this.#isOpen) throw new this.#driver.errors.NoHostAvailableError({}, 'The lock backend is closed.');
+    const { localDataCenter } = this.#settings;
+    const isUsable = (host: cassandra.Host): boolean =>
+      host.isUp() && (localDataCenter === undefined || host.datacenter === localDataCenter);
+    if (this.#client?.hosts.values().some(isUsable)) return this.#client;
+    return await (this.#replacing ??= this.#replaceClient().finally(() => (this.#replacing = undefined)));
+  }
+
+  async #replaceClient(): Promise<cassandra.Client> {
+    await this.#shutDownClient();
+    return (this.#client = await connectClient(this.#driver, this.#settings));
+  }
+
+  async #shutDownClient(): Promise<void> {
     const client = this.#client;
-    this.#isClosed = true;
-    // The driver ignores a shutdown while it is connecting. The caller of `connect` handles a failure.
-    await Promise.allSettled([this.#connecting]);
-    // A reconnection that is in flight continues after the shutdown, and would keep the process alive.
-    (client as ClientInternals).controlConnection?.on('newConnection', () => client.hosts.forEach(shutDownHost));
-    await client.shutdown();
+    this.#client = undefined;
+    await client?.shutdown();
   }
 }
 
-type ClientInternals = cassandra.Client & { readonly controlConnection?: EventEmitter };
-type HostInternals = cassandra.Host & { shutdown?(): Promise<void> };
-
-function createClient({ Client, policies }: Driver, settings: ClientSettings): cassandra.Client {
+async function connectClient({ Client, policies }: Driver, settings: ClientSettings): Promise<cassandra.Client> {
   const { hosts, port, credentials, localDataCenter, tls } = settings;
   const { DCAwareRoundRobinPolicy, RoundRobinPolicy } = policies.loadBalancing;
   const client = new Client({
@@ -78,26 +101,22 @@ function createClient({ Client, policies }: Driver, settings: ClientSettings): c
     ...(credentials && { credentials }),
     // By default, the driver accepts any certificate.
     ...(tls && { sslOptions: { ...tls, rejectUnauthorized: tls.rejectUnauthorized ?? true } }),
+    // Any coordinator must wait for a majority of the replicas, so routing by token would gain little.
+    isMetadataSyncEnabled: false,
     policies: {
-      // Any coordinator must wait for a majority of the replicas, so token-aware routing would gain little. It would
-      // also keep using the replaced hosts that are shut down below.
-      loadBalancing: localDataCenter === undefined ? new RoundRobinPolicy() : new DCAwareRoundRobinPolicy(localDataCenter),
+      loadBalancing:
+        localDataCenter === undefined ? new RoundRobinPolicy() : new DCAwareRoundRobinPolicy(localDataCenter),
       reconnection: new policies.reconnection.ExponentialReconnectionPolicy(RECONNECT_MS.first, RECONNECT_MS.longest),
     },
-    isMetadataSyncEnabled: false,
     socketOptions: {
       connectTimeout: REQUEST_TIMEOUT_MS,
       readTimeout: REQUEST_TIMEOUT_MS,
-      // Replaces a silent connection after one timeout. The default is 64, and renewals would wait for all of them.
+      // Drops a silent connection after one timeout. The default is 64, and renewals would fail until then.
       defunctReadTimeoutThreshold: 0,
     },
   });
-  // After an outage, the driver replaces its hosts, but leaves the timers and connections of the old ones running.
-  client.on('hostRemove', shutDownHost);
+  await client.connect();
+  // Without contact points, the driver only reconnects to the nodes that it knows.
+  (client as cassandra.Client & { options: cassandra.ClientOptions }).options.contactPoints = [];
   return client;
-}
-
-function shutDownHost(host: HostInternals): void {
-  // This never rejects: the driver ignores errors while it closes a connection.
-  void host.shutdown?.();
 }

@@ -26,7 +26,9 @@ export function toBackendError(cause: unknown, table: string): LockBackendError 
   const rejected = { backend: 'cassandra', outcome: 'not-applied' } as const;
 
   // These errors contain the user name, so they are not kept as the cause.
-  const denial = [error, ...nodeErrors].find(({ name, code }) => name === 'AuthenticationError' || code === UNAUTHORIZED);
+  const denial = [error, ...nodeErrors].find(
+    ({ name, code }) => name === 'AuthenticationError' || code === UNAUTHORIZED,
+  );
   if (denial) return new LockBackendError(...describeDenial(denial, table));
 
   if (error.name === 'NoHostAvailableError') {
@@ -57,8 +59,7 @@ function describeDenial(
   const context = { backend: 'cassandra', outcome: 'not-applied' } as const;
   if (/Unable to perform auth/.test(message))
     return ['Cassandra cannot read its roles. Check that the nodes are up.', { ...context, transient: true }];
-  if (code !== UNAUTHORIZED)
-    return ['Cassandra rejected the login. Check the user name and the password.', context];
+  if (code !== UNAUTHORIZED) return ['Cassandra rejected the login. Check the user name and the password.', context];
   return [
     `The Cassandra role lacks a permission for ${table}. ` +
       'Grant it SELECT and MODIFY on the table, and for `createTable` also CREATE on the keyspace.',

@@ -50,7 +50,17 @@ export interface CassandraLockOptions extends CompareAndSwapOptions {
 }
 
 const URL_ONLY_OPTIONS = ['localDataCenter', 'tls'] as const;
-const OPTIONS = ['url', 'client', 'keyspace', 'table', 'createTable', 'serialConsistency', ...URL_ONLY_OPTIONS, 'idleTtl', 'maxPollInterval'];
+const OPTIONS = [
+  'url',
+  'client',
+  'keyspace',
+  'table',
+  'createTable',
+  'serialConsistency',
+  ...URL_ONLY_OPTIONS,
+  'idleTtl',
+  'maxPollInterval',
+];
 
 /** A connection, and the options with the defaults of its URL or client. */
 type Source = [connection: Connection, options: CassandraLockOptions];

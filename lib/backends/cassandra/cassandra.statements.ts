@@ -32,7 +32,7 @@ export function buildStatements(keyspace: unknown, tableName: unknown): Statemen
     table,
     // If two nodes create a table at the same time, each gives it a random ID, and they cannot replicate it until an
     // operator repairs the schema. With an explicit ID, both create the same table.
-    create: `${buildCreate(table)} WITH ID = '${deriveTableId(table)}'`,
+    create: `${buildCreate(table)} AND ID = '${deriveTableId(table)}'`,
     // Because of the aggregate, the result has a row with the server's time even if the record does not exist.
     read: `SELECT count(*), version, record, written_at, toTimestamp(now()) AS now FROM ${table} WHERE id = ?`,
     // New records also use UPDATE. An INSERT would add a row marker, which later writes cannot give a new TTL.
@@ -43,8 +43,13 @@ export function buildStatements(keyspace: unknown, tableName: unknown): Statemen
   };
 }
 
+/**
+ * Until the cluster notices that a node has crashed, a lightweight transaction may wait for that node's data. The
+ * `speculative_retry` makes the coordinator ask another replica, which can take seconds with the default setting.
+ */
 function buildCreate(table: string): string {
-  return `CREATE TABLE IF NOT EXISTS ${table} (id text PRIMARY KEY, version uuid, record text, written_at timestamp)`;
+  const columns = 'id text PRIMARY KEY, version uuid, record text, written_at timestamp';
+  return `CREATE TABLE IF NOT EXISTS ${table} (${columns})\nWITH speculative_retry = '20ms'`;
 }
 
 function deriveTableId(table: string): string {

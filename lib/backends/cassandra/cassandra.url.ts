@@ -40,7 +40,10 @@ export function parseCassandraUrl(url: string): CassandraTarget {
     hosts: nodes.map(({ host }) => host),
     port,
     credentials: user === undefined ? undefined : { username: decodeUrlPart(user), password: decodeUrlPart(password) },
-    options: { ...(keyspace && { keyspace }), ...Object.fromEntries([...new URLSearchParams(query)].map(parseParameter)) },
+    options: {
+      ...(keyspace && { keyspace }),
+      ...Object.fromEntries([...new URLSearchParams(query)].map(parseParameter)),
+    },
   };
 }
 

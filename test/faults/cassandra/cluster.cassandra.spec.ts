@@ -46,7 +46,7 @@ describe('three Cassandra nodes', () => {
     const backend = cassandra({ url: cluster.url });
     const locks = new Locker(backend, { lease: '60s' });
     cleanups.push(() => locks.close({ drain: 0 }));
-    await backend.ping?.();
+    await backend.ping();
     return locks;
   }
 
@@ -69,7 +69,9 @@ describe('three Cassandra nodes', () => {
       };
       expect(new Set(await Promise.all(clients.map(readId))).size).toBe(1);
       for (const client of clients)
-        await client.execute(`SELECT id FROM ${table} WHERE id = 'a'`, [], { consistency: driver.types.consistencies.all });
+        await client.execute(`SELECT id FROM ${table} WHERE id = 'a'`, [], {
+          consistency: driver.types.consistencies.all,
+        });
     },
     TIMEOUT_MS,
   );
@@ -92,7 +94,15 @@ describe('three Cassandra nodes', () => {
         },
       });
       const key = randomUUID();
-      const hold = await backend.acquire({ key, owner: 'first', mode: 'exclusive', leaseMs: 60_000, turns: 1, mayWait: false, signal: new AbortController().signal });
+      const hold = await backend.acquire({
+        key,
+        owner: 'first',
+        mode: 'exclusive',
+        leaseMs: 60_000,
+        turns: 1,
+        mayWait: false,
+        signal: new AbortController().signal,
+      });
 
       const writeTimeout = { code: driver.types.responseErrorCodes.writeTimeout, writeType: 'CAS' };
       expect(results[0]).toMatchObject({ outcome: 'unknown', cause: { cause: writeTimeout } });

@@ -48,7 +48,7 @@ describe('a Cassandra connection', () => {
     const backend = cassandra({ url, createTable: true });
     const locks = new Locker(backend);
     cleanups.push(() => locks.close({ drain: 0 }));
-    await backend.ping?.();
+    await backend.ping();
     return { backend, locks };
   }
 
@@ -75,24 +75,24 @@ describe('a Cassandra connection', () => {
     const { backend } = await open(proxy.url);
     proxy.freeze();
     const accepted = proxy.acceptedCount;
-    await expect(backend.ping?.()).rejects.toMatchObject({ code: 'LOCK_BACKEND', transient: true });
+    await expect(backend.ping()).rejects.toMatchObject({ code: 'LOCK_BACKEND', transient: true });
     await pollUntil('the backend connects again', () => Promise.resolve(proxy.acceptedCount > accepted));
-    await pollUntil('the backend replies', async () => (await backend.ping?.()) === undefined);
+    await pollUntil('the backend replies', () => backend.ping().then(() => true));
   });
 
   it('is opened by a later call if the node is unreachable at first, and again after close()', async () => {
     proxy.refuse();
     const backend = cassandra({ url: proxy.url, createTable: true });
     cleanups.push(() => backend.close?.());
-    await expect(backend.ping?.()).rejects.toMatchObject({
+    await expect(backend.ping()).rejects.toMatchObject({
       ...{ outcome: 'not-applied', transient: true },
       message: expect.stringContaining('ECONNREFUSED'),
     });
     await proxy.heal();
-    await backend.ping?.();
+    await backend.ping();
     await backend.close?.();
     await pollUntil('all connections are closed', () => Promise.resolve(proxy.closedCount === proxy.acceptedCount));
-    await expect(backend.ping?.()).resolves.toBeUndefined();
+    await expect(backend.ping()).resolves.toBeUndefined();
   });
 
   describe('lets the process exit after close()', () => {

@@ -12,7 +12,10 @@ process.on('message', async (message) => {
     await closing;
     process.disconnect();
   } else {
-    const result = await backend.ping().then(() => 'reachable', ({ code }) => code);
+    const result = await backend.ping().then(
+      () => 'reachable',
+      ({ code }) => code,
+    );
     if (process.connected) process.send(result);
   }
 });

@@ -1,5 +1,5 @@
-import { parseLockRecord } from '../../../lib/backends/compare-and-swap/lock.record.js';
 import driver, { type Client } from 'cassandra-driver';
+import { parseLockRecord } from '../../../lib/backends/compare-and-swap/lock.record.js';
 
 /** Lists the keys in the lock table that have an unexpired holder or waiter. */
 export async function listBusyKeys(client: Client, table = 'nestjs_locked'): Promise<string[]> {

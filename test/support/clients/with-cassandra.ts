@@ -10,7 +10,9 @@ export function createCassandraClient(url: string, options: ClientOptions = {}):
     contactPoints: [hostname],
     protocolOptions: { port: Number(port || 9042) },
     policies: { loadBalancing: new driver.policies.loadBalancing.RoundRobinPolicy() },
-    ...(username && { credentials: { username: decodeURIComponent(username), password: decodeURIComponent(password) } }),
+    ...(username && {
+      credentials: { username: decodeURIComponent(username), password: decodeURIComponent(password) },
+    }),
     ...(keyspaceOf(url) && { keyspace: keyspaceOf(url) }),
     ...options,
   });

@@ -134,6 +134,13 @@ export async function downloadJars(): Promise<void> {
     );
   process.stderr.write('Downloading Cassandra with Maven …\n');
   const pom = resolve('test/support/servers/cassandra.pom.xml');
-  await promisify(execFile)(maven, ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${JARS}`]);
+  await promisify(execFile)(maven, [
+    '-q',
+    '-B',
+    '-f',
+    pom,
+    'dependency:copy-dependencies',
+    `-DoutputDirectory=${JARS}`,
+  ]);
   writeFileSync(stamp, '');
 }

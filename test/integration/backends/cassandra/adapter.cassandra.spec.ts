@@ -15,7 +15,13 @@ const DAY_MS = 24 * 60 * 60_000;
 
 const newTable = (): string => `t_${randomUUID().slice(0, 8)}`;
 const newRecord = (changes: Partial<SwapRequest> = {}): SwapRequest => ({
-  ...{ id: `lock:${randomUUID()}`, expectedVersion: undefined, version: randomUUID(), text: `it's "text"`, ttlMs: DAY_MS },
+  ...{
+    id: `lock:${randomUUID()}`,
+    expectedVersion: undefined,
+    version: randomUUID(),
+    text: `it's "text"`,
+    ttlMs: DAY_MS,
+  },
   ...changes,
 });
 
@@ -104,9 +110,18 @@ describe('the Cassandra adapter', () => {
     const sent: unknown[] = [];
     const requestTracker = new driver.tracker.RequestLogger({ slowThreshold: 60_000 });
     jest.spyOn(requestTracker, 'onSuccess').mockImplementation((_host, _query, _parameters, options) => {
-      sent.push([options.getConsistency(), options.isIdempotent(), options.getRetryPolicy(), options.getSerialConsistency()]);
+      sent.push([
+        options.getConsistency(),
+        options.isIdempotent(),
+        options.getRetryPolicy(),
+        options.getSerialConsistency(),
+      ]);
     });
-    const defaults = { consistency: consistencies.one, serialConsistency: consistencies.localSerial, isIdempotent: true };
+    const defaults = {
+      consistency: consistencies.one,
+      serialConsistency: consistencies.localSerial,
+      isIdempotent: true,
+    };
     const client = createClient({ requestTracker, queryOptions: defaults });
     const adapter = await prepareAdapter({ client, serialConsistency });
     await adapter.read('lock:missing');
@@ -114,8 +129,31 @@ describe('the Cassandra adapter', () => {
 
     const noRetry: unknown = expect.any(driver.policies.retry.FallthroughRetryPolicy);
     expect(sent.slice(-2)).toEqual([
-      [serial, false, noRetry, expect.anything()],
+      [quorum, false, noRetry, expect.anything()],
       [quorum, false, noRetry, serial],
+    ]);
+  });
+
+  it.each([
+    ['applied', true],
+    ['unknown', false],
+  ])('resolves an imitated write timeout as %s with a serial read', async (outcome, isSent) => {
+    const client = createClient();
+    const adapter = await prepareAdapter({ client });
+    const send = client.execute.bind(client) as (...args: unknown[]) => Promise<unknown>;
+    const timeOut = async (...args: unknown[]): Promise<never> => {
+      if (isSent) await send(...args);
+      throw new driver.errors.ResponseError(driver.types.responseErrorCodes.writeTimeout, 'Timed out');
+    };
+    const execute = jest.spyOn(client, 'execute').mockImplementationOnce(timeOut);
+
+    expect(await adapter.swap(newRecord())).toMatchObject({ outcome });
+    expect(execute.mock.calls.slice(1)).toEqual([
+      [
+        expect.stringMatching(/^SELECT/),
+        expect.anything(),
+        expect.objectContaining({ consistency: consistencies.serial }),
+      ],
     ]);
   });
 
@@ -137,6 +175,13 @@ describe('the startup check', () => {
     });
     await prepareAdapter({ table });
     expect((await admin.execute(`SELECT id FROM "${table}"`)).rows).toEqual([]);
+  });
+
+  it('creates an empty table again after it was dropped', async () => {
+    const [table, request] = [newTable(), newRecord()];
+    await (await prepareAdapter({ table })).swap(request);
+    await admin.execute(`DROP TABLE ${table}`);
+    expect(await (await prepareAdapter({ table })).swap(request)).toEqual({ outcome: 'applied' });
   });
 
   it('reports a missing keyspace, even with createTable', async () => {
@@ -171,7 +216,7 @@ describe('LockModule with Cassandra', () => {
     return await app.init();
   }
 
-  it("shares locks between a URL and an existing client, and leaves that client open", async () => {
+  it('shares locks between a URL and an existing client, and leaves that client open', async () => {
     const key = randomUUID();
     const client = createClient();
     const withUrl = await startApp(`${server.url}?createTable=true`);

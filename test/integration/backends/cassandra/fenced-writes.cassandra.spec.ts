@@ -31,7 +31,7 @@ describe('the recipe for fenced writes in Cassandra', () => {
     client = createCassandraClient(server.url);
     await client.execute(find(/^CREATE TABLE stock .*/m).replace('TABLE', 'TABLE IF NOT EXISTS'));
     const backend = cassandra({ client, createTable: true });
-    await backend.ping?.();
+    await backend.ping();
     locks = new Locker(backend, { wait: '25s' });
   }, 300_000);
 

@@ -44,7 +44,9 @@ describe('a Cassandra node with logins and optional TLS', () => {
     });
     // The default role of a new Cassandra node.
     const adminUrl = `cassandra://cassandra:cassandra@127.0.0.1:${server.port}`;
-    await pollUntil('the default role exists', () => withCassandra(adminUrl, (admin) => admin.connect().then(() => true)));
+    await pollUntil('the default role exists', () =>
+      withCassandra(adminUrl, (admin) => admin.connect().then(() => true)),
+    );
     await withCassandra(adminUrl, async (admin) => {
       await createKeyspace(admin, KEYSPACE, 1);
       await admin.execute(lockTableCql(KEYSPACE));
@@ -66,7 +68,7 @@ describe('a Cassandra node with logins and optional TLS', () => {
     const backend = cassandra(options);
     const locks = new Locker(backend);
     try {
-      await backend.ping?.();
+      await backend.ping();
       return await locks.using('key', () => 'locked');
     } catch (error) {
       return error;

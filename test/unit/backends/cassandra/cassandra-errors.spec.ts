@@ -2,7 +2,8 @@ import driver from 'cassandra-driver';
 import { toBackendError } from '../../../../lib/backends/cassandra/cassandra.errors.js';
 import { findLeaks, SECRETS } from '../../../integration/security/canary.js';
 
-const { ArgumentError, AuthenticationError, NoHostAvailableError, OperationTimedOutError, ResponseError } = driver.errors;
+const { ArgumentError, AuthenticationError, NoHostAvailableError, OperationTimedOutError, ResponseError } =
+  driver.errors;
 const codes = driver.types.responseErrorCodes;
 
 const TABLE = '"shop"."locks"';

@@ -19,17 +19,18 @@ function catchError(options: unknown): unknown {
   }
 }
 
-/** Returns the options with which the backend creates its own client. */
-function getClientOptions(options: CassandraLockOptions): ClientOptions | undefined {
+/** Returns the TLS options with which the backend creates its own client. */
+async function getTls(options: CassandraLockOptions): Promise<unknown> {
   let seen: ClientOptions | undefined;
   class RecordingClient extends driver.Client {
     constructor(clientOptions: ClientOptions) {
       super(clientOptions);
       seen = clientOptions;
+      throw new Error('This test does not connect.');
     }
   }
-  openCassandra(options, { ...driver, Client: RecordingClient });
-  return seen;
+  await expect(openCassandra(options, { ...driver, Client: RecordingClient }).ping()).rejects.toThrow();
+  return seen?.sslOptions;
 }
 
 describe('a Cassandra URL', () => {
@@ -117,17 +118,16 @@ describe('cassandra()', () => {
     expect(catchError(options)).toMatchObject({ code: 'LOCK_OPTIONS', option });
   });
 
-  it('verifies certificates unless `tls` turns that off', () => {
-    const getTls = (options: CassandraLockOptions) => getClientOptions(options)?.sslOptions;
-    expect(getTls({ url })).toBeUndefined();
-    expect(getTls({ url: `${url}?tls=true` })).toEqual({ rejectUnauthorized: true });
-    expect(getTls({ url, tls: { ca: 'ca' } })).toEqual({ ca: 'ca', rejectUnauthorized: true });
-    expect(getTls({ url, tls: { rejectUnauthorized: false } })).toEqual({ rejectUnauthorized: false });
+  it('verifies certificates unless `tls` turns that off', async () => {
+    expect(await getTls({ url })).toBeUndefined();
+    expect(await getTls({ url: `${url}?tls=true` })).toEqual({ rejectUnauthorized: true });
+    expect(await getTls({ url, tls: { ca: 'ca' } })).toEqual({ ca: 'ca', rejectUnauthorized: true });
+    expect(await getTls({ url, tls: { rejectUnauthorized: false } })).toEqual({ rejectUnauthorized: false });
   });
 
-  it("lets an option override the URL's value, unless the option is undefined", () => {
-    expect(getClientOptions({ url: `${url}?tls=true`, tls: false })?.sslOptions).toBeUndefined();
-    expect(getClientOptions({ url: `${url}?tls=true`, tls: undefined })?.sslOptions).toBeDefined();
+  it("lets an option override the URL's value, unless the option is undefined", async () => {
+    expect(await getTls({ url: `${url}?tls=true`, tls: false })).toBeUndefined();
+    expect(await getTls({ url: `${url}?tls=true`, tls: undefined })).toBeDefined();
   });
 
   it('owns its connections only with a URL', () => {
