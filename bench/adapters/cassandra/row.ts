@@ -28,7 +28,7 @@ export function open({ url, leaseMs, waitMs, retryMs }: AdapterSettings): LockAd
   return {
     acquire: async (key) => {
       const owner = randomUUID();
-      for (const deadline = performance.now() + waitMs; performance.now() < deadline; ) {
+      for (const deadline = performance.now() + waitMs; performance.now() < deadline;) {
         const result = await run(INSERT, [key, owner, Math.ceil(leaseMs / 1000)]);
         // An insert that timed out may have been applied.
         if (result.wasApplied() || String(result.first()['owner']) === owner)

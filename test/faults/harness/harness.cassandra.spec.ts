@@ -1,4 +1,4 @@
-import { downloadJars } from '../../support/servers/cassandra-definition.js';
+import type { RunningBackend } from './backends/backend-kind.js';
 import { cassandraBackend, cassandraClusterBackend } from './backends/cassandra.backends.js';
 import { describeFaults } from './describe-faults.js';
 import { FAULTS } from './faults/index.js';
@@ -6,12 +6,20 @@ import { FAULTS } from './faults/index.js';
 /** `npm run faults -- --backend cassandra` also runs the other faults. */
 const NAMES = ['kill', 'pause', 'reset', 'blackhole', 'lost-replies', 'restart', 'leader-killed'];
 
-beforeAll(downloadJars, 300_000);
+describe.each([
+  { topology: 'one Cassandra node', kind: cassandraBackend },
+  { topology: 'three Cassandra nodes', kind: cassandraClusterBackend },
+])('$topology', ({ kind }) => {
+  let backend: RunningBackend;
 
-for (const kind of [cassandraBackend, cassandraClusterBackend]) {
+  // Downloading and starting the nodes can take longer than `describeFaults` allows.
+  beforeAll(async () => {
+    backend = await kind.start();
+  }, 600_000);
+
   const faults = FAULTS.filter(({ name, applies }) => NAMES.includes(name) && applies(kind)).map((fault) =>
-    fault.id === 'F44' ? { ...fault, description: 'one node is killed and restarts with its data' } : fault,
+    fault.id === 'F44' ? { ...fault, description: 'one node is killed' } : fault,
   );
-  const title = `${kind.isVariant ? 'three Cassandra nodes' : 'one Cassandra node'} under faults`;
-  describeFaults(title, kind, faults, { leaseMs: kind.leaseMs, ms: 5 * kind.leaseMs, processes: 4 });
-}
+  const started = { ...kind, start: () => Promise.resolve(backend) };
+  describeFaults('under faults', started, faults, { leaseMs: kind.leaseMs, ms: 5_000, processes: 4 });
+});

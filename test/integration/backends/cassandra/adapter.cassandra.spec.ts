@@ -140,12 +140,13 @@ describe('the Cassandra adapter', () => {
   ])('resolves an imitated write timeout as %s with a serial read', async (outcome, isSent) => {
     const client = createClient();
     const adapter = await prepareAdapter({ client });
-    const send = client.execute.bind(client) as (...args: unknown[]) => Promise<unknown>;
+    const target = client as { execute(...args: unknown[]): Promise<unknown> };
+    const send = target.execute.bind(client);
     const timeOut = async (...args: unknown[]): Promise<never> => {
       if (isSent) await send(...args);
       throw new driver.errors.ResponseError(driver.types.responseErrorCodes.writeTimeout, 'Timed out');
     };
-    const execute = jest.spyOn(client, 'execute').mockImplementationOnce(timeOut);
+    const execute = jest.spyOn(target, 'execute').mockImplementationOnce(timeOut);
 
     expect(await adapter.swap(newRecord())).toMatchObject({ outcome });
     expect(execute.mock.calls.slice(1)).toEqual([
