@@ -54,6 +54,24 @@ export class CassandraCluster {
     await pollUntil('all Cassandra nodes see each other', readFromAll, GOSSIP_TIMEOUT_MS);
   }
 
+  /** Resolves when the other nodes have marked a killed node as down, and so refuse a read from all three. */
+  async untilNoticedDown(dead: CassandraServer): Promise<void> {
+    const { consistencies, responseErrorCodes } = driver.types;
+    const retry = new driver.policies.retry.FallthroughRetryPolicy();
+    for (const { url } of this.nodes.filter((node) => node !== dead)) {
+      await withCassandra(url, async (client) => {
+        await client.connect();
+        const options = { host: client.hosts.get(new URL(url).host), consistency: consistencies.all, retry };
+        const isRefused = (): Promise<boolean> =>
+          client.execute('SELECT id FROM probe WHERE id = 0', [], options).then(
+            () => false,
+            (error: unknown) => (error as { code?: number }).code === responseErrorCodes.unavailableException,
+          );
+        await pollUntil('the node is marked as down', isRefused, GOSSIP_TIMEOUT_MS);
+      });
+    }
+  }
+
   stop(): Promise<void> {
     return stopAll(this.nodes);
   }

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { cassandra, lockTableCql } from 'nestjs-locked/cassandra';
 import { Locker } from 'nestjs-locked/core';
 import { listBusyKeys } from '../../../support/clients/cassandra-residue.js';
@@ -26,8 +25,6 @@ export const cassandraBackend = defineBackend<CassandraServer>({
   prepare: createTable,
 });
 
-/** Longer than the cluster takes to notice a dead node. Until then, a contended write can wait for it and time out. */
-const OUTAGE_MS = 25_000;
 const WARM_UP_LOCKS = 60;
 
 /** A new node needs seconds for its first lightweight transactions, which is longer than the lease. */
@@ -69,7 +66,8 @@ export const cassandraClusterBackend = defineBackend<CassandraCluster>({
       const victim = cluster.nodes[dead === cluster.nodes[1] ? 2 : 1];
       deadNodes.set(cluster, victim);
       await victim.kill();
-      return () => sleep(OUTAGE_MS);
+      // Until then, a contended write can wait for the dead node and time out.
+      return () => cluster.untilNoticedDown(victim);
     },
   },
 });
