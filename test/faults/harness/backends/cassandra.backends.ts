@@ -32,7 +32,11 @@ async function warmUp({ url }: CassandraCluster): Promise<void> {
   const locks = new Locker(cassandra({ url }));
   let count = 0;
   const lockOnce = (): Promise<boolean> => locks.using('warm-up', () => ++count >= WARM_UP_LOCKS);
-  await pollUntil('the nodes have warmed up', lockOnce, 60_000).finally(() => locks.close());
+  try {
+    await pollUntil('the nodes have warmed up', lockOnce, 60_000);
+  } finally {
+    await locks.close();
+  }
 }
 
 /** The node that the last injection killed. */
