@@ -62,6 +62,11 @@ module.exports = {
       CORE,
       ...npm('node-zookeeper-client'),
     ]),
+    allowOnly('cassandra-needs-only-core-and-its-driver', '^lib/backends/cassandra/', [
+      '^lib/backends/(cassandra|compare-and-swap)/',
+      CORE,
+      ...npm('cassandra-driver'),
+    ]),
     allowOnly('testing-needs-only-nest-peers', '^lib/testing/', [
       '^lib/(?!backends/(?!memory/)|fencing/typeorm/)',
       ...NEST,

@@ -43,3 +43,17 @@ services:
       test: ['CMD-SHELL', 'echo ruok | nc -w 1 127.0.0.1 2181 | grep -q imok']
       interval: 1s
       retries: 60
+
+  cassandra:
+    image: cassandra:5.0
+    environment: { MAX_HEAP_SIZE: 512M, HEAP_NEWSIZE: 128M }
+    ports: ['127.0.0.1:${CASSANDRA_PORT:-9042}:9042']
+    healthcheck:
+      # Also creates the keyspace of cassandra://localhost/locked.
+      test:
+        - CMD
+        - cqlsh
+        - -e
+        - "CREATE KEYSPACE IF NOT EXISTS locked WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"
+      interval: 5s
+      retries: 60

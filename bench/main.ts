@@ -1,5 +1,6 @@
 import { availableParallelism, cpus } from 'node:os';
 import { Command, InvalidArgumentError } from 'commander';
+import { cassandraBenchmarks } from './cassandra/cassandra.bench.js';
 import { decorator } from './decorator.bench.js';
 import { localHandover } from './handover.bench.js';
 import { manyHeld } from './held.bench.js';
@@ -58,6 +59,7 @@ const BENCHMARKS = {
   permits: permitsUnderFaults,
   ...readersBenchmarks,
   ...zookeeperBenchmarks,
+  ...cassandraBenchmarks,
   sale: flashSale,
 };
 

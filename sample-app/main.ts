@@ -27,8 +27,8 @@ try {
   process.stderr.write(`error: ${description}\n`, () => process.exit(2));
 }
 
-/** Makes a SQL backend create its lock table. In production, use a migration instead. */
+/** Makes a database backend create its lock table. In production, use a migration instead. */
 function withCreateTable(lock: string): string {
-  if (!/^(postgres|postgresql|mysql|mariadb):/.test(lock)) return lock;
+  if (!/^(postgres|postgresql|mysql|mariadb|cassandra):/.test(lock)) return lock;
   return `${lock}${lock.includes('?') ? '&' : '?'}createTable=true`;
 }

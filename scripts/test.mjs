@@ -28,6 +28,7 @@ const ONLY_IN_ALL = [
   'old-drivers.spec.ts', // Installs old versions of all drivers.
   'mysql-8.spec.ts', // Installs MySQL, which Debian does not package.
   'kafka.spec.ts', // Downloads Kafka with Maven.
+  '[^/]+[.]cassandra.spec.ts', // Download Cassandra with Maven.
   'old-program.spec.ts', // Checks a fixture of other specs.
   'flash-sale-under-faults.spec.ts', // Combines faults that other specs inject one at a time.
 ];

@@ -16,6 +16,7 @@ const LOADERS: Readonly<Record<string, BackendLoader>> = {
   mysql: loadMysql,
   mariadb: loadMysql,
   zookeeper: loadZookeeper,
+  cassandra: loadCassandra,
   ...Object.fromEntries(REDIS_SCHEMES.map((scheme) => [scheme, loadRedis])),
 };
 
@@ -91,6 +92,19 @@ async function importZookeeperClientFactory() {
     return client.createClient;
   } catch (cause) {
     return throwDriverLoadError(cause, 'backend', 'node-zookeeper-client@1.1.3');
+  }
+}
+
+async function loadCassandra(url: string): Promise<LockBackend> {
+  const { openCassandra } = await import('./cassandra/cassandra.options.js');
+  return openCassandra({ url }, await importCassandraDriver());
+}
+
+async function importCassandraDriver() {
+  try {
+    return (await import('cassandra-driver')).default;
+  } catch (cause) {
+    return throwDriverLoadError(cause, 'backend', 'cassandra-driver');
   }
 }
 

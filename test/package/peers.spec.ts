@@ -6,7 +6,16 @@ import { pathToFileURL } from 'node:url';
 import { runNode } from '../support/processes/run-node.js';
 
 const RECORDER = pathToFileURL(resolve('test/package/record-loads.mjs')).href;
-const PEERS = ['typeorm', 'better-sqlite3', 'libsql', 'pg', 'mysql2', 'ioredis', 'node-zookeeper-client'];
+const PEERS = [
+  'typeorm',
+  'better-sqlite3',
+  'libsql',
+  'pg',
+  'mysql2',
+  'ioredis',
+  'node-zookeeper-client',
+  'cassandra-driver',
+];
 
 /**
  * Returns the package name of a specifier, such as `@nestjs/core` for `@nestjs/core/internal`. Empty for paths, URLs
@@ -49,6 +58,7 @@ describe('importing an entry point', () => {
     ['nestjs-locked/mysql', [...PEERS.filter((name) => name !== 'mysql2'), '@nestjs/common']],
     ['nestjs-locked/sqlite', [...PEERS, '@nestjs/common']],
     ['nestjs-locked/typeorm', [...PEERS.filter((name) => name !== 'typeorm'), '@nestjs/common']],
+    ['nestjs-locked/cassandra', [...PEERS.filter((name) => name !== 'cassandra-driver'), '@nestjs/common']],
     ['nestjs-locked/zookeeper', [...PEERS.filter((name) => name !== 'node-zookeeper-client'), '@nestjs/common']],
   ])(
     '%s loads none of %s',

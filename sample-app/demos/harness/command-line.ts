@@ -22,7 +22,7 @@ export function describeExitCodes(successCondition: string): string {
 export const lockOption = (): Option =>
   new Option(
     '--lock <url>',
-    'the lock backend: sqlite:<file>, redis://…, zookeeper://…, postgres://…, mysql://… (default: a temporary file)',
+    'the lock backend: sqlite:<file>, redis://…, zookeeper://…, cassandra://…, postgres://…, mysql://… (default: a temporary file)',
   ).env('LOCK_URL');
 
 /** @param contents the data that the demo keeps in the database */

@@ -2,7 +2,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { FAULTS } from './faults/index.js';
 import type { Fault } from './faults/fault.js';
 import { DEFAULT_PROCESSES } from './harness.js';
-import { BACKENDS } from './backends/index.js';
+import { BACKENDS, ON_REQUEST_BACKENDS } from './backends/index.js';
 import type { BackendKind } from './backends/backend-kind.js';
 
 export interface Options {
@@ -29,6 +29,8 @@ interface Flags {
   readonly processes: number;
 }
 
+const NAMED_BACKENDS = [...BACKENDS, ...ON_REQUEST_BACKENDS];
+
 const EPILOGUE = `
 Exit codes: 0 if no rule was violated, 1 if a rule was violated, 2 if the harness could not run.
 
@@ -41,7 +43,10 @@ export function readOptions(argv: readonly string[]): Options {
     .description(
       'Injects faults into backends, networks and processes, and checks that the locks keep their guarantees.',
     )
-    .option('--backend <names...>', `backends to test: ${[...new Set(BACKENDS.map(({ name }) => name))].join(', ')}`)
+    .option(
+      '--backend <names...>',
+      `backends to test: ${[...new Set(NAMED_BACKENDS.map(({ name }) => name))].join(', ')}`,
+    )
     .option('--fault <names...>', `faults to inject: ${FAULTS.map(({ id, name }) => `${name} (${id})`).join(', ')}`)
     .option('--all', 'run every fault on every backend')
     .option('--seed <number>', 'seed of the first run', parsePositiveInteger, 1)
@@ -66,7 +71,7 @@ export function readOptions(argv: readonly string[]): Options {
   const rejectUnknown = (kind: string, name: string) =>
     program.error(`error: unknown ${kind} '${name}'. --help lists the valid names.`);
   const backends = selectByName(
-    BACKENDS,
+    flags.backend ? NAMED_BACKENDS : BACKENDS,
     flags.backend,
     ({ name }) => [name],
     (name) => rejectUnknown('backend', name),

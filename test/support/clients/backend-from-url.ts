@@ -9,6 +9,8 @@ export async function backendFromUrl(url: string): Promise<LockBackend> {
       return (await import('nestjs-locked/redis')).redis({ url });
     case 'zookeeper':
       return (await import('nestjs-locked/zookeeper')).zookeeper({ url });
+    case 'cassandra':
+      return (await import('nestjs-locked/cassandra')).cassandra({ url, createTable: true });
     case 'sqlite':
       return (await import('nestjs-locked/sqlite')).sqlite({ file: url.slice('sqlite:'.length) });
     case 'postgres':

@@ -1,3 +1,4 @@
+import { createCassandraDefinition } from './cassandra-definition.js';
 import { MARIADB } from './mariadb-definition.js';
 import { POSTGRES } from './postgres-definition.js';
 import type { ServerDefinition } from './server-definition.js';
@@ -21,4 +22,5 @@ export const SERVER_DEFINITIONS = {
   postgres: POSTGRES,
   mariadb: MARIADB,
   zookeeper: createZookeeperDefinition(),
+  cassandra: createCassandraDefinition(),
 } satisfies Record<string, ServerDefinition>;

@@ -1,3 +1,4 @@
+import { cassandraBackend, cassandraClusterBackend } from './cassandra.backends.js';
 import { withOwnClock } from './own-clock.js';
 import { redisDefinition, readRedisClock, redisBackend } from './redis.backend.js';
 import { redisSentinelBackend, zookeeperEnsembleBackend } from './replicated.backends.js';
@@ -25,3 +26,6 @@ export const BACKENDS: readonly BackendKind[] = [
   zookeeperBackend,
   zookeeperEnsembleBackend,
 ];
+
+/** Backends whose servers must be downloaded. They run only if `--backend` names them, and are not in the report. */
+export const ON_REQUEST_BACKENDS: readonly BackendKind[] = [cassandraBackend, cassandraClusterBackend];
