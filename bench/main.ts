@@ -1,5 +1,6 @@
 import { availableParallelism, cpus } from 'node:os';
 import { Command, InvalidArgumentError } from 'commander';
+import { cassandraBenchmarks } from './cassandra/cassandra.bench.js';
 import { decorator } from './decorator.bench.js';
 import { localHandover } from './handover.bench.js';
 import { manyHeld } from './held.bench.js';
@@ -62,6 +63,7 @@ const BENCHMARKS = {
   ...readersBenchmarks,
   ...zookeeperBenchmarks,
   ...mongodbBenchmarks,
+  ...cassandraBenchmarks,
   sale: flashSale,
 };
 

@@ -31,6 +31,7 @@ const ONLY_IN_ALL = [
   'kafka.spec.ts', // Downloads Kafka with Maven.
   'frozen-process.spec.ts', // Freezes a real process for seconds. A unit test covers it with a fake clock.
   'dashboard-page.spec.ts', // Installs Chromium.
+  '[^/]+[.]cassandra.spec.ts', // Downloads Cassandra with Maven.
   'old-program.spec.ts', // Checks a fixture of other specs.
   'flash-sale-under-faults.spec.ts', // Combines faults that other specs inject one at a time.
 ];

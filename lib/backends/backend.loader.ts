@@ -20,6 +20,7 @@ const LOADERS: Readonly<Record<string, BackendLoader>> = {
   zookeeper: loadZookeeper,
   mongodb: loadMongodb,
   'mongodb+srv': loadMongodb,
+  cassandra: loadCassandra,
   ...Object.fromEntries(REDIS_SCHEMES.map((scheme) => [scheme, loadRedis])),
 };
 
@@ -97,6 +98,19 @@ async function importZookeeperClientFactory() {
     return client.createClient;
   } catch (cause) {
     return throwDriverLoadError(cause, 'backend', 'node-zookeeper-client@1.1.3');
+  }
+}
+
+async function loadCassandra(options: UrlOptions): Promise<LockBackend> {
+  const { openCassandra } = await import('./cassandra/cassandra.options.js');
+  return openCassandra(options, await importCassandraDriver());
+}
+
+async function importCassandraDriver() {
+  try {
+    return (await import('cassandra-driver')).default;
+  } catch (cause) {
+    return throwDriverLoadError(cause, 'backend', 'cassandra-driver');
   }
 }
 

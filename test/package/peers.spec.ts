@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { runNode } from '../support/processes/run-node.js';
 
 const RECORDER = pathToFileURL(resolve('test/package/record-loads.mjs')).href;
-const PEERS = ['typeorm', 'better-sqlite3', 'libsql', 'pg', 'mysql2', 'ioredis', 'mongodb', 'node-zookeeper-client'];
+const PEERS = ['typeorm', 'better-sqlite3', 'libsql', 'pg', 'mysql2', 'ioredis', 'mongodb', 'cassandra-driver', 'node-zookeeper-client'];
 const MONITORING = ['prom-client', '@opentelemetry/api', '@nestjs/terminus'];
 
 /**
@@ -56,6 +56,7 @@ describe('importing an entry point', () => {
     ['nestjs-locked/sqlite', [...PEERS, '@nestjs/common']],
     ['nestjs-locked/typeorm', [...PEERS.filter((name) => name !== 'typeorm'), '@nestjs/common']],
     ['nestjs-locked/mongodb', [...PEERS.filter((name) => name !== 'mongodb'), 'mongoose', '@nestjs/common']],
+    ['nestjs-locked/cassandra', [...PEERS.filter((name) => name !== 'cassandra-driver'), '@nestjs/common']],
     ['nestjs-locked/zookeeper', [...PEERS.filter((name) => name !== 'node-zookeeper-client'), '@nestjs/common']],
   ])(
     '%s loads none of %s',

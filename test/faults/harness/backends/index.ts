@@ -1,3 +1,4 @@
+import { cassandraBackend, cassandraClusterBackend } from './cassandra.backends.js';
 import { mongodbBackend, mongodbReplicaSetBackend } from './mongodb.backends.js';
 import { withOwnClock } from './own-clock.js';
 import { redisDefinition, readRedisClock, redisBackend } from './redis.backend.js';
@@ -28,4 +29,4 @@ export const BACKENDS: readonly BackendKind[] = [
 ];
 
 /** Backends whose servers must be downloaded. They run only if `--backend` names them, and are not in the report. */
-export const ON_REQUEST_BACKENDS: readonly BackendKind[] = [mongodbBackend, mongodbReplicaSetBackend];
+export const ON_REQUEST_BACKENDS: readonly BackendKind[] = [mongodbBackend, mongodbReplicaSetBackend, cassandraBackend, cassandraClusterBackend];
