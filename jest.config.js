@@ -37,7 +37,8 @@ export default {
     '^nestjs-locked/dashboard$': '<rootDir>/lib/nest/dashboard/index.ts',
     // A stub, because the package is not in the npm registry yet.
     '^@nestjs/locks$': '<rootDir>/test/support/nestjs-locks/index.js',
-    '^nestjs-locked/(cassandra|compare-and-swap|memory|mongodb|redis|typeorm|zookeeper)$': '<rootDir>/lib/backends/$1/index.ts',
+    '^nestjs-locked/(cassandra|compare-and-swap|memory|mongodb|redis|typeorm|zookeeper)$':
+      '<rootDir>/lib/backends/$1/index.ts',
     '^nestjs-locked/(postgres|mysql|sqlite)$': '<rootDir>/lib/backends/sql/$1/index.ts',
     '^(\\.{1,2}/.*)\\.js$': '$1',
   },

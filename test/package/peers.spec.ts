@@ -6,7 +6,17 @@ import { pathToFileURL } from 'node:url';
 import { runNode } from '../support/processes/run-node.js';
 
 const RECORDER = pathToFileURL(resolve('test/package/record-loads.mjs')).href;
-const PEERS = ['typeorm', 'better-sqlite3', 'libsql', 'pg', 'mysql2', 'ioredis', 'mongodb', 'cassandra-driver', 'node-zookeeper-client'];
+const PEERS = [
+  'typeorm',
+  'better-sqlite3',
+  'libsql',
+  'pg',
+  'mysql2',
+  'ioredis',
+  'mongodb',
+  'cassandra-driver',
+  'node-zookeeper-client',
+];
 const MONITORING = ['prom-client', '@opentelemetry/api', '@nestjs/terminus'];
 
 /**

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { QueryOptions, types } from 'cassandra-driver';
+import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import type {
   CompareAndSwapAdapter,
   ReadResult,
@@ -7,7 +8,7 @@ import type {
   SwapRequest,
   SwapResult,
 } from '../compare-and-swap/adapter.js';
-import { type Connection, type Driver, REQUEST_TIMEOUT_MS } from './cassandra.connection.js';
+import { type Connection, type Driver, getRequestTimeoutMs } from './cassandra.connection.js';
 import { toBackendError } from './cassandra.errors.js';
 import type { Statements } from './cassandra.statements.js';
 
@@ -49,6 +50,7 @@ export class CassandraAdapter implements CompareAndSwapAdapter {
   readonly #readOptions: QueryOptions;
   readonly #serialReadOptions: QueryOptions;
   readonly #swapOptions: QueryOptions;
+  #timeoutMs = getRequestTimeoutMs(OPERATION_TIMEOUT_MS);
 
   constructor({ types: { consistencies }, policies }: Driver, connection: Connection, settings: AdapterSettings) {
     this.#connection = connection;
@@ -59,16 +61,20 @@ export class CassandraAdapter implements CompareAndSwapAdapter {
     // These override the defaults of the application's client, whose retry policy may ignore an error or retry with a
     // weaker consistency level.
     const retry = new policies.retry.FallthroughRetryPolicy();
-    const common = { prepare: true, isIdempotent: false, retry, readTimeout: REQUEST_TIMEOUT_MS };
+    const common = { prepare: true, isIdempotent: false, retry };
     this.#readOptions = { ...common, consistency: quorum };
     this.#serialReadOptions = { ...common, consistency: serial };
     this.#swapOptions = { ...common, consistency: quorum, serialConsistency: serial };
   }
 
+  setOperationTimeout(timeoutMs: number): void {
+    this.#timeoutMs = getRequestTimeoutMs(timeoutMs);
+  }
+
   async prepare(): Promise<void> {
     const { statements, createTable } = this.#settings;
     try {
-      await this.#connection.connect();
+      await this.#connection.connect(this.#timeoutMs);
       await this.#checkTable().catch(async (error: unknown) => {
         if (!createTable || !toBackendError(error, statements.table).unprepared) throw error;
         await this.#execute(statements.create, [], { prepare: false, readTimeout: CREATE_TIMEOUT_MS });
@@ -122,7 +128,8 @@ export class CassandraAdapter implements CompareAndSwapAdapter {
   }
 
   async #execute(statement: string, parameters: unknown[], options: QueryOptions): Promise<Row> {
-    return (await this.#connection.execute(statement, parameters, options)).first() as unknown as Row;
+    const result = await this.#connection.execute(statement, parameters, { readTimeout: this.#timeoutMs, ...options });
+    return result.first() as unknown as Row;
   }
 }
 

@@ -5,14 +5,21 @@ import type { CassandraTarget } from './cassandra.url.js';
 /** The parts of `cassandra-driver` that the backend uses. */
 export type Driver = Pick<typeof cassandra, 'Client' | 'errors' | 'policies' | 'types'>;
 
-/** Slightly longer than Cassandra's default write timeout, so that the server can report a timeout itself. */
-export const REQUEST_TIMEOUT_MS = 2_500;
+/**
+ * The driver's timeout for an operation timeout. By default it is slightly longer than Cassandra's write timeout of 2 s,
+ * so that the server can report a timeout itself.
+ */
+export function getRequestTimeoutMs(operationTimeoutMs: number): number {
+  return Math.ceil(1.25 * operationTimeoutMs);
+}
+
 /** The driver's default backoff starts at 1 s and grows to 10 minutes, which is far longer than a lease. */
 const RECONNECT_MS = { first: 50, longest: 1_000 };
 
 /** Sends statements through the application's client, or through a client that the backend owns. */
 export interface Connection {
-  connect(): Promise<void>;
+  /** @param timeoutMs the request timeout of a client that the backend owns */
+  connect(timeoutMs: number): Promise<void>;
   execute(
     statement: string,
     parameters: unknown[],
@@ -48,14 +55,16 @@ export class OwnClient implements Connection {
   #client: cassandra.Client | undefined;
   #replacing: Promise<cassandra.Client> | undefined;
   #isOpen = false;
+  #timeoutMs = 0;
 
   constructor(driver: Driver, settings: ClientSettings) {
     this.#driver = driver;
     this.#settings = settings;
   }
 
-  async connect(): Promise<void> {
+  async connect(timeoutMs: number): Promise<void> {
     this.#isOpen = true;
+    this.#timeoutMs = timeoutMs;
     await this.#getClient();
   }
 
@@ -81,7 +90,7 @@ export class OwnClient implements Connection {
 
   async #replaceClient(): Promise<cassandra.Client> {
     await this.#shutDownClient();
-    return (this.#client = await connectClient(this.#driver, this.#settings));
+    return (this.#client = await connectClient(this.#driver, this.#settings, this.#timeoutMs));
   }
 
   async #shutDownClient(): Promise<void> {
@@ -91,7 +100,11 @@ export class OwnClient implements Connection {
   }
 }
 
-async function connectClient({ Client, policies }: Driver, settings: ClientSettings): Promise<cassandra.Client> {
+async function connectClient(
+  { Client, policies }: Driver,
+  settings: ClientSettings,
+  timeoutMs: number,
+): Promise<cassandra.Client> {
   const { hosts, port, credentials, localDataCenter, tls } = settings;
   const { DCAwareRoundRobinPolicy, RoundRobinPolicy } = policies.loadBalancing;
   const client = new Client({
@@ -109,8 +122,8 @@ async function connectClient({ Client, policies }: Driver, settings: ClientSetti
       reconnection: new policies.reconnection.ExponentialReconnectionPolicy(RECONNECT_MS.first, RECONNECT_MS.longest),
     },
     socketOptions: {
-      connectTimeout: REQUEST_TIMEOUT_MS,
-      readTimeout: REQUEST_TIMEOUT_MS,
+      connectTimeout: timeoutMs,
+      readTimeout: timeoutMs,
       // Drops a silent connection after one timeout. The default is 64, and renewals would fail until then.
       defunctReadTimeoutThreshold: 0,
     },

@@ -31,7 +31,7 @@ export interface CassandraTarget {
  * characters can end up in any part.
  */
 export function parseCassandraUrl(url: string): CassandraTarget {
-  const { user, password = '', hosts, keyspace, query = '' } = URL_PATTERN.exec(url)?.groups ?? {};
+  const { user, password = '', hosts, keyspace, query = '' } = URL_PATTERN.exec(url.trim())?.groups ?? {};
   if (hosts === undefined) throw invalidUrlError(`is not a valid Cassandra URL. ${ENCODING_HINT}`);
   const nodes = hosts.split(',').map(parseNode);
   const [port = DEFAULT_PORT, otherPort] = new Set(nodes.flatMap((node) => (Number.isNaN(node.port) ? [] : node.port)));

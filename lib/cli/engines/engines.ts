@@ -20,6 +20,26 @@ const mongodbEngine: Engine = {
     Promise.resolve([createFinding('durability', 'ok', 'Locks always use a journaled majority write concern.')]),
 };
 
+const cassandraEngine: Engine = {
+  flags: ['table'],
+  checkSettings() {
+    const detail = "The command does not read Cassandra's settings.";
+    const fix = 'Set `commitlog_sync` to batch or group on all nodes, and keep their clocks synchronised.';
+    return Promise.resolve([createFinding('durability', 'unknown', detail, fix)]);
+  },
+  async createDdl({ url, options }, includesFences) {
+    if (includesFences)
+      throw new CliError('Cassandra has no fence table, because the token is stored in your own rows.');
+    const { parseCassandraUrl } = await import('../../backends/cassandra/cassandra.url.js');
+    const { lockTableCql } = await import('../../backends/cassandra/cassandra.statements.js');
+    const keyspace = url.includes('//') ? parseCassandraUrl(url).options['keyspace'] : undefined;
+    if (typeof keyspace === 'string') return [lockTableCql(keyspace, options['table'])];
+    throw new CliError(
+      'The statement needs a keyspace. Leave out the engine, and pass --url cassandra://host/keyspace.',
+    );
+  },
+};
+
 const memoryEngine: Engine = {
   flags: [],
   verify({ url }, access) {
@@ -43,6 +63,7 @@ const ENGINES: ReadonlyMap<string, Engine> = new Map(
     sqlite: sqliteEngine,
     zookeeper: zookeeperEngine,
     mongodb: mongodbEngine,
+    cassandra: cassandraEngine,
     memory: memoryEngine,
   }),
 );

@@ -17,9 +17,7 @@ describe.each([
     backend = await kind.start();
   }, 600_000);
 
-  const faults = FAULTS.filter(({ name, applies }) => NAMES.includes(name) && applies(kind)).map((fault) =>
-    fault.id === 'F44' ? { ...fault, description: 'one node is killed' } : fault,
-  );
+  const faults = FAULTS.filter(({ name, applies }) => NAMES.includes(name) && applies(kind));
   const started = { ...kind, start: () => Promise.resolve(backend) };
   describeFaults('under faults', started, faults, { leaseMs: kind.leaseMs, ms: 5_000, processes: 4 });
 });

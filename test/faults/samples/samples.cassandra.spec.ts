@@ -2,6 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Results } from '../../../sample-app/demos/jobs/result.js';
+import { runCli } from '../../support/cli/cli-process.js';
+import { findAndFreeHungLock } from '../../support/cli/free-hung-lock.js';
 import { flashSale as npmStart, SALE_TIMEOUT_MS } from '../../support/processes/flash-sale.js';
 import { SALE_TEST_TIMEOUT_MS, SMALL_SALE_ARGS, useSale } from '../../support/processes/sale.fixture.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
@@ -43,4 +45,13 @@ describe('npm start with --lock cassandra://…', () => {
     },
     SALE_TIMEOUT_MS + 30_000,
   );
+
+  it('works with the command line', async () => {
+    await findAndFreeHungLock(`${server.url}?createTable=true`);
+    const env = { LOCK_URL: server.url };
+    expect(await runCli(['doctor'], env)).toMatchObject({ code: 0, stdout: expect.stringContaining('commitlog_sync') });
+    expect(await runCli(['run', 'migrate', '--', 'echo', 'done'], env)).toMatchObject({ code: 0, stdout: 'done\n' });
+    const schema = await runCli(['schema', '--table', 'shop_locks'], env);
+    expect(schema).toMatchObject({ code: 0, stdout: expect.stringMatching(/^CREATE TABLE .*"shop_locks"/) });
+  }, 120_000);
 });

@@ -29,4 +29,9 @@ export const BACKENDS: readonly BackendKind[] = [
 ];
 
 /** Backends whose servers must be downloaded. They run only if `--backend` names them, and are not in the report. */
-export const ON_REQUEST_BACKENDS: readonly BackendKind[] = [mongodbBackend, mongodbReplicaSetBackend, cassandraBackend, cassandraClusterBackend];
+export const ON_REQUEST_BACKENDS: readonly BackendKind[] = [
+  mongodbBackend,
+  mongodbReplicaSetBackend,
+  cassandraBackend,
+  cassandraClusterBackend,
+];

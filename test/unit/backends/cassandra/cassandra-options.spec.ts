@@ -19,8 +19,12 @@ function catchError(options: unknown): unknown {
   }
 }
 
-/** Returns the TLS options with which the backend creates its own client. */
 async function getTls(options: CassandraLockOptions): Promise<unknown> {
+  return (await getClientOptions(options))?.sslOptions;
+}
+
+/** Returns the options with which the backend creates its own client. */
+async function getClientOptions(options: CassandraLockOptions, timeoutMs = 2_000): Promise<ClientOptions | undefined> {
   let seen: ClientOptions | undefined;
   class RecordingClient extends driver.Client {
     constructor(clientOptions: ClientOptions) {
@@ -29,9 +33,16 @@ async function getTls(options: CassandraLockOptions): Promise<unknown> {
       throw new Error('This test does not connect.');
     }
   }
-  await expect(openCassandra(options, { ...driver, Client: RecordingClient }).ping()).rejects.toThrow();
-  return seen?.sslOptions;
+  const backend = openCassandra(options, { ...driver, Client: RecordingClient });
+  backend.setOperationTimeout?.(timeoutMs);
+  await expect(backend.ping()).rejects.toThrow();
+  return seen;
 }
+
+it("derives the driver's timeouts from `operationTimeout`", async () => {
+  const options = await getClientOptions({ url: ` ${url}\r` }, 10_000);
+  expect(options?.socketOptions).toMatchObject({ connectTimeout: 12_500, readTimeout: 12_500 });
+});
 
 describe('a Cassandra URL', () => {
   it('has hosts, credentials, a keyspace and options', () => {
