@@ -5,13 +5,15 @@ import { quote } from '../../core/operations/record-text.js';
 import { exponentialDelay } from '../../core/util/retry.js';
 import { CliError } from '../errors.js';
 import { EXIT, getSignalExitCode } from '../exit-codes.js';
+import { findOtherGroups } from './session-groups.js';
 import { hasOnlyZombies } from './zombies.js';
 
 const FIRST_POLL_MS = 5;
 const MAX_POLL_MS = 250;
 
 /**
- * A command and all the processes that it starts, unless they leave its process group.
+ * A command and all the processes that it starts, unless they leave its process group. On Linux, the other groups of the
+ * command's session count as part of its group.
  *
  * Node can only create a process group together with a new session. The command can still read and write an inherited
  * terminal, but it cannot open /dev/tty, and it receives Ctrl+C only through {@link signal}.
@@ -21,6 +23,7 @@ export class ProcessGroup {
   readonly exited: Promise<number>;
   /** Cleared when the group is gone, because the system may then reuse the number. */
   #id: number | undefined;
+  #isKilled = false;
 
   constructor(program: string, args: readonly string[], env: NodeJS.ProcessEnv) {
     this.exited = this.#run(program, args, env);
@@ -28,7 +31,11 @@ export class ProcessGroup {
 
   /** Sends a signal to every process of the group. */
   signal(signal: NodeJS.Signals): void {
-    if (this.#send(signal) === 'EPERM')
+    if (this.#id === undefined) return;
+    this.#isKilled ||= signal === 'SIGKILL';
+    // The command's own group comes first, so that no process can leave it after the scan and escape SIGKILL.
+    const errors = [send(this.#id, signal), ...findOtherGroups(this.#id).map((group) => send(group, signal))];
+    if (errors.includes('EPERM'))
       process.emitWarning(`${signal} could not be sent to the command, because it runs as another user.`);
   }
 
@@ -53,17 +60,23 @@ export class ProcessGroup {
   }
 
   async #hasMembers(): Promise<boolean> {
-    return this.#id !== undefined && this.#send(0) !== 'ESRCH' && !(await hasOnlyZombies(this.#id));
+    if (this.#id === undefined) return false;
+    if (send(this.#id, 0) !== 'ESRCH' && !(await hasOnlyZombies(this.#id))) return true;
+    // A process may start another one and exit during the first scan.
+    const groups = new Set([...findOtherGroups(this.#id), ...findOtherGroups(this.#id)]);
+    // A group may have been created while SIGKILL was being sent.
+    if (this.#isKilled) for (const group of groups) send(group, 'SIGKILL');
+    return groups.size > 0;
   }
+}
 
-  /** @returns the error code: ESRCH if the group is empty, or EPERM if all its processes belong to another user */
-  #send(signal: NodeJS.Signals | 0): string | undefined {
-    try {
-      if (this.#id !== undefined) process.kill(-this.#id, signal);
-      return undefined;
-    } catch (error) {
-      return (error as NodeJS.ErrnoException).code;
-    }
+/** @returns the error code: ESRCH if the group is empty, or EPERM if all its processes belong to another user */
+function send(groupId: number, signal: NodeJS.Signals | 0): string | undefined {
+  try {
+    process.kill(-groupId, signal);
+    return undefined;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code;
   }
 }
 

@@ -1,7 +1,5 @@
 import { readdir, readFile } from 'node:fs/promises';
-
-/** Positions in /proc/<pid>/stat, counted from the field after the program's name. */
-const FIELDS = { state: 0, group: 2, threads: 17 };
+import { parseStat } from './process-stat.js';
 
 /**
  * Whether every process of a group has exited, although the group still exists. In a container without an init process,
@@ -26,10 +24,9 @@ async function listZombies(groupId: number): Promise<string[]> {
       if (stat.code === 'ENOENT' || stat.code === 'ESRCH') continue;
       return [];
     }
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    if (Number(fields[FIELDS.group]) !== groupId) continue;
-    // A process also has the state Z if only its main thread has exited.
-    if (fields[FIELDS.state] !== 'Z' || Number(fields[FIELDS.threads]) > 1) return [];
+    const { group, hasExited } = parseStat(stat);
+    if (group !== groupId) continue;
+    if (!hasExited) return [];
     zombies.push(pid);
   }
   return zombies;

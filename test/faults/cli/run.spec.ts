@@ -68,6 +68,29 @@ describe('run', () => {
       const cli = start('zombie', 'sleep 0.2 & exit 0', [], server.url, ['python3', '-c', AS_SUBREAPER]);
       expect((await cli.result).code).toBe(0);
     });
+
+    it.concurrent('holds the key while a process in another group of the command is running', async () => {
+      const background = `timeout 20 sh -c 'echo "pids $0 $$."; kill $0; read line' $$`;
+      const cli = start('other-group', `exec 3<&0; ${background} <&3 & wait`);
+      const [leader = '', pid = ''] = (await cli.untilPrinted(/pids (.+)\./)).split(' ');
+      await pollUntil('the command has exited', async () => !isRunning(leader));
+      // The first heartbeat comes a second after the grant, long after an early release would have happened.
+      await Lockers.untilVisible(other, 'other-group');
+      const wasRunningAtHandoff = other.using('other-group', () => isRunning(pid));
+      cli.child.stdin.end('done\n');
+      expect(await wasRunningAtHandoff).toBe(false);
+    });
+
+    it.concurrent('kills a process that `timeout` has moved to another group before the next holder starts', async () => {
+      const script = `timeout 20 sh -c 'trap "" TERM; echo "pid $$."; exec sleep 20' | cat`;
+      const cli = start('timeout', script, ['--lease', '5s']);
+      const pid = await cli.untilPrinted(/pid (\d+)\./);
+      const { holders } = await Lockers.untilVisible(other, 'timeout');
+      const wasRunningAtHandoff = other.using('timeout', () => isRunning(pid));
+      await other.revoke('timeout', { id: holders[0]!.id, reason: 'test' });
+      expect(await wasRunningAtHandoff).toBe(false);
+      expect((await cli.result).code).toBe(76);
+    });
   }
 
   it.concurrent('passes each signal to the whole group, and keeps the key while the group handles it', async () => {
