@@ -23,6 +23,9 @@ export async function warnAboutOtherNamespaces(locker: Locker, fullKey: string, 
   const similar = locks.find(
     ({ key }) => key !== fullKey && (withoutNamespace(key) === fullKey || withoutNamespace(fullKey) === key),
   );
-  if (similar)
-    output.warn(`${quote(similar.key)} is in use, but this command uses ${quote(fullKey)}. Check --namespace.`);
+  if (!similar) return;
+  const key = withoutNamespace(similar.key);
+  const isRepeated = fullKey === `${similar.key.slice(0, -key.length)}${similar.key}`;
+  const advice = isRepeated ? `Pass the key without its namespace: ${quote(key)}.` : 'Check --namespace.';
+  output.warn(`${quote(similar.key)} is in use, but this command uses ${quote(fullKey)}. ${advice}`);
 }

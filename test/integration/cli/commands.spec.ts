@@ -70,6 +70,12 @@ describe('list and inspect', () => {
     expect(stderr).toContain('"shop:migrate" is in use, but this command uses "migrate"');
   });
 
+  it.concurrent('says which key to pass if a full key is passed together with its namespace', async () => {
+    await hold('pasted');
+    const { stderr } = await runCli(['inspect', 'shop:pasted', '--url', server.url, '--namespace', 'shop']);
+    expect(stderr).toContain('Pass the key without its namespace: "pasted".');
+  });
+
   it.concurrent('exits with 69 instead of showing no locks if the backend refuses', async () => {
     const { code, stdout, stderr } = await runCli([
       'list',
