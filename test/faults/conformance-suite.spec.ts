@@ -5,6 +5,7 @@ import type { Fault } from '../unit/testing/fault.js';
 import { FifoBackend } from '../unit/testing/fifo-backend.js';
 import { grantFaults } from '../unit/testing/grant-faults.js';
 import { holdFaults } from '../unit/testing/hold-faults.js';
+import { inspectionFaults } from '../unit/testing/inspection-faults.js';
 import { markFaults } from '../unit/testing/mark-faults.js';
 import { queueEntryFaults } from '../unit/testing/queue-entry-faults.js';
 import { HandoffBackend } from '../unit/testing/handoff-backend.js';
@@ -15,6 +16,7 @@ import { generalFaults } from '../unit/testing/general-faults.js';
 const FAULTS = {
   ...grantFaults,
   ...holdFaults,
+  ...inspectionFaults,
   ...markFaults,
   ...queueEntryFaults,
   ...queueFaults,

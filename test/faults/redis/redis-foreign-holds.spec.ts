@@ -115,11 +115,12 @@ describe('locks held by other libraries', () => {
   });
 });
 
-/** Counts the script calls of each connection during `ms`. */
+/** Counts the script calls of each connection during `ms`, except heartbeats. */
 async function countPolls(url: string, ms: number): Promise<Map<string, number>> {
   const polls = new Map<string, number>();
-  const stop = await monitorRedis(url, (command, _args, source) => {
-    if (/^evalsha$/i.test(command)) polls.set(source, (polls.get(source) ?? 0) + 1);
+  const stop = await monitorRedis(url, (command, args, source) => {
+    const isHeartbeat = String(args).includes('nestjs-locked#heartbeat');
+    if (/^evalsha$/i.test(command) && !isHeartbeat) polls.set(source, (polls.get(source) ?? 0) + 1);
   });
   await new Promise((resolve) => setTimeout(resolve, ms));
   stop();

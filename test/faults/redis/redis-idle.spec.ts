@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Locker } from '../../../lib/core/index.js';
 import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 const OPTIONS = { lease: 10_000, wait: 60_000 };
 /** The measurement window. It is longer than two poll intervals. */
@@ -25,17 +26,23 @@ describe('redis: idle and busy queues', () => {
       .reduce((sum, calls) => sum + calls);
   }
 
-  it('sends at most one command per second and process, with 100 waiters in each of two processes', async () => {
+  it('sends at most one poll and one heartbeat per second and process, with 100 waiters in each of two processes', async () => {
     const lease = await fixture.locker().acquire('order', OPTIONS);
     const processes = [await fixture.contender(), await fixture.contender()];
     for (const process of processes) await process.startLocalWaiters('order', 100, OPTIONS);
     await fixture.untilQueued('order', processes.length);
     await fixture.untilWaitersSubscribed('order');
+    // Claiming a heartbeat slot takes a few more commands.
+    const countSlots = async () => (await fixture.admin.keys('*nestjs-locked#heartbeat.*')).length;
+    await pollUntil('all processes send heartbeats', async () => (await countSlots()) === processes.length + 1);
     const before = await countCommands();
     await pause(WINDOW_MS);
     // The holder also renews, about three times per lease.
     const renewals = Math.ceil((3.4 * WINDOW_MS) / OPTIONS.lease);
-    expect((await countCommands()) - before).toBeLessThanOrEqual((processes.length * WINDOW_MS) / 1_000 + renewals);
+    const polls = (processes.length * WINDOW_MS) / 1_000;
+    // A heartbeat can fall on each end of the window, and a process with a slow first reply reads its slot once more.
+    const heartbeats = (processes.length + 1) * (WINDOW_MS / 1_000 + 2);
+    expect((await countCommands()) - before).toBeLessThanOrEqual(polls + renewals + heartbeats);
     await lease.release();
   });
 

@@ -94,6 +94,6 @@ export const MALFORMED: readonly string[] = [
     `zookeeper://alice:%ZZ${plain}@127.0.0.1`,
   ],
   ...[`sqlite:./locks.db?key=${plain}`, `sqlite://alice:${plain}@host/locks.db`, `sqlite:%ZZ${plain}`],
-  ...[`memory:?password=${plain}`, `mongodb://alice:${plain}@127.0.0.1/locked`, `alice:${plain}@127.0.0.1`],
+  ...[`memory:?password=${plain}`, `couchdb://alice:${plain}@127.0.0.1/locked`, `alice:${plain}@127.0.0.1`],
   ...[`://alice:${plain}@127.0.0.1`, `redis ://:${plain}@127.0.0.1`, plain],
 ];

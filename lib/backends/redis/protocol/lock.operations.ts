@@ -178,7 +178,8 @@ export class LockOperations {
       `=${text}`,
       keepMs === undefined ? '' : Math.ceil(keepMs),
     ];
-    return this.#execute('grants', names, call, parseMarkReply, keys);
+    // A heartbeat need not survive a failover, and waiting for replicas would block the connection that grants use.
+    return this.#execute(isReservedKey(names.key) ? 'releases' : 'grants', names, call, parseMarkReply, keys);
   }
 
   #execute<T>(

@@ -10,6 +10,7 @@ import {
   slicer,
   slowClose,
 } from '../../../support/proxy/toxics.js';
+import { pollUntil } from '../../../support/timing/poll-until.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { inBothDirections } from '../../../support/proxy/toxic.js';
 import { type Fault, type FaultContext, withDisruption, withProxy } from './fault.js';
@@ -130,7 +131,9 @@ export const networkFaults: readonly Fault[] = [
     applies: withDisruption('F28'),
     isHarmless: true,
     async inject({ backend, waitLeases }) {
-      const { hits } = await backend.disrupt('F28');
+      let hits = 0;
+      // A worker opens such a connection only when it first has to wait.
+      await pollUntil('a connection was closed', async () => (hits = (await backend.disrupt('F28')).hits) > 0);
       await waitLeases(0.2, 1);
       return hits;
     },
