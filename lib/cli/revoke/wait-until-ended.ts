@@ -25,7 +25,8 @@ export async function waitUntilEnded(
   for (;;) {
     const lock = await locker.inspect(key);
     const gap = findBackendGap(lock.gaps);
-    if (!gap && !(await isBlocking(locker, lock, holder))) return lock;
+    // The grant may have ended between the two reads, so `lock` could still include it.
+    if (!gap && !(await isBlocking(locker, lock, holder))) return await locker.inspect(key);
     if (performance.now() >= deadline) {
       if (!gap) return undefined;
       throw new CliError(`It is unknown whether the grant has ended. ${describeGap(gap)}`, EXIT.unavailable);
