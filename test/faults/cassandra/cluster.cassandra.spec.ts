@@ -93,6 +93,8 @@ describe('three Cassandra nodes', () => {
           return result;
         },
       });
+      // Longer than the server's write timeout and the serial read that follows it.
+      backend.setOperationTimeout?.(15_000);
       const key = randomUUID();
       const hold = await backend.acquire({
         key,
