@@ -55,7 +55,8 @@ class CorruptedClient {
 
   static async connect(backend: DedicatedBackend): Promise<CorruptedClient> {
     const proxy = await TcpProxy.start(backend.url);
-    const client = new CorruptedClient(proxy, new Locker(await loadBackend(proxy.url)));
+    // Without heartbeats, the corrupted reply is always that of the attempt, so the seed determines the damage.
+    const client = new CorruptedClient(proxy, new Locker(await loadBackend(proxy.url), { heartbeat: false }));
     await ensureConnected(client.locks);
     return client;
   }

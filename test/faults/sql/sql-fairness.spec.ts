@@ -43,10 +43,13 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
   }, 120_000);
   afterEach(() => fixture.stop());
 
-  /** Lockers wait independently of each other, as processes do. These share one connection pool. */
+  /**
+   * Lockers wait independently of each other, as processes do. These share one connection pool, which the heartbeats of
+   * so many Lockers would saturate.
+   */
   async function withLockers(count: number, test: (lockers: Locker[]) => Promise<void>): Promise<void> {
     const backend = await backendFromUrl(fixture.server.url);
-    const lockers = Array.from({ length: count }, () => new Locker(backend));
+    const lockers = Array.from({ length: count }, () => new Locker(backend, { heartbeat: false }));
     try {
       await ensureConnected(lockers[0]!);
       await test(lockers);
