@@ -349,7 +349,7 @@ export class Locker {
 
   /**
    * Lists the scheduled jobs of all processes, sorted by key. A job stays in the list until {@link forgetJob} removes it,
-   * even if no running process has it any more.
+   * even if no running process schedules it.
    *
    * @throws LockBackendError if the backend fails or does not respond
    * @throws LockOptionsError if the backend does not support marks, such as a Redis quorum

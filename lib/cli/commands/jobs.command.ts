@@ -15,7 +15,7 @@ export const jobs: Command = {
   operands: '[key-prefix]',
   summary: 'List the scheduled jobs',
   description: [
-    'Lists the scheduled jobs with their last and next runs. Times are in UTC. A job that no process has any more stays in the list until `forget-job` removes it.',
+    'Lists the scheduled jobs with their last and next runs. Times are in UTC. A job that no running process schedules stays in the list until `forget-job` removes it.',
   ],
   flags: {
     'max-overdue': { value: '<duration>', help: 'Exit with 1 if a job is overdue by more than this' },

@@ -36,5 +36,5 @@ export interface MarkStore {
 
 /** The length of a mark that every backend can store. The text is ASCII without control characters. */
 export const MAX_MARK_LENGTH = 1_000;
-/** The `maxLength` of the built-in backends. Core writes no longer mark, which limits the cost of a heartbeat. */
+/** The `maxLength` of the built-in backends. It also limits the size of a heartbeat on every backend. */
 export const LONG_MARK_LENGTH = 16_000;

@@ -1,5 +1,5 @@
 /*
- * The keys of all scheduled jobs, so that `jobs()` can list a job that no running process has any more. The catalogue is
+ * The keys of all scheduled jobs, so that `jobs()` can list a job that no running process schedules. The catalogue is
  * a sequence of marks (pages) that never expire. A reader stops at the first missing page. A job is added to the first
  * page that has room, and a page is never deleted.
  */

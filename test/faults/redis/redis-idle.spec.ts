@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Locker } from '../../../lib/core/index.js';
+import { monitorRedis } from '../../support/clients/monitor-redis.js';
 import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
@@ -7,6 +8,8 @@ const OPTIONS = { lease: 10_000, wait: 60_000 };
 /** The measurement window. It is longer than two poll intervals. */
 const WINDOW_MS = 5_000;
 const SINGLE_TURNS = 5;
+/** The commands that clients send, as opposed to those that scripts run. */
+const CLIENT_COMMANDS = new Set(['evalsha', 'eval', 'ping', 'subscribe', 'client', 'hello', 'auth']);
 
 /** The cost of an idle queue, and the order of grants in a busy one. */
 describe('redis: idle and busy queues', () => {
@@ -18,14 +21,6 @@ describe('redis: idle and busy queues', () => {
 
   afterEach(() => fixture.stop());
 
-  /** Counts the clients' commands so far, excluding those that scripts run and this spec's own queries. */
-  async function countCommands(): Promise<number> {
-    const stats = await fixture.admin.info('commandstats');
-    return ['evalsha', 'eval', 'ping', 'subscribe', 'client', 'hello', 'auth']
-      .map((name) => Number(new RegExp(`cmdstat_${name}:calls=(\\d+)`).exec(stats)?.[1] ?? 0))
-      .reduce((sum, calls) => sum + calls);
-  }
-
   it('sends at most one poll and one heartbeat per second and process, with 100 waiters in each of two processes', async () => {
     const lease = await fixture.locker().acquire('order', OPTIONS);
     const processes = [await fixture.contender(), await fixture.contender()];
@@ -35,14 +30,19 @@ describe('redis: idle and busy queues', () => {
     // Claiming a heartbeat slot takes a few more commands.
     const countSlots = async () => (await fixture.admin.keys('*nestjs-locked#heartbeat.*')).length;
     await pollUntil('all processes send heartbeats', async () => (await countSlots()) === processes.length + 1);
-    const before = await countCommands();
+    const counts = { heartbeats: 0, others: 0 };
+    const stop = await monitorRedis(fixture.server.adminUrl, (command, args) => {
+      if (CLIENT_COMMANDS.has(command.toLowerCase()))
+        counts[String(args).includes('nestjs-locked#heartbeat') ? 'heartbeats' : 'others']++;
+    });
     await pause(WINDOW_MS);
+    stop();
     // The holder also renews, about three times per lease.
     const renewals = Math.ceil((3.4 * WINDOW_MS) / OPTIONS.lease);
-    const polls = (processes.length * WINDOW_MS) / 1_000;
+    expect(counts.others).toBeGreaterThan(0);
+    expect(counts.others).toBeLessThanOrEqual((processes.length * WINDOW_MS) / 1_000 + renewals);
     // A heartbeat can fall on each end of the window, and a process with a slow first reply reads its slot once more.
-    const heartbeats = (processes.length + 1) * (WINDOW_MS / 1_000 + 2);
-    expect((await countCommands()) - before).toBeLessThanOrEqual(polls + renewals + heartbeats);
+    expect(counts.heartbeats).toBeLessThanOrEqual((processes.length + 1) * (WINDOW_MS / 1_000 + 2));
     await lease.release();
   });
 

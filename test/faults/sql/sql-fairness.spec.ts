@@ -43,13 +43,10 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
   }, 120_000);
   afterEach(() => fixture.stop());
 
-  /**
-   * Lockers wait independently of each other, as processes do. These share one connection pool, which the heartbeats of
-   * so many Lockers would saturate.
-   */
+  /** Lockers wait independently of each other, as processes do. These share one connection pool. */
   async function withLockers(count: number, test: (lockers: Locker[]) => Promise<void>): Promise<void> {
     const backend = await backendFromUrl(fixture.server.url);
-    const lockers = Array.from({ length: count }, () => new Locker(backend, { heartbeat: false }));
+    const lockers = Array.from({ length: count }, () => new Locker(backend));
     try {
       await ensureConnected(lockers[0]!);
       await test(lockers);

@@ -80,7 +80,7 @@ describe.each(Object.entries(CONTENDED_BACKENDS))('inspection and revoking on %s
     next.assertHeld();
   });
 
-  test('lists a job that no process has any more, until it is forgotten', async () => {
+  test('lists a job that no process schedules, until it is forgotten', async () => {
     const [worker, operator] = [await open('worker'), await open('operator')];
     await worker.job('report', every(86_400_000), { method: 'Reports.send' }).catchUp(0, () => undefined);
     await pollUntil('the job is registered', async () => (await operator.jobs()).length > 0);

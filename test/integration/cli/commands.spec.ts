@@ -141,7 +141,7 @@ describe('revoke', () => {
 });
 
 describe('jobs and forget-job', () => {
-  it.concurrent('lists an overdue job that no process has any more, until it is forgotten', async () => {
+  it.concurrent('lists an overdue job that no process schedules, until it is forgotten', async () => {
     const app = await lockers.open(server.url, { namespace: 'shop' });
     await app.job('report', every(500), { method: 'Reports.send' }).ring(() => undefined);
     await pollUntil('the job is listed', async () => (await observer.jobs()).length === 1);

@@ -1,7 +1,9 @@
 import type { ReadMark } from '../../../core/contract/marks.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
+import { isReservedKey } from '../../../core/operations/record-keys.js';
 import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import { describeMissingTable } from '../../../sql-common/missing-table.js';
+import type { Priority } from '../pool/connection-scheduler.js';
 import type { Awaitable } from '../table/lock-table.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
 import type { markStatements } from './mark.statements.js';
@@ -15,7 +17,11 @@ export interface MarkTableDriver {
   /** Whether an error of `prepare` means that the table does not exist. */
   readonly isMissing: (error: unknown) => boolean;
   /** Makes one attempt and returns the first row, if any. Fails with the driver's own errors. */
-  readonly run: (statement: Statement, params: Params<string>) => Awaitable<Columns<string> | undefined>;
+  readonly run: (
+    statement: Statement,
+    params: Params<string>,
+    priority: Priority,
+  ) => Awaitable<Columns<string> | undefined>;
 }
 
 /** The TTL of a mark that never expires. It is small enough to stay a safe integer when it is added to the clock. */
@@ -34,7 +40,7 @@ export class MarkTable {
   ) {}
 
   async read(key: string): Promise<ReadMark> {
-    const row = await this.#run(this.sql.read, { key });
+    const row = await this.#run(this.sql.read, { key }, getPriority(key));
     return { text: typeof row?.mark === 'string' ? row.mark : undefined, now: Number(row?.now) };
   }
 
@@ -46,8 +52,8 @@ export class MarkTable {
     keepMs: number = NO_EXPIRY_MS,
   ): Promise<boolean> {
     const params = { key, text, keepMs: Math.ceil(keepMs) };
-    if (expected === undefined) await this.#run(this.sql.create, params);
-    else await this.#run(this.sql.replace, { ...params, expected });
+    if (expected === undefined) await this.#run(this.sql.create, params, getPriority(key));
+    else await this.#run(this.sql.replace, { ...params, expected }, getPriority(key));
     return (await this.read(key)).text === text;
   }
 
@@ -78,9 +84,10 @@ export class MarkTable {
   async #run<P extends string, C extends string>(
     statement: Statement<P, C>,
     params: Params<NoInfer<P>>,
+    priority: Priority = 'holder',
   ): Promise<Columns<C> | undefined> {
     await this.ready();
-    return await this.driver.run(statement, params);
+    return await this.driver.run(statement, params, priority);
   }
 
   async #prepare(): Promise<void> {
@@ -92,4 +99,9 @@ export class MarkTable {
       throw new LockBackendError(message, { outcome: 'not-applied', unprepared: true, cause: error });
     }
   }
+}
+
+/** Heartbeats and listings must not delay renewals and releases, so they queue with the acquire attempts. */
+function getPriority(key: string): Priority {
+  return isReservedKey(key) ? 'acquirer' : 'holder';
 }

@@ -82,7 +82,7 @@ export class MysqlDialect implements Dialect {
       prepare: () =>
         this.#prepareTable((sql) => pool.execute(sql, []), table, 'mark', buildMarkTableDdl(table, mysqlMarkDialect)),
       isMissing: (error) => diagnoseMysql(error).kind === 'unprepared',
-      run: async (statement, params) => (await runner.select('holder', statement, params)).row,
+      run: async (statement, params, priority) => (await runner.select(priority, statement, params)).row,
     });
   }
 

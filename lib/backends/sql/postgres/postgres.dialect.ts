@@ -87,7 +87,8 @@ export class PostgresDialect implements Dialect {
           buildMarkTableDdl(table, postgresMarkDialect),
         ),
       isMissing: (error) => diagnosePostgres(error).kind === 'unprepared',
-      run: async (statement, params) => (await scheduler.run('holder', () => prepared.run(statement, params))).rows[0],
+      run: async (statement, params, priority) =>
+        (await scheduler.run(priority, () => prepared.run(statement, params))).rows[0],
     });
   }
 

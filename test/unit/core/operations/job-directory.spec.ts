@@ -18,7 +18,7 @@ describe('jobs()', () => {
 
   const listKeys = async (options = {}) => (await operator.locks.jobs(options)).map(({ key }) => key);
 
-  test('shows the last run, and the growing delay of a job that no process has any more', async () => {
+  test('shows the last run, and the growing delay of a job that no process schedules', async () => {
     await worker.locks.job('report', MINUTE, { method: 'Reports.send' }).ring(() => undefined);
     await fleet.clock.advance(0);
     await fleet.finish(worker.locks.close());
