@@ -32,7 +32,13 @@ export const systemClock: Clock = {
   mono: () => performance.now(),
   wall: () => Date.now(),
   setTimer(callback, delayMs, keepAlive = false) {
-    const timer = setTimeout(callback, Math.min(Math.max(delayMs, 0), MAX_TIMEOUT_MS));
+    if (delayMs < 0) {
+      // Reply timeouts rely on I/O being read before an overdue timer fires. `setTimeout` does not ensure that: on a busy
+      // machine, Node 20 can run a timer in the same timers phase that created it.
+      const immediate = setImmediate(callback);
+      return { cancel: () => clearImmediate(immediate) };
+    }
+    const timer = setTimeout(callback, Math.min(delayMs, MAX_TIMEOUT_MS));
     if (!keepAlive) timer.unref();
     return {
       cancel: () => clearTimeout(timer),

@@ -1,3 +1,4 @@
+import { systemClock } from '../../../lib/core/util/clock.js';
 import { TimerQueue } from '../../../lib/core/util/timer-queue.js';
 import type { Clock, ClockTimer } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
@@ -98,6 +99,29 @@ describe('TimerQueue', () => {
     await baseClock.advance(0);
     expect(fired).toEqual(['read', 'timeout']);
     expect(baseClock.pendingTimers).toBe(0);
+  });
+
+  test('lets the real event loop read I/O before an afterIo timer, even if the timers phase takes long', async () => {
+    const queue = new TimerQueue(systemClock);
+    const fired: string[] = [];
+    const at = queue.mono() + 5;
+    await new Promise<void>((resolve) => {
+      queue.at(at, () => {
+        // An immediate runs only after the event loop has polled for I/O.
+        setImmediate(() => fired.push('read'));
+        process.nextTick(() => {
+          for (const end = performance.now() + 3; performance.now() < end;);
+          // Setting a timer updates the event loop's time. Node 20 then runs newly due timers without polling first.
+          setTimeout(() => undefined, 10);
+        });
+      });
+      const onTimeout = (): void => {
+        fired.push('timeout');
+        resolve();
+      };
+      queue.at(at, onTimeout, { afterIo: true, keepAlive: true });
+    });
+    expect(fired).toEqual(['read', 'timeout']);
   });
 
   test('passes an afterIo callback the time at which it was found due, not the current time', async () => {
