@@ -146,19 +146,25 @@ export class Locker {
   using<T>(keys: readonly string[], options: Skipping, work: Work<LeaseSet, T>): Promise<T | undefined>;
   using<T, B>(keys: readonly string[], options: Answering<B>, work: Work<LeaseSet, T>): Promise<T | B>;
   using<T>(keys: readonly string[], options: Throwing | undefined, work: Work<LeaseSet, T>): Promise<T>;
-  async using(
+  using(
     keys: string | readonly string[],
     optionsOrWork: unknown,
     workAfterOptions?: Work<never, unknown>,
   ): Promise<unknown> {
-    const [options, work] =
-      typeof optionsOrWork === 'function' ? [undefined, optionsOrWork] : [optionsOrWork, workAfterOptions];
-    if (typeof work !== 'function' || (work === optionsOrWork && workAfterOptions !== undefined)) {
-      throw new LockUsageError(
-        'using() requires a callback as its last argument. Call using(key, callback) or using(key, options, callback).',
-      );
+    // Not `async`, because every extra promise slows down an uncontended lock.
+    try {
+      const [options, work] =
+        typeof optionsOrWork === 'function' ? [undefined, optionsOrWork] : [optionsOrWork, workAfterOptions];
+      if (typeof work !== 'function' || (work === optionsOrWork && workAfterOptions !== undefined)) {
+        throw new LockUsageError(
+          'using() requires a callback as its last argument. Call using(key, callback) or using(key, options, callback).',
+        );
+      }
+      return this.run(keys, prepare(options, this.#defaults), work as Work<Lease | LeaseSet, unknown>);
+    } catch (error) {
+      // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- passes on whatever was thrown
+      return Promise.reject(error);
     }
-    return await this.run(keys, prepare(options, this.#defaults), work as Work<Lease | LeaseSet, unknown>);
   }
 
   /**

@@ -65,10 +65,13 @@ export class RedisWaiter {
     this.#isPolling = true;
     this.#needsAnotherPoll = false;
     this.channel.verify(systemClock.mono());
-    this.operations
-      .acquire(this.names, this.args, this.#ttlMs)
-      .then((reply) => this.#handleReply(reply))
-      .catch((error: unknown) => this.fail(error));
+    this.operations.acquireWithCallbacks(
+      this.names,
+      this.args,
+      this.#ttlMs,
+      (reply) => this.#handleReply(reply),
+      (error) => this.fail(error),
+    );
   }
 
   /**

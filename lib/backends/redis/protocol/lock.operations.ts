@@ -111,7 +111,18 @@ export class LockOperations {
   /**
    * @param waiterTtlMs how long the queue entry lives without another poll. 0 makes a single attempt, without queueing.
    */
-  acquire(names: KeyNames, { owner, leaseMs, turns }: AcquireArgs, waiterTtlMs: number): Promise<AcquireReply> {
+  acquire(names: KeyNames, args: AcquireArgs, waiterTtlMs: number): Promise<AcquireReply> {
+    return new Promise((resolve, reject) => this.acquireWithCallbacks(names, args, waiterTtlMs, resolve, reject));
+  }
+
+  /** Like {@link acquire}, without the cost of a promise. If `onReply` throws, `onError` is called. */
+  acquireWithCallbacks(
+    names: KeyNames,
+    { owner, leaseMs, turns }: AcquireArgs,
+    waiterTtlMs: number,
+    onReply: (reply: AcquireReply) => void,
+    onError: (error: unknown) => void,
+  ): void {
     const call: Call = [
       isSharedOwner(owner) ? 'share' : 'acquire',
       owner,
@@ -119,7 +130,8 @@ export class LockOperations {
       turns,
       Math.ceil(waiterTtlMs),
     ];
-    return this.#execute('grants', names, call, (reply, sentAt) => parseAcquireReply(reply, owner, sentAt));
+    const parse: ReplyParser<AcquireReply> = (reply, sentAt) => parseAcquireReply(reply, owner, sentAt);
+    this.#submit(new PendingOperation('grants', names, names.all, call, parse, onReply, onError, this.#onFailed));
   }
 
   /** Replaces the lock's tokens with the block that the quorum chose, if `owner` still holds the lock. */

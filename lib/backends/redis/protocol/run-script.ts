@@ -12,28 +12,34 @@ const SHA = createHash('sha1').update(SOURCE).digest('hex');
 
 /**
  * Runs a batch of operations. Falls back to EVAL if the script is not cached, as after a restart, a failover or SCRIPT
- * FLUSH.
+ * FLUSH. It takes callbacks because every promise is expensive under AsyncLocalStorage. They must not throw.
  *
  * @param input one line each for the wake-up channel, the gap, and the name and four arguments of every operation. It
  * is a single argument because encoding many small arguments costs the driver more than splitting lines costs the
  * server.
- * @returns a {@link Reply} for each operation. The elements are not validated and may have been corrupted in transit.
+ * @param onReplies receives a {@link Reply} for each operation. The elements are not validated and may have been
+ * corrupted in transit.
  */
-export async function runScript(
+export function runScript(
   client: ScriptClient,
   keys: readonly string[],
   input: string,
-): Promise<readonly unknown[]> {
+  onReplies: (replies: readonly unknown[]) => void,
+  onError: (error: unknown) => void,
+): void {
+  const onResult = (result: unknown): void => {
+    // A client that is inside a MULTI transaction gets the reply `QUEUED` instead of an array.
+    if (Array.isArray(result)) onReplies(result);
+    else onError(new Error(`Unexpected script reply: ${String(result)}`));
+  };
+  const sendSource = async (): Promise<unknown> => await client.eval(SOURCE, keys.length, ...keys, input);
   try {
-    return requireArray(await client.evalsha(SHA, keys.length, ...keys, input));
+    client.evalsha(SHA, keys.length, ...keys, input).then(onResult, (error: unknown) => {
+      if (String(error).includes('NOSCRIPT')) sendSource().then(onResult, onError);
+      else onError(error);
+    });
   } catch (error) {
-    if (!String(error).includes('NOSCRIPT')) throw error;
-    return requireArray(await client.eval(SOURCE, keys.length, ...keys, input));
+    // The batcher does not expect a callback while it is still sending.
+    queueMicrotask(() => onError(error));
   }
-}
-
-/** A client that is inside a MULTI transaction gets the reply `QUEUED` instead of an array. */
-function requireArray(replies: unknown): readonly unknown[] {
-  if (Array.isArray(replies)) return replies;
-  throw new Error(`Unexpected script reply: ${String(replies)}`);
 }
