@@ -1,0 +1,8 @@
+import type { Redis } from 'ioredis';
+
+export * from './any.js';
+
+export declare const url: string;
+export declare const client: Redis;
+
+export const charge = (_id: string): Promise<void> => Promise.resolve();
