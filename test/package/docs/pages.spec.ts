@@ -33,35 +33,16 @@ it.each(pageNames)('every link in %s points to an existing file and heading', (p
   expect(dead.map(([link]) => link)).toEqual([]);
 });
 
-/** Where the figures of one bullet under "Headline figures" come from. */
-interface Headline {
-  /** Selects the bullet in README.md. */
-  readonly bullet: RegExp;
-  readonly page: string;
-  /**
-   * One pattern for each number in the bullet, in the bullet's order. Its group captures that number at its first match
-   * in the page.
-   */
-  readonly figures: readonly RegExp[];
-}
+/** The generated blocks under "Headline figures", and the page that documents the figures of each block. */
+const FIGURE_BLOCKS = [
+  { name: 'benchmark figures', page: 'docs/reference/performance.md' },
+  { name: 'fault figures', page: 'docs/reference/faults.md' },
+];
 
-const HEADLINES: readonly Headline[] = [
-  {
-    bullet: /flash sale/,
-    page: 'docs/reference/performance.md',
-    figures: [/│ stock +│ +([\d,]+)/, /│ sold +│ +([\d,]+)/, /│ sold +│[^│]+│ +([\d,]+)/],
-  },
-  { bullet: /µs/, page: 'docs/reference/performance.md', figures: [/^\| `decorator`.*?([\d.]+) µs/m] },
-  {
-    bullet: /SET NX PX/,
-    page: 'docs/reference/performance.md',
-    figures: [/processes with (\d+) workers each/, /^\| `redis-contended`.*?([\d.]+) × the grants/m],
-  },
-  {
-    bullet: /faults\.md/,
-    page: 'docs/reference/faults.md',
-    figures: [/matrix has (\d+) cells/, /^\| Passed[^|]*\| (\d+)/m, /^\| \[Known limit[^|]*\| (\d+)/m],
-  },
+/** The pages that the overview at the top of README.md must link to. */
+const FEATURE_GUIDES = [
+  ...['getting-started', 'fencing', 'shared-locks', 'jobs', 'caches', 'message-consumers', 'testing', 'monitoring'],
+  ...['command-line', 'dashboard', 'do-i-need-a-lock', 'migrating'],
 ];
 
 /** Ignores code spans, link targets and names such as p99. */
@@ -70,9 +51,17 @@ function extractNumbers(text: string): string[] {
 }
 
 describe('README.md', () => {
+  const readme = texts.get('README.md') ?? '';
+
   it('fits the complete example on its first screen', () => {
-    const [first = ''] = texts.get('README.md')?.split('\n## ') ?? [];
+    const [first = ''] = readme.split('\n## ');
     expect(first.trimEnd().split('\n').length).toBeLessThanOrEqual(60);
+  });
+
+  it('links to every feature on its first two screens', () => {
+    const screens = readme.split('\n').slice(0, 100).join('\n');
+    const targets = ['#backends', ...FEATURE_GUIDES.map((guide) => `docs/guides/${guide}.md`)];
+    expect(targets.filter((target) => !screens.includes(`](${target}`))).toEqual([]);
   });
 
   it('links to every page', () => {
@@ -80,20 +69,26 @@ describe('README.md', () => {
     for (const name of pageNames.slice(1)) expect(pages).toContain(`(${name})`);
   });
 
-  describe('headline figures', () => {
-    const paragraphs = getSection('README.md', 'Headline figures').split(/\n(?=- )|\n\n/);
+  it('links only to files that the package contains', () => {
+    const paths = [...withoutCode(readme).matchAll(/\]\((?!https?:)([^)#]+)/g)].map(([, path = '']) => path);
+    expect(paths.filter((path) => !/^(docs\/.+|CHANGELOG\.md|SECURITY\.md|LICENSE)$/.test(path))).toEqual([]);
+  });
 
-    it.each(HEADLINES)('the bullet that matches $bullet has the figures of $page', ({ bullet, page, figures }) => {
-      const measured = figures.map(
-        (figure) => figure.exec(texts.get(page) ?? '')?.[1] ?? `no match for ${figure.source}`,
-      );
-      const stated = paragraphs.filter((text) => bullet.test(text)).flatMap(extractNumbers);
-      expect(stated).toEqual(measured);
+  describe('headline figures', () => {
+    const section = getSection('README.md', 'Headline figures');
+    const getBlock = (name: string): string =>
+      new RegExp(`^<!-- ${name} -->$(.*)^<!-- /${name} -->$`, 'ms').exec(section)?.[1] ?? '';
+
+    it.each(FIGURE_BLOCKS)('each of the $name also appears in $page', ({ name, page }) => {
+      const stated = extractNumbers(getBlock(name));
+      const documented = new Set(extractNumbers(texts.get(page) ?? ''));
+      expect(stated).not.toEqual([]);
+      expect(stated.filter((figure) => !documented.has(figure))).toEqual([]);
     });
 
-    it('every figure has a source in HEADLINES', () => {
-      const unchecked = paragraphs.filter((text) => !HEADLINES.some(({ bullet }) => bullet.test(text)));
-      expect(unchecked.filter((text) => extractNumbers(text).length > 0)).toEqual([]);
+    it('has no figure outside the generated blocks', () => {
+      const handWritten = FIGURE_BLOCKS.reduce((text, { name }) => text.replace(getBlock(name), ''), section);
+      expect(extractNumbers(handWritten)).toEqual([]);
     });
   });
 });
