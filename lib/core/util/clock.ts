@@ -36,7 +36,10 @@ export const systemClock: Clock = {
       // Reply timeouts rely on I/O being read before an overdue timer fires. `setTimeout` does not ensure that: on a busy
       // machine, Node 20 can run a timer in the same timers phase that created it.
       const immediate = setImmediate(callback);
-      return { cancel: () => clearImmediate(immediate) };
+      // A test may restore the real timers before it cancels this one. If Node's `clearImmediate` receives a fake timer,
+      // later immediates never run.
+      const clear = clearImmediate;
+      return { cancel: () => clear(immediate) };
     }
     const timer = setTimeout(callback, Math.min(delayMs, MAX_TIMEOUT_MS));
     if (!keepAlive) timer.unref();

@@ -1,5 +1,6 @@
 import { stat } from 'node:fs';
 import { setImmediate, setTimeout as pause } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import { Locker, systemClock } from '../../../lib/core/index.js';
 import { startWatchdog } from '../../../lib/core/util/watchdog.js';
 import { blockEventLoop } from '../../../lib/testing/conformance/rule-context.js';
@@ -17,6 +18,20 @@ describe('systemClock', () => {
     timer.cancel();
     warnings.stop();
     expect([fired, warnings.seen]).toEqual([false, []]);
+  });
+
+  test("cancels an overdue fake timer without passing it to Node's clearImmediate", () => {
+    // If Node's function receives a fake timer, later immediates never run. The mock protects this test process.
+    const clearRealImmediate = jest.spyOn(globalThis, 'clearImmediate').mockImplementation(() => undefined);
+    try {
+      jest.useFakeTimers();
+      const timer = systemClock.setTimer(() => undefined, -1);
+      jest.useRealTimers();
+      timer.cancel();
+      expect(clearRealImmediate).not.toHaveBeenCalled();
+    } finally {
+      clearRealImmediate.mockRestore();
+    }
   });
 
   test('R17: keeps monotonic time when the wall clock jumps', () => {
