@@ -1,4 +1,5 @@
 import { systemClock } from '../../../core/util/clock.js';
+import { startWatchdog } from '../../../core/util/watchdog.js';
 import type { SentAt } from '../table/lock-table.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
 import { CLOSE_TIMEOUT_MS } from '../pool/server.js';
@@ -55,14 +56,14 @@ export class MysqlPool {
       let connection: DriverConnection | undefined;
       let isTimedOut = false;
       const { timeoutMs } = this.#monitor;
-      const timer = systemClock.setTimer(() => {
+      const cancelTimeout = startWatchdog(timeoutMs, () => {
         isTimedOut = true;
         if (connection) this.#destroy(connection);
         reject(createTimeoutError('statement', timeoutMs));
-      }, timeoutMs);
+      });
       this.#getConnection((connectError, acquired) => {
         if (connectError) {
-          timer.cancel();
+          cancelTimeout();
           reject(connectError);
           return;
         }
@@ -76,7 +77,7 @@ export class MysqlPool {
         // mysql2 is faster without options, and only a statement that returns rows needs them.
         acquired.execute(RETURNS_ROWS.test(sql) ? { sql, rowsAsArray: true } : sql, values, (error, result) => {
           if (isTimedOut) return;
-          timer.cancel();
+          cancelTimeout();
           // After a failover, this connection may point to a read-only replica. Only a new connection reaches the new
           // primary.
           if (error && diagnoseMysql(error).kind === 'connection') this.#destroy(acquired);
