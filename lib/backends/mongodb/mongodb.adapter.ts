@@ -103,7 +103,9 @@ export class MongodbAdapter implements CompareAndSwapAdapter {
   #run<T>(timeoutMs: number, operation: (collection: LockCollection) => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const fail = (error: unknown): void => reject(toBackendError(error, this.source.collectionName));
-      const timer = setTimeout(() => fail(new Error(`No reply within ${String(timeoutMs)} ms.`)), timeoutMs);
+      const onTimeout = (): void => fail(new Error(`No reply within ${String(timeoutMs)} ms.`));
+      // After a blocked event loop, the reply may be waiting unread. The immediate runs after pending I/O has been read.
+      const timer = setTimeout(() => setImmediate(onTimeout), timeoutMs);
       void this.source
         .getCollection(this.#timeoutMs)
         .then(operation)

@@ -1,10 +1,12 @@
 import { randomUUID } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
 import { type CommandStartedEvent, MongoClient } from 'mongodb';
 import { Mongoose } from 'mongoose';
 import { mongodb, type MongodbLockOptions } from '../../../../lib/backends/mongodb/index.js';
 import { MongodbAdapter } from '../../../../lib/backends/mongodb/mongodb.adapter.js';
 import { createSource } from '../../../../lib/backends/mongodb/mongodb.options.js';
 import { LockBusyError, Locker } from '../../../../lib/core/index.js';
+import { blockEventLoop } from '../../../../lib/testing/conformance/rule-context.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 
@@ -44,6 +46,19 @@ describe('the MongoDB backend', () => {
   }
 
   describe("with the application's client", () => {
+    it('accepts a reply that arrived while the event loop was blocked', async () => {
+      const timeoutMs = 700;
+      const client = closeLater(new MongoClient(replicaSet.url, { monitorCommands: true }));
+      const adapter = closeLater(new MongodbAdapter(createSource({ client }, MongoClient)));
+      await adapter.prepare();
+      await adapter.read('blocked');
+      adapter.setOperationTimeout(timeoutMs);
+      // Block after the I/O phase, so that the timeout is due before the reply is read.
+      client.once('commandStarted', () => void setImmediate().then(() => blockEventLoop(timeoutMs + 50)));
+      await setImmediate();
+      await expect(adapter.read('blocked')).resolves.toMatchObject({ record: undefined });
+    });
+
     it('shares its locks between a URL, a MongoClient and a Mongoose connection', async () => {
       const connection = closeLater(new Mongoose().createConnection(replicaSet.url));
       await createLocker({ connection }).acquire('shared');
