@@ -6,6 +6,12 @@ import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { type Broker, startMosquitto, startNats } from '../../support/brokers/broker.js';
 import { allProcessed, type ConsumerConfig, type Order, orders, TEST_TIMEOUT_MS, useFleet } from './fleet.js';
 
+const DROPPED_LINE = /^Orders.handle: (\d+) messages? dropped/;
+/** The interval between two lines about dropped messages. */
+const LOG_INTERVAL_MS = 10_000;
+/** A timeout is also logged with the holder of the key. Further timeouts for that key are only counted. */
+const TIMEOUT_LINES = [/^The wait of Orders.handle for the lock .+ timed out/, /^Further timeouts in the last minute/];
+
 jest.setTimeout(TEST_TIMEOUT_MS);
 const current = useFleet();
 let nats: Broker;
@@ -48,8 +54,7 @@ async function send(messages: readonly Order[]): Promise<void> {
 
 const busy = (count: number, workMs = 0) => orders(count, () => ({ order: 'busy', workMs }));
 const logLines = (): string[] => current.fleet.get('log').map(({ text }) => text);
-const droppedInLog = (): number =>
-  logLines().reduce((sum, line) => sum + Number(/(\d+) messages? dropped/.exec(line)?.[1] ?? 0), 0);
+const droppedInLog = (): number => logLines().reduce((sum, line) => sum + Number(DROPPED_LINE.exec(line)?.[1] ?? 0), 0);
 
 describe('events that cannot be redelivered', () => {
   it.each(['@Locked', '@UseLock'] as const)('processes 5,000 NATS events for one key: %s', async (decorator) => {
@@ -102,6 +107,7 @@ describe('events that cannot be redelivered', () => {
   ])('applies %s, and counts the dropped events in the log', async (_name, config, dropped, code) => {
     const { fleet } = current;
     await start(config, 1);
+    const startedAt = performance.now();
     await fleet.locks.using('order:busy', async () => {
       await send(busy(30));
       await fleet.waitFor('dropped', dropped);
@@ -111,8 +117,15 @@ describe('events that cannot be redelivered', () => {
     expect(fleet.get('dropped')[0]).toEqual({ handler: 'Orders.handle', code });
     expect(fleet.get('refused')).toHaveLength(dropped);
     expect(droppedInLog()).toBe(dropped);
-    // The second line is written at shutdown, if the first one did not cover the whole burst.
-    expect(logLines().length).toBeLessThanOrEqual(2);
+
+    const elapsedMs = performance.now() - startedAt;
+    const countLines = (pattern: RegExp): number => logLines().filter((line) => pattern.test(line)).length;
+    // The first line, one more for each interval, and a last one at shutdown.
+    expect(countLines(DROPPED_LINE)).toBeLessThanOrEqual(2 + Math.floor(elapsedMs / LOG_INTERVAL_MS));
+    const timeoutLines = code === 'LOCK_TIMEOUT' ? TIMEOUT_LINES : [];
+    for (const pattern of timeoutLines) expect(countLines(pattern)).toBeLessThanOrEqual(1);
+    const known = [DROPPED_LINE, ...timeoutLines];
+    expect(logLines().filter((line) => !known.some((pattern) => pattern.test(line)))).toEqual([]);
   });
 
   it('drops an event with an invalid key immediately', async () => {
