@@ -16,6 +16,13 @@ const LEASE = { lease: 1_000 } as const;
 /** The time budget per attempt: a few operation timeouts. */
 const ATTEMPT_MS = 8_000;
 
+/**
+ * A Redis array length that is long or has lost its line end. ioredis continues to read such a length in the next reply,
+ * and throws an uncatchable RangeError if the result exceeds 2^32, as SECURITY.md warns. Whether a next reply arrives
+ * depends on timing, so the proxy never delivers this damage.
+ */
+const UNBOUNDED_ARRAY_LENGTH = /\*[^\r]{7}|\*[^\r]*$/;
+
 type Corruption = (chunk: Buffer) => Buffer;
 
 /** The ways in which a network without checksums, a faulty proxy or an attacker can corrupt a reply. */
@@ -44,9 +51,11 @@ class CorruptedClient {
     private readonly proxy: TcpProxy,
     readonly locks: Locker,
   ) {
+    const isRedis = proxy.url.startsWith('redis:');
     proxy.filter((direction, chunk) => {
       if (direction !== 'toClient' || !this.#nextCorruption) return chunk;
       const corrupted = this.#nextCorruption(chunk);
+      if (isRedis && UNBOUNDED_ARRAY_LENGTH.test(corrupted.toString('latin1'))) return chunk;
       this.#nextCorruption = undefined;
       this.corrupted++;
       return corrupted.length > 0 ? corrupted : undefined;
@@ -55,8 +64,7 @@ class CorruptedClient {
 
   static async connect(backend: DedicatedBackend): Promise<CorruptedClient> {
     const proxy = await TcpProxy.start(backend.url);
-    // Without heartbeats, the corrupted reply is always that of the attempt, so the seed determines the damage.
-    const client = new CorruptedClient(proxy, new Locker(await loadBackend(proxy.url), { heartbeat: false }));
+    const client = new CorruptedClient(proxy, new Locker(await loadBackend(proxy.url)));
     await ensureConnected(client.locks);
     return client;
   }
@@ -112,8 +120,9 @@ describe.each(BACKEND_NAMES)('%s: corrupted replies', (name) => {
       let granted = 0;
       await Promise.all(
         clients.map(async (client, i) => {
-          const corruptions = createCorruptions(createSeededRandom(SEED + i));
           for (let run = 0; run < ATTEMPTS / CLIENTS; run++) {
+            // Each attempt has its own seed, so its damage does not depend on the replies of earlier attempts.
+            const corruptions = createCorruptions(createSeededRandom(SEED + run * CLIENTS + i));
             const corrupt = corruptions[run % corruptions.length];
             if (corrupt && (await client.attempt('held', corrupt))) granted++;
           }
