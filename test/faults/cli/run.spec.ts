@@ -14,6 +14,11 @@ const STUBBORN = `(trap '' TERM; exec sleep 60) & trap 'echo terminated' TERM; e
 /** Makes the CLI the parent of orphans, as it is when it runs as process 1 of a container. It never collects them. */
 const AS_SUBREAPER =
   'import ctypes, os, sys; ctypes.CDLL(None).prctl(36, 1, 0, 0, 0); os.execv(sys.argv[1], sys.argv[1:])';
+/**
+ * For tests in which the CLI must kill the group before the lease expires. The CLI does so at least a tenth of a lease
+ * earlier, so with this lease it may stall for 2 s.
+ */
+const LONG_LEASE = ['--lease', '20s'];
 
 // The tests run concurrently, and each one starts processes.
 jest.setTimeout(60_000);
@@ -82,8 +87,8 @@ describe('run', () => {
     });
 
     it.concurrent('kills a process that `timeout` has moved to another group before the next holder starts', async () => {
-      const script = `timeout 20 sh -c 'trap "" TERM; echo "pid $$."; exec sleep 20' | cat`;
-      const cli = start('timeout', script, ['--lease', '5s']);
+      const script = `timeout 60 sh -c 'trap "" TERM; echo "pid $$."; exec sleep 60' | cat`;
+      const cli = start('timeout', script, LONG_LEASE);
       const pid = await cli.untilPrinted(/pid (\d+)\./);
       const { holders } = await Lockers.untilVisible(other, 'timeout');
       const wasRunningAtHandoff = other.using('timeout', () => isRunning(pid));
@@ -132,7 +137,7 @@ describe('run', () => {
   it.concurrent('kills the group before the next holder starts, if the lease cannot be renewed', async () => {
     const proxy = await TcpProxy.start(server.url);
     try {
-      const cli = start('cut-off', STUBBORN, ['--lease', '5s'], proxy.url);
+      const cli = start('cut-off', STUBBORN, LONG_LEASE, proxy.url);
       const pid = await cli.untilPrinted(/pid (\d+)\./);
       proxy.blackhole('both');
       expect(await other.using('cut-off', () => isRunning(pid))).toBe(false);
@@ -143,7 +148,7 @@ describe('run', () => {
   });
 
   it.concurrent('sends SIGTERM when the lease is revoked, and kills the group before the next holder starts', async () => {
-    const cli = start('revoked', STUBBORN, ['--lease', '5s']);
+    const cli = start('revoked', STUBBORN, LONG_LEASE);
     const pid = await cli.untilPrinted(/pid (\d+)\./);
     const { holders } = await Lockers.untilVisible(other, 'revoked');
     const wasRunningAtHandoff = other.using('revoked', () => isRunning(pid));
@@ -169,7 +174,7 @@ describe('run', () => {
       try {
         const url = `${zookeeper.url}?session=60s`;
         const next = await ownLockers.open(url, { wait: '1m' });
-        const cli = start('revoked', STUBBORN, ['--lease', '3s'], url);
+        const cli = start('revoked', STUBBORN, ['--lease', '10s'], url);
         const pid = await cli.untilPrinted(/pid (\d+)\./);
         const { holders } = await Lockers.untilVisible(next, 'revoked');
         const wasRunningAtHandoff = next.using('revoked', () => isRunning(pid));
@@ -185,14 +190,14 @@ describe('run', () => {
 
   it.concurrent('kills the group if the CLI crashes', async () => {
     const crashOnSignal = `--import=data:text/javascript,process.on('SIGURG',()=>{throw(Error())})`;
-    const cli = start('crashed', STUBBORN, ['--lease', '2s'], server.url, ['env', `NODE_OPTIONS=${crashOnSignal}`]);
+    const cli = start('crashed', STUBBORN, ['--lease', '5s'], server.url, ['env', `NODE_OPTIONS=${crashOnSignal}`]);
     const pid = await cli.untilPrinted(/pid (\d+)\./);
     cli.child.kill('SIGURG');
     expect(await other.using('crashed', () => isRunning(pid))).toBe(false);
   });
 
   it.concurrent('leaves the command running after kill -9, as the guide warns', async () => {
-    const cli = start('killed', 'echo "pid $$."; exec sleep 60', ['--lease', '2s']);
+    const cli = start('killed', 'echo "pid $$."; exec sleep 60', ['--lease', '5s']);
     const pid = await cli.untilPrinted(/pid (\d+)\./);
     cli.child.kill('SIGKILL');
     expect(await other.using('killed', () => isRunning(pid))).toBe(true);

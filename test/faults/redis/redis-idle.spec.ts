@@ -31,18 +31,21 @@ describe('redis: idle and busy queues', () => {
     const countSlots = async () => (await fixture.admin.keys('*nestjs-locked#heartbeat.*')).length;
     await pollUntil('all processes send heartbeats', async () => (await countSlots()) === processes.length + 1);
     const counts = { heartbeats: 0, others: 0 };
+    const startedAt = performance.now();
     const stop = await monitorRedis(fixture.server.adminUrl, (command, args) => {
       if (CLIENT_COMMANDS.has(command.toLowerCase()))
         counts[String(args).includes('nestjs-locked#heartbeat') ? 'heartbeats' : 'others']++;
     });
     await pause(WINDOW_MS);
     stop();
+    // If this process stalls, the window is longer than planned.
+    const windowMs = performance.now() - startedAt;
     // The holder also renews, about three times per lease.
-    const renewals = Math.ceil((3.4 * WINDOW_MS) / OPTIONS.lease);
+    const renewals = Math.ceil((3.4 * windowMs) / OPTIONS.lease);
     expect(counts.others).toBeGreaterThan(0);
-    expect(counts.others).toBeLessThanOrEqual((processes.length * WINDOW_MS) / 1_000 + renewals);
+    expect(counts.others).toBeLessThanOrEqual((processes.length * windowMs) / 1_000 + renewals);
     // A heartbeat can fall on each end of the window, and a process with a slow first reply reads its slot once more.
-    expect(counts.heartbeats).toBeLessThanOrEqual((processes.length + 1) * (WINDOW_MS / 1_000 + 2));
+    expect(counts.heartbeats).toBeLessThanOrEqual((processes.length + 1) * (windowMs / 1_000 + 2));
     await lease.release();
   });
 

@@ -1,27 +1,46 @@
 import { Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { typeorm } from '../../../lib/backends/typeorm/index.js';
+import { getDriverTimeoutMs } from '../../../lib/backends/sql/pool/server.js';
 import { Locker, type LockerOptions } from '../../../lib/core/index.js';
 import { systemClock } from '../../../lib/core/util/clock.js';
 import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import type { Toxic } from '../../support/proxy/toxic.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
 const POOL_SIZE = 5;
+/** An operation timeout that leaves 2 s for a stall, in tests whose call needs about half of it. */
+const TIMEOUT_MS = 6_000;
 
-/** Delays each insert into the lock table by more than half of the default operation timeout, like a slow disk. */
+/** Delays each insert into the lock table by more than half of `TIMEOUT_MS`, like a slow disk. */
 const SLOW_INSERTS = {
   postgres: {
     create: [
-      'CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(1.1); RETURN NEW; END $$',
+      'CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(3.1); RETURN NEW; END $$',
       'CREATE TRIGGER slow BEFORE INSERT ON nestjs_locked FOR EACH ROW EXECUTE FUNCTION slow()',
     ],
     drop: 'DROP FUNCTION slow CASCADE',
   },
   mariadb: {
-    create: ['CREATE TRIGGER slow AFTER INSERT ON nestjs_locked FOR EACH ROW SET @slept = SLEEP(1.1)'],
+    create: ['CREATE TRIGGER slow AFTER INSERT ON nestjs_locked FOR EACH ROW SET @slept = SLEEP(3.1)'],
     drop: 'DROP TRIGGER slow',
   },
 };
+
+/** Counts the connections that send an insert into the lock table. A connection sends the text of a statement once. */
+class InsertCounter {
+  count = 0;
+
+  readonly toxic: Toxic = () => ({
+    toServer: {
+      transform: (packet) => {
+        if ('chunk' in packet && /INSERT INTO \S*nestjs_locked\b/.test(packet.chunk.toString())) this.count++;
+        return [packet];
+      },
+    },
+  });
+}
 
 /** The proxy imitates a NAT that has forgotten its connections: it discards their traffic, but accepts new ones. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: connections that are dropped silently', (engine) => {
@@ -33,8 +52,8 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: connections that are dropped
   }, 120_000);
 
   afterEach(async () => {
-    await Promise.all(lockers.splice(0).map((locker) => locker.close({ drain: 0 })));
     jest.restoreAllMocks();
+    await Promise.all(lockers.splice(0).map((locker) => locker.close({ drain: 0 })));
   });
 
   afterAll(() => fixture.stop());
@@ -52,35 +71,40 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: connections that are dropped
 
   it('sends keep-alive probes after 10 s of silence', async () => {
     const setKeepAlive = jest.spyOn(Socket.prototype, 'setKeepAlive');
-    await openFullPool();
+    await openFullPool({ operationTimeout: '1m' });
     expect(setKeepAlive.mock.calls).toEqual(Array.from({ length: POOL_SIZE }, () => [true, 10_000]));
   });
 
   it('retries on a new connection, with half of the timeout left, if the pool was idle', async () => {
-    const { proxy, locker } = await openFullPool();
+    const { proxy, locker } = await openFullPool({ operationTimeout: TIMEOUT_MS });
     jest.spyOn(systemClock, 'mono').mockImplementation(() => performance.now() + 600_000);
     proxy.freeze();
     // The new connection is slow, so the call fails unless the dropped one is given up early.
     const slowConnection = proxy.blackhole('both');
     const call = locker.using('idle', { wait: 0 }, () => 'acquired');
-    const connected = pollUntil(
-      'a new connection opens',
-      () => Promise.resolve(proxy.acceptedCount > POOL_SIZE),
-      5_000,
-    );
-    void connected.then(() => setTimeout(() => slowConnection.remove(), 400)).catch(() => undefined);
-    expect(await call).toBe('acquired');
+    const restore = async (): Promise<void> => {
+      await pollUntil('the dropped connection is given up', () => Promise.resolve(proxy.acceptedCount > POOL_SIZE));
+      await pause(TIMEOUT_MS - getDriverTimeoutMs(TIMEOUT_MS) + 100);
+      slowConnection.remove();
+    };
+    expect(await Promise.all([call, restore()])).toEqual(['acquired', undefined]);
   });
 
   it('retries on a new connection if the pool was in use just before', async () => {
-    const { proxy, locker } = await openFullPool({ operationTimeout: '3s' });
+    const { proxy, locker } = await openFullPool({ operationTimeout: 3_000 });
+    // Only 450 ms are left after the driver's timeout. The clock stops there, so that a stall cannot use them up.
+    const stopsAt = performance.now() + getDriverTimeoutMs(3_000) + 50;
+    jest.spyOn(systemClock, 'mono').mockImplementation(() => Math.min(performance.now(), stopsAt));
+    const dropped = new InsertCounter();
+    proxy.applyToExisting(dropped.toxic);
     proxy.freeze();
     expect(await locker.using('busy', { wait: 0 }, () => 'acquired')).toBe('acquired');
+    expect(dropped.count).toBe(1);
   });
 
   it('keeps a lease, even if the operation timeout is longer than the lease', async () => {
     const { proxy, locker } = await openFullPool({ operationTimeout: '1m' });
-    const lease = await locker.acquire('held', { lease: '6s' });
+    const lease = await locker.acquire('held');
     const getExpiry = async (): Promise<unknown> => (await fixture.row('held'))['expires_at'];
     const firstExpiry = await getExpiry();
     proxy.freeze();
@@ -94,12 +118,13 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: connections that are dropped
   }, 30_000);
 
   it('lets a slow statement finish on an idle connection, and sends it only once', async () => {
-    const { proxy, locker } = await openFullPool();
+    const { proxy, locker } = await openFullPool({ operationTimeout: TIMEOUT_MS });
     jest.spyOn(systemClock, 'mono').mockImplementation(() => performance.now() + 600_000);
     for (const statement of SLOW_INSERTS[engine].create) await fixture.sql(statement);
     try {
-      expect(await locker.using('slow', { wait: 0 }, () => 'acquired')).toBe('acquired');
-      expect(proxy.closedCount).toBe(0);
+      const sent = new InsertCounter();
+      proxy.add(sent.toxic);
+      expect(await locker.using('slow', { wait: 0 }, () => sent.count)).toBe(1);
     } finally {
       await fixture.sql(SLOW_INSERTS[engine].drop);
     }
@@ -113,15 +138,16 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: connections that are dropped
     let isClosed = false;
     void locker.close().then(() => (isClosed = true));
     try {
-      await pollUntil('the locker is closed', () => Promise.resolve(isClosed), 5_000);
+      await pollUntil('the locker is closed', () => Promise.resolve(isClosed));
     } finally {
       proxy.cut();
     }
   }, 30_000);
 
   it('keeps its connections while the server replies', async () => {
-    const { proxy, locker } = await openFullPool();
-    jest.spyOn(systemClock, 'mono').mockImplementation(() => performance.now() + 600_000);
+    const { proxy, locker } = await openFullPool({ operationTimeout: '1m' });
+    // The clock stands still, so that a stall cannot make a statement overdue.
+    jest.spyOn(systemClock, 'mono').mockReturnValue(performance.now() + 600_000);
     await Promise.all(['a', 'b', 'c', 'd'].map((key) => locker.using(key, () => undefined)));
     expect([proxy.acceptedCount, proxy.closedCount]).toEqual([POOL_SIZE, 0]);
   });

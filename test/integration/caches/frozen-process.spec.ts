@@ -1,7 +1,9 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isStopped } from '../../support/processes/signal-tree.js';
 import { startRedis } from '../../support/servers/redis-server.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 const LEASE_MS = 500;
 
@@ -17,6 +19,8 @@ it('a process that is frozen between requests for longer than the lease gets new
       child.send('request');
       child.kill('SIGCONT');
       versions.push(...((await once(child, 'message')) as unknown[]));
+      // If SIGCONT arrived before the child has stopped itself, the child would never resume.
+      await pollUntil('the child has stopped', () => Promise.resolve(isStopped(child.pid!)));
       await sleep(1.5 * LEASE_MS);
     }
     // Requests 2 and 4 start a reload, and requests 3 and 5 find that it was interrupted.

@@ -5,6 +5,7 @@ import { CliProcess, runCli, installPython } from '../../support/cli/cli-process
 import { Lockers } from '../../support/cli/lockers.js';
 import { LOCKER, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { untilLost } from '../../support/until-lost.js';
 
 // The tests run concurrently, and each one starts processes.
 jest.setTimeout(60_000);
@@ -107,6 +108,8 @@ describe('revoke', () => {
     await cli.untilPrinted(new RegExp(`Shop.work.*${lease.token}.*\\[y/N\\]`, 's'));
     cli.child.stdin.write(`${answer}\n`);
     expect((await cli.result).code).toBe(code);
+    // The CLI waits only 2.5 s for the holder's confirmation.
+    if (state === 'lost') await untilLost(lease);
     expect(lease.state).toBe(state);
   });
 
@@ -130,10 +133,10 @@ describe('revoke', () => {
 
     const flags = ['--id', holders[1]!.id, '--reason', 'Stuck import', '--yes', '--wait', '0', '--json'];
     const { code, stdout } = await runCli(['revoke', 'permits', ...flags], env);
-    expect([code, JSON.parse(stdout)]).toMatchObject([
-      75,
-      { key: 'shop:permits', outcome: 'revoked', hasEnded: false },
-    ]);
+    // The outcome is `requested` if this process, which is the holder, stalls and does not confirm within 2.5 s.
+    const outcome: unknown = expect.stringMatching(/^(revoked|requested)$/);
+    expect([code, JSON.parse(stdout)]).toMatchObject([75, { key: 'shop:permits', outcome, hasEnded: false }]);
+    await pollUntil('a lease is lost', () => Promise.resolve(leases.some(({ state }) => state === 'lost')));
     expect(leases.map(({ state }) => state).sort()).toEqual(['held', 'lost']);
     const revocations = (await observer.inspect('permits')).holders.map(({ revocation }) => revocation?.reason);
     expect(revocations).toEqual([undefined, 'Stuck import']);

@@ -31,7 +31,7 @@ function stop(pids: readonly number[]): void {
 }
 
 /** Checks whether all threads of the process are stopped or have exited. */
-function isStopped(pid: number): boolean {
+export function isStopped(pid: number): boolean {
   return readOr(() => readdirSync(`/proc/${pid}/task`), []).every((thread) => {
     const stat = readOr(() => readFileSync(`/proc/${pid}/task/${thread}/stat`, 'utf8'), '');
     // The format is "12 (name) T …", where the name may contain any character.

@@ -1,6 +1,7 @@
 import { jest } from '@jest/globals';
 import { PurgeScheduler } from '../../../../lib/backends/sql/purge-scheduler.js';
 import { Locker } from '../../../../lib/core/index.js';
+import { systemClock } from '../../../../lib/core/util/clock.js';
 import { SQL_BACKEND_FIXTURES, SQL_BACKEND_NAMES } from '../sql-backend.fixtures.js';
 import { withSql } from '../../../support/clients/with-sql.js';
 import { sqliteEngine, DEFAULT_SQLITE_DRIVER } from '../../../support/clients/sqlite-engines.js';
@@ -27,9 +28,13 @@ it.each(SQL_BACKEND_NAMES)(
         fixture.url,
         `INSERT INTO nestjs_locked (name, first_token, last_token, expires_at) VALUES ${oldRows}`,
       );
+      // The purge at shutdown ends after 250 ms. The clock stands still, so that a stall cannot use up that time.
+      jest.spyOn(systemClock, 'mono').mockReturnValue(systemClock.mono());
+      jest.spyOn(systemClock, 'setTimer').mockReturnValue({ cancel: () => undefined });
       await locker.close();
       expect(await runSql(fixture.url, 'SELECT name FROM nestjs_locked')).toEqual(['middle']);
     } finally {
+      jest.restoreAllMocks();
       await fixture.stop();
     }
   },
