@@ -69,19 +69,21 @@ class CorruptedClient {
     return client;
   }
 
-  /**
-   * Tries the lock once. Returns `undefined` if the key is busy or the call fails with a lock error. Other errors
-   * propagate.
-   */
-  async attempt(key: string, corrupt: Corruption): Promise<Lease | undefined> {
+  /** Tries the lock once, and returns whether it was granted. A lock error counts as a refusal. Other errors propagate. */
+  async attempt(key: string, corrupt: Corruption): Promise<boolean> {
     this.#nextCorruption = corrupt;
     const result = await this.locks.tryAcquire(key, LEASE).catch((error: unknown) => error);
     this.#nextCorruption = undefined;
-    if (!(result instanceof Error)) return result as Lease | undefined;
+    if (result === undefined) return false;
+    if (!(result instanceof Error)) {
+      // While this process believes that it holds the key, it would refuse the next attempts without a request.
+      await (result as Lease).release().catch((error: unknown) => expect(isLockError(error)).toBe(true));
+      return true;
+    }
     if (!isLockError(result)) throw result;
     // The stream may be out of sync, so the next attempt starts with a new connection.
     this.proxy.cut();
-    return undefined;
+    return false;
   }
 
   async end(): Promise<void> {
