@@ -1,9 +1,12 @@
 // `npm run faults -- <options>`: runs the fault harness against the built package.
 import { buildForTests } from './support/build.mjs';
+import { install } from './support/install.mjs';
 import { run } from './support/run.mjs';
 import { main } from './support/script.mjs';
 
 await main(async () => {
+  // Verrou is not part of the default install.
+  if (process.argv.includes('--compare')) install('tools/bench');
   await buildForTests();
   return await run(process.execPath, ['dist/test/faults/harness/main.js', ...process.argv.slice(2)]);
 });

@@ -1,4 +1,4 @@
-import { selectMatrixCells } from './rounds.js';
+import { parseSeed, selectMatrixCells } from './rounds.js';
 
 const FAULTS = ['cut', 'stop', 'clock', 'full'];
 const BACKENDS = ['redis', 'postgres', 'sqlite'];
@@ -10,6 +10,16 @@ const cells = (isFullRun: boolean): string[] => {
     FAULTS.filter((fault) => isSelected(fault, backend)).map((fault) => `${backend} ${fault}`),
   );
 };
+
+describe('LOCKED_SEED', () => {
+  it('is optional', () => {
+    expect([undefined, '', '42'].map(parseSeed)).toEqual([undefined, undefined, 42]);
+  });
+
+  it.each(['0', '-1', '1.5', 'seven', '2147483648'])('rejects %s', (text) => {
+    expect(() => parseSeed(text)).toThrow('LOCKED_SEED must be an integer');
+  });
+});
 
 describe('selection of cells from the fault matrix', () => {
   it('runs each fault once in the quick run, spread over the backends to which it applies', () => {

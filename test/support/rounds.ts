@@ -60,14 +60,6 @@ const ROUNDS = {
   saleFaults: [1, 2],
   /** BullMQ workers that shut down while their queue still has jobs, per order of module imports. */
   closedWorkers: [1, 10],
-  /**
-   * For the fault harness: the number of contending processes, and the duration of each fault on each backend, in ms.
-   */
-  harnessProcesses: [2, 4],
-  harnessMs: [700, 3_000],
-  /** The same for the queue faults. An injection takes 4 to 7 s, and each run has at least one. */
-  queueFaultProcesses: [3, 4],
-  queueFaultMs: [700, 10_000],
 } as const;
 
 /** Whether this is the full run: `npm run test:all`, or any run with LOCKED_ALL_ROUNDS=1. */
@@ -82,8 +74,25 @@ export function timeoutForRounds(quickMs: number): number {
   return IS_FULL_RUN ? 5 * quickMs : quickMs;
 }
 
-/** The seed for all random tests. The quick run always tests the same cases, and the full run new ones each time. */
-export const SEED = IS_FULL_RUN ? randomInt(2 ** 31) : 1;
+export const MAX_SEED = 2 ** 31 - 1;
+
+/** Parses the value of LOCKED_SEED. Returns undefined if it is not set. */
+export function parseSeed(text: string | undefined): number | undefined {
+  if (text === undefined || text === '') return undefined;
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= MAX_SEED) return Number(text);
+  throw new Error(`LOCKED_SEED must be an integer from 1 to ${MAX_SEED}, but it is ${JSON.stringify(text)}.`);
+}
+
+const FIXED_SEED = parseSeed(process.env['LOCKED_SEED']);
+
+/**
+ * The seed for all random tests. Unless LOCKED_SEED sets it, the quick run always tests the same cases, and the full
+ * run new ones each time.
+ */
+export const SEED = FIXED_SEED ?? (IS_FULL_RUN ? randomInt(2 ** 31) : 1);
+
+/** The seed of the fault harness. Its default is the same in every run, because the fault report publishes it. */
+export const HARNESS_SEED = FIXED_SEED ?? 1;
 
 /** Returns the fast-check parameters for a property. The quick run has a tenth of the cases. */
 export function propertyRuns(cases: number): { readonly numRuns: number; readonly seed: number } {

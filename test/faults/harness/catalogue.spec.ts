@@ -1,14 +1,14 @@
 import { readFile } from 'node:fs/promises';
 import { COLUMNS, SEPARATE_SPECS, listFaults } from './catalogue.js';
 import { FAULTS } from './faults/index.js';
-import { BACKENDS } from './backends/index.js';
+import { ALL_BACKENDS } from './backends/index.js';
 
 const COMMENTS = /\/\*[^]*?\*\/|\/\/.*/g;
 const STRINGS = /(['"`])(?:(?!\1).)*\1/g;
 
 describe('the fault matrix', () => {
   it('covers each cell either in the harness or in a separate spec', () => {
-    const inHarness = BACKENDS.flatMap((kind) =>
+    const inHarness = ALL_BACKENDS.flatMap((kind) =>
       FAULTS.filter(({ applies }) => applies(kind)).map(({ id }) => `${id} ${kind.name}`),
     );
     const inSpecs = SEPARATE_SPECS.flatMap(({ id, specs }) => Object.keys(specs).map((name) => `${id} ${name}`));

@@ -1,8 +1,10 @@
 import { FAULTS } from './faults/index.js';
-import { BACKENDS } from './backends/index.js';
+import { ALL_BACKENDS, BACKENDS } from './backends/index.js';
 
 /** The backend names, which are the columns of the fault matrix. */
-export const COLUMNS = [...new Set(['memory', ...BACKENDS.map(({ name }) => name)])];
+export const COLUMNS = [...new Set(['memory', ...ALL_BACKENDS.map(({ name }) => name)])];
+/** The backends that the specs of the quick run use. */
+const QUICK_RUN_COLUMNS = [...new Set(['memory', ...BACKENDS.map(({ name }) => name)])];
 
 /** Cells of one fault that separate specs cover instead of the harness. */
 export interface SeparateSpecs {
@@ -13,7 +15,8 @@ export interface SeparateSpecs {
   readonly specs: Readonly<Record<string, string>>;
 }
 
-const onAll = (spec: string): Record<string, string> => Object.fromEntries(COLUMNS.map((name) => [name, spec]));
+const onAll = (spec: string): Record<string, string> =>
+  Object.fromEntries(QUICK_RUN_COLUMNS.map((name) => [name, spec]));
 const inMemory = (id: string, spec: string): SeparateSpecs => ({
   id,
   specs: { memory: `test/unit/core/${spec}.spec.ts` },

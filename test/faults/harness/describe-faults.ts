@@ -1,27 +1,36 @@
 import { recordStall } from '../../support/timing/retry-on-stall.js';
-import { timeoutForRounds, rounds } from '../../support/rounds.js';
+import { HARNESS_SEED, IS_FULL_RUN, timeoutForRounds } from '../../support/rounds.js';
 import type { Fault } from './faults/fault.js';
-import { runFault, type RunOptions } from './harness.js';
 import { formatRun, formatReplayCommand } from './report/format-run.js';
+import { runAndStore } from './report/run-and-store.js';
+import { findSource, type Source } from './report/source.js';
+import { FULL_RUN_SIZE, QUICK_RUN_SIZE, type RunSize } from './run-size.js';
 import type { RunningBackend, BackendKind } from './backends/backend-kind.js';
 import { CpuWatchers } from './workload/cpu-watchers.js';
 
-const SEED = 1;
+interface Settings {
+  readonly size?: RunSize;
+  /** Overrides the lease. Such runs are not cells of the report. */
+  readonly leaseMs?: number;
+}
 
-/** Declares one Jest test for each fault. Each test runs its fault once, and is never retried. */
+/**
+ * Declares one Jest test for each fault. Each test runs its fault once, and is never retried. A full run on committed
+ * code stores its results for `npm run faults -- --report`.
+ */
 export function describeFaults(
   title: string,
   kind: BackendKind,
   faults: readonly Fault[],
-  settings: Partial<Pick<RunOptions, 'ms' | 'processes' | 'leaseMs'>> = {},
+  { size = IS_FULL_RUN ? FULL_RUN_SIZE : QUICK_RUN_SIZE, leaseMs }: Settings = {},
 ): void {
-  const { ms = rounds('harnessMs'), processes = rounds('harnessProcesses'), leaseMs } = settings;
-
   describe(title, () => {
     let cpuWatchers: CpuWatchers;
     let backend: RunningBackend;
+    let source: Source | undefined;
 
     beforeAll(async () => {
+      if (IS_FULL_RUN && leaseMs === undefined) source = findSource((message) => process.stderr.write(`${message}\n`));
       cpuWatchers = await CpuWatchers.start();
       backend = await kind.start();
     }, 120_000);
@@ -34,11 +43,12 @@ export function describeFaults(
     it.each(faults)(
       '$id $name: $description',
       async (fault) => {
-        const run = await runFault({ backend, fault, cpuWatchers, seed: SEED, ms, leaseMs, processes });
+        const options = { backend, fault, cpuWatchers, seed: HARNESS_SEED, leaseMs, ...size(fault, kind) };
+        const run = (await runAndStore([options], source))[0]!;
         if (run.stallExcuses > 0)
           recordStall(`${run.stallExcuses} timing checks were excused; the run was not retried`);
         if (run.violations.length > 0)
-          throw new Error(`${formatRun(run)}\nTo reproduce: ${formatReplayCommand(run, ms, leaseMs)}`);
+          throw new Error(`${formatRun(run)}\nTo reproduce: ${formatReplayCommand(run, leaseMs)}`);
         expect(run.faults).toBeGreaterThan(0);
         expect(run.grants).toBeGreaterThan(0);
       },

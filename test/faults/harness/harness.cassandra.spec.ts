@@ -2,9 +2,7 @@ import type { RunningBackend } from './backends/backend-kind.js';
 import { cassandraBackend, cassandraClusterBackend } from './backends/cassandra.backends.js';
 import { describeFaults } from './describe-faults.js';
 import { FAULTS } from './faults/index.js';
-
-/** `npm run faults -- --backend cassandra` also runs the other faults. */
-const NAMES = ['kill', 'pause', 'reset', 'blackhole', 'lost-replies', 'restart', 'leader-killed'];
+import { FULL_RUN_SIZE } from './run-size.js';
 
 describe.each([
   { topology: 'one Cassandra node', kind: cassandraBackend },
@@ -17,7 +15,7 @@ describe.each([
     backend = await kind.start();
   }, 600_000);
 
-  const faults = FAULTS.filter(({ name, applies }) => NAMES.includes(name) && applies(kind));
+  const faults = FAULTS.filter(({ applies }) => applies(kind));
   const started = { ...kind, start: () => Promise.resolve(backend) };
-  describeFaults('under faults', started, faults, { leaseMs: kind.leaseMs, ms: 5_000, processes: 4 });
+  describeFaults('under faults', started, faults, { size: FULL_RUN_SIZE });
 });

@@ -15,12 +15,12 @@ import { readHistory } from './history/read-history.js';
 import type { RunningBackend } from './backends/backend-kind.js';
 import { recordDisruptions } from './backends/record-disruptions.js';
 import { watchQueues } from './backends/watch-queues.js';
+import { FULL_RUN_SIZE } from './run-size.js';
 import type { Scenario } from './workload/worker-config.js';
 import { WorkerPool } from './workload/worker-pool.js';
 import type { CpuWatchers } from './workload/cpu-watchers.js';
 import { watchClocks } from './workload/monitor-process.js';
 
-export const DEFAULT_PROCESSES = 4;
 const CALLERS = 2;
 const DEFAULT_SCENARIOS: readonly Scenario[] = [
   'plain',
@@ -44,27 +44,34 @@ export interface RunOptions {
   readonly fault: Fault;
   readonly cpuWatchers: CpuWatchers;
   readonly seed: number;
-  /** How long the fault is injected. */
-  readonly ms: number;
-  /** The number of worker processes. */
+  /** How long the fault is injected. Default: as in the full run. */
+  readonly ms?: number | undefined;
+  /** The number of worker processes. Default: as in the full run. */
   readonly processes?: number | undefined;
   /** Default: the lease of the fault, or of the backend. */
   readonly leaseMs?: number | undefined;
   onProgress?(elapsedMs: number, grants: number): void;
 }
 
-/** The result of one run. */
-export interface Run extends Stats {
+/** The settings of one run, with all defaults applied. */
+export interface RunSettings {
   /** The name of the backend. The field is named as in docs/reference/faults.json. */
   readonly store: string;
   readonly fault: string;
   readonly seed: number;
+  readonly ms: number;
+  readonly processes: number;
+  readonly leaseMs: number;
+  /** Whether this backend cannot satisfy some rule under this fault. */
+  readonly hasKnownLimit: boolean;
+}
+
+/** The result of one run. */
+export interface Run extends RunSettings, Stats {
   /** The folder with the history. It is only kept if a rule was violated. */
   readonly folder: string;
   readonly violations: readonly Violation[];
-  /** Whether this backend cannot satisfy some rule under this fault. */
-  readonly hasKnownLimit: boolean;
-  /** The violations within that known limit. */
+  /** The violations within the known limit. */
   readonly excused: readonly Violation[];
   /** Timing checks that only passed because of a measured stall. Runs are never repeated. */
   readonly stallExcuses: number;
@@ -75,16 +82,25 @@ export interface Run extends Stats {
   readonly fencedLost: number;
   /** Reads and writes that the fenced registers rejected because of a stale token. */
   readonly staleRefused: number;
-  /** The number of worker processes. */
-  readonly processes: number;
+}
+
+export function getRunSettings({ backend: { kind }, fault, seed, ms, processes, leaseMs }: RunOptions): RunSettings {
+  const size = FULL_RUN_SIZE(fault, kind);
+  return {
+    ...{ store: kind.name, fault: fault.id, seed, hasKnownLimit: fault.excuses !== undefined },
+    ms: ms ?? size.ms,
+    processes: processes ?? size.processes,
+    leaseMs: leaseMs ?? fault.leaseMs?.(kind) ?? kind.leaseMs,
+  };
 }
 
 /** Injects one fault repeatedly while several processes compete for two keys, and then checks the recorded history. */
 export async function runFault(options: RunOptions): Promise<Run> {
-  const { backend, fault, seed, processes = DEFAULT_PROCESSES } = options;
+  const { backend, fault } = options;
+  const settings = getRunSettings(options);
+  const { seed, ms, processes, leaseMs } = settings;
   const folder = await mkdtemp(join(IN_MEMORY, 'nestjs-locked-harness-'));
   const random = createSeededRandom(seed);
-  const leaseMs = options.leaseMs ?? fault.leaseMs?.(backend.kind) ?? backend.kind.leaseMs;
   const url = backend.url(leaseMs);
   const proxies = backend.kind.hasProxy ? await Promise.all(repeat(processes, () => TcpProxy.start(url))) : [];
   const keys = ['a', 'b'].map((name) => `${fault.id}-${seed}-${name}`);
@@ -116,7 +132,7 @@ export async function runFault(options: RunOptions): Promise<Run> {
     const queues = usesQueue ? watchQueues(backend, keys, pool) : undefined;
     try {
       await queues?.warmUp();
-      await injectRepeatedly(context, options);
+      await injectRepeatedly(context, options, ms);
     } finally {
       await queues?.stop();
     }
@@ -143,16 +159,15 @@ export async function runFault(options: RunOptions): Promise<Run> {
   const lost = { plainLost: pool.registers.lost('plain'), fencedLost: pool.registers.lost('fenced') };
   const coverageViolations = fault.pausesHolders ? ineffectivePauses({ ...stats, ...lost, staleRefused }) : [];
   const run: Run = {
-    ...{ store: backend.kind.name, fault: fault.id, seed, folder, ...stats },
-    ...{ violations: [...violations, ...coverageViolations], excused, stallExcuses, ...lost, staleRefused, processes },
-    hasKnownLimit: fault.excuses !== undefined,
+    ...{ ...settings, folder, ...stats },
+    ...{ violations: [...violations, ...coverageViolations], excused, stallExcuses, ...lost, staleRefused },
   };
   await cleanUpHistory(folder, run);
   return run;
 }
 
 /** Injects the fault repeatedly, with short breaks, until the time is up. Each injection undoes its own fault. */
-async function injectRepeatedly(context: FaultContext, { fault, ms, onProgress }: RunOptions): Promise<void> {
+async function injectRepeatedly(context: FaultContext, { fault, onProgress }: RunOptions, ms: number): Promise<void> {
   const { recorder, registers } = context.pool;
   const started = performance.now();
   // Queue runs have a long lease, but their breaks are as short as in the other runs.

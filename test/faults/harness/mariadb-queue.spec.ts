@@ -1,9 +1,5 @@
-import { rounds } from '../../support/rounds.js';
 import { describeFaults } from './describe-faults.js';
 import { queueFaults } from './faults/queue.faults.js';
 import { mariadbBackend } from './backends/sql.backends.js';
 
-describeFaults('the MariaDB queue with the default lease', mariadbBackend, queueFaults, {
-  ms: rounds('queueFaultMs'),
-  processes: rounds('queueFaultProcesses'),
-});
+describeFaults('the MariaDB queue with the default lease', mariadbBackend, queueFaults);

@@ -1,9 +1,5 @@
-import { rounds } from '../../support/rounds.js';
 import { describeFaults } from './describe-faults.js';
 import { queueFaults } from './faults/queue.faults.js';
 import { postgresBackend } from './backends/sql.backends.js';
 
-describeFaults('the PostgreSQL queue with the default lease', postgresBackend, queueFaults, {
-  ms: rounds('queueFaultMs'),
-  processes: rounds('queueFaultProcesses'),
-});
+describeFaults('the PostgreSQL queue with the default lease', postgresBackend, queueFaults);

@@ -1,9 +1,5 @@
-import { rounds } from '../../support/rounds.js';
 import { describeFaults } from './describe-faults.js';
 import { queueFaults } from './faults/queue.faults.js';
 import { redisBackend } from './backends/redis.backend.js';
 
-describeFaults('the Redis queue with the default lease', redisBackend, queueFaults, {
-  ms: rounds('queueFaultMs'),
-  processes: rounds('queueFaultProcesses'),
-});
+describeFaults('the Redis queue with the default lease', redisBackend, queueFaults);

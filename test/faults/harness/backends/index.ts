@@ -28,10 +28,12 @@ export const BACKENDS: readonly BackendKind[] = [
   zookeeperEnsembleBackend,
 ];
 
-/** Backends whose servers must be downloaded. They run only if `--backend` names them, and are not in the report. */
+/** Backends whose servers must be downloaded. The quick run omits them. */
 export const ON_REQUEST_BACKENDS: readonly BackendKind[] = [
   mongodbBackend,
   mongodbReplicaSetBackend,
   cassandraBackend,
   cassandraClusterBackend,
 ];
+
+export const ALL_BACKENDS: readonly BackendKind[] = [...BACKENDS, ...ON_REQUEST_BACKENDS];

@@ -29,8 +29,9 @@ export const processFaults: readonly Fault[] = [
     // The pause lasts longer than the minimum lease of 150 ms.
     isEvidence: (event) => event.op === 'late' && event.ms > 150,
     // On ZooKeeper, twice the minimum session of the test servers. Elsewhere, the minimum lease, which is too short
-    // for Cassandra.
-    leaseMs: ({ name, leaseMs }) => (name === 'cassandra' ? leaseMs : name === 'zookeeper' ? 400 : 150),
+    // for MongoDB and Cassandra.
+    leaseMs: ({ name, leaseMs }) =>
+      ['mongodb', 'cassandra'].includes(name) ? leaseMs : name === 'zookeeper' ? 400 : 150,
     async inject({ pool, pickSlot, waitLeases }) {
       const victim = pool.at(pickSlot());
       victim.pause();

@@ -16,7 +16,7 @@ interface Target {
 export const revokeFault: Fault = {
   id: 'F14',
   name: 'revoke',
-  description: 'hung holders are revoked while they are live, paused or dead, and old revokes are repeated',
+  description: 'live, paused and dead holders are revoked, some repeatedly',
   applies: onAllBackends,
   scenarios: ['hangs'],
   leaseMs: () => 1_000,

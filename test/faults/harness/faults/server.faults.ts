@@ -65,7 +65,7 @@ export const serverFaults: readonly Fault[] = [
     },
   },
   backendFault('F44', 'leader-killed', 'the leader, or one node of a cluster, is killed'),
-  backendFault('F45', 'minority', 'a server is cut off from the majority of its cluster'),
+  backendFault('F45', 'minority', 'a server loses contact with the rest of its cluster'),
   backendFault('F49', 'out-of-memory', 'the server is out of memory and rejects writes'),
   backendFault('F51', 'no-connections', 'the server closes connections and is at its connection limit'),
   backendFault('F52', 'forgetful', 'the script cache is flushed, or the database rejects writes'),

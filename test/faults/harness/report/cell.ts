@@ -1,8 +1,9 @@
 import type { RuleName, Violation } from '../checker/rule.js';
-import type { Run } from '../harness.js';
-import type { Source } from './source.js';
+import type { Run, RunSettings } from '../harness.js';
+import { ReportError, type Source } from './source.js';
 
-type Counts = Partial<Record<RuleName, number>>;
+/** `aborted` counts runs that ended with an error before their history could be checked. */
+type Counts = Partial<Record<RuleName | 'aborted', number>>;
 
 /**
  * The results of one fault on one backend, summed over all seeds, as stored in faults.json. `Run` and `Stats` explain
@@ -14,9 +15,11 @@ export interface Cell extends Source {
   readonly fault: string;
   /** Whether the backend cannot satisfy some rule under this fault, even if these runs did not show it. */
   readonly hasKnownLimit: boolean;
-  readonly seeds: number;
+  readonly seeds: readonly number[];
   /** The minimum time for which faults were injected in each run. */
   readonly seconds: number;
+  readonly leaseMs: number;
+  readonly processes: number;
   readonly faults: number;
   readonly grants: number;
   readonly handoffs: number;
@@ -27,27 +30,37 @@ export interface Cell extends Source {
   readonly plainLost: number;
   readonly fencedLost: number;
   readonly staleRefused: number;
-  /** The longest time from the last injection until every key was granted again. `null` if that time is infinite. */
+  /** The longest time from the last injection until every key was granted again. `null` if it is unknown. */
   readonly backAfterMs: number | null;
   readonly stallExcuses: number;
   readonly violations: Counts;
   readonly excused: Counts;
+  /** How often this cell had failed on the same library code before this measurement. */
+  readonly earlierFailures: number;
 }
 
-export function toCells(runs: readonly Run[], ms: number, source: Source): Cell[] {
-  const groups = new Map<string, Run[]>();
-  for (const run of runs) {
-    const key = `${run.store} ${run.fault}`;
-    groups.set(key, [...(groups.get(key) ?? []), run]);
-  }
-  return [...groups.values()].map((group) => toCell(group, ms, source));
+/**
+ * Sums the runs of one fault on one backend.
+ *
+ * @throws ReportError if a run passed without a grant. In the sum, the grants of other seeds would hide that.
+ */
+export function toCell(runs: readonly Run[], source: Source): Cell {
+  const first = runs[0]!;
+  if (runs.some(({ grants, violations }) => grants === 0 && violations.length === 0)) throw noGrantsError([first]);
+  return sumRuns(first, runs, source);
 }
 
-function toCell(runs: readonly Run[], ms: number, source: Source): Cell {
+/** The cell of a run that ended with an error. It counts as failed. */
+export function toAbortedCell(settings: RunSettings, source: Source): Cell {
+  return { ...sumRuns(settings, [], source), seeds: [settings.seed], violations: { aborted: 1 } };
+}
+
+function sumRuns(settings: RunSettings, runs: readonly Run[], source: Source): Cell {
   const sum = (getValue: (run: Run) => number): number => runs.reduce((total, run) => total + getValue(run), 0);
-  const { store, fault, hasKnownLimit } = runs[0] as Run;
+  const { store, fault, hasKnownLimit, ms, leaseMs, processes } = settings;
   return {
-    ...{ store, fault, ...source, hasKnownLimit, seeds: runs.length, seconds: ms / 1_000 },
+    ...{ store, fault, ...source, hasKnownLimit, seeds: runs.map(({ seed }) => seed) },
+    ...{ seconds: ms / 1_000, leaseMs, processes },
     faults: sum(({ faults }) => faults),
     grants: sum(({ grants }) => grants),
     handoffs: sum(({ handoffs }) => handoffs),
@@ -62,6 +75,7 @@ function toCell(runs: readonly Run[], ms: number, source: Source): Cell {
     stallExcuses: sum(({ stallExcuses }) => stallExcuses),
     violations: countByRule(runs.flatMap(({ violations }) => violations)),
     excused: countByRule(runs.flatMap(({ excused }) => excused)),
+    earlierFailures: 0,
   };
 }
 
@@ -81,4 +95,18 @@ export type Outcome = 'passed' | 'limited' | 'failed';
 export function getOutcome({ violations, hasKnownLimit }: Cell): Outcome {
   if (Object.keys(violations).length > 0) return 'failed';
   return hasKnownLimit ? 'limited' : 'passed';
+}
+
+export function countOutcome(cells: readonly Cell[], outcome: Outcome): number {
+  return cells.filter((cell) => getOutcome(cell) === outcome).length;
+}
+
+export function getCellId({ fault, store }: Pick<Cell, 'fault' | 'store'>): string {
+  return `${fault} on ${store}`;
+}
+
+export function noGrantsError(cells: readonly Pick<Cell, 'fault' | 'store'>[]): ReportError {
+  return new ReportError(
+    `No lock was granted in ${cells.map(getCellId).join(', ')}, so nothing was tested. Fix the setup.`,
+  );
 }

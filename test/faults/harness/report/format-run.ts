@@ -31,7 +31,7 @@ export function formatRun(run: Run): string {
 }
 
 /** Returns the command that repeats a run. */
-export function formatReplayCommand({ fault, store, seed, processes }: Run, ms: number, leaseMs?: number): string {
+export function formatReplayCommand({ fault, store, seed, processes, ms }: Run, leaseMs?: number): string {
   const lease = leaseMs === undefined ? '' : ` --lease ${leaseMs}`;
   const flags = `--backend ${store} --fault ${fault} --seed ${seed} --minutes ${ms / 60_000} --processes ${processes}`;
   return `npm run faults -- ${flags}${lease}`;

@@ -6,31 +6,23 @@ import { MAX_EXTENSION_MS } from '../final-checks.js';
 export const INTRODUCTION = `# Fault tests
 
 The fault harness kills and pauses processes, breaks connections and restarts servers while several processes compete
-for the same locks. It then checks the recorded history against the [rules](#rules) below.
+for the same locks. It then checks the recorded history against [rules](#rules) such as mutual exclusion.`;
 
-\`\`\`sh
-npm run faults -- --backend redis --fault pause --seed 7 --minutes 1   # one fault on one backend
-npm run faults -- --all --report                                       # the whole matrix; generates this page
-\`\`\`
+export const PICTURE = `## Results by fault and backend
 
-\`npm run test:faults\` runs each fault briefly on one backend. \`npm run test:all\` runs it on every backend that it
-applies to. A failed run prints the command that reproduces it. The harness is in \`test/faults/harness\`.`;
+![Results by fault and backend](faults.svg)`;
 
 export const METHOD = `## How a run works
 
 Four processes, each with two callers, compete for two keys. Most calls take an exclusive lock; some take a shared lock
 or a semaphore permit. Each process connects through its own TCP proxy, except on SQLite and on replicated servers. The
 harness injects one kind of fault repeatedly, at random times that a seed determines. The processes record every request
-and result on a shared monotonic clock.
+and result on a shared monotonic clock. The seed does not control the operating system's scheduling, so the counts vary
+between runs.
 
-Except in the queue runs, leases are short, so that faults outlast them. The lease is 300 ms, or 150 ms when processes
-are paused, or 1 s with Redis Sentinel. ZooKeeper sessions last 400 to 2,000 ms.`;
+Except in the queue runs, leases last from 150 ms to 2 s, so that faults outlast them.
 
-export const FAULT_LIST = `## Injected faults
-
-Select a fault by passing its ID or its name to \`--fault\`.`;
-
-export const QUEUE = `## Queue runs
+### Queue runs
 
 On Redis, PostgreSQL and MariaDB, a release reserves the key for the next waiter with a provisional grant. The grant
 lasts up to 5 s on Redis and 2.5 s on SQL. Short leases do not exercise this mechanism, so F70 to F74 use the default
@@ -39,7 +31,21 @@ lease of 10 s and four callers per process.
 Each fault starts when a process has just received one key from the queue and still waits for the other key. The fault
 lasts 1 s longer than the provisional grant, and no lease may be lost. The harness also reads the queue on the server.
 It counts a **handoff** when a waiter that it saw in the queue is granted a key that another process held before. A run
-with fewer than ${MIN_HANDOFFS} handoffs fails. \`npm run test:faults\` includes all of these runs.`;
+with fewer than ${MIN_HANDOFFS} handoffs fails.`;
+
+export const FAULT_LIST = `## Injected faults
+
+Select a fault by passing its ID or its name to \`--fault\`.
+[Separate specs](fault-results.md#faults-covered-by-separate-specs) cover the other IDs in the picture.`;
+
+export const FAULT_NOTES = `F44 and F45 depend on the backend. All other faults use a single server.
+
+| Backend | F44 leader-killed | F45 minority |
+| --- | --- | --- |
+| redis | Sentinel replaces a killed master | a single master rejects writes because it lacks replicas |
+| zookeeper | the leader of three servers is killed | one follower is isolated |
+| mongodb | the primary of three members is killed | the primary is paused until it has been replaced |
+| cassandra | one of three nodes is killed; there is no leader | not tested |`;
 
 export const RULES = `## Rules
 
@@ -81,25 +87,31 @@ export const LIMITS = `## Known limits
 Under the following faults, the backend itself cannot satisfy a rule. These cells never count as passed, even if a run
 saw no violation.
 
-- **The backend drops a lease early.** This happens when Redis, PostgreSQL or MariaDB loses its data (F41) or its clock
-  jumps forward (F46), and when an administrator deletes a lock on any backend (F53). The key can be granted again
-  before the first holder notices, so two holders overlap. The checker accepts the overlap only if the first grant
-  precedes the fault and ends within one lease of it, and the second grant follows the fault and has the larger token.
-  Fenced writes stay safe.
+- **The backend drops a lease early.** This happens when a server loses its data (F41), when its clock jumps forward
+  (F46), and when an administrator deletes a lock (F53). The key can be granted again before the first holder notices,
+  so two holders overlap. The checker accepts the overlap only if the first grant precedes the fault and ends within one
+  lease of it, and the second grant follows the fault and has the larger token. Fenced writes stay safe.
 - **ZooKeeper loses all its data** (F41). Its transaction IDs are the fencing tokens, and they restart from zero. The
   fencing check rejects new holders until you call \`resetFence\`, and a reused token can admit a stale holder. The
-  checker does not compare tokens across the restart, and accepts lost fenced writes in this cell.`;
+  checker does not compare tokens across the restart, and accepts lost fenced writes in this cell.
 
-export const CELLS = `## All cells
+The harness does not inject F46 and F53 on MongoDB and Cassandra, but the first limit applies to them too. Their leases
+also depend on the servers' clocks: see [MongoDB](../backends/mongodb.md) and
+[Cassandra](../backends/cassandra.md#clock-skew).`;
 
-- **Reported in time**: lost leases whose holder was notified before its deadline. A paused process only learns of the
-  loss when it resumes.
-- **Unfenced writes lost**: lost updates of a counter that ignores fencing tokens. The workload writes even after it has
-  lost the lease, so these losses are expected. They show what [fencing](../guides/fencing.md) prevents.
-- **Recovery**: the time from the end of the last fault until every key was granted again.
+export const REPRODUCTION = `## Reproduce the results
 
-A cell without grants has tested nothing, and the report generator rejects it.`;
+Run these commands in a clone of the repository. The harness is in \`test/faults/harness\`.
 
-export const SPECS = `## Faults covered by separate specs
+\`\`\`sh
+npm run faults -- --backend redis --fault pause --seed 7 --minutes 1   # one fault on one backend
+npm run faults -- --compare                                            # the comparison; takes three minutes
+npm run faults -- --all --compare --report                             # everything; generates this page
+\`\`\`
 
-These cases run in Jest and are not included in the counts above.`;
+\`npm run test:faults\` runs each fault briefly. \`npm run test:all\` runs the whole matrix, with the seed in \`LOCKED_SEED\`
+(default: 1). A failed run prints the command that reproduces it.
+
+On committed code, \`npm run test:all\`, \`--compare\` and runs with \`--report\` store their results in \`.tmp/faults\`.
+\`npm run faults -- --report\` generates this page from the stored results of the current \`lib/\`, and never mixes in
+results of other library code. A cell that is measured again after a failure is listed in the summary.`;

@@ -1,9 +1,9 @@
 import { COLUMNS, SEPARATE_SPECS, listFaults } from '../catalogue.js';
 import { type Cell, getOutcome } from './cell.js';
 
-const TITLE_WIDTH = 520;
-const WIDTH = 96;
-const HEIGHT = 24;
+const TITLE_WIDTH = 470;
+const WIDTH = 76;
+const HEIGHT = 22;
 const COLOURS = { passed: '#2e9e5b', limited: '#f2c14e', spec: '#a9dcbc', failed: '#d64545', none: '#eef0f2' } as const;
 
 interface Box {
@@ -68,7 +68,7 @@ function legend(top: number): string {
   ] as const;
   return entries
     .map(([colour, text], i) => {
-      const left = 8 + i * 215;
+      const left = 8 + i * 212;
       const box = `<rect x="${left}" y="${top + 8}" width="14" height="14" rx="3" fill="${colour}"/>`;
       return box + label(left + 20, top + 20, text, 'start');
     })

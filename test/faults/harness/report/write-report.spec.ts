@@ -1,79 +1,133 @@
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { redisBackend } from '../backends/redis.backend.js';
 import { verdict } from '../checker/script.fixture.js';
-import type { Run } from '../harness.js';
-import { currentSource } from './source.js';
+import { assertControlFailed } from '../comparison/compare.js';
+import type { ComparisonCell, Injection } from '../comparison/result.js';
+import { FAULTS } from '../faults/index.js';
+import type { Run, RunOptions } from '../harness.js';
+import { toCell } from './cell.js';
+import { ResultStore } from './result-store.js';
+import { runAndStore } from './run-and-store.js';
 import { writeReport } from './write-report.js';
 
-let folder: string;
+let root: string;
+let store: ResultStore;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-report-'));
+  root = mkdtempSync(join(tmpdir(), 'nestjs-locked-report-'));
+  store = new ResultStore(join(root, 'store'));
+  mkdirSync(join(root, 'docs/reference'), { recursive: true });
+  writeFileSync(join(root, 'README.md'), 'A\n\n<!-- fault figures -->\n\n- old\n\n<!-- /fault figures -->\n\nB\n');
 });
-afterEach(() => rmSync(folder, { recursive: true, force: true }));
+afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+const SOURCE = { commit: 'aaaaaaa', lib: 'lib-a', machine: 'a machine' };
+const OVERLAP = [{ rule: 'overlap', description: '' }] as const;
 
 const run = (fault: string, overrides: Partial<Run> = {}): Run => ({
   ...verdict([]).stats,
-  ...{ store: 'redis', fault, seed: 1, folder: '', processes: 4, grants: 10, hasKnownLimit: false },
-  ...{ violations: [], excused: [], plainLost: 0, fencedLost: 0, staleRefused: 0, stallExcuses: 0 },
+  ...{ store: 'redis', fault, seed: 7, ms: 3_000, leaseMs: 300, processes: 4, folder: '', hasKnownLimit: false },
+  ...{ grants: 10, violations: [], excused: [], plainLost: 0, fencedLost: 0, staleRefused: 0, stallExcuses: 0 },
   ...overrides,
 });
 
-const read = (name: string, from = folder): string => readFileSync(join(from, name), 'utf8');
+const read = (name: string): string => readFileSync(join(root, 'docs/reference', name), 'utf8');
 
-function report(runs: readonly Run[], commit = 'aaaaaaa'): string {
-  writeReport({ runs, ms: 3_000, source: { commit, machine: 'a machine' } }, folder);
+function report(runs: readonly Run[], source = SOURCE): string {
+  for (const one of runs) store.saveCell(toCell([one], source));
+  writeReport(source.lib, store, root);
   return read('faults.md');
 }
 
 /** The number of cells that the summary lists for a result. */
 const cellsWith = (result: string, page: string): number =>
-  Number(new RegExp(`^\\| \\[?${result}[^|]*\\| (\\d+) \\|$`, 'm').exec(page)?.[1]);
+  Number(new RegExp(`^\\| \\[?${result}[^|]*\\| (\\d+) \\|`, 'm').exec(page)?.[1]);
 
 describe('the fault report', () => {
-  it('rejects a cell without grants and writes nothing', () => {
-    expect(() => report([run('F01'), run('F02', { grants: 0 })])).toThrow('No lock was granted in F02 on redis,');
-    expect(readdirSync(folder)).toEqual([]);
-  });
-
   it('rejects a seed without grants even if another seed has some', () => {
-    expect(() => report([run('F01'), run('F01', { seed: 2, grants: 0 })])).toThrow('No lock was granted in F01');
+    const runs = [run('F01'), run('F01', { seed: 2, grants: 0 })];
+    expect(() => toCell(runs, SOURCE)).toThrow('No lock was granted in F01');
   });
 
-  it('rejects a stored cell without grants', () => {
-    report([run('F01')]);
-    writeFileSync(join(folder, 'faults.json'), read('faults.json').replace('"grants":10', '"grants":0'));
-    expect(() => writeReport(undefined, folder)).toThrow('No lock was granted in F01');
+  it('rejects a stored cell without grants and writes nothing', () => {
+    store.saveCell({ ...toCell([run('F02')], SOURCE), grants: 0 });
+    expect(() => report([run('F01')])).toThrow('No lock was granted in F02 on redis,');
+    expect(readdirSync(join(root, 'docs/reference'))).toEqual([]);
   });
 
-  it('counts passed cells, known limits and failures separately', () => {
-    const violations = [{ rule: 'overlap', description: '' }] as const;
+  it('counts passed cells, known limits and failures separately, on the page and in the README', () => {
     const page = report([
       run('F01'),
       run('F41', { hasKnownLimit: true }),
-      run('F46', { hasKnownLimit: true, excused: violations }),
-      run('F53', { hasKnownLimit: true, violations }),
+      run('F46', { hasKnownLimit: true, excused: OVERLAP }),
+      run('F53', { hasKnownLimit: true, violations: OVERLAP }),
     ]);
     expect(['Passed', 'Known limit', 'Failed'].map((result) => cellsWith(result, page))).toEqual([1, 2, 1]);
     expect(cellsWith('Not measured', page)).toBeGreaterThan(100);
+    expect(readFileSync(join(root, 'README.md'), 'utf8')).toMatch(
+      /^A\n\n<!-- fault figures -->\n\n- The [^]*Of 4 [^]* 1 keep [^]* In 2 [^]*rest failed.*\n\n<!-- \/fault figures -->\n\nB\n$/,
+    );
   });
 
-  it('names the commit, and only merges results of that commit', () => {
+  it('prints the settings of each cell', () => {
+    report([run('F01', { ms: 5_000, leaseMs: 1_000 })]);
+    expect(read('fault-results.md')).toContain('| F01 kill | redis | passed | 7 | 4 | 5 s | 1,000 ms |');
+  });
+
+  it('merges results of commits with the same library code, and never those of other code', () => {
     report([run('F01')]);
-    expect(cellsWith('Passed', report([run('F02')]))).toBe(2);
-    const page = report([run('F03')], 'bbbbbbb');
-    expect(page).toContain('Measured on commit `bbbbbbb`');
+    const merged = report([run('F02')], { ...SOURCE, commit: 'bbbbbbb' });
+    expect(merged).toContain('commits `aaaaaaa` and `bbbbbbb`');
+    expect(cellsWith('Passed', merged)).toBe(2);
+    const page = report([run('F03')], { ...SOURCE, commit: 'ccccccc', lib: 'lib-c' });
+    expect(page).toContain('Measured on commit `ccccccc`');
     expect(cellsWith('Passed', page)).toBe(1);
+    expect(() => writeReport('lib-d', store, root)).toThrow('pass --commit aaaaaaa or bbbbbbb or ccccccc');
   });
 
-  it('refuses to name a commit if the code has uncommitted changes', () => {
-    const git = (...args: string[]): string => execFileSync('git', args, { cwd: folder, encoding: 'utf8' });
-    git('init', '--quiet');
-    git('-c', 'user.name=test', '-c', 'user.email=test@example.com', 'commit', '--allow-empty', '-m', 'Start');
-    expect(currentSource(folder).commit).toBe(git('rev-parse', 'HEAD').slice(0, 7));
-    mkdirSync(join(folder, 'lib'));
-    writeFileSync(join(folder, 'lib/new.ts'), '');
-    expect(() => currentSource(folder)).toThrow('Commit these changes first');
+  it('renders the published results again without a store', () => {
+    const page = report([run('F01')]);
+    rmSync(store.folder, { recursive: true });
+    expect(report([])).toBe(page);
+  });
+
+  it('discloses that a cell passed only when it was measured again', () => {
+    report([run('F01', { violations: OVERLAP })]);
+    const page = report([run('F01')]);
+    expect(cellsWith('Failed', page)).toBe(0);
+    expect(page).toContain('Measured again after a failure: F01 on redis.');
+  });
+
+  it('shows a run that ended with an error as failed', async () => {
+    const options = { backend: { kind: redisBackend }, fault: FAULTS[0], seed: 1 } as RunOptions;
+    const crash = () => Promise.reject(new Error('a worker crashed'));
+    await expect(runAndStore([options], SOURCE, crash, store)).rejects.toThrow('a worker crashed');
+    expect(report([])).toContain('**F01 on redis failed:** 1 × aborted.');
+  });
+});
+
+describe('the comparison in the fault report', () => {
+  const SAFE = { overlapped: false, lostUpdate: false, wasTold: true, recovered: true, standstillMs: 40 };
+  const cell = (library: string, ...injections: Injection[]): ComparisonCell => ({
+    ...{ library, fault: 'none', grants: 10 },
+    injections,
+  });
+
+  it('shows the counts and the cells that were left out, but only for the same library code', () => {
+    const cells = [
+      cell('nestjs-locked', SAFE, { ...SAFE, overlapped: true }),
+      { library: 'Verrou', fault: 'none', leftOut: 'the key was missing' },
+    ];
+    store.saveComparison({ ...SOURCE, seed: 1, versions: {}, longestStallMs: 0, cells });
+    const page = report([run('F01')]);
+    expect(page).toMatch(/^\| \*\*none\*\*[^|]*\| 1 \/ 0 \|/m);
+    expect(page).toContain('none on Verrou is left out, because the key was missing.');
+    expect(report([run('F01')], { ...SOURCE, lib: 'lib-b' })).toContain('Not measured on this code.');
+  });
+
+  it('is rejected if the control without a lock looks safe', () => {
+    expect(() => assertControlFailed([cell('no lock', SAFE)])).toThrow('The control without a lock');
+    expect(() => assertControlFailed([cell('no lock', { ...SAFE, overlapped: true, lostUpdate: true })])).not.toThrow();
   });
 });

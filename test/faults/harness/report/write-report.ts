@@ -1,46 +1,47 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Run } from '../harness.js';
-import { type Cell, toCells } from './cell.js';
+import { getCellId, getOutcome, noGrantsError } from './cell.js';
+import { renderCellsPage } from './cells-page.js';
 import { renderPage } from './page.js';
 import { renderPicture } from './picture.js';
-import { ReportError, type Source } from './source.js';
-
-export interface Measurement {
-  readonly runs: readonly Run[];
-  /** How long faults were injected in each run. */
-  readonly ms: number;
-  readonly source: Source;
-}
+import { updateReadme } from './readme.js';
+import type { Results, ResultStore } from './result-store.js';
+import { ReportError } from './source.js';
 
 /**
- * Writes faults.json, faults.md and faults.svg. New results are merged with the stored results of the same commit, so
- * the matrix can be measured in parts. Results of other commits are dropped.
+ * Writes the fault pages, their picture and data, and the figures in README.md. It uses only results of the given
+ * library code: those in the store, and those of the last report that the store does not replace.
  *
- * @param measurement without it, the stored results are rendered again
- * @throws ReportError if a run or a cell has no grants. Nothing is written then
+ * @param lib the ID of a git tree of lib/
+ * @throws ReportError if there are no such results, or a cell passed without grants. Nothing is written then
  */
-export function writeReport(measurement?: Measurement, folder = 'docs/reference'): void {
-  const data = join(folder, 'faults.json');
-  const stored = existsSync(data) ? (JSON.parse(readFileSync(data, 'utf8')) as Cell[]) : [];
-  const cells = measurement ? merge(stored, measurement) : stored;
-  if (cells.length === 0) throw new ReportError('There are no results. Run with --all --report.');
-  // Runs are checked too: in a cell, the grants of one seed would hide that another seed had none.
-  const empty = new Set([...(measurement?.runs ?? []), ...cells].filter(({ grants }) => grants === 0).map(getCellId));
-  if (empty.size > 0) {
-    throw new ReportError(`No lock was granted in ${[...empty].join(', ')}, so nothing was tested. Fix the setup.`);
+export function writeReport(lib: string, store: ResultStore, root = '.'): void {
+  const path = (name: string): string => join(root, 'docs/reference', name);
+  const published = readPublished(path('faults.json'));
+  const stored = store.load(lib);
+  const candidates = [...published.cells, ...stored.cells].filter((cell) => cell.lib === lib);
+  const cells = [...new Map(candidates.map((cell) => [getCellId(cell), cell])).values()];
+  cells.sort((a, b) => getCellId(a).localeCompare(getCellId(b)));
+  const comparison = [stored.comparison, published.comparison].find((candidate) => candidate?.lib === lib);
+
+  if (cells.length === 0) {
+    const others = [...new Set([...store.listCommits(), ...published.cells.map(({ commit }) => commit)])];
+    const hint = others.length > 0 ? ` To render the results of other code, pass --commit ${others.join(' or ')}.` : '';
+    throw new ReportError(`There are no results for this version of lib/. Run with --all --report.${hint}`);
   }
-  writeFileSync(data, `[\n${cells.map((cell) => `  ${JSON.stringify(cell)}`).join(',\n')}\n]\n`);
-  writeFileSync(join(folder, 'faults.svg'), renderPicture(cells));
-  writeFileSync(join(folder, 'faults.md'), renderPage(cells));
+  const empty = cells.filter((cell) => cell.grants === 0 && getOutcome(cell) !== 'failed');
+  if (empty.length > 0) throw noGrantsError(empty);
+
+  updateReadme(join(root, 'README.md'), cells);
+  // One cell on each line keeps the file short and its diffs readable.
+  const lines = cells.map((cell) => JSON.stringify(cell)).join(',\n');
+  const rest = comparison ? `,\n"comparison":${JSON.stringify(comparison)}` : '';
+  writeFileSync(path('faults.json'), `{"cells":[\n${lines}\n]${rest}}\n`);
+  writeFileSync(path('faults.svg'), renderPicture(cells));
+  writeFileSync(path('faults.md'), renderPage({ cells, comparison }));
+  writeFileSync(path('fault-results.md'), renderCellsPage(cells));
 }
 
-function merge(stored: readonly Cell[], { runs, ms, source }: Measurement): Cell[] {
-  const current = stored.filter(({ commit }) => commit === source.commit);
-  const byId = new Map([...current, ...toCells(runs, ms, source)].map((cell) => [getCellId(cell), cell]));
-  return [...byId.values()].sort((a, b) => getCellId(a).localeCompare(getCellId(b)));
-}
-
-function getCellId({ fault, store }: Pick<Cell, 'fault' | 'store'>): string {
-  return `${fault} on ${store}`;
+function readPublished(path: string): Results {
+  return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Results) : { cells: [] };
 }
