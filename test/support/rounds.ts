@@ -74,7 +74,7 @@ export function timeoutForRounds(quickMs: number): number {
   return IS_FULL_RUN ? 5 * quickMs : quickMs;
 }
 
-export const MAX_SEED = 2 ** 31 - 1;
+const MAX_SEED = 2 ** 31 - 1;
 
 /** Parses the value of LOCKED_SEED. Returns undefined if it is not set. */
 export function parseSeed(text: string | undefined): number | undefined {

@@ -1,5 +1,4 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { MAX_SEED } from '../../support/rounds.js';
 import { FAULTS } from './faults/index.js';
 import type { Fault } from './faults/fault.js';
 import { ALL_BACKENDS, BACKENDS } from './backends/index.js';
@@ -33,6 +32,9 @@ interface Flags {
   readonly lease?: number;
   readonly processes?: number;
 }
+
+/** The same limit as for LOCKED_SEED. */
+const MAX_SEED = 2 ** 31 - 1;
 
 const EPILOGUE = `
 Exit codes: 0 if no rule was violated, 1 if a rule was violated, 2 if the harness could not run.
