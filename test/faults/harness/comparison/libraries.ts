@@ -13,7 +13,7 @@ export const nestjsLocked: Library = {
     return (work) =>
       locker.using(KEY, (lease) =>
         work({
-          token: lease.token,
+          token: String(lease.token),
           isHeld() {
             try {
               lease.assertHeld();
