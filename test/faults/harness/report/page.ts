@@ -30,5 +30,5 @@ export function renderPage({ cells, comparison }: Results): string {
 
 function renderLimitsSeen(cells: readonly Cell[]): string {
   const seen = cells.filter((cell) => getOutcome(cell) === 'limited' && Object.keys(cell.excused).length > 0);
-  return `Cells in which this run saw such a violation: ${seen.map(getCellId).join(', ') || 'none'}.`;
+  return `Cells in which this run saw a violation within a known limit: ${seen.map(getCellId).join(', ') || 'none'}.`;
 }
