@@ -13,7 +13,8 @@ export const redlockUsing: Library = {
   folder: 'node_modules/redlock',
   configuration:
     '`using()` extends the lock automatically, and the holder checks `signal.aborted`. `retryCount` is 0 and the ' +
-    'caller retries, because retries inside redlock would delay the signal and count the wait against the lease.',
+    'caller retries, because retries inside redlock would delay the signal and count the wait against the lease. ' +
+    'The signal aborts when an extension fails after the expiry, so up to one command timeout late.',
   redisKey: KEY,
   async open(client) {
     const redlock = await createRedlock(client);
