@@ -1,3 +1,11 @@
+/**
+ * The NestJS module, its decorators and `LockService`.
+ *
+ * Start with {@link LockModule}, then lock a method with {@link Locked} or a block of code with {@link LockService}.
+ *
+ * @packageDocumentation
+ */
+
 export { memory, type MemoryOptions } from './backends/memory/index.js';
 export * from './core/index.js';
 

@@ -1,3 +1,12 @@
+/**
+ * `Locker`, which locks without NestJS, and the leases, errors, events and backend interface that all entry points
+ * share.
+ *
+ * In a NestJS application, you can import all of this from `nestjs-locked`.
+ *
+ * @packageDocumentation
+ */
+
 export { isBusy } from './contract/backend.js';
 export type {
   AcquireRequest,

@@ -80,6 +80,7 @@ export class Locker {
 
   /** @throws LockOptionsError if an option is unknown or invalid */
   constructor(
+    /** The backend that stores the locks. */
     readonly backend: LockBackend,
     options: LockerOptions = {},
   ) {
@@ -404,7 +405,11 @@ export class Locker {
     return this.#closing !== undefined;
   }
 
-  /** @throws LockBackendError if the backend fails or does not respond */
+  /**
+   * Checks that the backend is reachable.
+   *
+   * @throws LockBackendError if the backend fails or does not respond
+   */
   async ping(): Promise<void> {
     await this.#context.client.ping();
   }

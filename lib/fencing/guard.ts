@@ -5,6 +5,7 @@ import { type Fence, toFencingTokens } from './to-fencing-tokens.js';
 import { type FenceExecutor, createStatementRunner } from './executor.js';
 import { raiseFences } from './raise-fences.js';
 
+/** Options of {@link guard}. */
 export interface GuardOptions extends FenceOptions {
   /**
    * The value of `currentTick()` in a job with `once: 'tick'`. Only one transaction per tick can commit, so the job

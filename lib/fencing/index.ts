@@ -1,3 +1,9 @@
+/**
+ * The fencing check for any SQL client, and the parser for fencing tokens.
+ *
+ * @packageDocumentation
+ */
+
 export type { SqlEngine, SqlEngineName } from '../sql-common/engine.js';
 export type { FenceExecutor } from './executor.js';
 export { fenceTableDdl } from './fence.ddl.js';

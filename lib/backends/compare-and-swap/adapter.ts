@@ -105,6 +105,7 @@ export type SwapResult = SwapApplied | SwapConflict | SwapUnknown;
 
 /** The record was written, and the write is durable. */
 export interface SwapApplied {
+  /** Identifies this kind of result. */
   readonly outcome: 'applied';
   /** The `writtenAt` that the server stored, if the reply contains it. */
   readonly writtenAt?: number | undefined;
@@ -112,6 +113,7 @@ export interface SwapApplied {
 
 /** The record did not have the expected version. */
 export interface SwapConflict {
+  /** Identifies this kind of result. */
   readonly outcome: 'conflict';
   /** The record that the store found instead, if the reply contains it. It must be as reliable as a read. */
   readonly current?: StoredRecord | undefined;
@@ -122,6 +124,7 @@ export interface SwapConflict {
  * the record to find out, and repeats the operation if necessary.
  */
 export interface SwapUnknown {
+  /** Identifies this kind of result. */
   readonly outcome: 'unknown';
   /** The driver's error. It is reported if the outcome remains unknown after several attempts. */
   readonly cause?: unknown;

@@ -1,3 +1,9 @@
+/**
+ * Builds a backend from an adapter for any store that has compare-and-swap.
+ *
+ * @packageDocumentation
+ */
+
 export type {
   CompareAndSwapAdapter,
   ReadResult,

@@ -1,3 +1,9 @@
+/**
+ * The backend for MongoDB, and fenced transactions and updates for MongoDB data.
+ *
+ * @packageDocumentation
+ */
+
 export type { MongodbDatabase, MongodbSession, MongooseConnection } from '../../fencing/mongodb/database.js';
 export type { FenceCheckOptions, FenceCollectionOptions } from '../../fencing/mongodb/fence.collection.js';
 export { fencedTransaction, type SessionOf } from '../../fencing/mongodb/fenced.transaction.js';

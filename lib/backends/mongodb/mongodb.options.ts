@@ -21,10 +21,11 @@ const MINIMUM_DRIVER = '6.0.0';
 
 /** A `MongoClient` from any copy of the `mongodb` driver. */
 export interface MongodbClient {
+  /** Returns the named database, or the default database of the client's URL. */
   db(name?: string): MongodbDatabase;
 }
 
-/** Set exactly one of `url`, `client` and `connection`. */
+/** Options of `mongodb()`. Set exactly one of `url`, `client` and `connection`. */
 export interface MongodbLockOptions extends CompareAndSwapOptions {
   /** A `mongodb://` or `mongodb+srv://` connection string. The backend opens and closes a client of its own. */
   readonly url?: string | undefined;

@@ -1,3 +1,9 @@
+/**
+ * The backends for Redis: a single server, Sentinel, Cluster, or a quorum of independent servers.
+ *
+ * @packageDocumentation
+ */
+
 export { redis } from './redis.factory.js';
 export type { RedisLockOptions } from './redis.options.js';
 export type { RedisTarget } from './client/redis.target.js';

@@ -10,16 +10,19 @@ import { getDataSource } from '../../fencing/typeorm/data-source.js';
  * the database that your fenced transactions write to, which can differ from the lock backend.
  */
 export class CreateFences1767225600001 implements MigrationInterface {
+  /** The name that TypeORM records in its migrations table. */
   readonly name: string = 'CreateFences1767225600001';
   /** To use another table name, extend this class and override this property. */
   protected readonly table: string | undefined = undefined;
 
+  /** Creates the fence table. */
   async up(runner: QueryRunner): Promise<void> {
     const { options } = getDataSource(runner);
     const schema = options.type === 'postgres' ? options.schema : undefined;
     await runner.query(fenceTableDdl(options.type as SqlEngineName, this.table, schema));
   }
 
+  /** Drops the fence table. */
   async down(runner: QueryRunner): Promise<void> {
     const { options } = getDataSource(runner);
     const table = validateTableName(this.table ?? DEFAULT_FENCE_TABLE);

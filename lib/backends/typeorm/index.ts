@@ -1,3 +1,10 @@
+/**
+ * The backend for a TypeORM data source, fenced transactions and updates, and the migrations and entities for their
+ * tables.
+ *
+ * @packageDocumentation
+ */
+
 export { lockTableDdl, markTableDdl } from '../sql/sql.ddl.js';
 export { sqlite } from '../sql/sqlite/sqlite.factory.js';
 export type { SqliteOptions } from '../sql/sqlite/sqlite.options.js';

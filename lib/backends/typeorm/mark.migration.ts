@@ -11,15 +11,18 @@ import { getDataSource } from '../../fencing/typeorm/data-source.js';
  * The table is required for `once`, for the `@nestjs/locks` store, and for shared locks on MySQL and MariaDB.
  */
 export class CreateMarks1767225600002 implements MigrationInterface {
+  /** The name that TypeORM records in its migrations table. */
   readonly name: string = 'CreateMarks1767225600002';
   /** If your lock table has another name, extend this class and set this property to that name, without `_marks`. */
   protected readonly table: string | undefined = undefined;
 
+  /** Creates the marks table. */
   async up(runner: QueryRunner): Promise<void> {
     const { type, schema } = getDataSource(runner).options as { readonly type: string; readonly schema?: string };
     await runner.query(markTableDdl(type, this.table, schema));
   }
 
+  /** Drops the marks table. */
   async down(runner: QueryRunner): Promise<void> {
     const { schema } = getDataSource(runner).options as { readonly schema?: string };
     const table = markTableName(validateTableName(this.table));

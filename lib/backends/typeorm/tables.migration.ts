@@ -9,12 +9,14 @@ import { lockTableDdl, markTableDdl } from '../sql/sql.ddl.js';
  * your DataSource. It leaves existing tables unchanged, so it can follow the migrations that create a single table.
  */
 export class CreateLockTables1767225600003 implements MigrationInterface {
+  /** The name that TypeORM records in its migrations table. */
   readonly name: string = 'CreateLockTables1767225600003';
   /** If the backend has a `table` option, extend this class and set this property to the same name. */
   protected readonly table: string | undefined = undefined;
   /** To use another name for the fence table, extend this class and override this property. */
   protected readonly fenceTable: string | undefined = undefined;
 
+  /** Creates the tables that do not exist yet. */
   async up(runner: QueryRunner): Promise<void> {
     const { options } = getDataSource(runner);
     const engine = options.type as SqlEngineName;

@@ -13,6 +13,7 @@ import { OPEN_ACL, CREATOR_ACL } from './client/wire.js';
 import { ZookeeperBackend } from './zookeeper.backend.js';
 import { validatePath, parseZookeeperUrl } from './zookeeper.url.js';
 
+/** Options of `zookeeper()`. */
 export interface ZookeeperLockOptions {
   /**
    * The ensemble's URL: `zookeeper://user:password@host:2181,host:2181/chroot?session=10s`. Percent-encode the user

@@ -107,6 +107,7 @@ export interface LockBackend {
 
 /** The kind of lock requested: exclusive, shared, or one of N permits. */
 export interface Wish {
+  /** `exclusive` allows one holder, and `shared` allows several. A permit is `shared` with `permits` set. */
   readonly mode: LockMode;
   /** The maximum number of concurrent holders, in `shared` mode only. Default: unlimited. */
   readonly permits?: number | undefined;
@@ -144,9 +145,11 @@ export interface AcquireRequest extends Wish {
 
 /** The result of `acquire` when another owner holds the key. */
 export interface Busy {
+  /** Distinguishes this result from a {@link Hold}. See {@link isBusy}. */
   readonly busy: true;
   /** The time left on the current lease, in ms. The waiter retries after this time, or when `freed` resolves. */
   readonly remainingMs?: number | undefined;
+  /** The current holder, if the backend knows it. It becomes `LockBusyError.holder`. */
   readonly holder?: BusyHolder | undefined;
 }
 
@@ -160,6 +163,7 @@ export interface BusyHolder {
 
 /** A hold as the backend stores it. It never includes the owner ID, which authorises renewal and release. */
 export interface StoredHold {
+  /** Whether the hold is exclusive or shared. */
   readonly mode: LockMode;
   /** Any fencing token from the hold's block, if the backend stores one. */
   readonly token?: bigint | undefined;

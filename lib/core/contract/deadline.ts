@@ -5,7 +5,7 @@
 
 /** The shortest allowed lease, in ms. */
 export const MIN_LEASE_MS = 150;
-/** The longest allowed lease, in ms. */
+/** The longest allowed lease, in ms: 24 h. */
 export const MAX_LEASE_MS = 24 * 60 * 60 * 1000;
 
 /** The default timeout of one backend call, in ms. The `operationTimeout` option replaces it. */

@@ -19,7 +19,9 @@ export type ConfiguredDuration = number | string;
 
 /** The allowed range of a duration, in ms. Both limits are inclusive. */
 export interface DurationBounds {
+  /** The shortest allowed duration. Default: 0. */
   readonly min?: number;
+  /** The longest allowed duration. Default: unlimited. */
   readonly max?: number;
 }
 

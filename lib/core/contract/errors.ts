@@ -11,6 +11,7 @@ export interface LockErrorContext {
   readonly backend?: string | undefined;
   /** The full keys of the other locks that the caller held when it requested this one. */
   readonly held?: readonly string[] | undefined;
+  /** The underlying error, which becomes `error.cause`. */
   readonly cause?: unknown;
 }
 
@@ -26,7 +27,7 @@ const BRAND = Symbol.for('nestjs-locked.LockError');
  * properties, and in the first line of `stack` for logs.
  */
 export abstract class LockError extends Error {
-  /** A stable, machine-readable code, such as `LOCK_BUSY`. */
+  /** A stable, machine-readable code for this kind of error. */
   abstract readonly code: string;
   /** The HTTP status, read by NestJS and `http-errors`. */
   abstract readonly status: number;
@@ -177,6 +178,7 @@ const LOSS_DESCRIPTIONS: Record<LostReason, string> = {
 export class LockLostError extends LockError {
   readonly code = 'LOCK_LOST';
   readonly status = 500;
+  /** Why the lease ended. */
   readonly reason: LostReason;
   /** Whether the callback had already returned without an error when the loss was reported. */
   readonly completed: boolean;

@@ -120,10 +120,15 @@ export interface UsingOptions<OnBusy = unknown> extends CallOptions {
 
 /** Validated options with all defaults applied and all durations in ms, as returned by `Locker.prepare()`. */
 export interface Settings {
+  /** The value of `wait`. */
   readonly waitMs: number;
+  /** The value of `lease`. */
   readonly leaseMs: number;
+  /** The value of `minHold`; 0 if there is none. */
   readonly minHoldMs: number;
+  /** The value of `maxHold`; `Infinity` if there is none. */
   readonly maxHoldMs: number;
+  /** The value of `mode`; `shared` for a semaphore. */
   readonly mode: LockMode;
   /** The permit limit in `shared` mode; `Infinity` if there is none. */
   readonly permits: number;
@@ -131,14 +136,23 @@ export interface Settings {
   readonly turns: number;
   /** The value of `handOver.time`. */
   readonly handOverMs: number;
+  /** The value of `namespace`; empty if there is none. */
   readonly namespace: string;
+  /** The value of `label`; empty if there is none. */
   readonly label: string;
+  /** The value of `onBusy`. */
   readonly onBusy: UsingOptions['onBusy'] & {};
+  /** The value of `onLost`. */
   readonly onLost: 'throw' | 'return';
+  /** The value of `awaitRelease`. */
   readonly awaitRelease: boolean;
+  /** Cancels the wait when it aborts. */
   readonly signal: AbortSignal | undefined;
+  /** The value of `warnAfter`, if it is set; `Infinity` for `false`. */
   readonly warnAfterMs?: number;
+  /** The name of the calling code in logs and in `list()`. */
   readonly method?: string;
+  /** The feature that requests the lock. Not set for an ordinary lock. */
   readonly role?: LockRole;
   /**
    * Marks a trial attempt, which the caller retries if it fails, so no `refused` event is published. The value is how
@@ -147,7 +161,7 @@ export interface Settings {
   readonly trialUntil?: number;
   /** How long the caller has already waited outside the Locker. Metrics and spans count it as part of the wait. */
   readonly queuedMs?: number;
-  /** The locks that the caller holds while it waits. */
+  /** @internal The locks that the caller holds while it waits. */
   readonly held?: HeldLocks | undefined;
 }
 

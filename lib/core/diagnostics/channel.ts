@@ -29,6 +29,7 @@ export interface CallEvent extends LockEvent {
   readonly outcome: 'granted' | 'refused';
   /** The code of the error, such as `LOCK_TIMEOUT`, if the call was refused. */
   readonly code: string | undefined;
+  /** How long the call waited for its keys, in ms. */
   readonly waitedMs: number;
 }
 
@@ -36,6 +37,7 @@ export interface CallEvent extends LockEvent {
 export interface GrantedEvent extends LockEvent {
   /** The fencing token of the lease. */
   readonly token: bigint;
+  /** How long the caller waited for the key, in ms. */
   readonly waitedMs: number;
   /** Whether the lock was handed over within this process, without a request to the backend. */
   readonly handedOver: boolean;
@@ -43,7 +45,9 @@ export interface GrantedEvent extends LockEvent {
 
 /** A holder released its lock. */
 export interface ReleasedEvent extends LockEvent {
+  /** The fencing token of the lease. */
   readonly token: bigint;
+  /** How long the caller held the lock, in ms. */
   readonly heldMs: number;
 }
 
@@ -51,12 +55,15 @@ export interface ReleasedEvent extends LockEvent {
 export interface RefusedEvent extends LockEvent {
   /** The code of the caller's error, such as `LOCK_BUSY`, `LOCK_TIMEOUT`, `LOCK_ABORTED` or `LOCK_BACKEND`. */
   readonly code: string;
+  /** How long the caller waited before it failed, in ms. */
   readonly waitedMs: number;
 }
 
 /** A lease ended before its holder released it. */
 export interface LostEvent extends LockEvent {
+  /** The fencing token of the lease. */
   readonly token: bigint;
+  /** Why the lease ended. */
   readonly reason: LostReason;
 }
 
@@ -65,6 +72,7 @@ export interface LostEvent extends LockEvent {
  * backend confirms it or it is lost.
  */
 export interface SuspectEvent extends LockEvent {
+  /** Why the lease became suspect, such as the error of the failed renewal. */
   readonly error: unknown;
 }
 
@@ -73,6 +81,7 @@ export interface SuspectEvent extends LockEvent {
  * value.
  */
 export interface TroubleEvent extends LockEvent {
+  /** The error of the background operation. */
   readonly error: unknown;
 }
 
@@ -119,15 +128,25 @@ export interface TickEvent extends LockEvent {
 
 /** The event type of each channel in {@link lockChannels}. */
 export interface LockEvents {
+  /** The wait of a call has ended. */
   readonly call: CallEvent;
+  /** A caller acquired a key. */
   readonly granted: GrantedEvent;
+  /** A holder released its lock. */
   readonly released: ReleasedEvent;
+  /** A caller failed to acquire a lock. */
   readonly refused: RefusedEvent;
+  /** A lease ended before its holder released it. */
   readonly lost: LostEvent;
+  /** The state of a lease became uncertain. */
   readonly suspect: SuspectEvent;
+  /** A background operation failed. */
   readonly trouble: TroubleEvent;
+  /** Callers use different `permits` for one key. */
   readonly permits: PermitsEvent;
+  /** A tick of a scheduled job did not run normally in this process. */
   readonly tick: TickEvent;
+  /** The locked handler of an event did not run. */
   readonly dropped: DroppedEvent;
 }
 

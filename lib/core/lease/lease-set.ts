@@ -34,7 +34,11 @@ export class LeaseSet implements AsyncDisposable {
     return (this.#signal ??= AbortSignal.any(this.leases.map((lease) => lease.signal)));
   }
 
-  /** @throws LockLostError if any lease in the set is lost */
+  /**
+   * Checks that all leases are still held.
+   *
+   * @throws the error of {@link Lease.assertHeld} for the first lease that has ended
+   */
   assertHeld(): void {
     for (const lease of this.leases) lease.assertHeld();
   }
@@ -53,6 +57,7 @@ export class LeaseSet implements AsyncDisposable {
     return results.find((result) => !result.released) ?? { released: true };
   }
 
+  /** Releases all leases at the end of an `await using` block. Never rejects. */
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.leases.toReversed().map((lease) => lease[Symbol.asyncDispose]()));
   }

@@ -5,7 +5,17 @@ import type { LeaseState } from './hold-monitor.js';
 export type { LeaseState } from './hold-monitor.js';
 
 /** The result of `release()`. `released: false` means that the lease had already been lost, and `reason` says why. */
-export type ReleaseResult = { readonly released: true } | { readonly released: false; readonly reason: LostReason };
+export type ReleaseResult =
+  | {
+      /** The lease was held until it was released. */
+      readonly released: true;
+    }
+  | {
+      /** The lease had already been lost. */
+      readonly released: false;
+      /** Why the lease was lost. */
+      readonly reason: LostReason;
+    };
 
 /** A caller's handle on an acquired lock. The lease is renewed automatically until it is released or lost. */
 export interface Lease extends AsyncDisposable {

@@ -11,6 +11,7 @@ import { escapeInvisible, quote } from './record-text.js';
 
 /** Receives the warnings of a Locker. They contain keys, so never send them to clients. */
 export interface LockLogger {
+  /** Writes one warning. If it throws, the message becomes a process warning with the code `NESTJS_LOCKED_LOGGER`. */
   warn(message: string): void;
 }
 

@@ -18,7 +18,9 @@ export interface ListOptions extends KeyScope {
 
 /** A process that holds or waits for a lock. */
 export interface ProcessInfo {
+  /** The host name of the machine or container. */
   readonly host: string;
+  /** The process ID on that host. */
   readonly pid: number;
   /** The `instance` option of the process. Default: the first eight characters of its Locker's random ID. */
   readonly instance: string;
@@ -36,6 +38,7 @@ export interface HolderInfo extends ProcessInfo {
   readonly id: string;
   /** The fencing token, in decimal digits. Shared holders of a key can have the same token. */
   readonly token: string;
+  /** Whether the lock is exclusive or shared. A permit of a semaphore is `shared`. */
   readonly mode: LockMode;
   /** The limit of a semaphore. */
   readonly permits: number | undefined;
@@ -49,6 +52,7 @@ export interface HolderInfo extends ProcessInfo {
   readonly callers: number;
   /** When the lock was granted, by the backend's clock. */
   readonly since: Date;
+  /** How long the lock has been held, in ms. */
   readonly ageMs: number;
   /** The full keys that the holder is waiting for. */
   readonly waitsFor: readonly string[];
@@ -58,12 +62,15 @@ export interface HolderInfo extends ProcessInfo {
 
 /** The callers of one process that wait for a key. */
 export interface WaiterInfo extends ProcessInfo {
+  /** The kind of lock that the callers requested. */
   readonly mode: LockMode;
+  /** The number of waiting callers. */
   readonly count: number;
   /** The method of the caller that has waited longest. */
   readonly method: string | undefined;
   /** The label of the caller that has waited longest. */
   readonly label: string | undefined;
+  /** How long the oldest of these callers has waited, in ms. */
   readonly longestWaitMs: number;
 }
 
@@ -78,7 +85,7 @@ export interface LockInfo {
    * - `unknown`: no heartbeat names a holder, and the backend could not be asked. `gaps` has the reason
    */
   readonly state: 'held' | 'heldByUnknown' | 'free' | 'unknown';
-  /** Oldest first. */
+  /** The known holders, oldest first. */
   readonly holders: readonly HolderInfo[];
   /**
    * The number of holds that no heartbeat names. Such a hold is less than 2 s old, is kept by `minHold`, or belongs to
@@ -87,7 +94,7 @@ export interface LockInfo {
   readonly unknownHolders: number;
   /** The time until the key's last hold expires unless it is renewed, if the backend reports it. */
   readonly expiresInMs: number | undefined;
-  /** Longest wait first. */
+  /** The waiting callers, grouped by process, with the longest wait first. */
   readonly waiters: readonly WaiterInfo[];
   /** The number of waiting callers in all processes. */
   readonly waiting: number;
@@ -99,7 +106,7 @@ export interface LockInfo {
 export interface BlockingLink {
   /** The full key. */
   readonly key: string;
-  /** `undefined` if no heartbeat names the holder. */
+  /** The holder of the key, or `undefined` if no heartbeat names it. */
   readonly holder: HolderInfo | undefined;
 }
 
@@ -111,7 +118,7 @@ export interface BlockingChain {
   readonly isCycle: boolean;
 }
 
-/** Something that a result could not see. */
+/** A reason why the result of `list()` or `inspect()` may be incomplete. */
 export interface Gap {
   /**
    * - `noHeartbeats`: the heartbeats could not be read, so the result shows only this process
@@ -122,6 +129,7 @@ export interface Gap {
    * - `limit`: there are more keys than `limit`
    */
   readonly code: 'noHeartbeats' | 'unreadable' | 'omitted' | 'unverified' | 'notReporting' | 'limit';
+  /** Describes the gap for an operator. */
   readonly message: string;
 }
 
@@ -130,9 +138,11 @@ export interface Gap {
  * are less than 2 s old, and processes that send no heartbeats.
  */
 export interface LockList {
+  /** The keys that are held or waited for. */
   readonly locks: readonly LockInfo[];
-  /** The chains that involve one of `locks`. Cycles come first. */
+  /** The blocking chains that involve a key in this result. Cycles come first. */
   readonly chains: readonly BlockingChain[];
+  /** Why the result may be incomplete. Check this list before you conclude that a key is free. */
   readonly gaps: readonly Gap[];
 }
 

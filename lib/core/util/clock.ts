@@ -16,6 +16,7 @@ export interface Clock {
 
 /** A timer created by {@link Clock.setTimer}. */
 export interface ClockTimer {
+  /** Stops the timer. Does nothing if the timer has already fired. */
   cancel(): void;
   /** Sets whether the timer keeps the process alive, like `ref()` and `unref()`. A fake clock can omit it. */
   keepAlive?(on: boolean): void;

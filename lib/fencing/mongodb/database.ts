@@ -6,19 +6,25 @@ import { LockBackendError, LockUsageError } from '../../core/contract/errors.js'
 
 /** A `ClientSession` of the `mongodb` driver or of Mongoose. */
 export interface MongodbSession {
+  /** Whether the session has an open transaction. */
   inTransaction(): boolean;
 }
 
 /** A `Db` of the `mongodb` driver, as returned by `client.db()`. */
 export interface MongodbDatabase {
+  /** The name of the database. */
   readonly databaseName: string;
+  /** Returns a collection of the database. */
   collection(name: string): unknown;
 }
 
 /** A Mongoose `Connection`, as injected by `@InjectConnection()`. */
 export interface MongooseConnection<Session = MongodbSession> {
+  /** The driver's database. `undefined` until the connection has opened. */
   readonly db: MongodbDatabase | undefined;
+  /** Resolves when the connection is open. */
   asPromise(): Promise<unknown>;
+  /** Runs `work` in a transaction. */
   transaction(work: (session: Session) => Promise<unknown>): Promise<unknown>;
 }
 

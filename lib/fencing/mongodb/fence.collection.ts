@@ -28,6 +28,7 @@ export interface FenceCollectionOptions {
   readonly collection?: string | undefined;
 }
 
+/** Options of `guard()` and `fencedTransaction()` for MongoDB. */
 export interface FenceCheckOptions extends FenceCollectionOptions {
   /**
    * The value of `currentTick()` in a job with `once: 'tick'`. Only one transaction per tick can commit, so the job

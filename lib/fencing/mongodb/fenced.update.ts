@@ -6,6 +6,7 @@ import { toFencingTokens } from '../to-fencing-tokens.js';
 import type { MongodbSession } from './database.js';
 import { isMongooseModel, type MongooseModel, toSchemaToken } from './mongoose.model.js';
 
+/** Options of {@link fencedUpdate}. */
 export interface FencedUpdateOptions {
   /** The top-level field of the document that stores the fencing token. Defaults to `fence`. */
   readonly field?: string | undefined;

@@ -2,8 +2,11 @@ import { LockUsageError } from '../../core/contract/errors.js';
 
 /** A Mongoose `Model`, as injected by `@InjectModel()`. */
 export interface MongooseModel {
+  /** The name of the model, for error messages. */
   readonly modelName: string;
+  /** The schema, which must declare the field that stores the fencing token. */
   readonly schema: { path(name: string): unknown };
+  /** The Mongoose instance. Its `trusted()` exempts the fencing condition from `sanitizeFilter`. */
   readonly base: { trusted<T>(condition: T): T };
 }
 

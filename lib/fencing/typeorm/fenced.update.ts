@@ -15,6 +15,7 @@ import { castToBigInt } from '../statement.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
 import { getDataSource } from './data-source.js';
 
+/** Options of {@link fencedUpdate}. */
 export interface FencedUpdateOptions {
   /**
    * The entity property that stores the fencing token. It must map to a nullable `bigint` column. Defaults to `fence`.

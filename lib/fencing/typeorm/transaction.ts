@@ -5,6 +5,7 @@ import { QueryMonitor } from './query.monitor.js';
 /** A transaction isolation level. Ignored on SQLite, where transactions are always serializable. */
 export type Isolation = 'READ COMMITTED' | 'REPEATABLE READ' | 'SERIALIZABLE';
 
+/** Options of `fencedTransaction()`. */
 export interface FencedTransactionOptions {
   /** Defaults to the level of the DataSource or the server. SQLite's transactions are always serializable. */
   readonly isolation?: Isolation | undefined;

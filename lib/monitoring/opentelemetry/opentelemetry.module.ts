@@ -8,7 +8,11 @@ import { instrument, type LockOpenTelemetryOptions } from './instrument-locks.js
  */
 @Module({})
 export class LockOpenTelemetryModule {
-  /** @throws LockOptionsError at startup, if an option is invalid */
+  /**
+   * Registers the metrics and spans.
+   *
+   * @throws LockOptionsError at startup, if an option is invalid
+   */
   static forRoot(options: LockOpenTelemetryOptions = {}): DynamicModule {
     return createInstrumentationModule(LockOpenTelemetryModule, (lockers, declared) =>
       instrument(lockers, options, declared),

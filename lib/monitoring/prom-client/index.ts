@@ -1,3 +1,9 @@
+/**
+ * Metrics for Prometheus, through `prom-client`.
+ *
+ * @packageDocumentation
+ */
+
 export type { LockInstrumentation } from '../attachment.js';
 export type { LockMetricsOptions } from '../metrics/metrics.options.js';
 export { LockPrometheusModule } from './prometheus.module.js';

@@ -8,7 +8,11 @@ import { type LockPrometheusOptions, registerMetrics } from './prometheus.metric
  */
 @Module({})
 export class LockPrometheusModule {
-  /** @throws LockOptionsError at startup, if an option is invalid or the registry already has these metrics */
+  /**
+   * Registers the metrics.
+   *
+   * @throws LockOptionsError at startup, if an option is invalid or the registry already has these metrics
+   */
   static forRoot(options: LockPrometheusOptions = {}): DynamicModule {
     return createInstrumentationModule(LockPrometheusModule, (lockers, declared) =>
       registerMetrics(lockers, options, declared),

@@ -1,1 +1,7 @@
+/**
+ * A health indicator for `@nestjs/terminus`.
+ *
+ * @packageDocumentation
+ */
+
 export { LockHealthIndicator, type LockHealthOptions } from './lock.health.js';

@@ -22,7 +22,9 @@ const ADD_PAGE_ROUTE = Symbol('nestjs-locked:dashboard-page-route');
  * `LockModule`. The page is at `/locks` by default, and is read-only unless `allowRevoke` is set.
  *
  * ```ts
- * LockDashboardModule.forRoot({ guards: [AdminGuard], imports: [AuthModule] });
+ * import { LockDashboardModule } from 'nestjs-locked/dashboard';
+ *
+ * LockDashboardModule.forRoot({ guards: [AdminGuard] });
  * ```
  */
 @Module({})
@@ -30,7 +32,11 @@ export class LockDashboardModule implements NestModule {
   /** @internal Created by NestJS. */
   constructor(@Inject(ADD_PAGE_ROUTE) private readonly addPageRoute: () => void) {}
 
-  /** @throws LockOptionsError if `guards` is missing or empty, or another option is invalid */
+  /**
+   * Registers the dashboard.
+   *
+   * @throws LockOptionsError if `guards` is missing or empty, or another option is invalid
+   */
   static forRoot(options: LockDashboardOptions): DynamicModule {
     validateRoute(options);
     assertKnownOptions(options, [...ROUTE_OPTIONS, ...SETTINGS]);

@@ -31,7 +31,9 @@ export interface LockDashboardOptions extends LockDashboardRoute, LockDashboardS
 
 /** Options of `LockDashboardModule.forRootAsync`. NestJS needs the route before it can call `useFactory`. */
 export interface LockDashboardAsyncOptions extends LockDashboardRoute {
+  /** The providers to pass to `useFactory`. */
   readonly inject?: FactoryProvider['inject'] | undefined;
+  /** Returns the settings of the dashboard. Receives the providers in `inject`. */
   readonly useFactory: (...dependencies: never[]) => LockDashboardSettings | Promise<LockDashboardSettings>;
 }
 

@@ -1,3 +1,9 @@
+/**
+ * The module that serves the dashboard, a web page with holders, waiters, jobs and leaders.
+ *
+ * @packageDocumentation
+ */
+
 export { LockDashboardModule } from './dashboard.module.js';
 export type {
   LockDashboardAsyncOptions,

@@ -27,6 +27,7 @@ export type LockedOptions<
 export type OnceLockedOptions = JobOptions &
   TransactionOption &
   TickOptions & {
+    /** Runs the method once per tick across all processes. */
     readonly once: 'tick';
     /** Name of the backend to use, if LockModule has several `backends`. */
     readonly backend?: string | undefined;

@@ -42,6 +42,7 @@ export interface NoAnswer {
  * `Message`.
  */
 export interface Wrong<Message extends string> {
+  /** The text that the compiler prints. */
   readonly wrong: Message;
 }
 

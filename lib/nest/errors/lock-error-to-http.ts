@@ -7,8 +7,11 @@ import { LockBusyError, LockError } from '../../core/contract/errors.js';
  * details.
  */
 export interface HttpLockError {
+  /** The HTTP status code. */
   readonly status: number;
+  /** Contains `Retry-After` if the lock was busy, the wait timed out or a quota was reached. Otherwise it is empty. */
   readonly headers: Readonly<Record<string, string>>;
+  /** The JSON body, with the status, a short fixed message, and the `code` of the error. */
   readonly body: { readonly statusCode: number; readonly message: string; readonly code: string };
 }
 

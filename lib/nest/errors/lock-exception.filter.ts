@@ -18,6 +18,7 @@ import { lockErrorToHttp } from './lock-error-to-http.js';
 export class LockExceptionFilter implements ExceptionFilter<LockError> {
   constructor(private readonly adapterHost: HttpAdapterHost) {}
 
+  /** Sends the response for a lock error. NestJS calls this method. */
   catch(error: LockError, host: ArgumentsHost): unknown {
     if (host.getType() !== 'http') return replyWithLockError(error, host);
     logLockError(error, 'http');

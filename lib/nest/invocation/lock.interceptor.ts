@@ -21,6 +21,7 @@ export class LockInterceptor implements NestInterceptor {
 
   constructor(private readonly locks: LockService) {}
 
+  /** Acquires the lock of the request, and holds it while the handler runs. NestJS calls this method. */
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
     const lock = getHandlerLock(context.getHandler()) ?? getHandlerLock(context.getClass());
     if (!lock || this.#lockedContexts.has(context)) return next.handle();

@@ -4,7 +4,9 @@ import type { Taken } from '../../core/contract/options.js';
 
 /** The part of a BullMQ job that {@link postponeWhenBusy} uses. */
 export interface PostponableJob {
+  /** The token of the worker that is processing the job. It is not a fencing token. */
   readonly token?: string | undefined;
+  /** Moves the job to the delayed set until `timestamp`, in ms since the epoch. */
   moveToDelayed(timestamp: number, token?: string): Promise<unknown>;
 }
 

@@ -12,6 +12,7 @@ export type BackendSource = LockBackend | string;
 
 /** An entry of `backends` with its own lock defaults, which override those of the module. */
 export interface StoreOptions extends ConfiguredLockOptions, ReportingOptions {
+  /** The backend that stores the locks. */
   readonly backend: BackendSource;
   /** Limits on the locks that this process holds or waits for in this backend. */
   readonly quota?: Partial<Quota> | undefined;
@@ -47,11 +48,13 @@ export interface LockModuleOptions extends ConfiguredLockOptions, ReportingOptio
    * backend is unavailable. From 500 ms to 5 minutes. It does not extend `wait` or `lease`. Default: 2 s.
    */
   readonly operationTimeout?: ConfiguredDuration | undefined;
+  /** How long waiters and holders may continue when the application shuts down. */
   readonly shutdown?: ShutdownOptions | undefined;
 }
 
 /** The interface of the class passed to `useClass` or `useExisting` in `LockModule.forRootAsync`. */
 export interface LockOptionsFactory {
+  /** Returns the options of the module. Called once, at startup. */
   createLockOptions(): LockModuleOptions | Promise<LockModuleOptions>;
 }
 

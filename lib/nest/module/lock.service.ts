@@ -49,10 +49,12 @@ export let getTransactionRunner: (value: unknown) => TransactionRunner | undefin
  * Acquires locks programmatically, as an alternative to {@link Locked}. Inject it like any other provider.
  *
  * ```ts
- * constructor(private readonly locks: LockService) {}
+ * class OrdersService {
+ *   constructor(private readonly locks: LockService) {}
  *
- * async pay(id: string) {
- *   return await this.locks.using(`order:${id}`, { wait: '2s' }, () => this.charge(id));
+ *   async pay(id: string) {
+ *     return await this.locks.using(`order:${id}`, { wait: '2s' }, () => charge(id));
+ *   }
  * }
  * ```
  *

@@ -7,6 +7,7 @@ import { type Acquired, MarkLocks } from './mark-locks.js';
 
 /** The part of `LocksStorage` from `@nestjs/locks` that {@link LockedStore} uses. */
 export interface SourceRegistry {
+  /** Makes `@nestjs/locks` keep its locks in `source`. */
   registerSource(source: object): unknown;
 }
 

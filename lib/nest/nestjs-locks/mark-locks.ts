@@ -4,7 +4,17 @@ import { toStoreKey } from '../../core/contract/key.js';
 import type { MarkStore } from '../../core/contract/marks.js';
 
 /** The result of an acquire attempt, in the format that `@nestjs/locks` expects. */
-export type Acquired = { readonly acquired: true; readonly fencingToken: number } | { readonly acquired: false };
+export type Acquired =
+  | {
+      /** The caller now holds the lock. */
+      readonly acquired: true;
+      /** The fencing token of this grant. */
+      readonly fencingToken: number;
+    }
+  | {
+      /** Another owner holds the lock. */
+      readonly acquired: false;
+    };
 
 /** The content of a key's mark: the most recent grant. */
 interface Grant {

@@ -7,9 +7,13 @@ import { createFieldSchedule, createOneTimeSchedule } from './cron.schedule.js';
 
 /** A `CronJob` of the `cron` package, version 3 or 4. */
 export interface CronJobLike {
+  /** The parsed schedule, from which the ticks are computed. */
   readonly cronTime: object;
+  /** Starts the timer of the `CronJob`. */
   start(): void;
+  /** Stops the timer of the `CronJob`. */
   stop(): unknown;
+  /** Runs the callbacks of the `CronJob`. Its timer calls this method at each tick. */
   fireOnTick(): unknown;
 }
 

@@ -14,7 +14,9 @@ import { tokenRules } from './token-rules.js';
 
 /** The `describe` and `it` functions of Jest, Vitest or node:test. */
 export interface SuiteRunner {
+  /** Declares a group of tests. */
   describe(name: string, body: () => void): unknown;
+  /** Declares one test. */
   it(name: string, body: () => Promise<void>): unknown;
 }
 

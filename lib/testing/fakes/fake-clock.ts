@@ -30,6 +30,7 @@ export class FakeClock implements Clock {
     return this.#offset + this.#mono;
   }
 
+  /** Calls `callback` when {@link FakeClock.advance} has moved the time forwards by `delayMs`. */
   setTimer(callback: () => void, delayMs: number): ClockTimer {
     const timer = { at: this.#mono + Math.max(delayMs, 0), callback };
     this.#timers.add(timer);

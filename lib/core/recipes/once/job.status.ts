@@ -23,7 +23,9 @@ export interface JobStatus {
 export interface JobRun {
   /** When the run was due. `undefined` for `once()`, which has no schedule. */
   readonly tick: Date | undefined;
+  /** When the run started. */
   readonly startedAt: Date;
+  /** When the run ended. */
   readonly endedAt: Date;
   /**
    * `done`: the callback returned. `failed`: it threw an error. `givenUp`: in three consecutive attempts, the process

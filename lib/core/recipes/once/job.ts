@@ -63,6 +63,7 @@ export class Job {
   #lastRing: { readonly at: number; readonly tick: number } | undefined;
   #runningLease: HeldLease | undefined;
 
+  /** @internal Created by `Locker.job()`. */
   constructor(
     private readonly context: LockerContext,
     private readonly locker: object,
