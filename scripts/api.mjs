@@ -1,56 +1,54 @@
-// Compares the public API of every subpath with its report in api/. `npm run api:update` (--update) rewrites the reports.
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+// Checks that the API reports in api/ and the API reference in docs/api/ match the code, and that the public API is
+// documented. `npm run api:update` (--update) regenerates both.
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { CompilerState, Extractor, ExtractorConfig } from '@microsoft/api-extractor';
+import { basename, join } from 'node:path';
+import { computeChecksum } from './public-api/checksum.mjs';
+import { writeReports } from './public-api/reports.mjs';
 import { build } from './support/build.mjs';
 import { capture } from './support/run.mjs';
 import { main, ROOT, ScriptError } from './support/script.mjs';
 
 const REPORTS = join(ROOT, 'api');
-const MANIFEST = join(ROOT, 'package.json');
+const REFERENCE = join(ROOT, 'docs/api');
+/** Written by the last update. While it matches, the check skips TypeDoc, which takes several seconds. */
+const CHECKSUM = join(REPORTS, 'reference.sha256');
 
-function writeReports(folder) {
-  const entries = Object.entries(JSON.parse(readFileSync(MANIFEST, 'utf8')).exports)
-    .filter(([, target]) => typeof target !== 'string')
-    .map(([subpath, target]) => ({ name: subpath.slice(2) || 'index', types: join(ROOT, target.default.types) }));
-  const files = entries.map(({ types }) => types);
-  const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, skipLibCheck: true, types: ['node'] };
-  const configs = entries.map(({ name, types }) =>
-    ExtractorConfig.prepare({
-      packageJsonFullPath: MANIFEST,
-      configObject: {
-        projectFolder: ROOT,
-        mainEntryPointFilePath: types,
-        newlineKind: 'lf',
-        compiler: { overrideTsconfig: { compilerOptions, files } },
-        apiReport: { enabled: true, reportFileName: name, reportFolder: folder, reportTempFolder: folder },
-      },
-    }),
-  );
-  // One compiler for all subpaths, because loading the types takes most of the time.
-  const compilerState = CompilerState.create(configs[0], { additionalEntryPoints: files });
-  const messageCallback = (message) => (message.handled = message.logLevel !== 'error');
-  for (const config of configs) {
-    const { succeeded } = Extractor.invoke(config, { localBuild: true, compilerState, messageCallback });
-    if (!succeeded) throw new ScriptError(`API Extractor failed on ${config.mainEntryPointFilePath}.`);
-  }
+async function writeReference(folder) {
+  const { generatePages } = await import('./public-api/pages.mjs');
+  for (const [name, text] of await generatePages()) writeFileSync(join(folder, name), text);
+}
+
+async function assertSameFiles(committed, actual, problem) {
+  await capture('diff', ['-ru', `--exclude=${basename(CHECKSUM)}`, committed, actual]).catch(({ message }) => {
+    throw new ScriptError(`${message}\n\n${problem} npm run api:update`);
+  });
+}
+
+function replaceFolder(committed, actual) {
+  rmSync(committed, { recursive: true, force: true });
+  cpSync(actual, committed, { recursive: true });
 }
 
 await main(async () => {
   await build();
-  if (process.argv.includes('--update')) {
-    rmSync(REPORTS, { recursive: true, force: true });
-    mkdirSync(REPORTS);
-    return writeReports(REPORTS);
-  }
-  const actual = mkdtempSync(join(tmpdir(), 'nestjs-locked-api-'));
+  const temp = mkdtempSync(join(tmpdir(), 'nestjs-locked-api-'));
   try {
-    writeReports(actual);
-    await capture('diff', ['-ru', REPORTS, actual]).catch(({ message }) => {
-      throw new ScriptError(`${message}\n\nThe public API has changed. If that is intended, run: npm run api:update`);
-    });
+    const [reports, reference] = [join(temp, 'reports'), join(temp, 'reference')];
+    for (const folder of [reports, reference]) mkdirSync(folder);
+    const declarations = writeReports(reports, temp);
+    if (process.argv.includes('--update')) {
+      await writeReference(reference);
+      replaceFolder(REPORTS, reports);
+      replaceFolder(REFERENCE, reference);
+      return writeFileSync(CHECKSUM, computeChecksum(declarations, REFERENCE));
+    }
+    await assertSameFiles(REPORTS, reports, 'The public API has changed. If that is intended, run:');
+    const isGenerated = existsSync(CHECKSUM) && existsSync(REFERENCE);
+    if (isGenerated && readFileSync(CHECKSUM, 'utf8') === computeChecksum(declarations, REFERENCE)) return;
+    await writeReference(reference);
+    await assertSameFiles(REFERENCE, reference, 'The API reference is out of date. Run:');
   } finally {
-    rmSync(actual, { recursive: true, force: true });
+    rmSync(temp, { recursive: true, force: true });
   }
 });

@@ -1,5 +1,7 @@
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { readdir, readFile } from 'node:fs/promises';
 import { runNode } from '../support/processes/run-node.js';
+import { findDeadLinks } from './docs/links.js';
 import { pack, type Packed } from './packed.js';
 
 interface Manifest {
@@ -22,10 +24,25 @@ describe('the packed tarball', () => {
 
   afterAll(() => packed.remove());
 
-  it('contains only the library, its types and the top-level documents', () => {
+  it('contains only the library, its types, the manual and the top-level documents', () => {
     const documents = ['CHANGELOG.md', 'LICENSE', 'README.md', 'SECURITY.md', 'package.json'];
-    expect(packed.files.filter((file) => !/^dist\/(lib|commonjs)\//.test(file))).toEqual(documents);
-    expect(packed.files.filter((file) => !/\.(md|json|js|d\.ts)$/.test(file))).toEqual(['LICENSE']);
+    const allowed = /^dist\/(lib|commonjs)\/.*\.(json|js|d\.ts)$|^docs\/.*\.(md|json|png|svg)$/;
+    expect(packed.files.filter((file) => !allowed.test(file))).toEqual(documents);
+  });
+
+  it('contains every page of the manual', async () => {
+    const pages = (await readdir('docs', { recursive: true })).filter((name) => name.endsWith('.md'));
+    expect(packed.files).toEqual(expect.arrayContaining(pages.map((name) => `docs/${name}`)));
+  });
+
+  it('contains every file and heading that its Markdown files link to', () => {
+    // npm packs files unchanged, so their text is read from the repository.
+    const files = {
+      has: (path: string) => packed.files.includes(path),
+      read: (path: string) => readFileSync(path, 'utf8'),
+    };
+    const pages = packed.files.filter((file) => file.endsWith('.md'));
+    expect(pages.flatMap((page) => findDeadLinks(page, files).map((link) => `${page}: ${link}`))).toEqual([]);
   });
 
   it('contains every file that `exports` refers to', () => {

@@ -1,6 +1,6 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { findDeadLinks } from './links.js';
 
 const pageNames = [
   'README.md',
@@ -10,27 +10,12 @@ const otherFiles = ['CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md', 'LICENSE']
 const texts = new Map(
   await Promise.all([...pageNames, ...otherFiles].map(async (name) => [name, await readFile(name, 'utf8')] as const)),
 );
-const withoutCode = (text: string): string => text.replace(/^```.*?^```$/gms, '');
 const getSection = (page: string, heading: string): string =>
   texts.get(page)?.split(`\n## ${heading}\n`)[1]?.split('\n## ')[0] ?? '';
 
-/** Returns the anchors that GitHub generates for the headings of a page. */
-function listAnchors(page: string): string[] {
-  const headings = withoutCode(texts.get(page) ?? '').matchAll(/^#+ (.+)$/gm);
-  return [...headings].map(([, heading = '']) => {
-    const plain = heading.toLowerCase().replace(/[^\p{L}\p{N} _-]/gu, '');
-    return plain.replaceAll(' ', '-');
-  });
-}
-
-it.each(pageNames)('every link in %s points to an existing file and heading', (page) => {
-  const links = [...withoutCode(texts.get(page) ?? '').matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g)];
-  const dead = links.filter(([, path = '', anchor]) => {
-    const target = path === '' ? page : join(dirname(page), path);
-    if (!target.endsWith('.md') && !texts.has(target)) return !existsSync(target);
-    return !texts.has(target) || (anchor !== undefined && !listAnchors(target).includes(anchor));
-  });
-  expect(dead.map(([link]) => link)).toEqual([]);
+it.each([...texts.keys()])('every link in %s points to an existing file and heading', (page) => {
+  const read = (path: string): string => texts.get(path) ?? readFileSync(path, 'utf8');
+  expect(findDeadLinks(page, { has: existsSync, read })).toEqual([]);
 });
 
 /** Where the figures of one bullet under "Headline figures" come from. */
@@ -77,7 +62,9 @@ describe('README.md', () => {
 
   it('links to every page', () => {
     const pages = getSection('README.md', 'Pages');
-    for (const name of pageNames.slice(1)) expect(pages).toContain(`(${name})`);
+    // The index of the API reference links to its other pages.
+    const listed = pageNames.slice(1).filter((name) => !name.startsWith('docs/api/') || name.endsWith('/README.md'));
+    for (const name of listed) expect(pages).toContain(`(${name})`);
   });
 
   describe('headline figures', () => {

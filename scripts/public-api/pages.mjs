@@ -1,0 +1,101 @@
+// Lays out the API reference: an index, and one page for each entry point.
+import { format } from 'oxfmt';
+import { ReflectionKind } from 'typedoc';
+import { ScriptError } from '../support/script.mjs';
+import { Links } from './links.mjs';
+import { readEntryPoints } from './model.mjs';
+import { listHeadings, SymbolWriter } from './symbol-writer.mjs';
+import { findUndocumented } from './undocumented.mjs';
+
+const NOTICE = '<!-- Generated from the TSDoc in lib/ by `npm run api:update`. Do not edit. -->';
+const INDEX = 'README.md';
+const HELPERS = 'Helper types';
+
+/** A symbol belongs to the first section that accepts it. */
+const SECTIONS = {
+  Decorators: (symbol) => symbol.kindOf(ReflectionKind.Function) && /^[A-Z]/.test(symbol.name),
+  Classes: (symbol) => symbol.kindOf(ReflectionKind.Class) && !symbol.name.endsWith('Error'),
+  Functions: (symbol) => symbol.kindOf(ReflectionKind.Function),
+  Errors: (symbol) => symbol.kindOf(ReflectionKind.Class),
+  Constants: (symbol) => symbol.kindOf(ReflectionKind.Variable),
+  Options: (symbol) => symbol.name.endsWith('Options'),
+  Types: () => true,
+};
+
+/** Returns the file name and the text of each page. Throws if a part of the public API has no TSDoc. */
+export async function generatePages() {
+  const entryPoints = await readEntryPoints();
+  const undocumented = findUndocumented(entryPoints);
+  if (undocumented.length > 0)
+    throw new ScriptError(`These parts of the public API have no TSDoc. Add it:\n  ${undocumented.join('\n  ')}`);
+
+  const links = new Links();
+  for (const entry of entryPoints) {
+    for (const [title, symbols] of getSections(entry)) {
+      links.addHeading(entry.page, title);
+      for (const [declaration, heading] of symbols.flatMap(listHeadings))
+        links.addHeading(entry.page, heading, declaration);
+    }
+  }
+  const pages = [
+    [INDEX, writeIndex(entryPoints, links)],
+    ...entryPoints.map((entry) => [entry.page, writePage(entry, entryPoints, links)]),
+  ];
+  return await Promise.all(pages.map(async ([name, parts]) => [name, await formatPage(name, parts)]));
+}
+
+function getSections({ symbols, helpers }) {
+  const titles = Object.keys(SECTIONS);
+  const getTitle = (symbol) => titles.find((title) => SECTIONS[title](symbol));
+  const sections = titles.map((title) => [title, symbols.filter((symbol) => getTitle(symbol) === title)]);
+  return [...sections, [HELPERS, helpers]].filter(([, members]) => members.length > 0);
+}
+
+function writeIndex(entryPoints, links) {
+  const writer = new SymbolWriter(INDEX, links);
+  const rows = entryPoints.map(({ specifier, page, module }) => {
+    const [summary] = writer.comment(module.comment).split('\n\n');
+    return `| [\`${specifier}\`](${page}) | ${summary.replaceAll('\n', ' ')} |`;
+  });
+  return [
+    '# API reference',
+    'Each entry point of the package has one page. If you are new to the package, read [Getting started](../guides/getting-started.md) first.',
+    ['| Import from | Contents |', '| --- | --- |', ...rows].join('\n'),
+    'See also [Keys and options](../reference/keys-and-options.md), [Errors](../reference/errors.md) and [Warnings](../reference/warnings.md).',
+  ];
+}
+
+function writePage(entry, entryPoints, links) {
+  const writer = new SymbolWriter(entry.page, links);
+  const list = (symbols) => symbols.map((symbol) => writer.link(symbol)).join(', ');
+  const sections = getSections(entry);
+  const contents = sections
+    .filter(([title]) => title !== HELPERS)
+    .map(([title, all]) => `- **${title}:** ${list(all)}`);
+  const reExports = entryPoints.flatMap(({ specifier, page, symbols }) => {
+    const shared = symbols.filter((symbol) => entry.reExports.includes(symbol));
+    const names = shared.length === symbols.length ? 'all exports' : list(shared);
+    return shared.length === 0 ? [] : `- **From [\`${specifier}\`](${page}):** ${names}`;
+  });
+  return [
+    `# ${entry.specifier}`,
+    writer.comment(entry.module.comment),
+    `The [index](${INDEX}) lists the other entry points. This one exports:`,
+    [...contents, ...reExports].join('\n'),
+    ...sections.flatMap(([title, symbols]) => [
+      `## ${title}`,
+      ...(title === HELPERS ? ['These types appear in the signatures above, but cannot be imported.'] : []),
+      ...symbols.map((symbol) => writer.symbol(symbol)),
+    ]),
+  ];
+}
+
+async function formatPage(name, parts) {
+  const { code, errors } = await format(name, [NOTICE, ...parts].join('\n\n'), {
+    singleQuote: true,
+    printWidth: 120,
+    proseWrap: 'always',
+  });
+  if (errors.length > 0) throw new ScriptError(`oxfmt failed on ${name}: ${errors[0].message}`);
+  return code;
+}

@@ -1,0 +1,16 @@
+/* Names for the examples in the TSDoc of the main entry point, which docs/api/nestjs-locked.md shows. */
+export * from './any.js';
+export { ConfigModule, ConfigService } from '@nestjs/config';
+
+export interface Payment {
+  readonly orderId: string;
+}
+
+/** Stands in for BullMQ's `Job`. */
+export interface Job<Data> {
+  readonly data: Data;
+  moveToDelayed(timestamp: number): Promise<void>;
+}
+
+export const job: Job<Payment> = { data: { orderId: '7' }, moveToDelayed: () => Promise.resolve() };
+export const charge = (_id: string): Promise<void> => Promise.resolve();
