@@ -26,7 +26,7 @@ export function listHeadings(symbol) {
   return [symbol, ...getMembers(symbol).filter(isMethod)].map((declaration) => [declaration, getTitle(declaration)]);
 }
 
-export function getTitle(declaration) {
+function getTitle(declaration) {
   if (!isMethod(declaration)) return declaration.name + (declaration.kindOf(ReflectionKind.Function) ? '()' : '');
   const owner = declaration.parent.name === '__type' ? declaration.parent.parent : declaration.parent;
   const name = printName({ name: declaration.name, flags: {} });
