@@ -14,6 +14,9 @@ import { redisWithLatency } from './redis/uncontended/latency.bench.js';
 import { redisHandoff } from './redis/contended/handoff.bench.js';
 import { redisDrift, redisMemory } from './redis/soak/soak.bench.js';
 import { redisDistinct, redisUncontended } from './redis/uncontended/pairs.bench.js';
+import { redisNewKeys } from './redis/uncontended/new-keys.bench.js';
+import type { Build } from './redis/uncontended/new-keys.work.js';
+import { copyOtherBuild } from './support/other-build.js';
 import { redisPermits } from './redis/contended/permits.bench.js';
 import { redisSale } from './redis/contended/sale.bench.js';
 import { redisUnequal } from './redis/contended/unequal.bench.js';
@@ -35,6 +38,7 @@ const BENCHMARKS = {
   list: listOnEachBackend,
   'sqlite-uncontended': sqliteUncontended,
   'sqlite-contended': sqliteContended,
+  'redis-new-keys': redisNewKeys(),
   'redis-uncontended': redisUncontended,
   'redis-distinct': redisDistinct,
   'redis-far': redisWithLatency,
@@ -77,6 +81,7 @@ interface Options {
   readonly grants: number;
   readonly all: boolean;
   readonly only: string;
+  readonly compareWith?: Build;
 }
 
 const program = new Command('npm run bench --')
@@ -90,6 +95,7 @@ const program = new Command('npm run bench --')
   .option('--grants <n>', 'the number of grants per round of redis-memory', parsePositiveInteger, 200_000)
   .option('--all', 'show each case at every retry interval, not only at its best', false)
   .option('--only <a,b>', 'run only the first case and the cases whose names contain one of these strings', '')
+  .option('--compare-with <path>', 'add another build (a package or its dist) to redis-new-keys', copyOtherBuild)
   .parse();
 
 const selected = program.args.length > 0 ? program.args : Object.keys(BENCHMARKS);
@@ -97,11 +103,11 @@ const unknown = selected.filter((name) => !Object.hasOwn(BENCHMARKS, name));
 if (unknown.length > 0)
   program.error(`Unknown benchmark: ${unknown.join(', ')}. See --help for the list.`, { exitCode: 2 });
 
-const { rounds, all, only, seconds, driftSeconds, grants } = program.opts<Options>();
+const { rounds, all, only, seconds, driftSeconds, grants, compareWith } = program.opts<Options>();
 const scale = { ms: seconds * 1000, driftMs: driftSeconds * 1000, grants };
 const processors = `${availableParallelism()} of ${cpus().length} processors`;
 console.log(`Node ${process.version}, ${process.platform} ${process.arch}, ${processors}`);
-for (const [name, bench] of Object.entries(BENCHMARKS)) {
+for (const [name, bench] of Object.entries({ ...BENCHMARKS, 'redis-new-keys': redisNewKeys(compareWith) })) {
   if (selected.includes(name)) await report(bench, { rounds, all, only, scale });
 }
 

@@ -9,16 +9,15 @@ const WARM_UP_PAIRS = 10_000;
 const MAX_WARM_UP_MS = 15_000;
 
 /** Runs for at least `ms`, then continues until it reaches `WARM_UP_PAIRS` or the time limit. */
-async function warmUp(ms: number, pair: () => Promise<unknown>): Promise<void> {
+export async function warmUp(ms: number, pair: () => Promise<unknown>): Promise<void> {
   const start = performance.now();
   let pairs = 0;
   for (; performance.now() < start + ms; pairs++) await pair();
   for (; pairs < WARM_UP_PAIRS && performance.now() < start + MAX_WARM_UP_MS; pairs++) await pair();
 }
 
-/** Warms up, then measures the latency of sequential acquire-release pairs. */
-export async function timePairs(ms: number, pair: () => Promise<unknown>): Promise<Metrics> {
-  await warmUp(ms, pair);
+/** Runs pairs one after another for `ms`, and returns the time of each in µs. */
+export async function timeEach(ms: number, pair: () => Promise<unknown>): Promise<number[]> {
   const micros: number[] = [];
   const start = performance.now();
   for (let now = start; now < start + ms;) {
@@ -27,7 +26,14 @@ export async function timePairs(ms: number, pair: () => Promise<unknown>): Promi
     now = performance.now();
     micros.push((now - before) * 1000);
   }
-  const seconds = (performance.now() - start) / 1000;
+  return micros;
+}
+
+/** Warms up, then measures the latency of sequential acquire-release pairs. */
+export async function timePairs(ms: number, pair: () => Promise<unknown>): Promise<Metrics> {
+  await warmUp(ms, pair);
+  const micros = await timeEach(ms, pair);
+  const seconds = micros.reduce((sum, time) => sum + time, 0) / 1e6;
   return { 'p50 µs': percentile(micros, 50), 'p99 µs': percentile(micros, 99), 'pairs/s': micros.length / seconds };
 }
 

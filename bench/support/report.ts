@@ -68,12 +68,16 @@ function getFirstMetricMedian({ rounds }: Row): number {
 
 function printTable(rows: readonly Row[], baseline: Row | undefined): void {
   const names = [...new Set(rows.flatMap(({ rounds }) => rounds).flatMap((metrics) => Object.keys(metrics)))];
-  const [first = ''] = names;
-  const table = new Table({ head: ['', ...names, `${first}, × first`], style: { head: [], border: [] } });
-  for (const { label, rounds } of rows) {
-    const ratios = rounds.map((metrics, i) => (metrics[first] ?? NaN) / (baseline?.rounds[i]?.[first] ?? NaN));
-    const cells = names.map((name) => formatNumber(median(rounds.flatMap((metrics) => metrics[name] ?? []))));
-    table.push([label, ...cells, formatNumber(median(ratios))]);
+  const table = new Table({ head: ['', ...names], style: { head: [], border: [] } });
+  for (const row of rows) {
+    const cells = names.map((name) => {
+      const value = formatNumber(median(row.rounds.flatMap((metrics) => metrics[name] ?? [])));
+      const ratios = row.rounds.map((metrics, i) => (metrics[name] ?? NaN) / (baseline?.rounds[i]?.[name] ?? NaN));
+      if (row === baseline || !ratios.every(Number.isFinite)) return value;
+      const range = [Math.min(...ratios), Math.max(...ratios)].map(formatNumber).join('–');
+      return `${value}\n${formatNumber(median(ratios))} × (${range})`;
+    });
+    table.push([row.label, ...cells]);
   }
   console.log(table.toString());
 }
