@@ -5,6 +5,7 @@ import type { Benchmark, Metrics, Measure, Scale } from './support/benchmark.js'
 import { runInChild } from './support/child.js';
 import { summariseGrants, countExclusionViolations } from './support/grant-metrics.js';
 import { StartBarrier } from './support/start-barrier.js';
+import { dropWarmUp, WORKLOAD_WARM_UP_MS } from './support/warm-up.js';
 import { barePairs, runWorkers, lockedPairs } from './sqlite.work.js';
 
 const PROCESSES = 4;
@@ -31,7 +32,7 @@ async function measureBareRate(scale: Scale): Promise<Metrics> {
 
 async function measureContention({ ms }: Scale): Promise<Metrics> {
   return await withTemporaryFile(async (file) => {
-    const input = { file, key: 'key', ms, workers: WORKERS };
+    const input = { file, key: 'key', ms: WORKLOAD_WARM_UP_MS + ms, workers: WORKERS };
     const barrier = new StartBarrier(PROCESSES);
     const results = await Promise.all(
       Array.from({ length: PROCESSES }, () => runInChild('sqlite.work', runWorkers, input, barrier)),
@@ -40,7 +41,7 @@ async function measureContention({ ms }: Scale): Promise<Metrics> {
     if (countExclusionViolations(logs) > 0) throw new Error('Two workers held the lock concurrently.');
     const grants = logs.reduce((sum, { granted }) => sum + granted.length, 0);
     const statements = results.reduce((sum, result) => sum + result.statements, 0);
-    return { ...summariseGrants(logs, input), 'statements/grant': statements / grants };
+    return { ...summariseGrants(dropWarmUp(logs), { workers: WORKERS, ms }), 'statements/grant': statements / grants };
   });
 }
 

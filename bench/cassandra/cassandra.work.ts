@@ -5,7 +5,7 @@ import { timePairs } from '../support/pairs.js';
 import type { Subject } from '../support/subject.js';
 import { type GrantLog, runWorkload, type Workload } from '../support/workload.js';
 
-const WARM_UP_MS = 3_000;
+const WARM_UP_MS = 1_000;
 
 /** Counts the statements that this process sends from now on. */
 function countStatements(): () => number {

@@ -1,11 +1,13 @@
 import { MongodbReplicaSet } from '../../test/support/servers/mongodb-replica-set.js';
-import { startMongodb } from '../../test/support/servers/mongodb-server.js';
+import { startMongodb, withMongodb } from '../../test/support/servers/mongodb-server.js';
 import type { Server } from '../../test/support/servers/start-server.js';
-import type { Benchmark, Measure } from '../support/benchmark.js';
+import { type Benchmark, type Measure, withoutBaseline } from '../support/benchmark.js';
 import { runInChild } from '../support/child.js';
 import { countExclusionViolations, countTokenViolations, summariseGrants } from '../support/grant-metrics.js';
 import { StartBarrier } from '../support/start-barrier.js';
 import { assertLibraryGuarantee, assertNoViolations, CONTROL, type Subject } from '../support/subject.js';
+import { recordVersion } from '../support/versions.js';
+import { dropWarmUp, WORKLOAD_WARM_UP_MS } from '../support/warm-up.js';
 import { measureOneKey, runWorkers } from './mongodb.work.js';
 
 const PROCESSES = 4;
@@ -25,6 +27,7 @@ const REPLICA_SET: Topology = { name: 'MongoDB replica set of three', start: () 
 export const mongodbBenchmarks = {
   'mongodb-uncontended': uncontended(STANDALONE),
   'mongodb-contended': contended(STANDALONE),
+  'mongodb-hand-over': withoutBaseline(contended(STANDALONE)),
   'mongodb-replica-set-uncontended': uncontended(REPLICA_SET),
   'mongodb-replica-set-contended': contended(REPLICA_SET),
 };
@@ -49,7 +52,7 @@ function contended(topology: Topology): Benchmark {
     ({ ms }) =>
       withServer(topology, async (url) => {
         const barrier = new StartBarrier(PROCESSES);
-        const input = { ...subject, ...TIMES, url, key: 'key', workers: WORKERS, ms };
+        const input = { ...subject, ...TIMES, url, key: 'key', workers: WORKERS, ms: WORKLOAD_WARM_UP_MS + ms };
         const logs = await Promise.all(
           Array.from({ length: PROCESSES }, () => runInChild('mongodb/mongodb.work', runWorkers, input, barrier)),
         );
@@ -57,7 +60,7 @@ function contended(topology: Topology): Benchmark {
         assertNoViolations('two concurrent holders', countExclusionViolations(logs), subject);
         assertLibraryGuarantee('a token did not increase', countTokenViolations(logs), subject);
         assertLibraryGuarantee('a worker timed out', timedOut, subject);
-        return { ...summariseGrants(logs, input), 'timed out': timedOut };
+        return { ...summariseGrants(dropWarmUp(logs), { workers: WORKERS, ms }), 'timed out': timedOut };
       });
   return {
     name: `${topology.name}, one key, ${String(PROCESSES)} processes × ${String(WORKERS)} workers`,
@@ -79,6 +82,8 @@ function contended(topology: Topology): Benchmark {
 async function withServer<T>(topology: Topology, work: (url: string) => Promise<T>): Promise<T> {
   const server = await topology.start();
   try {
+    const info = await withMongodb(server.url, (client) => client.db().admin().buildInfo());
+    recordVersion('MongoDB', info['version']);
     return await work(server.url);
   } finally {
     await server.stop();

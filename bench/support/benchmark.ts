@@ -1,3 +1,5 @@
+import { NESTJS_LOCKED } from './subject.js';
+
 /** The results of one case in one round, by column name. Cases are compared by the first metric. */
 export type Metrics = Readonly<Record<string, number>>;
 
@@ -25,4 +27,13 @@ export interface Benchmark {
   readonly better?: 'more' | 'less';
   /** The cases by row label. The first is the baseline with which the others are compared. */
   readonly cases: Readonly<Record<string, Measure | Variants>>;
+}
+
+/** Keeps only the cases of nestjs-locked, for a contended benchmark whose baseline takes minutes. */
+export function withoutBaseline(bench: Benchmark): Benchmark {
+  return {
+    name: `${bench.name}, with and without local handover`,
+    settings: 'empty critical section; checks mutual exclusion and increasing tokens',
+    cases: Object.fromEntries(Object.entries(bench.cases).filter(([name]) => name.startsWith(NESTJS_LOCKED))),
+  };
 }

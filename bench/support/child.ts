@@ -31,7 +31,10 @@ export async function runInChild<Input, Output>(
         child.disconnect();
       }
     });
+    // Without this, the other processes would wait at the barrier forever after one has failed.
+    barrier?.failed.addEventListener('abort', () => child.kill());
     child.once('exit', (code) => {
+      if (code !== 0) barrier?.fail();
       reject(new Error(`${module}.${work.name} exited with code ${String(code)} before it returned a result.`));
     });
   });

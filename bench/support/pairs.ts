@@ -6,7 +6,7 @@ export type Pair = (key: string) => Promise<void>;
 
 /** Node optimizes a function after a few thousand calls, not after a fixed time. */
 const WARM_UP_PAIRS = 10_000;
-const MAX_WARM_UP_MS = 15_000;
+const MAX_WARM_UP_MS = 4_000;
 
 /** Runs for at least `ms`, then continues until it reaches `WARM_UP_PAIRS` or the time limit. */
 export async function warmUp(ms: number, pair: () => Promise<unknown>): Promise<void> {

@@ -8,12 +8,19 @@ const START_DELAY_MS = 100;
 export class StartBarrier {
   /** Resolves to the start time, in monotonic ms, when all processes have arrived. */
   readonly startAt: Promise<number>;
+  readonly #failure = new AbortController();
+  /** Aborts when one of the processes has failed. */
+  readonly failed = this.#failure.signal;
   #resolve: ((startAt: number) => void) | undefined;
 
   constructor(private pending: number) {
     this.startAt = new Promise((resolve) => {
       this.#resolve = resolve;
     });
+  }
+
+  fail(): void {
+    this.#failure.abort();
   }
 
   arrive(): void {

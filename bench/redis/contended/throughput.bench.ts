@@ -1,6 +1,7 @@
 import type { Benchmark, Metrics } from '../../support/benchmark.js';
 import { summariseGrants, countGrantsPerWorker } from '../../support/grant-metrics.js';
 import { assertLibraryGuarantee } from '../../support/subject.js';
+import { dropWarmUp, WORKLOAD_WARM_UP_MS } from '../../support/warm-up.js';
 import { runProcesses, WAIT_MS } from '../support/run-processes.js';
 import { contendedCases, PEER_SETTINGS, type Run } from '../support/cases.js';
 
@@ -12,10 +13,13 @@ const measureContention =
   (processes: number, workers: number): Run =>
   async (subject, { ms }): Promise<Metrics> => {
     const workerCounts = Array.from({ length: processes }, () => workers);
-    const { logs, commandsPerGrant, timedOut, expired } = await runProcesses(subject, { processes: workerCounts, ms });
+    const { logs, commandsPerGrant, timedOut, expired } = await runProcesses(subject, {
+      processes: workerCounts,
+      ms: WORKLOAD_WARM_UP_MS + ms,
+    });
     const starved = countGrantsPerWorker(logs, workers).filter((grants) => grants === 0).length;
     assertLibraryGuarantee('a worker was starved', starved, subject);
-    const metrics = summariseGrants(logs, { workers, ms });
+    const metrics = summariseGrants(dropWarmUp(logs), { workers, ms });
     return { ...metrics, 'commands/grant': commandsPerGrant, starved, 'timed out': timedOut, expired };
   };
 

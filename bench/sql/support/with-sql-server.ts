@@ -1,6 +1,9 @@
 import { lockTableDdl, markTableDdl } from 'nestjs-locked/typeorm';
 import { SqlServer } from '../../../test/support/servers/sql-server.js';
 import type { SqlEngine } from '../../../test/support/servers/sql-engines.js';
+import { withSql } from '../../../test/support/clients/with-sql.js';
+import { recordVersion } from '../../support/versions.js';
+import { ENGINE_NAMES } from './cases.js';
 
 /** Enough for a connection per waiter. */
 const MAX_CONNECTIONS = '200';
@@ -14,6 +17,8 @@ export async function withSqlServer<T>(engine: SqlEngine, work: (url: string) =>
   try {
     for (const table of ['nestjs_locked', 'bare']) await server.createTable(lockTableDdl(engine, table), table);
     await server.createTable(markTableDdl(engine), 'nestjs_locked_marks');
+    const [row] = await withSql(server.adminUrl, (query) => query('SELECT version() AS version'));
+    recordVersion(ENGINE_NAMES[engine], row?.['version']);
     return await work(server.adminUrl);
   } finally {
     await server.stop();

@@ -1,4 +1,4 @@
-# Runs workers that acquire kazoo locks, and prints their grants. Started by other-clients.ts.
+# Runs workers that acquire kazoo locks, and prints their grants. Started by kazoo.ts.
 import json
 import os
 import sys

@@ -2,13 +2,13 @@ import { acquireOrThrow, loadAdapter, type AdapterSettings } from '../support/ad
 import { type Workload, type GrantLog, runWorkload } from '../support/workload.js';
 import type { Subject } from '../support/subject.js';
 
-export interface ZookeeperWorkload extends Workload, AdapterSettings {
+export interface PeerWorkload extends Workload, AdapterSettings {
   readonly ownKeys: boolean;
   /** How long each process locks private keys before the measurement, so that JIT compilers can optimise the code. */
   readonly warmUpMs: number;
 }
 
-export async function runWorkers(input: Subject & ZookeeperWorkload): Promise<GrantLog> {
+export async function runWorkers(input: Subject & PeerWorkload): Promise<GrantLog> {
   const adapter = await (await loadAdapter(input.module)).open(input);
   const until = performance.now() + input.warmUpMs;
   const warmUp = async (_: unknown, worker: number): Promise<void> => {

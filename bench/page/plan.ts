@@ -1,0 +1,63 @@
+/** How one benchmark of docs/reference/performance.md is measured. */
+export interface PlanEntry {
+  readonly name: string;
+  /** The value of `--only`. */
+  readonly only: string;
+  /** The number of separate runs. Other benchmarks run between them. */
+  readonly runs: number;
+  /** The number of rounds in each run. */
+  readonly rounds: number;
+  /** The npm packages whose versions are recorded. */
+  readonly packages: readonly string[];
+}
+
+/** How long each case is measured per round. */
+export const SECONDS = 1;
+
+const LOCKED = 'nestjs-locked';
+
+function entry(name: string, only: string, ...packages: string[]): PlanEntry {
+  return { name, only, runs: 1, rounds: 3, packages };
+}
+
+/** For the benchmarks that README.md quotes. */
+const THREE_RUNS = { runs: 3, rounds: 2 };
+
+export const PLAN: readonly PlanEntry[] = [
+  { ...entry('redis-new-keys', '', 'ioredis', '@verrou/core'), ...THREE_RUNS },
+  { ...entry('redis-contended', LOCKED, 'ioredis'), ...THREE_RUNS },
+  entry('decorator', '', '@nestjs/core'),
+  entry('redisson-uncontended', ''),
+  entry('redisson-distinct', ''),
+  entry('redisson-contended', `Redisson,${LOCKED}`),
+  entry('zookeeper-uncontended', LOCKED, 'node-zookeeper-client'),
+  entry('zookeeper-distinct', LOCKED),
+  entry('zookeeper-contended', LOCKED),
+  entry('postgres-new-keys', `bare,${LOCKED}`, 'pg', 'typeorm'),
+  entry('postgres-contended', LOCKED),
+  entry('mariadb-new-keys', LOCKED, 'mysql2', 'typeorm'),
+  entry('mariadb-contended', LOCKED),
+  entry('sqlite-uncontended', '', 'better-sqlite3'),
+  entry('sqlite-contended', ''),
+  entry('mongodb-uncontended', '', 'mongodb'),
+  entry('mongodb-hand-over', ''),
+  entry('cassandra-new-keys', '', 'cassandra-driver'),
+  entry('cassandra-hand-over', ''),
+];
+
+/** Returns the command that repeats a measurement without saving it. */
+export function getCommand(name: string): string {
+  const only = PLAN.find((each) => each.name === name)?.only;
+  return `npm run bench -- ${name} --seconds ${String(SECONDS)}${only ? ` --only ${only}` : ''}`;
+}
+
+/** Orders the runs so that the first is at the start, the second in the middle and the third at the end. */
+export function scheduleRuns(entries: readonly PlanEntry[]): { entry: PlanEntry; run: number }[] {
+  const listRuns = (run: number, from: readonly PlanEntry[]): { entry: PlanEntry; run: number }[] =>
+    from.filter(({ runs }) => runs >= run).map((each) => ({ entry: each, run }));
+  const middle = PLAN.findIndex(({ name }) => name.startsWith('postgres'));
+  const [early, late] = [PLAN.slice(0, middle), PLAN.slice(middle)];
+  return [...listRuns(1, early), ...listRuns(2, PLAN), ...listRuns(1, late), ...listRuns(3, PLAN)].filter((each) =>
+    entries.includes(each.entry),
+  );
+}

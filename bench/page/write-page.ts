@@ -1,0 +1,29 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { renderBlocks } from './blocks.js';
+import { renderChart } from './chart.js';
+import { SCENARIOS } from './comparisons.js';
+import { formatFiles } from './environment.js';
+
+const PAGES = ['docs/reference/performance.md', 'README.md'];
+const BLOCK = /(<!-- benchmark ([\w-]+) -->).*?(<!-- \/benchmark \2 -->)/gs;
+
+/** Returns the contents of each generated file, before formatting. */
+export function renderFiles(): Record<string, string> {
+  const blocks = renderBlocks();
+  const fill = (page: string): string =>
+    readFileSync(page, 'utf8').replace(BLOCK, (_, start: string, name: string, end: string) => {
+      const block = blocks[name];
+      if (block === undefined) throw new Error(`${page} has a marker for the unknown block "${name}".`);
+      return [start, block, end].join('\n\n');
+    });
+  return {
+    ...Object.fromEntries(PAGES.map((page) => [page, fill(page)])),
+    'docs/images/performance-uncontended.svg': renderChart(SCENARIOS.uncontended),
+    'docs/images/performance-hot-key.svg': renderChart(SCENARIOS['hot-key']),
+  };
+}
+
+export function writePage(): void {
+  for (const [file, text] of Object.entries(renderFiles())) writeFileSync(file, text);
+  formatFiles(PAGES);
+}

@@ -1,0 +1,54 @@
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { delimiter, join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { findOrInstall } from '../../test/support/servers/programs.js';
+
+const SOURCES = 'bench/peers';
+
+export interface JavaLibrary {
+  /** Names the library's files: `<name>Workers.java`, and its POM in `tools/bench`. */
+  readonly name: 'Curator' | 'Redisson';
+  /** The JAR file whose version is the library's version. */
+  readonly jar: RegExp;
+  /** The kinds of lock that the program can create. */
+  readonly kinds: readonly string[];
+}
+
+export interface JavaProgram {
+  /** The arguments of `java`. */
+  readonly args: readonly string[];
+  /** Texts that contain the versions of the library and of Java, by name. */
+  readonly versions: Readonly<Record<string, string | undefined>>;
+}
+
+/** Downloads the library with Maven and compiles its program, unless the cache already has both. */
+export async function prepareJavaProgram({ name, jar }: JavaLibrary): Promise<JavaProgram> {
+  const pom = resolve(`tools/bench/${name.toLowerCase()}.pom.xml`);
+  const sources = ['Workers.java', `${name}Workers.java`].map((file) => join(SOURCES, file));
+  const javaVersion = await run('javac', 'default-jdk-headless', ['--version']);
+  const hash = createHash('sha256').update(javaVersion);
+  for (const file of [pom, ...sources]) hash.update(readFileSync(file));
+  const folder = resolve('node_modules/.cache/bench', `${name}-${hash.digest('hex').slice(0, 12)}`);
+  const classPath = [folder, join(folder, '*')].join(delimiter);
+  const stamp = join(folder, 'complete');
+  if (!existsSync(stamp)) {
+    process.stderr.write(`  Downloading ${name} with Maven …\n`);
+    await run('mvn', 'maven', ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${folder}`]);
+    await run('javac', 'default-jdk-headless', ['-proc:none', '-cp', classPath, '-d', folder, ...sources]);
+    writeFileSync(stamp, '');
+  }
+  // Curator's dependencies include a second logging library, which would print its debug messages to stdout.
+  const logging = ['-Dslf4j.provider=org.slf4j.nop.NOPServiceProvider', '-Dslf4j.internal.verbosity=ERROR'];
+  return {
+    args: [...logging, '-cp', classPath, `${name}Workers`],
+    versions: { [name]: readdirSync(folder).find((file) => jar.test(file)), Java: javaVersion },
+  };
+}
+
+async function run(program: string, debianPackage: string, args: readonly string[]): Promise<string> {
+  const path = await findOrInstall({ program, packages: [debianPackage] }, process.env);
+  if (!path) throw new Error(`This benchmark needs ${program} (Debian: apt-get install ${debianPackage}).`);
+  return (await promisify(execFile)(path, args)).stdout;
+}

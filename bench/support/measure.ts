@@ -1,0 +1,30 @@
+import type { Benchmark, Measure, Scale } from './benchmark.js';
+import { getLabel, type Samples } from './samples.js';
+
+export interface MeasureOptions {
+  readonly rounds: number;
+  readonly scale: Scale;
+  /** Comma-separated strings. Only the first case and the cases whose names contain one of them are run. */
+  readonly only: string;
+}
+
+/** Measures the cases in interleaved rounds. */
+export async function measureCases(bench: Benchmark, { rounds, scale, only }: MeasureOptions): Promise<Samples[]> {
+  console.log(`\n${bench.name}\n  ${bench.settings}`);
+  const rows = Object.entries(bench.cases)
+    .filter(([name], i) => i === 0 || only.split(',').some((text) => name.includes(text)))
+    .flatMap(([name, entry]): [Omit<Samples, 'metrics'>, Measure][] =>
+      typeof entry === 'function'
+        ? [[{ case: name }, entry]]
+        : Object.entries(entry).map(([variant, measure]) => [{ case: name, variant }, measure]),
+    )
+    .map(([row, measure]) => ({ row, measure, metrics: {} as Record<string, number[]> }));
+  for (let round = 1; round <= rounds; round++) {
+    for (const { row, measure, metrics } of rows) {
+      process.stderr.write(`  round ${String(round)}/${String(rounds)}: ${getLabel(row)} …\n`);
+      for (const [name, value] of Object.entries(await measure(scale)))
+        (metrics[name] ??= []).push(Number(value.toPrecision(4)));
+    }
+  }
+  return rows.map(({ row, metrics }) => ({ ...row, metrics }));
+}

@@ -1,0 +1,59 @@
+import type { Benchmark } from './benchmark.js';
+import { median } from './statistics.js';
+
+/** The results of one variant of a case. */
+export interface Samples {
+  readonly case: string;
+  readonly variant?: string;
+  /** The value in each round, by metric. JSON stores a missing value as null. */
+  readonly metrics: Readonly<Record<string, readonly (number | null)[]>>;
+}
+
+/** The median of several rounds, and their range. */
+export interface Spread {
+  readonly median: number;
+  readonly min: number;
+  readonly max: number;
+}
+
+export function getLabel(samples: Pick<Samples, 'case' | 'variant'>): string {
+  return samples.variant === undefined ? samples.case : `${samples.case}, ${samples.variant}`;
+}
+
+export function listValues({ metrics }: Samples, metric: string): number[] {
+  return (metrics[metric] ?? []).map((value) => value ?? NaN);
+}
+
+/** Divides the results of the same round, so that a change in the machine's speed between rounds cancels out. */
+export function listRatios(samples: Samples, baseline: Samples, metric: string): number[] {
+  const divisors = listValues(baseline, metric);
+  return listValues(samples, metric).map((value, round) => value / (divisors[round] ?? NaN));
+}
+
+export function getSpread(values: readonly number[]): Spread {
+  return { median: median(values), min: Math.min(...values), max: Math.max(...values) };
+}
+
+/** Selects the variant with the best median of the first metric for each case, and keeps the order of the cases. */
+export function selectBestVariants(rows: readonly Samples[], better: Benchmark['better']): Samples[] {
+  const score = (row: Samples): number =>
+    (better === 'less' ? -1 : 1) * median(listValues(row, Object.keys(row.metrics)[0] ?? ''));
+  const best = new Map<string, Samples>();
+  for (const row of rows) {
+    const current = best.get(row.case);
+    if (!current || score(row) > score(current)) best.set(row.case, row);
+  }
+  return [...best.values()];
+}
+
+/** Appends the rounds of a later run to the rows that both runs have. */
+export function appendRounds(earlier: readonly Samples[], later: readonly Samples[]): Samples[] {
+  return earlier.flatMap((row) => {
+    const next = later.find((other) => getLabel(other) === getLabel(row));
+    if (!next) return [];
+    const columns = Object.entries(row.metrics).map(
+      ([metric, values]) => [metric, [...values, ...(next.metrics[metric] ?? [])]] as const,
+    );
+    return [{ ...row, metrics: Object.fromEntries(columns) }];
+  });
+}

@@ -1,0 +1,16 @@
+import type { GrantLog } from './workload.js';
+
+/** How long a workload runs before its grants count, so that the compilers can optimise the code of that workload. */
+export const WORKLOAD_WARM_UP_MS = 1_000;
+
+/** Removes the grants of the warm-up. Check the safety properties first, on the complete logs. */
+export function dropWarmUp(logs: readonly GrantLog[]): GrantLog[] {
+  return logs.map((log) => {
+    const startAt = log.startAt + WORKLOAD_WARM_UP_MS;
+    const drop = (column: Float64Array): Float64Array => column.filter((_, i) => (log.granted[i] ?? NaN) >= startAt);
+    return {
+      ...{ ...log, startAt, worker: drop(log.worker), requested: drop(log.requested) },
+      ...{ granted: drop(log.granted), released: drop(log.released), token: drop(log.token) },
+    };
+  });
+}
