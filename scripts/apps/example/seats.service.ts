@@ -9,7 +9,7 @@ export class SeatsService {
   @Locked('seat:<seat>')
   async book(seat: string): Promise<string> {
     if (this.booked.has(seat)) return `Seat ${seat} is taken`;
-    await new Promise((resolve) => setTimeout(resolve, 500)); // the payment; without @Locked, two requests get here
+    await new Promise((resolve) => setTimeout(resolve, 500)); // the payment
     this.booked.add(seat);
     return `Seat ${seat} is yours`;
   }
