@@ -35,6 +35,9 @@ export interface RunningBackend {
   stop(): Promise<void>;
 }
 
+/** The documented minimum for compare-and-swap backends, where a renewal can conflict with the waiters' writes. */
+export const CAS_ROUND_TRIPS_PER_LEASE = 30;
+
 /** Describes a backend and starts it. */
 export interface BackendKind {
   readonly name: string;
@@ -48,6 +51,8 @@ export interface BackendKind {
   /** Whether each worker connects through a TCP proxy, which network faults need. */
   readonly hasProxy: boolean;
   readonly hasServer: boolean;
+  /** How many network round trips must fit into a lease for the backend to renew it reliably. */
+  readonly roundTripsPerLease: number;
   /** The longest provisional grant that a release gives to the next waiter. Absent if the backend makes none. */
   readonly provisionalMs: number | undefined;
   /** The IDs of the backend-specific faults that this backend implements. */
@@ -65,6 +70,7 @@ export interface BackendDefinition<S extends Fixture> {
   readonly leaseMs: number;
   readonly hasProxy: boolean;
   readonly isVariant?: true;
+  readonly roundTripsPerLease?: number;
   /** Whether the server is one process with several threads that read the clock concurrently. */
   readonly hasThreads?: boolean;
   /** @param environment additional environment variables for the server */
@@ -89,6 +95,7 @@ export function defineBackend<S extends Fixture>(definition: BackendDefinition<S
   const kind: BackendKind = {
     ...{ name, leaseMs, hasProxy, isVariant, hasServer: server !== undefined, disruptions: Object.keys(disruptions) },
     provisionalMs: queue?.provisionalMs,
+    roundTripsPerLease: definition.roundTripsPerLease ?? 6,
     start: async () => {
       const fixture = await definition.start();
       return {

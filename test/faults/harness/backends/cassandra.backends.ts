@@ -6,14 +6,14 @@ import { CassandraCluster } from '../../../support/servers/cassandra-cluster.js'
 import { CassandraServer } from '../../../support/servers/cassandra-server.js';
 import { stopOnFailure } from '../../../support/servers/start-together.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
-import { defineBackend } from './backend-kind.js';
+import { CAS_ROUND_TRIPS_PER_LEASE, defineBackend } from './backend-kind.js';
 
 async function createTable({ url }: CassandraServer): Promise<void> {
   await withCassandra(url, (client) => client.execute(lockTableCql(keyspaceOf(url))));
 }
 
 export const cassandraBackend = defineBackend<CassandraServer>({
-  ...{ name: 'cassandra', leaseMs: 1_000, hasProxy: true },
+  ...{ name: 'cassandra', leaseMs: 1_000, hasProxy: true, roundTripsPerLease: CAS_ROUND_TRIPS_PER_LEASE },
   start: async () => {
     const server = await CassandraServer.start();
     await stopOnFailure([server], () => createTable(server));

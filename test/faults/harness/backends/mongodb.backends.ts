@@ -1,13 +1,13 @@
 import { listLiveEntries } from '../../../support/clients/mongodb-locks.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
 import { MongodbServer, withMongodb } from '../../../support/servers/mongodb-server.js';
-import { defineBackend } from './backend-kind.js';
+import { CAS_ROUND_TRIPS_PER_LEASE, defineBackend } from './backend-kind.js';
 
 const listResidue = (url: string): Promise<string[]> =>
   withMongodb(url, (client) => listLiveEntries(client.db().collection('nestjs_locked')));
 
 export const mongodbBackend = defineBackend<MongodbServer>({
-  ...{ name: 'mongodb', leaseMs: 1_000, hasProxy: true },
+  ...{ name: 'mongodb', leaseMs: 1_000, hasProxy: true, roundTripsPerLease: CAS_ROUND_TRIPS_PER_LEASE },
   start: () => MongodbServer.start(),
   url: ({ url }) => url,
   server: (server) => server,

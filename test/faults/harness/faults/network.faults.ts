@@ -103,9 +103,10 @@ export const networkFaults: readonly Fault[] = [
   networkFault(
     'F25',
     'latency',
-    'latency of up to a twelfth of the lease in each direction',
-    (proxy, { random, leaseMs }) => {
-      const latencyMs = (random() * leaseMs) / 18;
+    'round trips take up to 1/6 of the lease, or 1/30 on MongoDB and Cassandra',
+    (proxy, { random, leaseMs, backend }) => {
+      // The latency applies in both directions, and the jitter adds up to half of it.
+      const latencyMs = (random() * leaseMs) / backend.kind.roundTripsPerLease / 3;
       proxy.add(latency({ latencyMs, jitterMs: latencyMs / 2, random }));
     },
     { isHarmless: true },

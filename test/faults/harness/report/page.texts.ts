@@ -97,7 +97,11 @@ saw no violation.
 
 The harness does not inject F46 and F53 on MongoDB and Cassandra, but the first limit applies to them too. Their leases
 also depend on the servers' clocks: see [MongoDB](../backends/mongodb.md) and
-[Cassandra](../backends/cassandra.md#clock-skew).`;
+[Cassandra](../backends/cassandra.md#clock-skew).
+
+MongoDB and Cassandra tolerate less latency (F25) than the other backends, because a renewal can conflict with the
+writes of waiters. With the latency that the other backends get, a holder can lose its lease. See the
+[minimum lease](../guides/custom-backends.md#limits).`;
 
 export const REPRODUCTION = `## Reproduce the results
 
