@@ -153,6 +153,7 @@ export async function runFault(options: RunOptions): Promise<Run> {
     ...{ leaseMs, isHarmless: fault.isHarmless ?? false, blocksLoops: fault.blocksLoops ?? false },
     ...{ usesQueue, keepsLeases, excuse: fault.excuses?.(backend.kind), found },
     ...{ starvesWorkers: fault.starvesWorkers ?? false, stallExcuses: finalChecks.stallExcuses },
+    timeoutsPerOperation: backend.kind.timeoutsPerOperation,
     isEvidence: (event) => fault.isEvidence?.(event) ?? false,
   });
   const { staleRefused } = pool.registers;

@@ -35,8 +35,11 @@ export interface RunningBackend {
   stop(): Promise<void>;
 }
 
-/** The documented minimum for compare-and-swap backends, where a renewal can conflict with the waiters' writes. */
-export const CAS_ROUND_TRIPS_PER_LEASE = 30;
+/**
+ * The documented limits of compare-and-swap backends. A renewal can conflict with the waiters' writes, and a write that
+ * times out is followed by a read.
+ */
+export const CAS_LIMITS = { roundTripsPerLease: 30, timeoutsPerOperation: 2 } as const;
 
 /** Describes a backend and starts it. */
 export interface BackendKind {
@@ -53,6 +56,8 @@ export interface BackendKind {
   readonly hasServer: boolean;
   /** How many network round trips must fit into a lease for the backend to renew it reliably. */
   readonly roundTripsPerLease: number;
+  /** How many requests of one operation time out before it fails, if the server does not respond. */
+  readonly timeoutsPerOperation: number;
   /** The longest provisional grant that a release gives to the next waiter. Absent if the backend makes none. */
   readonly provisionalMs: number | undefined;
   /** The IDs of the backend-specific faults that this backend implements. */
@@ -71,6 +76,7 @@ export interface BackendDefinition<S extends Fixture> {
   readonly hasProxy: boolean;
   readonly isVariant?: true;
   readonly roundTripsPerLease?: number;
+  readonly timeoutsPerOperation?: number;
   /** Whether the server is one process with several threads that read the clock concurrently. */
   readonly hasThreads?: boolean;
   /** @param environment additional environment variables for the server */
@@ -96,6 +102,7 @@ export function defineBackend<S extends Fixture>(definition: BackendDefinition<S
     ...{ name, leaseMs, hasProxy, isVariant, hasServer: server !== undefined, disruptions: Object.keys(disruptions) },
     provisionalMs: queue?.provisionalMs,
     roundTripsPerLease: definition.roundTripsPerLease ?? 6,
+    timeoutsPerOperation: definition.timeoutsPerOperation ?? 1,
     start: async () => {
       const fixture = await definition.start();
       return {

@@ -30,6 +30,8 @@ export interface Verdict {
 
 export interface Conditions {
   readonly leaseMs: number;
+  /** How many requests of one backend operation may time out. Default: 1. */
+  readonly timeoutsPerOperation?: number;
   /** Whether the fault must cause neither lost leases nor backend errors. */
   readonly isHarmless?: boolean;
   /** Whether no lease may be lost, although calls may fail. */
@@ -71,7 +73,7 @@ export function check(events: readonly HistoryEvent[], conditions: Conditions): 
   const claims = new Claims();
   const delays = new EventLoopDelays();
   const disruptions = new Disruptions();
-  const waiting = new WaitingRule();
+  const waiting = new WaitingRule(conditions.timeoutsPerOperation);
   const aborts = new AbortRule();
   const errors = new ErrorsRule();
   const blocking = new BlockingRule();

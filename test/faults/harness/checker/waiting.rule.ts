@@ -6,7 +6,7 @@ import type { Violation } from './rule.js';
 /** Tolerance for timer delays after the wait timeout. */
 const TIMER_TOLERANCE_MS = 100;
 /**
- * A call that does not wait can take two backend requests: the release of the previous local holder, and its own
+ * A call that does not wait can take two backend operations: the release of the previous local holder, and its own
  * attempt.
  */
 const TRY_MS = 2 * OPERATION_TIMEOUT_MS;
@@ -25,6 +25,8 @@ export class WaitingRule {
   /** Processes that closed gracefully. The other processes may have been killed with calls still pending. */
   readonly #closed = new Set<string>();
 
+  constructor(private readonly timeoutsPerOperation = 1) {}
+
   observe(event: HistoryEvent): void {
     if (event.op === 'process' && event.phase === 'closed') this.#closed.add(event.process);
     if (event.op !== 'acquire') return;
@@ -38,7 +40,8 @@ export class WaitingRule {
       if (until === undefined) {
         return this.#closed.has(process) ? [{ rule: 'waiting', description: `${call} never settled` }] : [];
       }
-      const lateMs = until - from - (waitMs || TRY_MS) - TIMER_TOLERANCE_MS - delays.delayedMs(process, from, until);
+      const limitMs = waitMs || TRY_MS * this.timeoutsPerOperation;
+      const lateMs = until - from - limitMs - TIMER_TOLERANCE_MS - delays.delayedMs(process, from, until);
       if (lateMs <= 0) return [];
       return [
         {

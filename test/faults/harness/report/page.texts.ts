@@ -61,7 +61,7 @@ export const RULES = `## Rules
 | signal | A holder is notified of a lost lease before its deadline. A paused or blocked process is notified as soon as it resumes. |
 | loss | No lease is lost under a fault that should not affect leases. |
 | revoke | Only the grant that \`revoke()\` named is revoked. |
-| waiting | Every call settles within 100 ms of its wait timeout, and within 45 ms of an abort. |
+| waiting | Every call settles within 100 ms of its wait timeout, and within 45 ms of an abort. A call with \`wait: 0\` may take two operation timeouts, or four on MongoDB and Cassandra. |
 | errors | Every error code matches its cause. For example, \`LOCK_TIMEOUT\` only occurs after the wait timeout. |
 | blocking | The library does not block the event loop. |
 | unexpected | There are no unhandled rejections, uncaught exceptions or process warnings, and the workload's own checks pass. |
