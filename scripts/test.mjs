@@ -21,8 +21,8 @@ const CHECKS = {
 };
 
 const FAULTS = 'test/faults/';
-/** With all rounds, each spec in these folders keeps every core busy, so they run one at a time. */
-const CPU_BOUND = ['test/faults/harness/', 'test/faults/samples/', 'test/e2e/'];
+/** With all rounds, each of these specs keeps every core busy, so they run one at a time. */
+const CPU_BOUND = ['test/faults/harness/', 'test/faults/samples/', 'test/e2e/', 'test/faults/refresh.spec.ts'];
 /** Specs that only `test:all` runs. */
 const ONLY_IN_ALL = [
   'old-drivers.spec.ts', // Installs old versions of all drivers.
@@ -37,7 +37,7 @@ const ONLY_IN_ALL = [
 ];
 
 const except = (...paths) => `--testPathIgnorePatterns=/(${paths.join('|')})`;
-const within = (folder) => `--testMatch=**/${folder}**/*.spec.ts`;
+const within = (path) => `--testMatch=**/${path}${path.endsWith('/') ? '**/*.spec.ts' : ''}`;
 
 /** The Jest runs of each command: stage name and arguments. */
 const SUITES = {
