@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { jest } from '@jest/globals';
 import driver, { type Client } from 'cassandra-driver';
 import { cassandra, lockTableCql } from '../../../../lib/backends/cassandra/index.js';
 import { type BackendFixture, describeLockBackend } from '../../../../lib/testing/index.js';
@@ -6,6 +7,9 @@ import { listBusyKeys } from '../../../support/clients/cassandra-residue.js';
 import { createCassandraClient, keyspaceOf } from '../../../support/clients/with-cassandra.js';
 import { CassandraCluster } from '../../../support/servers/cassandra-cluster.js';
 import { type Server, startServer } from '../../../support/servers/start-server.js';
+
+// One rule locks 1,000 keys, which needs thousands of Paxos rounds on three nodes that share the machine.
+jest.setTimeout(180_000);
 
 describe.each([
   { topology: 'one node', leaseMs: 1_000, start: () => startServer('cassandra') },

@@ -7,6 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { jest } from '@jest/globals';
 import { compareAndSwapBackend } from '../../../../lib/backends/compare-and-swap/index.js';
 import { type Hold, isBusy, type LockBackend, type Wish } from '../../../../lib/core/contract/backend.js';
+import { LockBackendError } from '../../../../lib/core/contract/errors.js';
 import { ImitationStore } from '../../../support/imitation-store.js';
 import { createSeededRandom } from '../../../support/random.js';
 import { IS_FULL_RUN, SEED } from '../../../support/rounds.js';
@@ -53,7 +54,7 @@ class Model {
     };
     if (random() < 0.15) setTimeout(cancel, random() * 50);
     if (random() < 0.05) this.store.clockOffsetMs -= Math.floor(random() * 500);
-    const result = await acquire(backend, {
+    const result = await acquireLikeCore(backend, {
       ...wish,
       owner: randomUUID(),
       leaseMs: LEASE_MS,
@@ -112,6 +113,20 @@ class Model {
     const keepMs = random() < 0.1 ? 40 : 0;
     holder.until = performance.now() + keepMs - 1;
     assert.equal(await hold.release({ used, keepMs }), true, 'the release of a live hold reported a lost hold');
+  }
+}
+
+/**
+ * The backend fails if a swap may still be applied and could contradict its result. The core then repeats the request
+ * with the same owner, and so does the model, once. Every other error fails the test.
+ */
+async function acquireLikeCore(...args: Parameters<typeof acquire>): ReturnType<typeof acquire> {
+  try {
+    return await acquire(...args);
+  } catch (error) {
+    const isUnconfirmed = error instanceof LockBackendError && error.message.startsWith('A write was not confirmed');
+    if (!isUnconfirmed || !error.transient) throw error;
+    return await acquire(...args);
   }
 }
 
