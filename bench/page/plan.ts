@@ -24,7 +24,8 @@ function entry(name: string, only: string, ...packages: string[]): PlanEntry {
 const THREE_RUNS = { runs: 3, rounds: 2 };
 
 export const PLAN: readonly PlanEntry[] = [
-  { ...entry('redis-new-keys', '', 'ioredis', '@verrou/core'), ...THREE_RUNS },
+  // Sequential latency varies most between rounds, so its range needs more of them.
+  { ...entry('redis-new-keys', '', 'ioredis', '@verrou/core'), ...THREE_RUNS, rounds: 5 },
   { ...entry('redis-contended', LOCKED, 'ioredis'), ...THREE_RUNS },
   entry('decorator', '', '@nestjs/core'),
   entry('redisson-uncontended', ''),
