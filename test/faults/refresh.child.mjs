@@ -44,6 +44,7 @@ const commands = {
 };
 
 process.on('message', ({ command, ...input }) => commands[command](input));
-// Thousands of callers keep the event loop busy, which would delay the handshake beyond the timeout of the cache.
-await redis.ping();
+// Thousands of callers keep the event loop busy, which would delay a handshake beyond its timeout. LockModule also
+// connects at startup.
+await Promise.all([redis.ping(), locks.ping()]);
 process.send('ready');
