@@ -103,7 +103,7 @@ export const networkFaults: readonly Fault[] = [
   networkFault(
     'F25',
     'latency',
-    'round trips take up to 1/6 of the lease, or 1/30 on MongoDB and Cassandra',
+    'round trips of up to 1/6 lease (MongoDB, Cassandra: 1/30)',
     (proxy, { random, leaseMs, backend }) => {
       // The latency applies in both directions, and the jitter adds up to half of it.
       const latencyMs = (random() * leaseMs) / backend.kind.roundTripsPerLease / 3;
