@@ -36,7 +36,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   list: listOnEachBackend,
   'sqlite-uncontended': sqliteUncontended,
   'sqlite-contended': sqliteContended,
-  'redis-new-keys': redisNewKeys(),
+  'redis-new-keys': redisNewKeys,
   'redis-uncontended': redisUncontended,
   'redis-distinct': redisDistinct,
   'redis-far': redisWithLatency,

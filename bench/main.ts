@@ -1,21 +1,20 @@
+import { existsSync } from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { BENCHMARKS } from './catalogue.js';
-import { loadBenchmarks } from './load/load.bench.js';
 import { describeMachine } from './page/environment.js';
 import { createPageTasks } from './page/measure-page.js';
 import { PLAN } from './page/plan.js';
 import { writePage } from './page/write-page.js';
-import { redisNewKeys } from './redis/uncontended/new-keys.bench.js';
 import type { Benchmark } from './support/benchmark.js';
 import { measureCases } from './support/measure.js';
-import { copyOtherBuild, type OtherBuild } from './support/other-build.js';
+import { withOtherBuild } from './support/other-build.js';
 import { printSamples } from './support/report.js';
 import { runAll, type Task } from './support/run-all.js';
 
 const TASKSET_HINT =
   'On Linux, `taskset -c 1 npm run bench` runs the clients on that core and Redis on the other cores.';
 /** The options that page/plan.ts sets for each benchmark of the page. */
-const PLANNED_OPTIONS = ['rounds', 'seconds', 'only'];
+const PLANNED_OPTIONS = ['rounds', 'seconds', 'only', 'compareWith'];
 
 interface Options {
   readonly rounds: number;
@@ -24,7 +23,7 @@ interface Options {
   readonly grants: number;
   readonly all: boolean;
   readonly only: string;
-  readonly compareWith?: OtherBuild;
+  readonly compareWith?: string;
   readonly report?: true;
   readonly resume?: true;
   readonly render?: true;
@@ -41,11 +40,7 @@ const program: Command = new Command('npm run bench --')
   .option('--grants <n>', 'the number of grants per round of redis-memory', parsePositiveInteger, 200_000)
   .option('--all', 'show each case at every retry interval, not only at its best', false)
   .option('--only <a,b>', 'run only the first case and the cases whose names contain one of these strings', '')
-  .option(
-    '--compare-with <path>',
-    'add another build (a package or its dist) to redis-new-keys and *-load-*',
-    copyOtherBuild,
-  )
+  .option('--compare-with <file>', 'add another build of nestjs-locked, packed with npm pack', parseTarball)
   .addOption(
     new Option('--report', 'save the results in bench/results, and regenerate the performance page').conflicts(
       PLANNED_OPTIONS,
@@ -82,25 +77,25 @@ if (!render) {
 }
 if (render ?? report) writePage();
 
-function getBenchmark(name: string): Benchmark {
-  const benchmarks: typeof BENCHMARKS = {
-    ...BENCHMARKS,
-    'redis-new-keys': redisNewKeys(compareWith),
-    ...loadBenchmarks(compareWith),
-  };
-  const bench = benchmarks[name];
+function getBenchmark(name: string, otherBuild: string | undefined): Benchmark {
+  const bench = BENCHMARKS[name];
   if (!bench) throw new Error(`The benchmark ${name} is not in catalogue.ts.`);
-  return bench;
+  return otherBuild === undefined ? bench : withOtherBuild(bench, otherBuild);
 }
 
 function createTask(name: string): Task {
-  const bench = getBenchmark(name);
   return {
     name,
     run: async () => {
+      const bench = getBenchmark(name, compareWith);
       printSamples(await measureCases(bench, { rounds, scale, only }), bench.better, all);
     },
   };
+}
+
+function parseTarball(path: string): string {
+  if (!path.endsWith('.tgz') || !existsSync(path)) throw new InvalidArgumentError('Expected an existing .tgz file.');
+  return path;
 }
 
 function parsePositiveInteger(text: string): number {

@@ -6,7 +6,6 @@ import { withSqlServer } from '../sql/support/with-sql-server.js';
 import type { Benchmark, Measure, Metrics, Variants } from '../support/benchmark.js';
 import { runInChild } from '../support/child.js';
 import { countOverlaps } from '../support/grant-metrics.js';
-import type { OtherBuild } from '../support/other-build.js';
 import { StartBarrier } from '../support/start-barrier.js';
 import { assertNoViolations, CONTROL, NESTJS_LOCKED, type Subject } from '../support/subject.js';
 import { WORKLOAD_WARM_UP_MS } from '../support/warm-up.js';
@@ -57,25 +56,20 @@ const BACKENDS: Readonly<Record<string, Backend>> = {
   },
 };
 
-/**
- * A busy key behind a load balancer, with one benchmark for each backend and rate, such as `redis-load-120`.
- *
- * @param otherBuild another build of nestjs-locked, to measure as a further case
- */
-export function loadBenchmarks(otherBuild?: OtherBuild): Record<string, Benchmark> {
+/** A busy key behind a load balancer, with one benchmark for each backend and rate, such as `redis-load-120`. */
+export function loadBenchmarks(): Record<string, Benchmark> {
   return Object.fromEntries(
     Object.entries(BACKENDS).flatMap(([prefix, backend]) =>
-      RATES.map((rate) => [`${prefix}-load-${String(rate)}`, createBenchmark(backend, rate, otherBuild)]),
+      RATES.map((rate) => [`${prefix}-load-${String(rate)}`, createBenchmark(backend, rate)]),
     ),
   );
 }
 
-function createBenchmark(backend: Backend, rate: number, otherBuild?: OtherBuild): Benchmark {
+function createBenchmark(backend: Backend, rate: number): Benchmark {
   const createCase: CreateCase =
     (subject) =>
     ({ ms }) =>
       backend.withBackend((url) => measureLoad(subject, { url, rate, ms }));
-  const lockedCase = (module: string): Measure => createCase({ module, retryMs: UNUSED_RETRY_MS });
   return {
     name: `${backend.name}, one key, ${String(rate)} requests/s at random on ${String(WORKLOAD.processes)} processes`,
     settings:
@@ -85,8 +79,7 @@ function createBenchmark(backend: Backend, rate: number, otherBuild?: OtherBuild
     better: 'less',
     cases: {
       ...backend.peers(createCase),
-      [NESTJS_LOCKED]: lockedCase(backend.module),
-      ...(otherBuild && { [`${NESTJS_LOCKED}, other build`]: lockedCase(`${otherBuild.adapters}/${backend.module}`) }),
+      [NESTJS_LOCKED]: createCase({ module: backend.module, retryMs: UNUSED_RETRY_MS }),
       // The negative control needs no server, and its warm-up is enough to show that the check works.
       'no lock': () => measureLoad({ module: CONTROL, retryMs: UNUSED_RETRY_MS }, { url: '', rate, ms: 0 }),
     },

@@ -1,21 +1,19 @@
-import { formatRatio, formatValue } from '../support/format.js';
+import { formatRatio, formatTable, formatValue } from '../support/format.js';
+import { OTHER_BUILD } from '../support/other-build.js';
 import { getMedian, getRatio, isSlower, LOCKED, NO_HANDOVER, type Scenario, SCENARIOS } from './comparisons.js';
+import { renderLoadBlocks, renderLoadHeadline } from './load-blocks.js';
 import { getCommand, PLAN } from './plan.js';
 import { readResult } from './results.js';
 
 const NEW_KEYS = 'redis-new-keys';
 const RAW = 'raw SET NX PX';
 
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
-}
-
 const value = (...args: Parameters<typeof getMedian>): string => formatValue(getMedian(...args));
 const ratio = (benchmark: string, metric: string, baseline = RAW, subject = LOCKED): string =>
   formatRatio(getRatio({ benchmark, metric, baseline, subject }));
 
 function renderScenario({ unit, comparisons }: Scenario): string {
-  return table(
+  return formatTable(
     ['compared with', `baseline, ${unit}`, `${LOCKED}, ${unit}`, 'ratio', 'benchmark'],
     comparisons.map(({ label, benchmark, baseline, subject, metric }) => [
       ...[label, value(benchmark, baseline, metric), value(benchmark, subject, metric)],
@@ -42,7 +40,7 @@ function renderNewKeys(): string {
     commands: 'commands per lock, including those in scripts',
     'client CPU µs': 'client CPU per lock, µs',
   };
-  return table(
+  return formatTable(
     ['', '`SET NX PX`', 'Verrou', LOCKED, 'ratio to `SET NX PX`'],
     Object.entries(metrics).map(([metric, label]) => [
       ...[label, ...[RAW, 'Verrou', LOCKED].map((name) => value(NEW_KEYS, name, metric))],
@@ -73,16 +71,30 @@ function renderEnvironment(): string {
 }
 
 function renderHeadlines(): string {
+  const rounded = (benchmark: string, metric: string): string =>
+    getRatio({ benchmark, metric, baseline: RAW, subject: LOCKED }).median.toPrecision(2);
   return [
-    `- An uncontended lock on a new Redis key takes ${ratio(NEW_KEYS, 'p50 µs')} the time of \`SET NX PX\` and a`,
-    `  compare-and-delete, after a warm-up: \`${getCommand(NEW_KEYS)}\`.`,
-    `- 64 workers on their own Redis keys reach ${ratio(NEW_KEYS, '64 workers, locks/s', 'Verrou')} the rate of Verrou, with the same command.`,
-    '- When 4 processes with 25 callers each compete for one Redis key, with an empty critical section, they reach',
-    `  ${ratio('redis-contended', 'grants/s')} the rate of \`SET NX PX\`. The gain needs many callers per process: without local handover,`,
-    `  it is ${ratio('redis-contended', 'grants/s', RAW, NO_HANDOVER)}. \`${getCommand('redis-contended')}\`.`,
+    renderLoadHeadline(),
     '',
-    `Each ratio is the median and the range of three separate runs (${readResult(NEW_KEYS)?.machine ?? ''}).`,
+    `On Redis, a lock that nobody else wants takes ${rounded(NEW_KEYS, 'p50 µs')} times as long as a bare \`SET NX\` and its release. When 100 callers in`,
+    `4 processes do nothing but take one key, nestjs-locked is ${rounded('redis-contended', 'grants/s')} times as fast, because most grants stay within a process.`,
+    `To repeat these figures, run \`${getCommand('redis-load-120')}\`, or see [Performance](docs/reference/performance.md).`,
   ].join('\n');
+}
+
+function renderPreviousVersion(): string {
+  const row = (label: string, benchmark: string, metric: string): string[] => [
+    label,
+    ratio(benchmark, metric, OTHER_BUILD),
+  ];
+  return formatTable(
+    ['on Redis', 'ratio to version 1.0.0'],
+    [
+      row('time of one uncontended lock', NEW_KEYS, 'p50 µs'),
+      row('rate of 64 workers on their own keys', NEW_KEYS, '64 workers, locks/s'),
+      row('rate on a hot key', 'redis-contended', 'grants/s'),
+    ],
+  );
 }
 
 /** Returns the generated parts of the performance page and of README.md, by the name in their markers. */
@@ -90,7 +102,9 @@ export function renderBlocks(): Record<string, string> {
   const overhead = (name: string): string => value('decorator', name, 'p50 µs');
   return {
     ...Object.fromEntries(Object.entries(SCENARIOS).map(([name, scenario]) => [name, renderScenario(scenario)])),
+    ...renderLoadBlocks(),
     slower: renderSlower(),
+    previous: renderPreviousVersion(),
     'new-keys': renderNewKeys(),
     'other-hot-keys': renderOtherHotKeys(),
     decorator: `A \`@Locked\` call takes ${overhead('@Locked method')} µs (p50), and a plain async call ${overhead('plain async method')} µs.`,

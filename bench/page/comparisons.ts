@@ -1,4 +1,5 @@
 import {
+  getLabel,
   getSpread,
   listRatios,
   listValues,
@@ -82,9 +83,11 @@ export const SCENARIOS = {
   },
 } satisfies Record<string, Scenario>;
 
-function getCase(benchmark: string, name: string): Samples {
-  const result = readResult(benchmark);
-  const samples = result && selectBestVariants(result.rows, result.better).find((row) => row.case === name);
+/** @param name a case, which its best variant represents, or the label of one variant */
+export function getCase(benchmark: string, name: string): Samples {
+  const { rows = [], better } = readResult(benchmark) ?? {};
+  const samples =
+    selectBestVariants(rows, better).find((row) => row.case === name) ?? rows.find((row) => getLabel(row) === name);
   if (samples) return samples;
   throw new Error(`No saved result for "${name}" in ${benchmark}. Run: npm run bench -- --report ${benchmark}`);
 }

@@ -5,11 +5,11 @@ import type { Task } from '../support/run-all.js';
 import { appendRounds } from '../support/samples.js';
 import { takeVersions } from '../support/versions.js';
 import { describeCommit, describeMachine, formatFiles, readPackageVersion } from './environment.js';
-import { type PlanEntry, scheduleRuns, SECONDS } from './plan.js';
+import { type PlanEntry, scheduleRuns } from './plan.js';
 import { getResultFile, readResult, type Result, writeResult } from './results.js';
 
 interface PageOptions {
-  readonly getBenchmark: (name: string) => Benchmark;
+  readonly getBenchmark: (name: string, otherBuild: string | undefined) => Benchmark;
   readonly scale: Scale;
   /** Keep the runs that are already saved for this commit and this machine. */
   readonly resume: boolean;
@@ -24,17 +24,17 @@ export function createPageTasks(entries: readonly PlanEntry[], { getBenchmark, s
     if (result?.commit === commit && result.machine === machine && result.rounds === rounds) saved.set(name, result);
   }
 
-  const measureRun = async ({ name, only, rounds, packages }: PlanEntry): Promise<void> => {
-    const bench = getBenchmark(name);
+  const measureRun = async ({ name, only, rounds, seconds, otherBuild, packages }: PlanEntry): Promise<void> => {
+    const bench = getBenchmark(name, otherBuild);
     // Discard the versions that a failed benchmark has recorded.
     takeVersions();
-    const rows = await measureCases(bench, { rounds, only, scale: { ...scale, ms: SECONDS * 1000 } });
+    const rows = await measureCases(bench, { rounds, only, scale: { ...scale, ms: seconds * 1000 } });
     const earlier = saved.get(name);
     const packageVersions = Object.fromEntries(packages.map((each) => [each, readPackageVersion(each)]));
     const result: Result = {
       ...{ name: bench.name, settings: bench.settings, commit, machine },
       versions: { Node: process.versions.node, ...takeVersions(), ...packageVersions },
-      ...{ seconds: SECONDS, runs: (earlier?.runs ?? 0) + 1, rounds, better: bench.better },
+      ...{ seconds, runs: (earlier?.runs ?? 0) + 1, rounds, better: bench.better },
       rows: earlier ? appendRounds(earlier.rows, rows) : rows,
     };
     saved.set(name, result);

@@ -7,21 +7,34 @@ export interface PlanEntry {
   readonly runs: number;
   /** The number of rounds in each run. */
   readonly rounds: number;
+  /** How long each case is measured per round. */
+  readonly seconds: number;
+  /** The value of `--compare-with`. */
+  readonly otherBuild?: string;
   /** The npm packages whose versions are recorded. */
   readonly packages: readonly string[];
 }
 
-/** How long each case is measured per round. */
-export const SECONDS = 1;
-
 const LOCKED = 'nestjs-locked';
 
 function entry(name: string, only: string, ...packages: string[]): PlanEntry {
-  return { name, only, runs: 1, rounds: 3, packages };
+  return { name, only, runs: 1, rounds: 3, seconds: 1, packages };
 }
 
-/** For the benchmarks that README.md quotes. */
-const THREE_RUNS = { runs: 3, rounds: 2 };
+const VERSION_1_0_0 = 'test/package/released/nestjs-locked-8c7f4f6.tgz';
+
+/** A row of the table of waits. The 99th percentile needs long rounds. */
+function loadRow(name: string, ...packages: string[]): PlanEntry {
+  return { ...entry(name, '', ...packages), seconds: 20, otherBuild: VERSION_1_0_0 };
+}
+
+/** A point that only the chart of waits shows. */
+function loadPoint(name: string): PlanEntry {
+  return { ...loadRow(name), only: LOCKED, rounds: 1 };
+}
+
+/** For the short benchmarks that README.md quotes. */
+const THREE_RUNS = { runs: 3, rounds: 2, otherBuild: VERSION_1_0_0 };
 
 export const PLAN: readonly PlanEntry[] = [
   // Sequential latency varies most between rounds, so its range needs more of them.
@@ -44,12 +57,17 @@ export const PLAN: readonly PlanEntry[] = [
   entry('mongodb-hand-over', ''),
   entry('cassandra-new-keys', '', 'cassandra-driver'),
   entry('cassandra-hand-over', ''),
+  ...['redis', 'postgres', 'mariadb'].flatMap((each) => [loadPoint(`${each}-load-30`), loadPoint(`${each}-load-60`)]),
+  loadRow('redis-load-120', 'redis-semaphore'),
+  loadRow('postgres-load-120'),
+  loadRow('mariadb-load-120'),
+  ...[30, 60, 120].map((rate) => loadRow(`mongodb-load-${String(rate)}`)),
 ];
 
 /** Returns the command that repeats a measurement without saving it. */
 export function getCommand(name: string): string {
-  const only = PLAN.find((each) => each.name === name)?.only;
-  return `npm run bench -- ${name} --seconds ${String(SECONDS)}${only ? ` --only ${only}` : ''}`;
+  const { only, seconds } = PLAN.find((each) => each.name === name) ?? entry(name, '');
+  return `npm run bench -- ${name} --seconds ${String(seconds)}${only ? ` --only ${only}` : ''}`;
 }
 
 /** Orders the runs so that the first is at the start, the second in the middle and the third at the end. */

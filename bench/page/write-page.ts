@@ -3,6 +3,7 @@ import { renderBlocks } from './blocks.js';
 import { renderChart } from './chart.js';
 import { SCENARIOS } from './comparisons.js';
 import { formatFiles } from './environment.js';
+import { renderLoadChart } from './load-chart.js';
 
 const PAGES = ['docs/reference/performance.md', 'README.md'];
 const BLOCK = /(<!-- benchmark ([\w-]+) -->).*?(<!-- \/benchmark \2 -->)/gs;
@@ -18,6 +19,7 @@ export function renderFiles(): Record<string, string> {
     });
   return {
     ...Object.fromEntries(PAGES.map((page) => [page, fill(page)])),
+    'docs/images/performance-load.svg': renderLoadChart(),
     'docs/images/performance-uncontended.svg': renderChart(SCENARIOS.uncontended),
     'docs/images/performance-hot-key.svg': renderChart(SCENARIOS['hot-key']),
   };

@@ -1,4 +1,5 @@
 import { type ChildProcess, fork } from 'node:child_process';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { StartBarrier } from './start-barrier.js';
 
@@ -6,6 +7,22 @@ type Work<Input, Output> = (input: Input) => Promise<Output>;
 
 /** A message from the child: it has reached the start barrier, or it has a result. */
 type Message<Output> = { readonly ready: true } | { readonly output: Output };
+
+const OWN_FOLDER = fileURLToPath(new URL('../', import.meta.url));
+let children = { folder: OWN_FOLDER, started: 0 };
+
+/** Starts the processes of `measure` from another copy of the compiled `bench/`. Only one case runs at a time. */
+export async function startChildrenFrom<T>(folder: string, measure: () => Promise<T>): Promise<T> {
+  const own = children;
+  children = { folder, started: 0 };
+  try {
+    const result = await measure();
+    if (children.started === 0) throw new Error('This case starts no process, so it cannot measure another build.');
+    return result;
+  } finally {
+    children = own;
+  }
+}
 
 /**
  * Runs an exported function in a new process, so that no case inherits the heap, compiled code or async hooks of
@@ -47,7 +64,8 @@ export async function runInChild<Input, Output>(
 
 /** Like {@link runInChild}, but returns the process. The caller handles its messages and must end it. */
 export function startChild<Input>(module: string, work: Work<Input, unknown>, input: Input): ChildProcess {
-  const entry = fileURLToPath(new URL('./child.entry.js', import.meta.url));
+  children.started++;
+  const entry = join(children.folder, 'support/child.entry.js');
   // Results can contain typed arrays, which need the advanced serialisation.
   return fork(entry, [module, work.name, JSON.stringify(input)], { serialization: 'advanced' });
 }

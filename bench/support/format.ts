@@ -13,3 +13,8 @@ export function formatRatio({ median, min, max }: Spread): string {
     (round(Number((value * 10 ** decimals).toPrecision(12))) / 10 ** decimals).toFixed(decimals);
   return `${format(median, Math.round)} × (${format(min, Math.floor)}–${format(max, Math.ceil)})`;
 }
+
+/** Formats a Markdown table. */
+export function formatTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  return [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+}

@@ -1,37 +1,40 @@
-import { cpSync, existsSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { InvalidArgumentError } from 'commander';
-import type { Build } from '../redis/uncontended/new-keys.work.js';
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { Benchmark, Measure } from './benchmark.js';
+import { startChildrenFrom } from './child.js';
+import { NESTJS_LOCKED } from './subject.js';
 
-const CORE = 'core/index.js';
-const REDIS = 'backends/redis/index.js';
+export const OTHER_BUILD = `${NESTJS_LOCKED}, other build`;
 
-export interface OtherBuild extends Build {
-  /** The folder of the adapters that use this build, relative to `adapters/`. */
-  readonly adapters: string;
+const COMPILED = fileURLToPath(new URL('../../', import.meta.url));
+
+/**
+ * Adds a case that runs the `nestjs-locked` case of the benchmark with another build of the library.
+ *
+ * @param tarball the result of `npm pack`
+ */
+export function withOtherBuild(bench: Benchmark, tarball: string): Benchmark {
+  const measure = bench.cases[NESTJS_LOCKED];
+  if (typeof measure !== 'function') throw new Error(`"${bench.name}" has no case named ${NESTJS_LOCKED} to compare.`);
+  const measureOther: Measure = (scale) => startChildrenFrom(unpack(tarball), () => measure(scale));
+  return { ...bench, cases: { ...bench.cases, [OTHER_BUILD]: measureOther } };
 }
 
 /**
- * Copies another build of nestjs-locked next to the compiled benchmarks, so that both builds load the same drivers.
- * The copy is a package with its own copy of the adapters, in which `nestjs-locked` resolves to that build.
+ * Unpacks the package with a copy of the compiled benchmarks, in which `nestjs-locked` then resolves to that package.
+ * Both builds load the same drivers.
  *
- * @param path the folder of an unpacked package, or its `dist`
+ * @returns the copy of `bench/`
  */
-export function copyOtherBuild(path: string): OtherBuild {
-  const lib = [join(path, 'dist/lib'), join(path, 'lib')].find((folder) =>
-    [CORE, REDIS].every((file) => existsSync(join(folder, file))),
-  );
-  if (!lib) throw new InvalidArgumentError(`Expected a built package or its dist folder, with lib/${REDIS}.`);
-  const copy = new URL('../../other-build/', import.meta.url);
-  rmSync(copy, { recursive: true, force: true });
-  const libCopy = new URL('dist/lib/', copy);
-  cpSync(lib, libCopy, { recursive: true });
-  cpSync('package.json', new URL('package.json', copy));
-  for (const folder of ['adapters', 'support'])
-    cpSync(new URL(`../${folder}`, import.meta.url), new URL(folder, copy), { recursive: true });
-  return {
-    core: new URL(CORE, libCopy).href,
-    redis: new URL(REDIS, libCopy).href,
-    adapters: '../../other-build/adapters',
-  };
+function unpack(tarball: string): string {
+  const folder = join(COMPILED, 'other-build', basename(tarball));
+  const bench = join(folder, 'bench');
+  if (existsSync(bench)) return bench;
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  execFileSync('tar', ['-xzf', tarball, '-C', folder, '--strip-components=1']);
+  for (const name of ['test', 'bench']) cpSync(join(COMPILED, name), join(folder, name), { recursive: true });
+  return bench;
 }

@@ -1,25 +1,16 @@
 import { Redis } from 'ioredis';
-import type * as Core from 'nestjs-locked/core';
-import type * as RedisBackend from 'nestjs-locked/redis';
 import { acquireOrThrow, loadAdapter } from '../../support/adapter.js';
 import type { Metrics } from '../../support/benchmark.js';
 import { countPairs, type Pair, timeEach, warmUp } from '../../support/pairs.js';
 import { median } from '../../support/statistics.js';
+import { NESTJS_LOCKED } from '../../support/subject.js';
 
 export const COLD_LOCKS = 1_000;
 export const WORKERS = 64;
 
-/** The module specifiers of one build of nestjs-locked. */
-export interface Build {
-  readonly core: string;
-  readonly redis: string;
-}
-
-/** The name of an adapter, or a build of nestjs-locked, whose `using()` is called with the default options. */
-export type Library = string | Build;
-
 interface NewKeysOptions {
-  readonly library: Library;
+  /** The name of an adapter. nestjs-locked needs none: its `using()` is called with the default options. */
+  readonly library: string;
   readonly url: string;
   readonly ms: number;
 }
@@ -58,8 +49,8 @@ export async function measureNewKeys({ library, url, ms }: NewKeysOptions): Prom
   };
 }
 
-async function open(library: Library, url: string): Promise<{ pair: Pair; close: () => Promise<void> }> {
-  if (typeof library === 'string') {
+async function open(library: string, url: string): Promise<{ pair: Pair; close: () => Promise<void> }> {
+  if (library !== NESTJS_LOCKED) {
     const adapter = await (await loadAdapter(library)).open({ url, leaseMs: 10_000, waitMs: 15_000, retryMs: 10 });
     const pair: Pair = async (key) => {
       const release = await acquireOrThrow(adapter, key);
@@ -67,8 +58,8 @@ async function open(library: Library, url: string): Promise<{ pair: Pair; close:
     };
     return { pair, close: () => adapter.close() };
   }
-  const { Locker } = (await import(library.core)) as typeof Core;
-  const { redis } = (await import(library.redis)) as typeof RedisBackend;
+  const { Locker } = await import('nestjs-locked/core');
+  const { redis } = await import('nestjs-locked/redis');
   const locks = new Locker(redis({ url }));
   return { pair: (key) => locks.using(key, () => undefined), close: () => locks.close() };
 }
