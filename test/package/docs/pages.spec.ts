@@ -38,9 +38,11 @@ function extractNumbers(text: string): string[] {
 describe('README.md', () => {
   const readme = texts.get('README.md') ?? '';
 
-  it('fits the complete example on its first screen', () => {
+  it('shows the installation, the example and the test command on its first screen', () => {
     const [first = ''] = readme.split('\n## ');
     expect(first.trimEnd().split('\n').length).toBeLessThanOrEqual(60);
+    for (const text of ['npm install nestjs-locked\n', '@Locked(', 'LockModule.forRoot(', '`npm test`'])
+      expect(first).toContain(text);
   });
 
   it('links to every feature on its first two screens', () => {
