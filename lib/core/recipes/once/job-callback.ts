@@ -2,43 +2,50 @@ import { runWithLeases } from '../../lease/current-lease.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import { warn } from '../../util/warn.js';
 import { setTick } from './current-tick.js';
+import type { JobRuntime } from './job-runtime.js';
 import type { JobWork } from './pending-ticks.js';
 import { startStallMeter } from './stall-meter.js';
 
-type Failure = { readonly error: unknown } | undefined;
-
-/** How the run of a job's callback ended. */
 export interface CallbackResult {
-  readonly failure: Failure;
+  /** Set if the callback threw, or if its run was revoked. */
+  failure?: { readonly error: unknown };
+  /** What the callback of `once()` returned. */
+  readonly value?: unknown;
   /** Set if the run was revoked. Resolves when the callback has settled, which may never happen. */
   readonly revokedCallback?: Promise<unknown>;
 }
 
 /**
- * Runs a job's callback under its lease, and warns if a blocked event loop cost it the lock. A revoked run fails
- * immediately. Never rejects.
+ * Runs a job's callback under its lease, and warns if a blocked event loop cost it the lock. Stopping the job aborts
+ * the lease's signal. A revoked run fails immediately. Never rejects.
  */
 export async function runJobCallback(
-  locker: object,
+  { locker, stopSignal }: JobRuntime,
   lease: HeldLease,
   tick: number,
   work: JobWork,
 ): Promise<CallbackResult> {
   setTick(lease, tick);
+  const requestStop = (): void => lease.requestStop(stopSignal.reason);
+  stopSignal.addEventListener('abort', requestStop);
   const stopStallMeter = startStallMeter(lease.context.clock, lease.lengthMs / 10);
-  const revoked = new Promise<Failure>((resolve) => (lease.onRevoked = (error) => resolve({ error })));
-  const callback = catchFailure(() => runWithLeases(locker, [lease], () => work(lease)));
-  const failure = await Promise.race([revoked, callback]);
+  const revoked = new Promise<CallbackResult>((resolve) => {
+    lease.onRevoked = (error) => resolve({ failure: { error } });
+  });
+  const callback = runCallback(locker, lease, work);
+  const { failure } = await Promise.race([revoked, callback]);
+  stopSignal.removeEventListener('abort', requestStop);
   warnIfBlocked(lease, stopStallMeter());
-  return failure && lease.revocationReason !== undefined ? { failure, revokedCallback: callback } : { failure };
+  if (!failure) return {};
+  return lease.revocationReason === undefined ? { failure } : { failure, revokedCallback: callback };
 }
 
-async function catchFailure(callback: () => unknown): Promise<Failure> {
+/** Runs `work` with the lease as the current lease. Never rejects. */
+export async function runCallback(locker: object, lease: HeldLease, work: JobWork): Promise<CallbackResult> {
   try {
-    await callback();
-    return undefined;
+    return { value: await runWithLeases(locker, [lease], () => work(lease)) };
   } catch (error) {
-    return { error };
+    return { failure: { error } };
   }
 }
 

@@ -12,6 +12,7 @@ export interface JobDefinition {
 /** The state that a `Job` shares with its helpers. */
 export interface JobRuntime {
   readonly context: LockerContext;
+  readonly locker: object;
   /** The full key, including the namespace. */
   readonly key: string;
   readonly label: string;

@@ -11,12 +11,13 @@
 
 import { randomUUID } from 'node:crypto';
 import type { LockerContext } from '../../lease/context.js';
-import { runWithLeases } from '../../lease/current-lease.js';
-import { LockLostError, LockUsageError } from '../../contract/errors.js';
+import { LockUsageError } from '../../contract/errors.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import type { Lease } from '../../lease/lease.js';
-import type { JobRecord } from './job-record.js';
+import { runCallback } from './job-callback.js';
 import { type JobRecordSnapshot, JobRecordRepository } from './job-record.repository.js';
+import type { JobWork } from './pending-ticks.js';
+import { executeRun, type RecordedRun, releaseUnlessStarted } from './recorded-run.js';
 
 /** The time to live of the record of an unfinished run, so that abandoned keys do not accumulate. */
 const UNFINISHED_RECORD_TTL_MS = 30 * 24 * 60 * 60 * 1000;
@@ -41,8 +42,13 @@ export class Once {
   async run<T>(work: (lease: Lease) => T | Promise<T>): Promise<T | undefined> {
     while (!isDone(await this.#readRecord())) {
       const lease = await this.acquire();
-      const started = await this.#recordStart(lease);
-      if (started) return await this.#runAndRecord(lease, started, work);
+      const run = await releaseUnlessStarted(lease, () => this.#recordStart(lease, work));
+      if (!run) continue;
+      const { end, failure, value } = await executeRun({ records: this.#records, label: this.label }, lease, run);
+      // The lease expired before the callback could start.
+      if (end === 'interrupted') continue;
+      if (failure) throw failure.error;
+      return value as T;
     }
     return undefined;
   }
@@ -59,44 +65,22 @@ export class Once {
     throw new LockUsageError(message, { key: this.#records.key, backend: this.context.backend.name });
   }
 
-  /**
-   * Records the start of a run. Releases the lease and returns `undefined` if the run is already done, the record has
-   * changed, or the lease is no longer safe.
-   */
-  async #recordStart(lease: HeldLease): Promise<{ readonly text: string; readonly since: number } | undefined> {
-    try {
-      const snapshot = await this.#readRecord();
-      const { record, now: since } = snapshot;
-      if (!isDone(snapshot)) {
-        const run = { id: randomUUID(), since, attempt: (record.run?.attempt ?? 0) + 1 };
-        const text = await this.#records.replace(snapshot.text, { ...record, run }, UNFINISHED_RECORD_TTL_MS);
-        // The lease may have expired while the backend was slow to reply.
-        if (text !== undefined && lease.isSafe) return { text, since };
-      }
-      await lease.releaseUnused();
-      return undefined;
-    } catch (error) {
-      await lease.releaseUnused();
-      throw error;
-    }
-  }
-
-  async #runAndRecord<T>(
-    lease: HeldLease,
-    { text, since }: { readonly text: string; readonly since: number },
-    work: (lease: Lease) => T | Promise<T>,
-  ): Promise<T> {
-    const startedAt = this.context.clock.mono();
-    try {
-      const result = await runWithLeases(this.locker, [lease], () => work(lease));
-      const ended = since + Math.round(this.context.clock.mono() - startedAt);
-      const doneRecord: JobRecord = { settled: ended, last: { since, ended, outcome: 'done' } };
-      if (await this.#records.replaceWithRetry(text, doneRecord, this.label, this.keepMs)) return result;
-      const { key } = this.#records;
-      throw new LockLostError(lease.detectLoss() ?? 'taken', { key, backend: lease.backend, completed: true, result });
-    } finally {
-      await lease[Symbol.asyncDispose]();
-    }
+  /** Returns `undefined` if the run is already done, or the record has changed. */
+  async #recordStart(lease: HeldLease, work: JobWork): Promise<RecordedRun | undefined> {
+    const snapshot = await this.#readRecord();
+    if (isDone(snapshot)) return undefined;
+    const { record, now: since } = snapshot;
+    const run = { id: randomUUID(), since, attempt: (record.run?.attempt ?? 0) + 1 };
+    const text = await this.#records.replace(snapshot.text, { ...record, run }, UNFINISHED_RECORD_TTL_MS);
+    if (text === undefined) return undefined;
+    return {
+      kind: 'once',
+      since,
+      text,
+      getSettledRecord: (ended, outcome) => ({ settled: ended, last: { since, ended, outcome } }),
+      keepMs: this.keepMs,
+      callback: () => runCallback(this.locker, lease, work),
+    };
   }
 }
 

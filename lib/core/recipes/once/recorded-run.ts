@@ -1,0 +1,84 @@
+// The steps that scheduled runs, forced runs and `once()` share, from the start of a run to the release of its lock.
+
+import { LockLostError } from '../../contract/errors.js';
+import type { HeldLease } from '../../lease/held-lease.js';
+import type { CallbackResult } from './job-callback.js';
+import type { JobRecord } from './job-record.js';
+import type { JobRuntime } from './job-runtime.js';
+import { decideRunEnd, type RunEnd, type RunKind } from './run-end.js';
+import { isTickCommitted } from './tick-fence.js';
+
+/** A run whose start has been written to the job record. */
+export interface RecordedRun {
+  readonly kind: RunKind;
+  readonly since: number;
+  /** The stored text of the record with this start. */
+  readonly text: string;
+  /** Replaces that record if the run is interrupted. */
+  readonly interruptedRecord?: JobRecord;
+  readonly getSettledRecord: (ended: number, outcome: 'done' | 'failed') => JobRecord;
+  /** The time to live of the settled record. Default: unlimited. */
+  readonly keepMs?: number | undefined;
+  readonly callback: () => Promise<CallbackResult>;
+}
+
+/** Releases the lease if `recordStart` throws or returns no run. */
+export async function releaseUnlessStarted<R>(lease: HeldLease, recordStart: () => Promise<R>): Promise<R> {
+  let run: R | undefined;
+  try {
+    return (run = await recordStart());
+  } finally {
+    if (run === undefined) await lease.releaseUnused();
+  }
+}
+
+/**
+ * Runs the callback, records how the run ended, and releases the lease.
+ *
+ * @returns as `failure`, the callback's error, or else the reason why the run is not recorded as done
+ */
+export async function executeRun(
+  { records, label, stopSignal }: Pick<JobRuntime, 'records' | 'label'> & { readonly stopSignal?: AbortSignal },
+  lease: HeldLease,
+  run: RecordedRun,
+): Promise<CallbackResult & { readonly end: RunEnd }> {
+  const { clock } = lease.context;
+  let result: CallbackResult = {};
+  let end: RunEnd = 'interrupted';
+  try {
+    const startedAt = clock.mono();
+    // While the start was being written, the job may have been stopped, or the lease may have expired.
+    if (!stopSignal?.aborted && lease.isSafe) {
+      result = await run.callback();
+      end = decideRunEnd(run.kind, {
+        hasThrown: result.failure !== undefined,
+        isTickCommitted: isTickCommitted(result.failure?.error),
+        isRevoked: result.revokedCallback !== undefined,
+        isLost: lease.detectLoss() !== undefined,
+        isStopped: stopSignal?.aborted === true,
+        isSignalUsed: lease.isSignalUsed,
+      });
+    }
+    if (end === 'interrupted') {
+      if (run.interruptedRecord) await records.replaceWithRetry(run.text, run.interruptedRecord, label);
+      result.failure ??= { error: stopSignal?.aborted ? stopSignal.reason : createLostError(lease) };
+    } else if (end !== 'unfinished') {
+      const record = run.getSettledRecord(run.since + Math.round(clock.mono() - startedAt), end);
+      const isRecorded = await records.replaceWithRetry(run.text, record, label, run.keepMs);
+      if (!isRecorded) result.failure ??= { error: createLostError(lease, { completed: true, result: result.value }) };
+    }
+    return { ...result, end };
+  } finally {
+    // A revoked run keeps the key until its callback has settled, or until the lease runs out.
+    if (result.revokedCallback) void result.revokedCallback.then(() => lease.releaseUnused());
+    // `minHold` would delay the takeover of an interrupted run, and the scheduled run that follows a forced run.
+    else if (end === 'interrupted' || run.kind === 'forced') await lease.releaseUnused();
+    // An unfinished scheduled run has lost its lease, so it has nothing to release.
+    else if (end !== 'unfinished' || run.kind === 'once') await lease[Symbol.asyncDispose]();
+  }
+}
+
+/** If this process has not noticed a loss, a changed record shows that another holder has taken the lock. */
+export function createLostError(lease: HeldLease, details?: { completed: true; result: unknown }): LockLostError {
+  return new LockLostError(lease.detectLoss() ?? 'taken', { key: lease.storeKey, backend: lease.backend, ...details });
+}

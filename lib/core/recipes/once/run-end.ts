@@ -1,0 +1,34 @@
+/** What started a run: a tick of the schedule, `runNow()` or `once()`. */
+export type RunKind = 'scheduled' | 'forced' | 'once';
+
+/**
+ * - `done`, `failed`: the job record gets this outcome, which settles the run.
+ * - `interrupted`: the run does not count, not even as an attempt.
+ * - `unfinished`: the job record keeps the started run, as if its process had died. The next holder repeats it.
+ */
+export type RunEnd = 'done' | 'failed' | 'interrupted' | 'unfinished';
+
+/** What is known when the callback has settled, or when its run has been revoked. */
+export interface RunFacts {
+  readonly hasThrown: boolean;
+  /** The error shows that an earlier run has committed this tick. */
+  readonly isTickCommitted: boolean;
+  readonly isRevoked: boolean;
+  readonly isLost: boolean;
+  readonly isStopped: boolean;
+  readonly isSignalUsed: boolean;
+}
+
+export function decideRunEnd(kind: RunKind, facts: RunFacts): RunEnd {
+  const { hasThrown, isTickCommitted, isRevoked, isLost, isStopped, isSignalUsed } = facts;
+  if (kind === 'once') return hasThrown ? 'unfinished' : 'done';
+  // The operator who revoked the run does not want it to be repeated.
+  if (isRevoked) return 'failed';
+  // The loss probably caused the error. A forced run belongs to its caller, so no other process repeats it.
+  if (hasThrown && isLost) return kind === 'scheduled' ? 'unfinished' : 'interrupted';
+  // A callback that never read its signal cannot have seen the stop, so a normal return means that it completed.
+  if (isStopped && (hasThrown || isSignalUsed)) return 'interrupted';
+  // The caller of a forced run gets this error. A scheduled run drops it earlier, in `ignoreCommittedTick()`.
+  if (kind === 'forced' && isTickCommitted) return 'done';
+  return hasThrown ? 'failed' : 'done';
+}

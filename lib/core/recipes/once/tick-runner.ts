@@ -1,0 +1,160 @@
+/*
+ * Runs the ticks of a scheduled job. Every process has its own timer, and `Job` turns each call of that timer into a
+ * pending tick. The processes coordinate through a lock and a job record in the backend. For each tick, a process:
+ *
+ * 1. reads the record, and skips the tick if it is settled (a run for it or for a newer tick has ended);
+ * 2. waits until the tick is due on the backend's clock, acquires the lock, and reads the record again;
+ * 3. records the start of a run for its newest due tick, which also covers all older ones;
+ * 4. runs the callback, records the tick as settled, and releases the lock.
+ *
+ * Invariants:
+ * - Every record write is a compare-and-set, so a holder that lost its lease cannot overwrite a newer attempt.
+ * - A process keeps waiting until the tick is settled. If the running process dies or loses the lock, a waiter takes
+ *   over. The callback can therefore run more than once for a tick, but a transaction that is fenced by the tick
+ *   commits only once (see `tick-fence.ts`).
+ * - After MAX_ATTEMPTS unfinished attempts, the tick is given up. `run-end.ts` decides which runs settle their tick,
+ *   and which count as an attempt.
+ */
+
+import { randomUUID } from 'node:crypto';
+import type { TickEvent } from '../../diagnostics/channel.js';
+import { detached } from '../../lease/current-lease.js';
+import type { HeldLease } from '../../lease/held-lease.js';
+import { warn } from '../../util/warn.js';
+import { runJobCallback } from './job-callback.js';
+import { hasUnsettledRun, type JobRecord } from './job-record.js';
+import type { JobRecordSnapshot } from './job-record.repository.js';
+import type { JobRuntime } from './job-runtime.js';
+import { type JobWork, PendingTicks } from './pending-ticks.js';
+import { executeRun, type RecordedRun, releaseUnlessStarted } from './recorded-run.js';
+import { getNextField } from './schedule.js';
+import { getNextFieldOfRun } from './schedule-change.js';
+import { reportUnrunTicks } from './unrun-ticks.js';
+
+/** If the local clock is further ahead of the backend's clock than this, its ticks are dropped with a warning. */
+export const MAX_CLOCK_AHEAD_MS = 5_000;
+/** Limits takeovers, so that a job that crashes its process cannot crash every process in turn. */
+const MAX_ATTEMPTS = 3;
+
+export class TickRunner {
+  readonly #pendingTicks = new PendingTicks();
+  #isProcessing = false;
+
+  constructor(private readonly job: JobRuntime) {}
+
+  /** Resolves when any process has settled the tick, or when the job is stopped. */
+  enqueue(tick: number, work: JobWork): Promise<void> {
+    if (this.job.stopSignal.aborted) return Promise.resolve();
+    const settled = this.#pendingTicks.add(tick, work);
+    // The job must not inherit the locks of the code that triggered it.
+    if (!this.#isProcessing) void detached(() => this.#processPendingTicks());
+    return settled;
+  }
+
+  async #processPendingTicks(): Promise<void> {
+    this.#isProcessing = true;
+    try {
+      while (this.#pendingTicks.oldest !== undefined && !this.job.stopSignal.aborted) {
+        await this.#advance(this.#pendingTicks.oldest);
+      }
+    } catch (error) {
+      if (!this.job.stopSignal.aborted) this.#pendingTicks.rejectAll(error);
+    } finally {
+      // A shutdown is not an error, so any remaining ticks resolve.
+      this.#pendingTicks.settle(Infinity);
+      this.#isProcessing = false;
+    }
+  }
+
+  /** Takes one step towards settling the tick. The caller repeats it while the tick is pending. */
+  async #advance(tick: number): Promise<void> {
+    const snapshot = await this.job.retryLoop.retry(() => this.job.records.read());
+    if (!snapshot) return;
+    const aheadMs = tick - snapshot.now;
+    const { settled = -Infinity } = snapshot.record;
+    if (tick <= settled) {
+      // Several ticks can be pending after a long run.
+      for (const skippedTick of this.#pendingTicks.upTo(settled)) this.#publishTick('skipped', skippedTick);
+      this.#pendingTicks.settle(settled);
+    } else if (aheadMs > MAX_CLOCK_AHEAD_MS) {
+      this.#publishTick('early', tick);
+      this.#warn(
+        `was triggered ${String(Math.round(aheadMs / 1_000))} s early according to the backend's clock, so this process did not run it. Check this machine's clock.`,
+      );
+      this.#pendingTicks.settle(tick);
+    } else if (aheadMs > 0) {
+      await this.job.retryLoop.pause(aheadMs);
+    } else {
+      const lease = await this.job.retryLoop.acquire(this.job.definition.candidacy);
+      if (lease) await this.#runDueTick(lease);
+    }
+  }
+
+  async #runDueTick(lease: HeldLease): Promise<void> {
+    const run = await releaseUnlessStarted(lease, () => this.#recordStart(lease));
+    if (!run) return;
+    const { end, failure } = await executeRun(this.job, lease, run);
+    if (end === 'failed') this.#publishTick('failed', run.tick, 1, failure?.error);
+    // Any other tick stays pending for the next holder, which may be this process.
+    if (end === 'done' || end === 'failed') this.#pendingTicks.settle(run.tick, failure);
+    if (end === 'unfinished') this.job.context.telemetry.backgroundError(this.job.label, failure?.error);
+  }
+
+  /**
+   * Reads the record again under the lock, because the tick may have been settled, or a newer one may have become due,
+   * during the wait. Returns `undefined` if there is nothing to run.
+   */
+  async #recordStart(lease: HeldLease): Promise<(RecordedRun & { tick: number }) | undefined> {
+    const { records, retryLoop } = this.job;
+    const snapshot = await retryLoop.retry(() => records.read());
+    const due = snapshot && this.#pendingTicks.newestDue(snapshot.now);
+    if (!due || due.tick <= (snapshot.record.settled ?? -Infinity)) return undefined;
+    const { record, now: since } = snapshot;
+    const { tick, work } = due;
+    if (record.run && record.run.attempt >= MAX_ATTEMPTS) {
+      // Gives up only the tick of the unfinished run. A newer tick starts again with its first attempt.
+      await this.#giveUp(snapshot, record.run.tick ?? tick, record.run.since);
+      return undefined;
+    }
+    const run = { id: randomUUID(), tick, since, attempt: (record.run?.attempt ?? 0) + 1 };
+    const next = getNextFieldOfRun(record, this.job.definition.schedule, tick);
+    const text = await retryLoop.retry(() => records.replace(snapshot.text, { ...record, run, ...next }));
+    if (text === undefined) return undefined;
+    return {
+      kind: 'scheduled',
+      tick,
+      since,
+      text,
+      // The run stays, so that another process takes it over.
+      interruptedRecord: { ...record, run: { ...run, attempt: run.attempt - 1 }, ...next },
+      getSettledRecord: (ended, outcome) => ({ settled: tick, last: { tick, since, ended, outcome }, ...next }),
+      callback: () => {
+        if (hasUnsettledRun(record)) this.#publishTick('takenOver', tick);
+        reportUnrunTicks(record, tick, this.job.definition.schedule, (...event) => this.#publishTick(...event));
+        return runJobCallback(this.job, lease, tick, work);
+      },
+    };
+  }
+
+  async #giveUp({ text, record, now }: JobRecordSnapshot, tick: number, since: number): Promise<void> {
+    const last = { tick, since, ended: now, outcome: 'givenUp' as const };
+    const givenUpRecord: JobRecord = {
+      settled: Math.max(tick, record.settled ?? tick),
+      last,
+      ...getNextField(this.job.definition.schedule, tick),
+    };
+    if ((await this.job.retryLoop.retry(() => this.job.records.replace(text, givenUpRecord))) === undefined) return;
+    const what = `was given up for this tick: in ${String(MAX_ATTEMPTS)} attempts, its process died or lost the lock. Check whether the job crashes the process, or blocks the event loop for longer than its \`lease\`.`;
+    this.#publishTick('failed', tick, 1, new Error(`The job ${what}`));
+    this.#warn(what);
+    this.#pendingTicks.settle(tick);
+  }
+
+  #publishTick(what: TickEvent['what'], tick: number, count = 1, error?: unknown): void {
+    this.job.context.telemetry.tick(this.job.label, what, tick, count, error);
+  }
+
+  #warn(what: string): void {
+    warn('JOB', `The job ${JSON.stringify(this.job.key)} ${what}`);
+  }
+}
