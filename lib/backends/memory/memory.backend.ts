@@ -1,9 +1,16 @@
+/*
+ * Each locked key has an entry with its holders: one if the key is exclusive, or several if it is shared. No timers are
+ * needed, because expired holders are dropped whenever an entry is read. Each operation reads and changes an entry
+ * synchronously, which makes it atomic. A backend with a server needs a script or a transaction for that.
+ */
+
 import { setImmediate } from 'node:timers/promises';
 import type {
   AcquireRequest,
   Busy,
   Hold,
   LockBackend,
+  LockMode,
   ReleaseRequest,
   StoredHold,
   Wish,
@@ -12,9 +19,9 @@ import { assertKnownOptions } from '../../core/contract/known-options.js';
 import { type Clock, systemClock } from '../../core/util/clock.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
+import { nextPermitAt, permitLimit } from '../../core/util/permits.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { MemoryMarks } from './memory.marks.js';
-import { SharedHolders } from './shared-holders.js';
 
 /** Options of {@link memory}. */
 export interface MemoryOptions {
@@ -47,18 +54,22 @@ export function memory(options: MemoryOptions = {}): LockBackend {
   return new MemoryBackend(clock);
 }
 
-/** A key that is held exclusively, or that was released but stays locked until `minHold` has passed. */
-interface ExclusiveEntry {
-  /** `undefined` once the key has been released. */
-  owner: string | undefined;
-  /** When the key becomes free, in monotonic ms. */
-  expiresAt: number;
+interface Entry {
+  readonly mode: LockMode;
+  holders: Holder[];
   /** The highest fencing token that may have been used. */
   lastToken: number;
-  readonly hold: Hold;
 }
 
-type Entry = ExclusiveEntry | SharedHolders;
+interface Holder {
+  /** `undefined` if the holder has released the key, but still counts until `minHold` has passed. */
+  owner: string | undefined;
+  /** When the holder expires, in monotonic ms. */
+  endsAt: number;
+  /** The requested permit limit, or `Infinity` if there is none. */
+  readonly permits: number;
+  readonly hold: Hold;
+}
 
 /** A pending call of `freed()`. */
 interface KeyWaiter {
@@ -95,17 +106,20 @@ export class MemoryBackend implements LockBackend {
   }
 
   acquire(request: AcquireRequest): Promise<Hold | Busy> {
+    const { key, owner, mode } = request;
     const now = this.#clock.mono();
-    const existing = this.#getLiveEntry(request.key, now);
-    if (request.mode === 'shared') return Promise.resolve(this.#acquireShared(request, existing, now));
-    const entry = existing ?? this.#grantExclusive(request, now);
-    return Promise.resolve(
-      !(entry instanceof SharedHolders) && entry.owner === request.owner ? entry.hold : busy(entry.expiresAt - now),
-    );
+    const entry = this.#getLiveEntry(key, now);
+    // A repeated request gets the same hold.
+    const holder = entry?.mode === mode ? findHolder(entry, owner) : undefined;
+    if (holder) return Promise.resolve(holder.hold);
+    const remainingMs = this.#getWaitMs(key, entry, request, now);
+    return Promise.resolve(remainingMs === undefined ? this.#grant(request, entry, now) : { busy: true, remainingMs });
   }
 
   freed(key: string, signal: AbortSignal, _since?: number, wish = EXCLUSIVE): Promise<void> {
-    if (signal.aborted || this.#isFreeFor(key, wish)) return Promise.resolve();
+    const now = this.#clock.mono();
+    const entry = this.#getLiveEntry(key, now);
+    if (signal.aborted || !entry || this.#getWaitMs(key, entry, wish, now) === undefined) return Promise.resolve();
     return new Promise((resolve) => {
       const waiters = this.#waiters.get(key) ?? new Set();
       const wake = () => {
@@ -123,100 +137,75 @@ export class MemoryBackend implements LockBackend {
   }
 
   async abandon(key: string, owner: string): Promise<void> {
-    const now = this.#clock.mono();
-    const entry = this.#getLiveEntry(key, now);
-    const hold =
-      entry instanceof SharedHolders ? entry.findLive(owner, now)?.hold : entry?.owner === owner && entry.hold;
-    if (hold) await hold.release({ used: hold.count });
+    const entry = this.#getLiveEntry(key, this.#clock.mono());
+    const hold = entry && findHolder(entry, owner)?.hold;
+    await hold?.release({ used: hold.count });
   }
 
   inspect(key: string): Promise<StoredHold[]> {
     const now = this.#clock.mono();
     const entry = this.#getLiveEntry(key, now);
-    if (entry instanceof SharedHolders) return Promise.resolve(entry.describe(now));
-    const token = entry?.owner === undefined ? undefined : entry.hold.first;
-    return Promise.resolve(entry ? [{ mode: 'exclusive', token, remainingMs: entry.expiresAt - now }] : []);
+    const holds = entry?.holders.map(({ owner, hold, endsAt }) => ({
+      mode: entry.mode,
+      token: owner === undefined ? undefined : hold.first,
+      remainingMs: endsAt - now,
+    }));
+    return Promise.resolve(holds ?? []);
   }
 
   ping(): Promise<void> {
     return Promise.resolve();
   }
 
+  /** Drops the expired holders of the key, and its entry if no holder is left. */
   #getLiveEntry(key: string, now: number): Entry | undefined {
     const entry = this.#entries.get(key);
-    if (entry === undefined || now < entry.expiresAt) return entry;
-    this.#removeEntry(key, entry);
+    if (entry === undefined) return undefined;
+    entry.holders = entry.holders.filter(({ endsAt }) => now < endsAt);
+    if (entry.holders.length > 0) return entry;
+    this.#tokenFloor = Math.max(this.#tokenFloor, entry.lastToken);
+    this.#entries.delete(key);
     return undefined;
   }
 
-  #removeEntry(key: string, entry: Entry): void {
-    this.#tokenFloor = Math.max(this.#tokenFloor, entry.lastToken);
-    this.#entries.delete(key);
+  /** Returns how long the request must wait if nobody releases or renews, or `undefined` if it can be granted now. */
+  #getWaitMs(key: string, entry: Entry | undefined, { mode, permits }: Wish, now: number): number | undefined {
+    // Shared requests wait behind an exclusive waiter, which would otherwise starve.
+    const isBehindWaiter = mode === 'shared' && this.#hasExclusiveWaiter(key);
+    if (entry === undefined) return isBehindWaiter ? 0 : undefined;
+    const mayShare = mode === 'shared' && entry.mode === 'shared' && !isBehindWaiter;
+    const availableAt = mayShare
+      ? nextPermitAt(entry.holders, permits ?? Infinity, now)
+      : Math.max(...entry.holders.map(({ endsAt }) => endsAt));
+    return availableAt > now ? availableAt - now : undefined;
   }
 
-  #grantExclusive({ key, owner, leaseMs, turns }: AcquireRequest, now: number): ExclusiveEntry {
-    const first = this.#nextToken(this.#tokenFloor);
+  #grant(request: AcquireRequest, existing: Entry | undefined, now: number): Hold {
+    const { key, owner, mode, leaseMs, turns, permits = Infinity } = request;
+    const entry = existing ?? this.#addEntry(key, mode, now);
+    const first = this.#nextToken(entry.lastToken);
+    const limit = permitLimit(entry.holders, permits);
+    const isReader = mode === 'shared' && request.permits === undefined;
     const hold: Hold = {
       first: BigInt(first),
       count: turns,
       deadline: deadlineOf(now, leaseMs),
-      renew: (renewedMs) => Promise.resolve(this.#renew(key, entry, renewedMs)),
-      release: (request) => this.#releaseAndYield(key, () => this.#release(key, entry, request)),
+      permits: limit < permits ? limit : undefined,
+      renew: (renewedMs) => Promise.resolve(this.#renew(holder, renewedMs)),
+      release: (how) => this.#release(key, entry, holder, how),
+      ...(isReader && { admits: () => Promise.resolve(!this.#hasExclusiveWaiter(key)) }),
     };
-    const entry: ExclusiveEntry = { owner, expiresAt: now + leaseMs, lastToken: first + turns - 1, hold };
-    this.#addEntry(key, entry, now);
-    return entry;
-  }
-
-  #acquireShared(
-    { key, owner, leaseMs, turns, permits }: AcquireRequest,
-    existing: Entry | undefined,
-    now: number,
-  ): Hold | Busy {
-    if (existing !== undefined && !(existing instanceof SharedHolders)) return busy(existing.expiresAt - now);
-    const holders = existing ?? new SharedHolders(this.#tokenFloor);
-    const ownHolder = holders.findLive(owner, now);
-    if (ownHolder) return ownHolder.hold;
-    if (this.#hasExclusiveWaiter(key)) return busy(holders.expiresAt - now);
-    const requestedLimit = permits ?? Infinity;
-    const availableAt = holders.availableAt(requestedLimit, now);
-    if (availableAt > now) return busy(availableAt - now);
-    const first = this.#nextToken(holders.lastToken);
-    const isStillHeld = (at: number): boolean =>
-      this.#getLiveEntry(key, at) === holders && holders.findLive(owner, at) === holder;
-    const effectiveLimit = holders.effectiveLimit(requestedLimit);
-    const hold: Hold = {
-      first: BigInt(first),
-      count: turns,
-      deadline: deadlineOf(now, leaseMs),
-      permits: effectiveLimit < requestedLimit ? effectiveLimit : undefined,
-      renew: (renewedMs) => {
-        const at = this.#clock.mono();
-        if (!isStillHeld(at)) return Promise.resolve(false);
-        holder.endsAt = at + renewedMs;
-        return Promise.resolve(deadlineOf(at, renewedMs));
-      },
-      release: ({ keepMs = 0 }) =>
-        this.#releaseAndYield(key, () => {
-          const at = this.#clock.mono();
-          if (!isStillHeld(at)) return false;
-          holders.release(owner, at, keepMs);
-          if (holders.expiresAt <= at) this.#removeEntry(key, holders);
-          this.#wakeWaiters(key);
-          return true;
-        }),
-      ...(permits === undefined ? { admits: () => Promise.resolve(!this.#hasExclusiveWaiter(key)) } : {}),
-    };
-    const holder = { endsAt: now + leaseMs, permits: requestedLimit, hold };
-    holders.add(owner, holder);
-    holders.lastToken = first + turns - 1;
-    if (existing === undefined) this.#addEntry(key, holders, now);
+    const holder: Holder = { owner, endsAt: now + leaseMs, permits, hold };
+    entry.holders.push(holder);
+    entry.lastToken = first + turns - 1;
     return hold;
   }
 
-  #addEntry(key: string, entry: Entry, now: number): void {
+  #addEntry(key: string, mode: LockMode, now: number): Entry {
     if (this.#entries.size >= this.#nextSweepSize) this.#sweep(now);
+    const entry: Entry = { mode, holders: [], lastToken: this.#tokenFloor };
     this.#entries.set(key, entry);
+    return entry;
   }
 
   /** Tokens are based on the wall clock in µs, so that they keep increasing after the process restarts. */
@@ -224,41 +213,34 @@ export class MemoryBackend implements LockBackend {
     return Math.max(lastToken + 1, Math.floor(this.#clock.wall() * 1000));
   }
 
-  /**
-   * If the key has waiters, delays the result so that they retry first. Otherwise the releasing caller would always
-   * reacquire the key before them.
-   */
-  #releaseAndYield(key: string, release: () => boolean): Promise<boolean> {
-    const hasWaiters = this.#waiters.has(key);
-    const released = release();
-    return hasWaiters ? setImmediate(released) : Promise.resolve(released);
-  }
-
-  #renew(key: string, entry: ExclusiveEntry, leaseMs: number): number | false {
+  #renew(holder: Holder, leaseMs: number): number | false {
     const now = this.#clock.mono();
-    if (this.#getLiveEntry(key, now) !== entry || entry.owner === undefined) return false;
-    entry.expiresAt = now + leaseMs;
+    if (!isHolding(holder, now)) return false;
+    holder.endsAt = now + leaseMs;
     return deadlineOf(now, leaseMs);
   }
 
-  #release(key: string, entry: ExclusiveEntry, { used, keepMs = 0 }: ReleaseRequest): boolean {
+  #release(key: string, entry: Entry, holder: Holder, { used, keepMs = 0 }: ReleaseRequest): Promise<boolean> {
     const now = this.#clock.mono();
-    if (this.#getLiveEntry(key, now) !== entry || entry.owner === undefined) return false;
-    entry.owner = undefined;
-    entry.lastToken -= entry.hold.count - used;
-    entry.expiresAt = now + keepMs;
-    if (keepMs <= 0) this.#removeEntry(key, entry);
+    if (!isHolding(holder, now)) return Promise.resolve(false);
+    holder.owner = undefined;
+    holder.endsAt = now + keepMs;
+    // A shared holder cannot return its unused tokens, because another holder may already have higher ones.
+    if (entry.mode === 'exclusive') entry.lastToken -= holder.hold.count - used;
+    // Removes the entry if that was its last holder.
+    this.#getLiveEntry(key, now);
+    if (!this.#waiters.has(key)) return Promise.resolve(true);
     // Wake the waiters even if the key stays locked: they may be sleeping until the original, later expiry.
     this.#wakeWaiters(key);
-    return true;
+    // The delay lets them retry first. Otherwise the releasing caller would always reacquire the key before them.
+    return setImmediate(true);
   }
 
   #wakeWaiters(key: string): void {
-    const waiters = this.#waiters.get(key);
-    if (!waiters) return;
-    const hasNoSharedHolders = !(this.#getLiveEntry(key, this.#clock.mono()) instanceof SharedHolders);
-    for (const { wake, isExclusive } of waiters)
-      if (hasNoSharedHolders || (!isExclusive && !this.#hasExclusiveWaiter(key))) wake();
+    const entry = this.#getLiveEntry(key, this.#clock.mono());
+    // Nobody can be granted the key until its shared holders have left.
+    if (entry?.mode === 'shared' && this.#hasExclusiveWaiter(key)) return;
+    for (const { wake } of this.#waiters.get(key) ?? []) wake();
   }
 
   #hasExclusiveWaiter(key: string): boolean {
@@ -266,21 +248,18 @@ export class MemoryBackend implements LockBackend {
     return false;
   }
 
-  #isFreeFor(key: string, { mode, permits = Infinity }: Wish): boolean {
-    const now = this.#clock.mono();
-    const entry = this.#getLiveEntry(key, now);
-    if (entry === undefined) return true;
-    const mayShare = mode === 'shared' && entry instanceof SharedHolders && !this.#hasExclusiveWaiter(key);
-    return mayShare && entry.availableAt(permits, now) <= now;
-  }
-
-  /** Removes expired entries that were never requested again. It needs no timer: it runs when the map has doubled. */
+  /** Removes expired entries that were never requested again. It runs whenever the map has doubled. */
   #sweep(now: number): void {
     for (const key of this.#entries.keys()) this.#getLiveEntry(key, now);
     this.#nextSweepSize = Math.max(MIN_SWEEP_SIZE, 2 * this.#entries.size);
   }
 }
 
-function busy(remainingMs: number): Busy {
-  return { busy: true, remainingMs };
+function findHolder({ holders }: Entry, owner: string): Holder | undefined {
+  return holders.find((holder) => holder.owner === owner);
+}
+
+/** A hold that has expired or been released must not affect the key, which may have another holder by now. */
+function isHolding({ owner, endsAt }: Holder, now: number): boolean {
+  return owner !== undefined && now < endsAt;
 }
