@@ -10,11 +10,16 @@ import {
 import { MAX_LEASE_MS } from '../../core/contract/deadline.js';
 import { MemoryBackend } from '../../backends/memory/index.js';
 
-/** The state of the keys, shared between `FakeLocks` and its backends. */
-export interface FakeKeys {
+/** What a test has observed and asked for. `FakeLocks` shares it with its lockers and backends. */
+export class FakeKeys {
   /** The granted keys, in the order of their grants. */
-  readonly acquired: string[];
-  readonly busy: Set<string>;
+  readonly acquired: string[] = [];
+  /** The keys that the simulated other process holds. */
+  readonly busy = new Set<string>();
+  /** The busy keys that fail with a timeout error. */
+  readonly timingOut = new Set<string>();
+  /** The keys whose leases get lost as soon as they are acquired. */
+  readonly losing = new Set<string>();
 }
 
 /** The request of the simulated other process. It is exclusive, so it also blocks shared locks. */

@@ -1,15 +1,39 @@
+import type { Provider } from '@nestjs/common';
+import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import type { Locker } from '../../core/locker.js';
 import { getLockedMethods } from '../../nest/decorators/lock.metadata.js';
 import { callWithAction } from '../../nest/invocation/job.method.js';
+import { separateEventHandlers } from '../../nest/lifecycle/event-dispatchers.js';
+import { discoverInstances } from '../../nest/lifecycle/instances.js';
 import { getFullKey, setJobFinder } from '../../nest/schedule/job-table.js';
 
 type Methods = Readonly<Record<string | symbol, () => unknown>>;
 
 /**
- * Lets `runJob()` find the `once: 'tick'` methods of a test. The search happens on each call, because most tests never
- * initialise their module.
+ * Lets `runJob()` find the `once: 'tick'` methods of the `bound` instances and of a testing module. The search happens
+ * on each call, because most tests never initialise their module.
+ *
+ * @returns the provider that connects the testing module. It also prepares the event handlers, as `LockModule` does
  */
-export function findJobsIn(locker: Locker, getInstances: () => Iterable<object>): void {
+export function discoverJobs(lockers: readonly Locker[], bound: ReadonlySet<object>): Provider {
+  let discovery: DiscoveryService | undefined;
+  const getInstances = (): object[] => {
+    const provided = discovery ? [...discoverInstances(discovery)] : [];
+    return [...bound, ...provided.filter(({ isSingleton }) => isSingleton).map(({ instance }) => instance)];
+  };
+  for (const locker of lockers) findJobsIn(locker, getInstances);
+  return {
+    provide: Symbol('nestjs-locked:fake-discovery'),
+    inject: [ModulesContainer],
+    useFactory: (modules: ModulesContainer) => {
+      const service = new DiscoveryService(modules);
+      discovery = service;
+      return { onModuleInit: () => separateEventHandlers(service) };
+    },
+  };
+}
+
+function findJobsIn(locker: Locker, getInstances: () => Iterable<object>): void {
   setJobFinder(locker, (fullKey) => {
     for (const instance of getInstances()) {
       for (const { property, rule } of getLockedMethods(Object.getPrototypeOf(instance))) {

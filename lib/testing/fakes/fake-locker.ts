@@ -5,7 +5,7 @@ import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { Locker } from '../../core/locker.js';
 import type { CallOptions, Settings, Taken } from '../../core/contract/options.js';
 import { handleRefusal } from '../../core/call-outcome.js';
-import type { FakeBackend, FakeKeys } from './fake-backend.js';
+import { FakeBackend, type FakeKeys } from './fake-backend.js';
 
 type Keys = string | readonly string[];
 
@@ -16,11 +16,8 @@ type Keys = string | readonly string[];
 export class FakeLocker extends Locker {
   constructor(
     name: string,
-    private readonly fake: FakeBackend,
-    private readonly keys: FakeKeys & {
-      readonly losing: ReadonlySet<string>;
-      readonly timingOut: ReadonlySet<string>;
-    },
+    private readonly keys: FakeKeys,
+    readonly fake = new FakeBackend(keys),
   ) {
     super(fake, { name });
   }
