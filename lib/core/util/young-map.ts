@@ -8,19 +8,7 @@ const DELETES_PER_ENTRY = 4;
  *
  * V8 rebuilds the table of a `Map` as entries come and go. Once the `Map` is in the old generation, the discarded
  * tables keep deleted values alive until the next full garbage collection. This class avoids that by periodically
- * copying its entries to a new `Map`.
- *
- * CPU time (GC time) in µs per uncontended acquire and release on the memory backend, `Map` → `YoungMap`:
- *
- * | Node | 1 key                 | 64 concurrent keys      |
- * | ---- | --------------------- | ----------------------- |
- * | 20   | 9.9 (1.8) → 7.6 (1.1) | 13.7 (5.4) → 10.2 (1.3) |
- * | 22   | 8.1 (2.0) → 7.2 (1.3) | 12.0 (3.9) → 8.6 (1.0)  |
- * | 24   | 8.8 (2.3) → 8.1 (1.6) | 14.5 (4.1) → 7.7 (0.8)  |
- *
- * Medians of 6 interleaved processes on two busy AMD EPYC cores, read from `process.cpuUsage()` and `gc` performance
- * entries. Each process warms up, forces a full collection, then takes 100,000 locks. The single-key CPU times are
- * noisy.
+ * copying its entries to a new `Map`, which reduces the time spent on garbage collection for each lock.
  */
 export class YoungMap<K, V> {
   #map = new Map<K, V>();
