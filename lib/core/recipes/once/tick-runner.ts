@@ -95,7 +95,7 @@ export class TickRunner {
     if (!run) return;
     const { end, failure } = await executeRun(this.job, lease, run);
     if (end === 'failed') this.#publishTick('failed', run.tick, 1, failure?.error);
-    // Any other tick stays pending for the next holder, which may be this process.
+    // After any other end, the tick stays pending for the next holder, which may be this process.
     if (end === 'done' || end === 'failed') this.#pendingTicks.settle(run.tick, failure);
     if (end === 'unfinished') this.job.context.telemetry.backgroundError(this.job.label, failure?.error);
   }
