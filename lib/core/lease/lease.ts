@@ -54,7 +54,10 @@ export interface Lease extends AsyncDisposable {
    * throw. Time that the machine may have slept counts as elapsed until the next renewal.
    */
   readonly remainingMs: number;
-  /** The full length of the lease in ms: the `lease` option, or on ZooKeeper two thirds of the session timeout. */
+  /**
+   * The full length of the lease in ms: the `lease` option, or on ZooKeeper two thirds of the session timeout. Every
+   * lease from the library has it and `mode`. Both are optional so that a `Lease` that a test builds by hand can omit them.
+   */
   readonly lengthMs?: number;
   /**
    * Throws unless the lease is still valid. Call it right before a step that requires the lock. Unlike `state` and
