@@ -3,7 +3,7 @@ import type { Locker } from '../core/locker.js';
 import { JobRecordRepository } from '../core/recipes/once/job-record.repository.js';
 import { toJobStatus } from '../core/recipes/once/job.status.js';
 import { mapConcurrently } from '../core/util/map-concurrently.js';
-import { startWatchdog } from '../core/util/watchdog.js';
+import { withTimeout } from '../core/util/watchdog.js';
 
 /** The minimum time between the starts of two refreshes. */
 const REFRESH_INTERVAL_MS = 10_000;
@@ -43,14 +43,8 @@ export class BackendStatus {
     const now = this.#probe.context.clock.mono();
     if (!this.#refreshing && !this.locker.isClosed && now - this.#startedAt >= REFRESH_INTERVAL_MS) {
       this.#startedAt = now;
-      this.#refreshing = new Promise((resolve) => {
-        const cancelWatchdog = startWatchdog(MAX_WAIT_MS, resolve);
-        void this.#read().finally(() => {
-          this.#refreshing = undefined;
-          cancelWatchdog();
-          resolve();
-        });
-      });
+      const reading = this.#read().finally(() => (this.#refreshing = undefined));
+      this.#refreshing = withTimeout(reading, MAX_WAIT_MS);
     }
     await this.#refreshing;
   }

@@ -1,16 +1,14 @@
 import type { ConnectionOptions } from 'node:tls';
 import type * as cassandra from 'cassandra-driver';
+import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import type { CassandraTarget } from './cassandra.url.js';
 
 /** The parts of `cassandra-driver` that the backend uses. */
 export type Driver = Pick<typeof cassandra, 'Client' | 'errors' | 'policies' | 'types'>;
 
-/**
- * The driver's timeout for an operation timeout. By default it is slightly longer than Cassandra's write timeout of 2 s,
- * so that the server can report a timeout itself.
- */
+/** The driver's timeout for an operation timeout. */
 export function getRequestTimeoutMs(operationTimeoutMs: number): number {
-  return Math.ceil(1.25 * operationTimeoutMs);
+  return Math.ceil(TIMEOUT_SHARES.cassandraDriver * operationTimeoutMs);
 }
 
 /** The driver's default backoff starts at 1 s and grows to 10 minutes, which is far longer than a lease. */

@@ -1,12 +1,11 @@
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { isLockError, LockBackendError } from '../../core/contract/errors.js';
+import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import { systemClock } from '../../core/util/clock.js';
+import { withTimeout } from '../../core/util/watchdog.js';
 import { backOff } from '../../sql-common/back-off.js';
 import { PurgeScheduler } from './purge-scheduler.js';
 import type { Dialect, LockTable, RunOperation, Operation } from './table/lock-table.js';
-
-/** Retries end before the caller's timeout, after which the caller must treat the outcome as unknown. */
-const RETRY_TIMEOUT_SHARE = 0.9;
 
 /** Opens the lock table on first use, retries transient failures, and purges old rows while the table is open. */
 export class SqlConnection {
@@ -103,7 +102,7 @@ export class SqlConnection {
   }
 
   get #retryTimeoutMs(): number {
-    return Math.round(RETRY_TIMEOUT_SHARE * this.timeoutMs);
+    return Math.round(TIMEOUT_SHARES.sqlRetries * this.timeoutMs);
   }
 
   #assertOpen(generation: number, mayBeDone: boolean, key: string | undefined): void {
@@ -124,7 +123,7 @@ export class SqlConnection {
 
   async #open(): Promise<LockTable> {
     const generation = this.#generation;
-    const table = await this.#withTimeout(this.#dialect.open(this.timeoutMs));
+    const table = await this.#openInTime();
     if (generation !== this.#generation) return table;
     this.#table = table;
     this.#lockPurge.start();
@@ -136,16 +135,13 @@ export class SqlConnection {
    * A driver can hang while it connects. A table that opens after the timeout is closed, and the next call opens
    * another.
    */
-  #withTimeout(opening: Promise<LockTable>): Promise<LockTable> {
-    return new Promise((resolve, reject) => {
-      const timer = systemClock.setTimer(() => {
-        const message = `Connecting to the lock database timed out after ${String(this.#retryTimeoutMs)} ms. Check that the database is reachable. If it is only slow, increase \`operationTimeout\`.`;
-        reject(new LockBackendError(message, { outcome: 'not-applied', transient: true, backend: this.#dialect.name }));
-        opening.then((late) => late.close()).catch(() => undefined);
-      }, this.#retryTimeoutMs);
-      opening.then(resolve, reject).finally(() => {
-        timer.cancel();
-      });
-    });
+  #openInTime(): Promise<LockTable> {
+    const opening = this.#dialect.open(this.timeoutMs);
+    const onTimeout = (): never => {
+      opening.then((late) => late.close()).catch(() => undefined);
+      const message = `Connecting to the lock database timed out after ${String(this.#retryTimeoutMs)} ms. Check that the database is reachable. If it is only slow, increase \`operationTimeout\`.`;
+      throw new LockBackendError(message, { outcome: 'not-applied', transient: true, backend: this.#dialect.name });
+    };
+    return withTimeout(opening, this.#retryTimeoutMs, { onTimeout });
   }
 }

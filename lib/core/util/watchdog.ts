@@ -5,15 +5,30 @@
  *
  * @returns a function that cancels the timeout
  */
-export function startWatchdog(ms: number, onTimeout: () => void): () => void {
+export function startWatchdog(ms: number, onTimeout: () => void, keepAlive = false): () => void {
   let isCancelled = false;
   const timer = setTimeout(() => {
     setImmediate(() => {
       if (!isCancelled) onTimeout();
     });
-  }, ms).unref();
+  }, ms);
+  if (!keepAlive) timer.unref();
   return () => {
     isCancelled = true;
     clearTimeout(timer);
   };
+}
+
+/**
+ * Waits for `operation` for at most `ms`, and then settles like `onTimeout`. The operation itself is not cancelled. It
+ * costs a timer and several promises, so the requests of a lock use a `TimerQueue` instead.
+ */
+export function withTimeout<T, Fallback = void>(
+  operation: Promise<T>,
+  ms: number,
+  { onTimeout, keepAlive }: { onTimeout?: () => Fallback | Promise<Fallback>; keepAlive?: boolean } = {},
+): Promise<T | Fallback> {
+  let cancel: (() => void) | undefined;
+  const timeout = new Promise<void>((resolve) => (cancel = startWatchdog(ms, resolve, keepAlive)));
+  return Promise.race([operation, timeout.then(onTimeout)]).finally(cancel);
 }

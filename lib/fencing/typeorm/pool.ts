@@ -1,6 +1,6 @@
 import type { QueryRunner } from 'typeorm';
 import { LockBackendError, type LockErrorContext } from '../../core/contract/errors.js';
-import { sleep } from '../../core/util/retry.js';
+import { withTimeout } from '../../core/util/watchdog.js';
 
 /** Longer than any normal wait on a busy pool. */
 const CONNECT_TIMEOUT_MS = 30_000;
@@ -25,11 +25,7 @@ export async function connectFromPool(
   });
   try {
     while (!connection.isReady && performance.now() < deadline && mayWait()) {
-      const sleepController = new AbortController();
-      const pause = sleep(POLL_INTERVAL_MS, { signal: sleepController.signal, keepAlive: true });
-      await Promise.race([connected, pause]).finally(() => {
-        sleepController.abort();
-      });
+      await withTimeout(connected, POLL_INTERVAL_MS, { keepAlive: true });
     }
     if (!connection.isReady) throw new Error('Timed out waiting for a connection from the pool.');
   } catch (error) {

@@ -4,7 +4,7 @@ import { type Duration, parseDuration } from '../../core/contract/duration.js';
 import { isLockError, LockNotBoundError, LockOptionsError } from '../../core/contract/errors.js';
 import { assertKnownOptions } from '../../core/contract/known-options.js';
 import { Locker } from '../../core/locker.js';
-import { startWatchdog } from '../../core/util/watchdog.js';
+import { withTimeout } from '../../core/util/watchdog.js';
 import { describeReplacement, getLocker, LockService } from '../../nest/module/lock.service.js';
 import { BackendStatus } from '../backend-status.js';
 import { toLockLabels } from '../labels.js';
@@ -74,16 +74,11 @@ function selectLocker(locks: LockService | Locker, backend = locks.name): Locker
 
 /** @returns why the ping failed. Health endpoints are often public, so the text omits the driver's message */
 function ping(locker: Locker, timeoutMs: number): Promise<string | undefined> {
-  return new Promise((resolve) => {
-    const onTimeout = (): void => resolve(`The lock backend did not respond within ${String(timeoutMs)} ms.`);
-    const cancelWatchdog = startWatchdog(timeoutMs, onTimeout);
-    const onError = (error: unknown): void =>
-      resolve(`The lock backend is unavailable (${isLockError(error) ? error.code : 'UNKNOWN'}).`);
-    void locker
-      .ping()
-      .then(() => resolve(undefined), onError)
-      .finally(cancelWatchdog);
-  });
+  const onTimeout = (): string => `The lock backend did not respond within ${String(timeoutMs)} ms.`;
+  const onError = (error: unknown): string =>
+    `The lock backend is unavailable (${isLockError(error) ? error.code : 'UNKNOWN'}).`;
+  const problem = locker.ping().then(() => undefined, onError);
+  return withTimeout(problem, timeoutMs, { onTimeout });
 }
 
 /** Returns one entry for each label, with the longest delay of the jobs that share it. */

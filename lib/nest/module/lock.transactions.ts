@@ -3,7 +3,7 @@ import type { ModuleRef } from '@nestjs/core';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { getTick } from '../../core/recipes/once/current-tick.js';
-import { sleep } from '../../core/util/retry.js';
+import { withTimeout } from '../../core/util/watchdog.js';
 import { clientScopes } from '../../fencing/clients/current-transaction.js';
 import { fencedTransaction } from '../../fencing/clients/fenced.transaction.js';
 import { findFenceTableProblem } from '../../fencing/clients/sql.fencing.js';
@@ -68,9 +68,7 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
       this.#checkFenceTable(dataSource, [...methods].join(', ')),
     );
     // The application's queries may have no timeout, and an unresponsive database must not block the startup.
-    const timeout = new AbortController();
-    await Promise.race([Promise.all(checks), sleep(OPERATION_TIMEOUT_MS, { signal: timeout.signal })]);
-    timeout.abort();
+    await withTimeout(Promise.all(checks), OPERATION_TIMEOUT_MS);
   }
 
   warnIfInTransaction(usedBy: string, isReentrant: () => boolean): void {

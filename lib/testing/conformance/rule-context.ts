@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../../core/contract/backend.js';
 import { LockBackendError } from '../../core/contract/errors.js';
+import { withTimeout } from '../../core/util/watchdog.js';
 import type { BackendFixture } from './backend-fixture.js';
 
 /** Maps the title of each rule to the test that checks it. */
@@ -42,17 +43,10 @@ export class RuleContext {
    * Awaits `promise`, and fails the test if that takes too long. `expectation` describes the awaited event in the failure
    * message.
    */
-  async expectSoon<T>(expectation: string, promise: Promise<T>): Promise<T> {
-    const done = new AbortController();
-    const timeout = sleep(this.#timeoutMs, undefined, { signal: done.signal }).then(
-      () => assert.fail(`timed out after ${String(this.#timeoutMs)} ms waiting for ${expectation}`),
-      () => promise,
-    );
-    try {
-      return await Promise.race([promise, timeout]);
-    } finally {
-      done.abort();
-    }
+  expectSoon<T>(expectation: string, promise: Promise<T>): Promise<T> {
+    const onTimeout = (): never =>
+      assert.fail(`timed out after ${String(this.#timeoutMs)} ms waiting for ${expectation}`);
+    return withTimeout(promise, this.#timeoutMs, { onTimeout, keepAlive: true });
   }
 
   /** Aborts when the test ends, even if it fails, so that the remaining waiters stop. */

@@ -1,8 +1,7 @@
+import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import type { RedisClient, ScriptClient } from './redis.client.js';
 import { isErrorReply } from './redis.errors.js';
 
-/** The share of the operation timeout for connecting. The rest is left for the command and its reply. */
-const READY_TIMEOUT_SHARE = 0.75;
 /** The number of failed connection attempts after which waiting commands are rejected. */
 const MAX_FAILED_ATTEMPTS = 3;
 
@@ -75,7 +74,7 @@ export class ReadyClient implements ScriptClient {
         },
         end: fail,
       };
-      const timer = setTimeout(fail, READY_TIMEOUT_SHARE * this.operationTimeoutMs);
+      const timer = setTimeout(fail, TIMEOUT_SHARES.redisConnect * this.operationTimeoutMs);
       for (const [event, listener] of Object.entries(listeners)) client.on(event, listener);
     });
   }

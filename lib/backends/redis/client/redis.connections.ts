@@ -1,5 +1,6 @@
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
-import { sleep } from '../../../core/util/retry.js';
+import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
+import { withTimeout } from '../../../core/util/watchdog.js';
 import { ReadyClient } from './ready.client.js';
 import type { RedisClient } from './redis.client.js';
 import { ReplicatedClient } from './replicated.client.js';
@@ -23,8 +24,8 @@ export interface ClientSource {
   readonly userClient?: RedisClient | undefined;
 }
 
-/** Half of the shortest time that core allows for closing a backend. */
-const QUIT_TIMEOUT_MS = OPERATION_TIMEOUT_MS / 2;
+/** Follows the default timeout, which is the shortest time that core allows for closing a backend. */
+const QUIT_TIMEOUT_MS = TIMEOUT_SHARES.close * OPERATION_TIMEOUT_MS;
 
 /** Emitted when a client or a cluster node loses its connection, before the driver resends the commands in flight. */
 const DISCONNECT_EVENTS = ['close', '-node'] as const;
@@ -153,10 +154,8 @@ function getRootCause(error: Error & { readonly lastNodeError?: Error | null }, 
  */
 async function closeClient(client: RedisClient): Promise<void> {
   if (client.status === 'ready') {
-    const timeout = new AbortController();
     const quit = client.quit().catch(() => undefined);
-    await Promise.race([quit, sleep(QUIT_TIMEOUT_MS, { signal: timeout.signal })]);
-    timeout.abort();
+    await withTimeout(quit, QUIT_TIMEOUT_MS);
   }
   // On a client that has already ended, disconnect() would start a timer for a socket that no longer exists.
   if (client.status !== 'end') client.disconnect();

@@ -1,3 +1,4 @@
+import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import type { RedisClient, ScriptClient } from './redis.client.js';
 
 /**
@@ -29,8 +30,7 @@ export class ReplicatedClient implements ScriptClient {
 
   async #runAndWait(run: () => Promise<unknown>): Promise<unknown> {
     const disconnectsBefore = this.#disconnectCount;
-    // Half of the operation timeout, so that missing replicas cause a replication error instead of a generic timeout.
-    const timeoutMs = Math.ceil(this.operationTimeoutMs / 2);
+    const timeoutMs = Math.ceil(TIMEOUT_SHARES.redisReplication * this.operationTimeoutMs);
     // Both commands are written in the same tick, so no other command comes between them.
     const [scriptResult, waitResult] = await Promise.allSettled([
       run(),

@@ -1,6 +1,7 @@
 import { TimerQueue } from '../../../core/util/timer-queue.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
+import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';
 import { YoungMap } from '../../../core/util/young-map.js';
 import type { ScriptClient } from '../client/redis.client.js';
@@ -30,9 +31,6 @@ const MAX_IN_FLIGHT = 16 * MAX_BATCH_SIZE;
 
 /** The script reads the operation's name and four arguments, one per line. */
 const LINES_PER_OPERATION = 5;
-
-/** A reply times out slightly before core's operation timeout, so that the caller gets the more specific Redis error. */
-const REPLY_TIMEOUT_SHARE = 0.9;
 
 /**
  * Operations that may be sent in the same script call. They run in submission order, except that urgent ones go first.
@@ -131,7 +129,7 @@ export class Batcher {
       finish();
       for (const operation of failed) operation.onError(error);
     };
-    const timeoutMs = Math.round(REPLY_TIMEOUT_SHARE * this.operationTimeoutMs);
+    const timeoutMs = Math.round(TIMEOUT_SHARES.redisReply * this.operationTimeoutMs);
     const onTimeout = (): void => fail(new Error(`No reply within ${String(timeoutMs)} ms`));
     const sentAt = systemClock.mono();
     group.inFlight += batch.length;

@@ -1,15 +1,10 @@
 import type { Busy } from '../../../core/contract/backend.js';
+import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { systemClock } from '../../../core/util/clock.js';
 import type { AcquireReply } from '../protocol/lock.operations.js';
 import { hasAnswer, hasFailure, collectVotes, type Vote } from './votes.js';
 import { createNoQuorumError } from './quorum.errors.js';
 import type { QuorumNode } from './quorum.node.js';
-
-/**
- * The shares of the operation timeout for connecting and for the votes. Together they end before core's timeout, whose
- * error would not say which servers failed to reply.
- */
-const TIMEOUT_SHARES = { connect: 0.15, round: 0.8 };
 
 /**
  * After a split vote, each contender retries after a random delay of up to this many times the duration of its attempt.
@@ -28,7 +23,7 @@ export class Quorum {
     readonly nodes: readonly QuorumNode[],
     private readonly operationTimeoutMs: number,
   ) {
-    this.maxRoundMs = TIMEOUT_SHARES.round * operationTimeoutMs;
+    this.maxRoundMs = TIMEOUT_SHARES.quorumVotes * operationTimeoutMs;
     this.majority = Math.floor(nodes.length / 2) + 1;
   }
 
@@ -46,7 +41,7 @@ export class Quorum {
       votes.filter((vote) => vote !== undefined).length >= this.majority ? true : undefined;
     await collectVotes(requests, {
       decide,
-      deadline: systemClock.mono() + TIMEOUT_SHARES.connect * this.operationTimeoutMs,
+      deadline: systemClock.mono() + TIMEOUT_SHARES.quorumConnect * this.operationTimeoutMs,
       timeoutError: this.#createTimeoutError,
     });
   }

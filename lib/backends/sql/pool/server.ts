@@ -1,5 +1,6 @@
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
+import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 
 /** Options under the driver's own names. */
@@ -24,12 +25,9 @@ export interface ServerSettings<P> {
   readonly onWarning: (message: string) => void;
 }
 
-/**
- * The driver's timeout for a statement or a connection attempt, after which it drops the connection. Shorter than the
- * caller's timeout.
- */
+/** The driver's timeout for a statement or a connection attempt, after which it drops the connection. */
 export function getDriverTimeoutMs(operationTimeoutMs = OPERATION_TIMEOUT_MS): number {
-  return Math.round(0.85 * operationTimeoutMs);
+  return Math.round(TIMEOUT_SHARES.sqlDriver * operationTimeoutMs);
 }
 
 /**

@@ -16,6 +16,7 @@
  */
 
 import type { AcquireRequest, Busy, Hold } from '../../../core/contract/backend.js';
+import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { RowChangedError } from '../../../sql-common/diagnosis.js';
 import { isGrant, type RunOperation } from '../table/lock-table.js';
@@ -34,7 +35,7 @@ export async function acquireShared(
 ): Promise<Hold | Busy> {
   const { key, owner, turns, leaseMs, permits, mayWait, since } = request;
   // A caller whose compare-and-swap keeps failing until then gets a busy result instead of an error, and can try again.
-  const deadline = systemClock.mono() + operationTimeoutMs / 2;
+  const deadline = systemClock.mono() + TIMEOUT_SHARES.sqlSharedJoin * operationTimeoutMs;
   // A caller that will not wait does not yield a free key to the next writer.
   const yieldMs = (): number => (mayWait ? remainingYieldMs(since) : 0);
   const joinChange: RowChange<SharedGrant | Busy> = new RowChange('acquirer', (draft) =>

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { startWatchdog } from '../../../core/util/watchdog.js';
+import { withTimeout } from '../../../core/util/watchdog.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { FrameDecoder } from './frame-decoder.js';
 import {
@@ -117,15 +117,12 @@ export class Transport {
   }
 
   /** Awaits `operation`, and ends the connection with `timeoutMessage` if that takes longer than `timeoutMs`. */
-  async withTimeout<T>(timeoutMs: number, operation: Promise<T>, timeoutMessage: string): Promise<T> {
-    const cancelTimeout = startWatchdog(timeoutMs, () =>
-      this.end(new KeeperError(CODES.connectionLoss, timeoutMessage)),
-    );
-    try {
-      return await operation;
-    } finally {
-      cancelTimeout();
-    }
+  withTimeout<T>(timeoutMs: number, operation: Promise<T>, timeoutMessage: string): Promise<T> {
+    const onTimeout = (): Promise<T> => {
+      this.end(new KeeperError(CODES.connectionLoss, timeoutMessage));
+      return operation;
+    };
+    return withTimeout(operation, timeoutMs, { onTimeout });
   }
 
   end(reason: KeeperError): void {

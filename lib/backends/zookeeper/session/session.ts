@@ -7,6 +7,7 @@ import { SessionDeadline } from './session-deadline.js';
 import { CODES, type Server, type SessionIdentity } from '../client/raw-client.js';
 import { isConnectionLoss, KeeperError } from '../client/keeper-error.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
+import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { ServerRotation } from './server-rotation.js';
 import { ConnectionWaiters } from './connection-waiters.js';
 import { sessionClosedError, sessionExpiredError, unreachableError, toLockError } from '../client/zookeeper.errors.js';
@@ -142,7 +143,7 @@ export class Session {
    *
    * @throws LockBackendError if there is no connection within `timeoutMs`, or the session has ended
    */
-  getConnection(timeoutMs = this.operationTimeoutMs / 2): Promise<Connection> {
+  getConnection(timeoutMs = TIMEOUT_SHARES.zookeeperConnect * this.operationTimeoutMs): Promise<Connection> {
     if (this.hasEnded) return Promise.reject(this.endSignal.reason as Error);
     if (this.#connection) return Promise.resolve(this.#connection);
     const waiting = this.#waiters.wait(timeoutMs, () => unreachableError(this.#lastError));
