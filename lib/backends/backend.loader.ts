@@ -52,12 +52,8 @@ async function loadSqlite({ url, ...options }: UrlOptions): Promise<LockBackend>
 
 async function loadRedis(options: UrlOptions): Promise<LockBackend> {
   const { openRedis } = await import('./redis/redis.options.js');
-  return openRedis(options, await importIoredis());
-}
-
-async function importIoredis() {
   try {
-    return await import('ioredis');
+    return openRedis(options, await import('ioredis'));
   } catch (cause) {
     return throwDriverLoadError(cause, 'backend', 'ioredis');
   }
@@ -65,12 +61,8 @@ async function importIoredis() {
 
 async function loadPostgres(options: UrlOptions): Promise<LockBackend> {
   const { openPostgres } = await import('./sql/postgres/postgres.options.js');
-  return openPostgres(options, await importPg());
-}
-
-async function importPg() {
   try {
-    return (await import('pg')).default;
+    return openPostgres(options, (await import('pg')).default);
   } catch (cause) {
     return throwDriverLoadError(cause, 'backend', 'pg');
   }
@@ -78,12 +70,8 @@ async function importPg() {
 
 async function loadMysql(options: UrlOptions): Promise<LockBackend> {
   const { openMysql } = await import('./sql/mysql/mysql.options.js');
-  return openMysql(options, await importMysql2());
-}
-
-async function importMysql2() {
   try {
-    return (await import('mysql2')).default;
+    return openMysql(options, (await import('mysql2')).default);
   } catch (cause) {
     return throwDriverLoadError(cause, 'backend', 'mysql2');
   }
@@ -91,13 +79,8 @@ async function importMysql2() {
 
 async function loadZookeeper(options: UrlOptions): Promise<LockBackend> {
   const { openZookeeper } = await import('./zookeeper/zookeeper.options.js');
-  return openZookeeper(options, await importZookeeperClientFactory());
-}
-
-async function importZookeeperClientFactory() {
   try {
-    const { default: client } = await import('node-zookeeper-client');
-    return client.createClient;
+    return openZookeeper(options, (await import('node-zookeeper-client')).default.createClient);
   } catch (cause) {
     return throwDriverLoadError(cause, 'backend', 'node-zookeeper-client@1.1.3');
   }
@@ -105,12 +88,8 @@ async function importZookeeperClientFactory() {
 
 async function loadCassandra(options: UrlOptions): Promise<LockBackend> {
   const { openCassandra } = await import('./cassandra/cassandra.options.js');
-  return openCassandra(options, await importCassandraDriver());
-}
-
-async function importCassandraDriver() {
   try {
-    return (await import('cassandra-driver')).default;
+    return openCassandra(options, (await import('cassandra-driver')).default);
   } catch (cause) {
     return throwDriverLoadError(cause, 'backend', 'cassandra-driver');
   }

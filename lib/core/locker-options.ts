@@ -4,6 +4,7 @@ import { DEFAULT_QUOTA, type Quota } from './lease/context.js';
 import { type ConfiguredDuration, parseDuration } from './contract/duration.js';
 import { LockOptionsError } from './contract/errors.js';
 import type { ConfiguredLockOptions } from './contract/options.js';
+import { assertKnownOptions, assertObject, parseBoolean } from './contract/known-options.js';
 import type { LockLogger } from './operations/incident-log.js';
 
 /** How a process appears in `list()` and `inspect()`. */
@@ -56,7 +57,7 @@ export function validateLockerOptions(backend: Partial<LockBackend> | undefined,
       'must be a lock backend. Pass the result of a backend factory such as redis() or memory().',
     );
   }
-  if (typeof options !== 'object' || options === null) throw new LockOptionsError('options', 'must be an object.');
+  assertObject('options', options);
   const provided = new Map(Object.entries(options));
   const perCallOption = PER_CALL_OPTIONS.find((option) => provided.get(option) !== undefined);
   if (perCallOption !== undefined)
@@ -71,7 +72,7 @@ export function validateLockerOptions(backend: Partial<LockBackend> | undefined,
     );
   const { name = 'default', clock = systemClock, checkOrder = true } = options;
   if (typeof name !== 'string' || name === '') throw new LockOptionsError('name', 'must be a non-empty string.');
-  if (typeof checkOrder !== 'boolean') throw new LockOptionsError('checkOrder', 'must be true or false.');
+  parseBoolean('checkOrder', checkOrder);
   if (typeof (clock as Clock | null)?.setTimer !== 'function')
     throw new LockOptionsError('clock', 'must be a Clock: an object with mono(), wall() and setTimer().');
   validateReportingOptions(options);
@@ -80,7 +81,7 @@ export function validateLockerOptions(backend: Partial<LockBackend> | undefined,
 function validateReportingOptions({ instance, heartbeat = true, logger }: LockerOptions): void {
   if (instance !== undefined && (typeof instance !== 'string' || instance === '' || instance.length > 100))
     throw new LockOptionsError('instance', 'must be a string of 1 to 100 characters.');
-  if (typeof heartbeat !== 'boolean') throw new LockOptionsError('heartbeat', 'must be true or false.');
+  parseBoolean('heartbeat', heartbeat);
   if (logger !== undefined && typeof (logger as LockLogger | null)?.warn !== 'function')
     throw new LockOptionsError('logger', 'must be an object with a warn() method.');
 }
@@ -95,13 +96,10 @@ export function parseOperationTimeout(value: unknown): number | undefined {
 
 /** Validates the `quota` option and fills in the default for each missing limit. */
 export function parseQuota(quota: unknown = {}): Quota {
-  if (typeof quota !== 'object' || quota === null) throw new LockOptionsError('quota', 'must be an object.');
-  for (const [name, limit] of Object.entries(quota) as [string, unknown][]) {
-    if (!Object.hasOwn(DEFAULT_QUOTA, name))
-      throw new LockOptionsError(`quota.${name}`, 'is unknown. Valid options: held, waiting, waitingPerKey.');
-    if (limit === undefined || (typeof limit === 'number' && limit >= 1)) continue;
-    throw new LockOptionsError(`quota.${name}`, 'must be a number of at least 1.');
-  }
-  const provided = Object.entries(quota).filter(([, limit]) => limit !== undefined);
+  assertKnownOptions(quota, Object.keys(DEFAULT_QUOTA), 'quota');
+  const provided = Object.entries(quota as Partial<Record<string, unknown>>).filter(([, limit]) => limit !== undefined);
+  for (const [name, limit] of provided)
+    if (typeof limit !== 'number' || !(limit >= 1))
+      throw new LockOptionsError(`quota.${name}`, 'must be a number of at least 1.');
   return { ...DEFAULT_QUOTA, ...(Object.fromEntries(provided) as Partial<Quota>) };
 }

@@ -1,5 +1,4 @@
-import { assertKnownOptions } from '../core/contract/known-options.js';
-import { LockOptionsError } from '../core/contract/errors.js';
+import { assertKnownOptions, parseChoice } from '../core/contract/known-options.js';
 import { parseEngineName, quoteIdentifier, type SqlEngineName } from '../sql-common/engine.js';
 import { validateTableName } from '../sql-common/table-name.js';
 
@@ -31,9 +30,6 @@ export function quoteFenceTable({ engine, table, schema }: FenceOptions): string
 /** @throws LockOptionsError if an option is unknown or `placeholder` is invalid */
 export function validateFenceOptions(options: FenceOptions): FenceOptions {
   assertKnownOptions(options, ['engine', 'table', 'schema', 'placeholder']);
-  const { placeholder } = options;
-  if (placeholder !== undefined && placeholder !== '?' && (placeholder as unknown) !== '$') {
-    throw new LockOptionsError('placeholder', "must be '?' or '$'.");
-  }
+  if (options.placeholder !== undefined) parseChoice('placeholder', options.placeholder, ['?', '$']);
   return options;
 }

@@ -1,6 +1,5 @@
 import { validateFenceOptions, type FenceOptions } from './fence.options.js';
 import { createFenceStatements } from './fence.statements.js';
-import { createTickFences } from '../core/recipes/once/tick-fence.js';
 import { parseEngineName } from '../sql-common/engine.js';
 import { type Fence, toFencingTokens } from './to-fencing-tokens.js';
 import { type FenceExecutor, createStatementRunner } from './executor.js';
@@ -45,12 +44,11 @@ export interface GuardOptions extends FenceOptions {
 export async function guard(fence: Fence, execute: FenceExecutor, { tick, ...options }: GuardOptions): Promise<void> {
   const statements = createFenceStatements(validateFenceOptions(options));
   const run = createStatementRunner(execute);
-  const fences = toFencingTokens(fence);
+  const fences = toFencingTokens(fence, tick);
   const [first] = fences;
-  const tickFences = tick && first ? createTickFences(first.storeKey, tick.getTime()) : [];
   const probed = process.env['NODE_ENV'] === 'production' ? undefined : parseEngineName(options.engine);
   let isOutside = (probed === 'mysql' || probed === 'mariadb') && (await isOutsideMysqlTransaction(execute));
-  await raiseFences([...fences, ...tickFences], {
+  await raiseFences(fences, {
     statements,
     run,
     insert: async (missing) => {

@@ -1,4 +1,5 @@
 import { systemClock } from '../core/util/clock.js';
+import { ignoreErrors } from '../core/util/ignore-errors.js';
 import { LockUsageError } from '../core/contract/errors.js';
 import { toStoreKey } from '../core/contract/key.js';
 import type { FencingToken } from './fencing-token.js';
@@ -49,19 +50,11 @@ export function validateBackendKind(backend: unknown): string {
 }
 
 function readFields(value: unknown): Readonly<Record<'storeKey' | 'backend' | 'token', unknown>> {
-  const parsed = typeof value === 'string' ? parseJson(value) : value;
+  const parsed = typeof value === 'string' ? ignoreErrors((): unknown => JSON.parse(value)) : value;
   if (typeof parsed === 'object' && parsed !== null) return parsed as ReturnType<typeof readFields>;
   throw new LockUsageError(
     'A fencing token must be an object with `storeKey`, `backend` and `token`, or a JSON string of such an object. Use JSON.stringify(lease) to create one.',
   );
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function parseTokenValue(value: unknown): bigint {

@@ -2,6 +2,7 @@ import { LockUsageError } from '../core/contract/errors.js';
 import type { Lease } from '../core/lease/lease.js';
 import { getRepresented, type LeaseSet } from '../core/lease/lease-set.js';
 import { isClaimKey } from '../core/recipes/claims/claim.record.js';
+import { createTickFences } from '../core/recipes/once/tick-fence.js';
 import type { FencingToken } from './fencing-token.js';
 import { validateBackendKind, parseFencingToken } from './parse-fencing-token.js';
 import { warnAtCallSite } from './warn-at-call-site.js';
@@ -13,14 +14,17 @@ export type Fence = FencingToken | LeaseSet | readonly FencingToken[];
  * Validates `fence` and returns its tokens in locking order. All transactions lock fence rows in this order, which
  * prevents deadlocks. The result of `currentLease()` without a key stands for all keys of its call.
  *
+ * @param tick adds the tokens of a job's tick. They come last, so that a stale holder is rejected before it can claim it
+ * @param tickKey the key that the tick belongs to. Default: the first key in locking order
  * @throws LockLostError if a lease has been lost
  * @throws LockUsageError if a lease is shared or already released, or a token is invalid
  */
-export function toFencingTokens(fence: Fence): FencingToken[] {
-  const tokens = toArray(fence).flatMap(getRepresented);
-  if (tokens.length === 0)
+export function toFencingTokens(fence: Fence, tick?: Date, tickKey?: string): FencingToken[] {
+  const tokens = toArray(fence).flatMap(getRepresented).map(validateToken).sort(compareLockingOrder);
+  const [first] = tokens;
+  if (!first)
     throw new LockUsageError('The fencing check received an empty array. Pass at least one lease or fencing token.');
-  return tokens.map(validateToken).sort(compareLockingOrder);
+  return tick ? [...tokens, ...createTickFences(tickKey ?? first.storeKey, tick.getTime())] : tokens;
 }
 
 /** Returns the one token that `fencedUpdate()` stores, and warns if `fence` stands for several keys. */

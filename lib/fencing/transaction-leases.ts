@@ -1,15 +1,12 @@
 import type { LockErrorContext } from '../core/contract/errors.js';
 import type { Lease } from '../core/lease/lease.js';
 import type { LeaseSet } from '../core/lease/lease-set.js';
-import { createTickFences } from '../core/recipes/once/tick-fence.js';
 import type { FencingToken } from './fencing-token.js';
 import { toFencingTokens } from './to-fencing-tokens.js';
 
-/** Returns the tokens to check. The tick comes last, so that a stale holder is rejected before it can claim it. */
+/** Returns the tokens to check, followed by those of the tick. */
 export function listFences(lease: Lease | LeaseSet, tick: Date | undefined): FencingToken[] {
-  const fences = toFencingTokens(lease);
-  const [first] = toLeaseArray(lease);
-  return tick && first ? [...fences, ...createTickFences(first.storeKey, tick.getTime())] : fences;
+  return toFencingTokens(lease, tick, toLeaseArray(lease)[0]?.storeKey);
 }
 
 /** The lease is renewed during the transaction, so the timeouts follow its full length and not the time that is left. */

@@ -48,8 +48,7 @@ export function createInstrumentationModule(module: Type, instrument: Instrument
 
 function* findDeclaredLabels(discovery: DiscoveryService, lockers: readonly Locker[]): Generator<LockLabels> {
   for (const { instance } of discoverInstances(discovery)) {
-    const prototype = Object.getPrototypeOf(instance) as object | null;
-    if (!prototype) continue;
+    const prototype: unknown = Object.getPrototypeOf(instance);
     for (const { rule } of getLockedMethods(prototype)) {
       // LockModule reports an unknown backend name.
       const locker = lockers.find(({ name }) => name === rule.backendName);

@@ -3,7 +3,7 @@ import type { Client } from 'cassandra-driver';
 import { checkDriverVersion } from '../../core/backend/driver-package.js';
 import type { LockBackend } from '../../core/contract/backend.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions, parseBoolean, parseChoice, parseString } from '../../core/contract/known-options.js';
 import { compareAndSwapBackend, type CompareAndSwapOptions } from '../compare-and-swap/index.js';
 import { CassandraAdapter } from './cassandra.adapter.js';
 import { borrowClient, type Connection, type Driver, OwnClient } from './cassandra.connection.js';
@@ -81,16 +81,14 @@ export function createCassandraAdapter(given: CassandraLockOptions, driver: Driv
   const { keyspace, table, createTable = false, serialConsistency = 'SERIAL' } = options;
   if (keyspace === undefined)
     throw new LockOptionsError('keyspace', "is required. Set it here, in the URL's path, or on the client.");
-  if (typeof createTable !== 'boolean') throw new LockOptionsError('createTable', 'must be true or false.');
-  if (!['SERIAL', 'LOCAL_SERIAL'].includes(serialConsistency))
-    throw new LockOptionsError('serialConsistency', "must be 'SERIAL' or 'LOCAL_SERIAL'.");
+  parseBoolean('createTable', createTable);
+  const isLocal = parseChoice('serialConsistency', serialConsistency, ['SERIAL', 'LOCAL_SERIAL']) === 'LOCAL_SERIAL';
   const statements = buildStatements(keyspace, table);
-  return new CassandraAdapter(driver, connection, { statements, createTable, isLocal: serialConsistency !== 'SERIAL' });
+  return new CassandraAdapter(driver, connection, { statements, createTable, isLocal });
 }
 
 function fromUrl(given: CassandraLockOptions, driver: Driver): Source {
-  if (typeof given.url !== 'string') throw new LockOptionsError('url', 'must be a string.');
-  const target = parseCassandraUrl(given.url);
+  const target = parseCassandraUrl(parseString('url', given.url));
   const overrides = Object.entries(given).filter(([, value]) => value !== undefined);
   const options: CassandraLockOptions = { ...target.options, ...Object.fromEntries(overrides) };
   const { localDataCenter, serialConsistency } = options;

@@ -1,6 +1,6 @@
 import { registerRedisAddresses } from '../../core/backend/redis-address.js';
 import type { LockBackend } from '../../core/contract/backend.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions, parseBoolean, parseInteger } from '../../core/contract/known-options.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { RedisBackend } from './redis.backend.js';
@@ -53,9 +53,8 @@ export function openRedis(options: RedisLockOptions, ioredis: Ioredis): LockBack
   const { foreignRetry = compat === undefined ? 0 : REDLOCK_RETRY_MS } = options;
   const retryMs = Math.ceil(parseDuration('foreignRetry', foreignRetry, { max: 1_000 }));
   const gapMs = retryMs === 0 ? 0 : retryMs + GAP_MARGIN_MS;
-  if (!Number.isInteger(minReplicas) || minReplicas < 0)
-    throw new LockOptionsError('minReplicas', 'must be a non-negative integer.');
-  if (typeof strict !== 'boolean') throw new LockOptionsError('strict', 'must be true or false.');
+  parseInteger('minReplicas', minReplicas, 0, Infinity);
+  parseBoolean('strict', strict);
   const source = createClientSource(options, ioredis);
   if (minReplicas > 0 && source.isCluster)
     throw new LockOptionsError(

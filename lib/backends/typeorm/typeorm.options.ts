@@ -1,6 +1,6 @@
 import type { DataSource } from 'typeorm';
 import type { LockBackend } from '../../core/contract/backend.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions, parseString } from '../../core/contract/known-options.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { validateTableName } from '../../sql-common/table-name.js';
 import { createServerDialect, SERVER_SETTINGS, type ServerOwnOptions } from '../sql/config/server.options.js';
@@ -103,8 +103,7 @@ function openFromOptions(
 }
 
 function openFromUrl(given: unknown, backendOptions: ServerOwnOptions, DataSource: DataSourceClass): LockBackend {
-  if (typeof given !== 'string') throw new LockOptionsError('url', 'must be a string.');
-  const url = given.trim();
+  const url = parseString('url', given).trim();
   const parsed = parseServerUrl(url);
   if (parsed) {
     const server = createTypeOrmServer(toDataSourceOptions(parsed), DataSource);

@@ -1,5 +1,5 @@
 import type { LockBackend } from '../../core/contract/backend.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions, parseBoolean, parseChoice, parseString } from '../../core/contract/known-options.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { checkDriverVersion } from '../../core/backend/driver-package.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
@@ -83,13 +83,11 @@ export function openZookeeper(
   checkDriverVersion('node-zookeeper-client', { exact: '1.1.3' }, 'zookeeper');
   assertKnownOptions(options, OPTIONS);
   const { url, root = '/locks', pathOf, containers = true, onWarning = (text) => warn('ZOOKEEPER', text) } = options;
-  if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string.');
-  if (typeof root !== 'string') throw new LockOptionsError('root', 'must be a string.');
   if (pathOf !== undefined && typeof pathOf !== 'function')
     throw new LockOptionsError('pathOf', 'must be a function that returns the znode path for a key.');
-  if (typeof containers !== 'boolean') throw new LockOptionsError('containers', 'must be true or false.');
+  parseBoolean('containers', containers);
   if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
-  const { servers, chroot, credentials, session } = parseZookeeperUrl(url);
+  const { servers, chroot, credentials, session } = parseZookeeperUrl(parseString('url', url));
   const publicServers = findPublicServers(servers);
   if (publicServers.length > 0) {
     onWarning(
@@ -98,7 +96,7 @@ export function openZookeeper(
     );
   }
   const names = RECIPES[parseRecipe(options)];
-  const rootPath = joinPaths(chroot, validatePath('root', root));
+  const rootPath = joinPaths(chroot, validatePath('root', parseString('root', root)));
   const settings = {
     createClient,
     servers,
@@ -122,8 +120,7 @@ function parseSessionTimeout(session: ConfiguredDuration | undefined): number {
 }
 
 function parseRecipe({ recipe = 'mutex', root, pathOf }: ZookeeperLockOptions): Recipe {
-  if (!Object.keys(RECIPES).includes(recipe))
-    throw new LockOptionsError('recipe', "must be 'mutex' or 'read-write-lock'.");
+  parseChoice('recipe', recipe, Object.keys(RECIPES));
   if (recipe === 'mutex' || root !== undefined || pathOf !== undefined) return recipe;
   throw new LockOptionsError(
     'recipe',
@@ -133,8 +130,7 @@ function parseRecipe({ recipe = 'mutex', root, pathOf }: ZookeeperLockOptions): 
 }
 
 function usesOpenAcl({ access }: ZookeeperLockOptions, credentials: string | undefined): boolean {
-  if (access !== undefined && !['creator', 'open'].includes(access))
-    throw new LockOptionsError('access', "must be 'creator' or 'open'.");
+  if (access !== undefined) parseChoice('access', access, ['creator', 'open']);
   if (access === 'creator' && credentials === undefined)
     throw new LockOptionsError(
       'access',

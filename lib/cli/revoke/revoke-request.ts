@@ -1,11 +1,9 @@
 import { hostname } from 'node:os';
 import type { HolderInfo, LockInfo } from '../../core/operations/lock-info.js';
 import { quote } from '../../core/operations/record-text.js';
+import { MAX_REASON_LENGTH } from '../../core/operations/operations.options.js';
 import type { Arguments } from '../arguments.js';
 import { CliError } from '../errors.js';
-
-/** The limit of `Locker.revoke()`. It is checked here too, so that the error comes before the question. */
-const MAX_REASON_LENGTH = 200;
 
 export interface RevokeRequest {
   readonly token: bigint | undefined;
@@ -19,6 +17,7 @@ export function parseRevokeRequest(args: Arguments): RevokeRequest {
   if (token !== undefined && id !== undefined) throw new CliError('Pass either --token or --id, not both.');
   if (token !== undefined && !/^\d+$/.test(token))
     throw new CliError('--token must consist of decimal digits. Copy it from `inspect`.');
+  // `Locker.revoke()` checks this too, but the error must come before the question.
   if (reason.trim() === '' || reason.length > MAX_REASON_LENGTH)
     throw new CliError(`--reason must have 1 to ${MAX_REASON_LENGTH} characters.`);
   return { token: token === undefined ? undefined : BigInt(token), id, reason };

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { ignoreErrors } from '../../core/util/ignore-errors.js';
 import { parseStat } from './process-stat.js';
 
 /**
@@ -9,22 +10,14 @@ import { parseStat } from './process-stat.js';
  */
 export function findOtherGroups(sessionId: number): number[] {
   // The /proc of another PID namespace numbers the processes differently.
-  if (readOrSkip(() => readlinkSync('/proc/self')) !== String(process.pid)) return [];
+  if (ignoreErrors(() => readlinkSync('/proc/self')) !== String(process.pid)) return [];
   const groups = new Set<number>();
   for (const pid of readdirSync('/proc').filter((name) => /^\d+$/.test(name))) {
-    const text = readOrSkip(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
+    // The read fails if the process has just exited, or if /proc hides the processes of other users.
+    const text = ignoreErrors(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
     if (text === undefined) continue;
     const { session, group, hasExited } = parseStat(text);
     if (session === sessionId && group !== sessionId && !hasExited) groups.add(group);
   }
   return [...groups];
-}
-
-/** A read fails if there is no /proc, if the process has just exited, or if /proc hides the processes of other users. */
-function readOrSkip(read: () => string): string | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }

@@ -1,10 +1,46 @@
+/* The checks that all options share: of their names, and of simple values. Each throws a LockOptionsError. */
+
 import { LockOptionsError } from './errors.js';
 
-/** @throws LockOptionsError if `options` is not an object or has an unknown property, which is usually a typo */
-export function assertKnownOptions(options: unknown, known: readonly string[]): void {
-  if (typeof options !== 'object' || options === null) throw new LockOptionsError('options', 'must be an object.');
+/**
+ * Checks that `options` is an object without unknown properties, which are usually typos.
+ *
+ * @param parent the name of the option whose value `options` is, if it is nested
+ */
+export function assertKnownOptions(options: unknown, known: readonly string[], parent?: string): void {
+  assertObject(parent ?? 'options', options);
   const unknown = Object.keys(options).find((name) => !known.includes(name));
-  if (unknown !== undefined) {
-    throw new LockOptionsError(unknown.slice(0, 50), `is unknown here. Valid options: ${known.join(', ')}.`);
-  }
+  if (unknown !== undefined) throw createUnknownOptionError(unknown, known, parent);
+}
+
+export function createUnknownOptionError(name: string, known: readonly string[], parent?: string): LockOptionsError {
+  const option = (parent === undefined ? '' : `${parent}.`) + name.slice(0, 50);
+  return new LockOptionsError(option, `is unknown here. Valid options: ${known.join(', ')}.`);
+}
+
+export function assertObject(option: string, value: unknown): asserts value is object {
+  if (typeof value !== 'object' || value === null) throw new LockOptionsError(option, 'must be an object.');
+}
+
+/** Converts nothing, because the text 'false' from an environment variable or a query would count as true. */
+export function parseBoolean(option: string, value: unknown): boolean {
+  if (typeof value === 'boolean') return value;
+  throw new LockOptionsError(option, 'must be true or false.');
+}
+
+export function parseString(option: string, value: unknown): string {
+  if (typeof value === 'string') return value;
+  throw new LockOptionsError(option, 'must be a string.');
+}
+
+/** Both limits are inclusive. */
+export function parseInteger(option: string, value: unknown, min: number, max = Number.MAX_SAFE_INTEGER): number {
+  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value;
+  const range = max < Number.MAX_SAFE_INTEGER ? `from ${min} to ${max}` : `of at least ${min}`;
+  throw new LockOptionsError(option, `must be a whole number ${range}.`);
+}
+
+export function parseChoice<const T extends string>(option: string, value: unknown, choices: readonly T[]): T {
+  if (choices.includes(value as T)) return value as T;
+  throw new LockOptionsError(option, `must be ${choices.map((choice) => `'${choice}'`).join(' or ')}.`);
 }

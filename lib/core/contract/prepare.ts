@@ -2,6 +2,14 @@ import { MAX_LEASE_MS, MIN_LEASE_MS } from './deadline.js';
 import { parseDuration } from './duration.js';
 import { LockOptionsError } from './errors.js';
 import type { HandOver, Settings, UnavailableOption, UsingOptions } from './options.js';
+import {
+  assertObject,
+  createUnknownOptionError,
+  parseBoolean,
+  parseChoice,
+  parseInteger,
+  parseString,
+} from './known-options.js';
 
 export const DEFAULT_SETTINGS: Settings = {
   waitMs: 15_000,
@@ -31,42 +39,20 @@ const OPTION_PARSERS: Readonly<Record<keyof UsingOptions | keyof UnavailableOpti
   lease: (value) => ({ leaseMs: parseDuration('lease', value, { min: MIN_LEASE_MS, max: MAX_LEASE_MS }) }),
   minHold: (value) => ({ minHoldMs: parseDuration('minHold', value, UP_TO_ONE_DAY) }),
   maxHold: (value) => ({ maxHoldMs: parseDuration('maxHold', value, { min: 1, max: MAX_LEASE_MS }) }),
-  mode: (value) => {
-    if (value === 'exclusive' || value === 'shared') return { mode: value };
-    throw new LockOptionsError('mode', "must be 'exclusive' or 'shared'.");
-  },
-  permits: (value) => {
-    if (Number.isSafeInteger(value) && (value as number) >= 1 && (value as number) <= MAX_PERMITS)
-      return { permits: value as number };
-    throw new LockOptionsError('permits', `must be a whole number from 1 to ${String(MAX_PERMITS)}.`);
-  },
+  mode: (value) => ({ mode: parseChoice('mode', value, ['exclusive', 'shared']) }),
+  permits: (value) => ({ permits: parseInteger('permits', value, 1, MAX_PERMITS) }),
   handOver: parseHandOver,
   namespace: (value) => ({ namespace: parseNamespace(value) }),
-  label: (value) => {
-    if (typeof value === 'string') return { label: value };
-    throw new LockOptionsError('label', 'must be a string.');
-  },
-  method: (value) => {
-    if (typeof value === 'string') return { method: value };
-    throw new LockOptionsError('method', 'must be a string.');
-  },
+  label: (value) => ({ label: parseString('label', value) }),
+  method: (value) => ({ method: parseString('method', value) }),
   warnAfter: (value) => ({
     warnAfterMs: value === false ? Infinity : parseDuration('warnAfter', value, { min: 1_000 }),
   }),
-  reentrant: (value) => {
-    if (typeof value === 'boolean') return { reentrant: value };
-    throw new LockOptionsError('reentrant', 'must be true or false.');
-  },
+  reentrant: (value) => ({ reentrant: parseBoolean('reentrant', value) }),
   onBusy: (value) => parseFallback('onBusy', value),
   onUnavailable: (value) => parseFallback('onUnavailable', value),
-  onLost: (value) => {
-    if (value === 'throw' || value === 'return') return { onLost: value };
-    throw new LockOptionsError('onLost', "must be 'throw' or 'return'.");
-  },
-  awaitRelease: (value) => {
-    if (typeof value === 'boolean') return { awaitRelease: value };
-    throw new LockOptionsError('awaitRelease', 'must be true or false.');
-  },
+  onLost: (value) => ({ onLost: parseChoice('onLost', value, ['throw', 'return']) }),
+  awaitRelease: (value) => ({ awaitRelease: parseBoolean('awaitRelease', value) }),
   signal: (value) => {
     if (value instanceof AbortSignal) return { signal: value };
     throw new LockOptionsError('signal', 'must be an AbortSignal.');
@@ -83,9 +69,9 @@ const prepared = new WeakSet<object>();
  */
 export function prepare(options: unknown, defaults: Settings = DEFAULT_SETTINGS): Settings {
   if (options === undefined) return defaults;
-  if (typeof options !== 'object' || options === null) throw new LockOptionsError('options', 'must be an object.');
+  assertObject('options', options);
   if (prepared.has(options)) return options as Settings;
-  const parsed = parseOptions(options, OPTION_PARSERS, '');
+  const parsed = parseOptions(options, OPTION_PARSERS);
   if (parsed === undefined) return defaults;
   if (parsed.permits !== undefined && parsed.mode === 'exclusive')
     throw new LockOptionsError(
@@ -114,14 +100,11 @@ export function prepareForReuse(options: unknown, defaults: Settings): Settings 
 function parseOptions(
   options: object,
   parsers: Readonly<Record<string, OptionParser>>,
-  prefix: string,
+  parent?: string,
 ): Partial<Settings> | undefined {
   let parsed: Partial<Settings> | undefined;
   for (const name of Object.keys(options)) {
-    if (!Object.hasOwn(parsers, name)) {
-      const known = Object.keys(parsers).join(', ');
-      throw new LockOptionsError(prefix + name.slice(0, 50), `is unknown here. Valid options: ${known}.`);
-    }
+    if (!Object.hasOwn(parsers, name)) throw createUnknownOptionError(name, Object.keys(parsers), parent);
     const value: unknown = (options as Record<string, unknown>)[name];
     if (value !== undefined) parsed = Object.assign(parsed ?? {}, parsers[name]?.(value));
   }
@@ -129,17 +112,14 @@ function parseOptions(
 }
 
 const HAND_OVER_PARSERS: Readonly<Record<keyof HandOver, OptionParser>> = {
-  turns: (value) => {
-    if (Number.isSafeInteger(value) && (value as number) >= 1) return { turns: value as number };
-    throw new LockOptionsError('handOver.turns', 'must be a whole number of at least 1.');
-  },
+  turns: (value) => ({ turns: parseInteger('handOver.turns', value, 1) }),
   time: (value) => ({ handOverMs: parseDuration('handOver.time', value, UP_TO_ONE_DAY) }),
 };
 
 function parseHandOver(value: unknown): Partial<Settings> {
   if (value === false) return { turns: 1, handOverMs: 0 };
   if (typeof value === 'object' && value !== null) {
-    return parseOptions(value, HAND_OVER_PARSERS, 'handOver.') ?? {};
+    return parseOptions(value, HAND_OVER_PARSERS, 'handOver') ?? {};
   }
   throw new LockOptionsError('handOver', 'must be `false` or an object with `turns` and `time`.');
 }

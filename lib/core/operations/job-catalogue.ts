@@ -4,10 +4,11 @@
  * page that has room, and a page is never deleted.
  */
 
+import { isObject } from '../util/is-object.js';
 import type { BackendClient } from '../backend/backend-client.js';
 import { LockBackendError } from '../contract/errors.js';
 import { getCatalogueKey } from './record-keys.js';
-import { getMaxRecordLength, isObject, parseVersionedJson, toAsciiJson } from './record-text.js';
+import { getMaxRecordLength, parseVersionedJson, toAsciiJson } from './record-text.js';
 
 const MAX_PAGES = 256;
 

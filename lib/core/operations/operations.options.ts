@@ -2,7 +2,7 @@
 
 import { LockOptionsError } from '../contract/errors.js';
 import { MAX_KEY_BYTES, toStoreKey } from '../contract/key.js';
-import { assertKnownOptions } from '../contract/known-options.js';
+import { assertKnownOptions, parseInteger } from '../contract/known-options.js';
 import type { Settings } from '../contract/options.js';
 import { prepare } from '../contract/prepare.js';
 import type { KeyScope, ListOptions, RevokeOptions } from './lock-info.js';
@@ -10,7 +10,7 @@ import type { Revocation } from './revoker.js';
 
 const DEFAULT_LIMIT = 1_000;
 const MAX_LIMIT = 10_000;
-const MAX_REASON_LENGTH = 200;
+export const MAX_REASON_LENGTH = 200;
 
 export function parseKey(key: string, scope: KeyScope, defaults: Settings): string {
   assertKnownOptions(scope, ['namespace']);
@@ -29,10 +29,13 @@ export function parsePrefix(options: Omit<ListOptions, 'limit'>, defaults: Setti
 
 export function parseListOptions(options: ListOptions, defaults: Settings): { prefix: string; limit: number } {
   assertKnownOptions(options, ['namespace', 'prefix', 'limit']);
-  const { limit = DEFAULT_LIMIT, ...filter } = options;
-  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT)
-    throw new LockOptionsError('limit', `must be a whole number from 1 to ${String(MAX_LIMIT)}.`);
-  return { prefix: parsePrefix(filter, defaults), limit };
+  const { limit, ...filter } = options;
+  return { prefix: parsePrefix(filter, defaults), limit: parseLimit(limit) };
+}
+
+/** Returns the maximum number of keys in a list. */
+export function parseLimit(limit = DEFAULT_LIMIT): number {
+  return parseInteger('limit', limit, 1, MAX_LIMIT);
 }
 
 export function parseRevocation(key: string, options: RevokeOptions, defaults: Settings): Revocation {

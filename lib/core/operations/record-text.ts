@@ -1,3 +1,5 @@
+import { isObject } from '../util/is-object.js';
+import { ignoreErrors } from '../util/ignore-errors.js';
 import type { LockBackend } from '../contract/backend.js';
 import { LONG_MARK_LENGTH, MAX_MARK_LENGTH } from '../contract/marks.js';
 
@@ -13,16 +15,8 @@ export function toAsciiJson(value: object): string {
 
 /** Returns `undefined` unless the text is a JSON object with the format version 1. */
 export function parseVersionedJson(text: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isObject(value) && value['v'] === 1 ? value : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  const value = ignoreErrors((): unknown => JSON.parse(text));
+  return isObject(value) && value['v'] === 1 ? value : undefined;
 }
 
 /** Escapes the characters that could hide or forge text in a log or a terminal, such as line breaks and bidi controls. */

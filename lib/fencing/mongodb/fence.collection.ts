@@ -4,9 +4,7 @@
 
 import type { ClientSession, Collection, Db, MongoClient } from 'mongodb';
 import { LockUsageError, StaleTokenError } from '../../core/contract/errors.js';
-import { createTickFences } from '../../core/recipes/once/tick-fence.js';
 import type { FencingToken } from '../fencing-token.js';
-import { type Fence, toFencingTokens } from '../to-fencing-tokens.js';
 import { validateCollectionName } from './collection-name.js';
 
 interface FenceDocument {
@@ -57,13 +55,6 @@ export async function createFenceCollection(db: Db, { namespace, collectionName 
     if (code !== NAMESPACE_EXISTS) return;
   }
   createdCollections.set(db.client, created.add(namespace));
-}
-
-/** Validates `fence`, and returns its tokens in locking order, followed by the tokens of the tick. */
-export function listFences(fence: Fence, { tick }: FenceCheckOptions): FencingToken[] {
-  const fences = toFencingTokens(fence);
-  const [first] = fences;
-  return tick && first ? [...fences, ...createTickFences(first.storeKey, tick.getTime())] : fences;
 }
 
 /**

@@ -5,15 +5,11 @@ import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { exponentialDelay, jittered, sleep } from '../../core/util/retry.js';
 import type { FencingToken } from '../fencing-token.js';
+import { toFencingTokens } from '../to-fencing-tokens.js';
+import { getTimeoutMs } from '../transaction-leases.js';
 import { createAbortCheck } from './aborted-transaction.js';
 import { getDb, isMongooseConnection, type MongodbDatabase, type MongooseConnection } from './database.js';
-import {
-  createFenceCollection,
-  type FenceCheckOptions,
-  getFenceCollection,
-  listFences,
-  raiseFences,
-} from './fence.collection.js';
+import { createFenceCollection, type FenceCheckOptions, getFenceCollection, raiseFences } from './fence.collection.js';
 import { explainMissingTransactions, isTransientTransactionError } from './transaction.errors.js';
 import { createTransactionScope } from './transaction.scope.js';
 
@@ -69,12 +65,13 @@ export async function fencedTransaction<T>(
 ): Promise<T> {
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
   assertKnownOptions(options, ['collection', 'tick']);
-  const waitMs = getShortestLeaseMs(lease);
-  const fences = listFences(lease, options);
+  if (typeof (Object(lease) as Partial<Lease>).assertHeld !== 'function')
+    throw new LockUsageError('fencedTransaction() needs a lease or a lease set. For a parsed token, use guard().');
+  const fences = toFencingTokens(lease, options.tick);
   const db = await getDb(database);
   const collection = getFenceCollection(db, options);
   const runInScope = createTransactionScope(db, collection.namespace, fences);
-  const conflicts = new ConflictWait(waitMs, fences[0]);
+  const conflicts = new ConflictWait(getTimeoutMs(lease), fences[0]);
   const runWork = createAbortCheck();
 
   return await runTransaction(database, db, async (session) => {
@@ -101,13 +98,6 @@ function runTransaction<T>(database: MongodbDatabase | MongooseConnection, db: D
     return db.client.withSession((session) => session.withTransaction(work, options));
   const connection = database as unknown as { transaction(work: Work<T>, options: TransactionOptions): Promise<T> };
   return connection.transaction(work, options);
-}
-
-function getShortestLeaseMs(lease: Lease | LeaseSet): number {
-  if (typeof (Object(lease) as Partial<Lease>).assertHeld !== 'function')
-    throw new LockUsageError('fencedTransaction() needs a lease or a lease set. For a parsed token, use guard().');
-  const leases = 'leases' in lease ? lease.leases : [lease];
-  return Math.min(...leases.map(({ lengthMs, remainingMs }) => lengthMs ?? remainingMs));
 }
 
 /** Limits how long the driver retries a fencing check that fails. Its own limit is two minutes. */

@@ -1,15 +1,9 @@
 import type { ClientSession } from 'mongodb';
 import { LockUsageError } from '../../core/contract/errors.js';
 import { assertKnownOptions } from '../../core/contract/known-options.js';
-import type { Fence } from '../to-fencing-tokens.js';
+import { type Fence, toFencingTokens } from '../to-fencing-tokens.js';
 import { getDb, type MongodbDatabase, type MongodbSession, type MongooseConnection } from './database.js';
-import {
-  createFenceCollection,
-  type FenceCheckOptions,
-  getFenceCollection,
-  listFences,
-  raiseFences,
-} from './fence.collection.js';
+import { createFenceCollection, type FenceCheckOptions, getFenceCollection, raiseFences } from './fence.collection.js';
 import { explainMissingTransactions } from './transaction.errors.js';
 
 /**
@@ -42,7 +36,7 @@ export async function guard(
       'guard() needs a session with an open transaction, because the check protects only that transaction. Call it inside withTransaction(), or use fencedUpdate().',
     );
   }
-  const fences = listFences(fence, options);
+  const fences = toFencingTokens(fence, options.tick);
   try {
     await createFenceCollection(db, collection);
     await raiseFences(collection, fences, session as ClientSession);

@@ -1,4 +1,5 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
+import { parseInteger } from '../../core/contract/known-options.js';
 import { DEFAULT_BUCKETS } from './definitions.js';
 
 /** The options that both metrics integrations share. */
@@ -33,9 +34,7 @@ export function parseMetricsOptions(options: LockMetricsOptions): MetricsSetting
     throw new LockOptionsError('buckets', 'must be an array of positive numbers of seconds, in ascending order.');
   if (!isList(knownLabels) || !knownLabels.every((label: unknown) => typeof label === 'string'))
     throw new LockOptionsError('knownLabels', 'must be an array of strings.');
-  if (!Number.isSafeInteger(maxLabels) || maxLabels < 0)
-    throw new LockOptionsError('maxLabels', 'must be a whole number of at least 0.');
-  return { buckets: [...buckets], knownLabels, maxLabels };
+  return { buckets: [...buckets], knownLabels, maxLabels: parseInteger('maxLabels', maxLabels, 0) };
 }
 
 /** Unlike `Array.isArray`, it does not change the type of its argument to `any[]`. */

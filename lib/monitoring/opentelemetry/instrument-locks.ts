@@ -6,8 +6,7 @@ import {
   trace,
   type TracerProvider,
 } from '@opentelemetry/api';
-import { LockOptionsError } from '../../core/contract/errors.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions, parseBoolean } from '../../core/contract/known-options.js';
 import type { Locker } from '../../core/locker.js';
 import { warn } from '../../core/util/warn.js';
 import { attach, type LockInstrumentation, toLockerList } from '../attachment.js';
@@ -54,8 +53,7 @@ export function instrument(
 ): LockInstrumentation {
   const ownOptionNames = ['metrics', 'spans', 'meterProvider', 'tracerProvider', 'attributes'];
   assertKnownOptions(options, [...ownOptionNames, ...METRICS_OPTION_NAMES]);
-  for (const name of ['metrics', 'spans'] as const)
-    if (typeof (options[name] ?? true) !== 'boolean') throw new LockOptionsError(name, 'must be true or false.');
+  for (const name of ['metrics', 'spans'] as const) parseBoolean(name, options[name] ?? true);
   const settings = parseMetricsOptions(options);
   const { meterProvider = metrics, tracerProvider = trace, attributes = {} } = options;
   const parts: LockInstrumentation[] = [];

@@ -1,6 +1,7 @@
 import type { CanActivate, ControllerOptions, FactoryProvider, ModuleMetadata, Type } from '@nestjs/common';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions, parseBoolean } from '../../core/contract/known-options.js';
+import { parseLimit } from '../../core/operations/operations.options.js';
 
 /** Where the dashboard is served, and who may use it. */
 export interface LockDashboardRoute {
@@ -46,7 +47,6 @@ export interface ParsedSettings {
 export const DEFAULT_PATH = 'locks';
 export const ROUTE_OPTIONS = ['guards', 'imports', 'path', 'version', 'decorators'];
 export const SETTINGS = ['allowRevoke', 'allNamespaces', 'limit'];
-const MAX_LIMIT = 10_000;
 
 /** Callers may not use TypeScript, and a circular import turns a guard class into `undefined`. */
 export function validateRoute(route: Partial<LockDashboardRoute> | undefined): void {
@@ -73,13 +73,12 @@ export function validateRoute(route: Partial<LockDashboardRoute> | undefined): v
 
 export function parseSettings(settings: LockDashboardSettings): ParsedSettings {
   assertKnownOptions(settings, SETTINGS);
-  const { allowRevoke = false, allNamespaces = false, limit = 1_000 } = settings;
-  // The text 'false' from an environment variable must not enable anything.
-  for (const [name, value] of Object.entries({ allowRevoke, allNamespaces }))
-    if (typeof value !== 'boolean') throw new LockOptionsError(name, 'must be true or false.');
-  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT)
-    throw new LockOptionsError('limit', `must be a whole number from 1 to ${MAX_LIMIT}.`);
-  return { allowRevoke, allNamespaces, limit };
+  const { allowRevoke = false, allNamespaces = false, limit } = settings;
+  return {
+    allowRevoke: parseBoolean('allowRevoke', allowRevoke),
+    allNamespaces: parseBoolean('allNamespaces', allNamespaces),
+    limit: parseLimit(limit),
+  };
 }
 
 function isGuard(value: unknown): boolean {

@@ -1,14 +1,15 @@
 import { Inject } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
-import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
+import { LockUsageError } from '../../core/contract/errors.js';
 import { toStoreKey } from '../../core/contract/key.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeadOptions } from '../../core/contract/options.js';
+import { parseBoolean } from '../../core/contract/known-options.js';
 import { prepareLead } from '../../core/recipes/recipe-options.js';
 import { warnOnce } from '../../core/util/warn.js';
 import { DEFAULT_BACKEND } from '../module/default-backend.js';
 import { injectLockService } from '../invocation/lock.binding.js';
-import { formatMethodName } from './lock.metadata.js';
+import { formatMethodName, listPrototypes } from './lock.metadata.js';
 import { withDecoratorContext } from './option-errors.js';
 
 /** Options of {@link Leader}. */
@@ -65,8 +66,7 @@ export function Leader(key: string, { backend = DEFAULT_BACKEND, disabled = fals
     }
     withDecoratorContext('@Leader', name, () => {
       prepareLead(options);
-      // The string 'false' from an environment variable would otherwise disable the leader.
-      if (typeof disabled !== 'boolean') throw new LockOptionsError('disabled', 'must be true or false.');
+      parseBoolean('disabled', disabled);
     });
     if (disabled) return;
     injectLockService(target);
@@ -81,14 +81,10 @@ export function Leader(key: string, { backend = DEFAULT_BACKEND, disabled = fals
  * Returns the `@Leader` methods of a class, including inherited ones. An override only counts if it has its own
  * `@Leader`.
  */
-export function getLeaderDefinitions(prototype: object): LeaderDefinition[] {
+export function getLeaderDefinitions(prototype: unknown): LeaderDefinition[] {
   const definitions: LeaderDefinition[] = [];
   const seen = new Set<string | symbol>();
-  for (
-    let current: object | null = prototype;
-    current && current !== Object.prototype;
-    current = Object.getPrototypeOf(current) as object | null
-  ) {
+  for (const current of listPrototypes(prototype)) {
     definitions.push(...getOwnDefinitions(current).filter(({ property }) => !seen.has(property)));
     for (const property of Reflect.ownKeys(current)) seen.add(property);
   }
@@ -98,7 +94,7 @@ export function getLeaderDefinitions(prototype: object): LeaderDefinition[] {
 /** A lazily loaded module has no lifecycle hooks, so only the injection of a property reveals its instances. */
 function warnIfStarted(this: object, application: ModulesContainer): void {
   if (!startedApplications.has(application)) return;
-  for (const { property } of getLeaderDefinitions(Object.getPrototypeOf(this) as object)) {
+  for (const { property } of getLeaderDefinitions(Object.getPrototypeOf(this))) {
     warnOnce(
       'LEADER',
       `${formatMethodName(this, property)} is a @Leader, but will never run on an instance that was created after startup, such as in a lazily loaded module. Import the module at startup, or call LockService.lead().`,

@@ -1,5 +1,6 @@
 import type { ExecutionContext } from '@nestjs/common';
 import { LockUsageError } from '../../core/contract/errors.js';
+import { isObject } from '../../core/util/is-object.js';
 import type { LockRule } from '../invocation/lock.rule.js';
 
 /**
@@ -83,11 +84,7 @@ export function* getLockedMethods(prototype: unknown): Generator<LockedMember> {
   // A `useValue` provider can be any value.
   if (!isObject(prototype) || typeof prototype.constructor !== 'function') return;
   const classRule = getHandlerLock(prototype.constructor)?.rule;
-  for (
-    let current: unknown = prototype;
-    isObject(current) && current !== Object.prototype;
-    current = Object.getPrototypeOf(current)
-  ) {
+  for (const current of listPrototypes(prototype)) {
     const rules = getOwnRules(current);
     for (const property of Reflect.ownKeys(current)) {
       const method: unknown = Object.getOwnPropertyDescriptor(current, property)?.value;
@@ -114,11 +111,7 @@ export function findUnlockedOverrides(prototype: unknown): string[] {
   const overridden = new Set<string | symbol>();
   if (!isObject(prototype) || typeof prototype.constructor !== 'function') return names;
   if (getHandlerLock(prototype.constructor)) return names;
-  for (
-    let current: unknown = prototype;
-    isObject(current) && current !== Object.prototype;
-    current = Object.getPrototypeOf(current)
-  ) {
+  for (const current of listPrototypes(prototype)) {
     const rules = getOwnRules(current);
     for (const property of Reflect.ownKeys(current)) {
       if (rules?.has(property) && overridden.has(property)) names.push(formatMethodName(prototype, property));
@@ -138,8 +131,11 @@ export function mayCallSuper(method: object, property: string | symbol): boolean
   return [...superAccesses].some(([, name]) => name === undefined || name === property);
 }
 
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
+/** Yields a class's prototype and those of its base classes. */
+export function* listPrototypes(prototype: unknown): Generator<object> {
+  if (!isObject(prototype) || prototype === Object.prototype) return;
+  yield prototype;
+  yield* listPrototypes(Object.getPrototypeOf(prototype));
 }
 
 function getOwnRules(prototype: object): MethodRules | undefined {

@@ -25,8 +25,7 @@ export class ApplicationLeaders implements OnApplicationBootstrap {
   onApplicationBootstrap(): void {
     startedApplications.add(this.modules);
     for (const { instance, isSingleton } of discoverInstances(this.discovery)) {
-      const prototype = Object.getPrototypeOf(instance) as object | null;
-      for (const definition of prototype ? getLeaderDefinitions(prototype) : []) {
+      for (const definition of getLeaderDefinitions(Object.getPrototypeOf(instance))) {
         const name = formatMethodName(instance, definition.property);
         if (!isSingleton) {
           throw new LockUsageError(

@@ -2,7 +2,7 @@ import type { BeforeApplicationShutdown, OnApplicationShutdown } from '@nestjs/c
 import type { ModulesContainer } from '@nestjs/core';
 import { parseDuration } from '../../core/contract/duration.js';
 import type { Locker } from '../../core/locker.js';
-import { LockOptionsError } from '../../core/contract/errors.js';
+import { assertKnownOptions } from '../../core/contract/known-options.js';
 import { type ApplicationLocks, ApplicationLocksModule, closeLocker } from './application-locks.module.js';
 import type { ShutdownOptions } from '../module/lock.options.js';
 import type { Lockers } from '../module/lock.service.js';
@@ -22,9 +22,7 @@ export class LockShutdown implements BeforeApplicationShutdown, OnApplicationShu
     modules: ModulesContainer,
     { wait = 1_000, drain = 10_000, ...unknown }: ShutdownOptions = {},
   ) {
-    for (const name of Object.keys(unknown)) {
-      throw new LockOptionsError(`shutdown.${name}`, 'is unknown. The valid options are: wait, drain.');
-    }
+    assertKnownOptions(unknown, ['wait', 'drain'], 'shutdown');
     this.#waitMs = parseDuration('shutdown.wait', wait);
     this.#drainMs = parseDuration('shutdown.drain', drain);
     for (const locker of lockers.values()) application.drainTimeouts.set(locker, this.#drainMs);

@@ -2,6 +2,7 @@ import { Logger, type OnApplicationBootstrap } from '@nestjs/common';
 import type { ModuleRef } from '@nestjs/core';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
+import { parseBoolean } from '../../core/contract/known-options.js';
 import { getTick } from '../../core/recipes/once/current-tick.js';
 import { withTimeout } from '../../core/util/watchdog.js';
 import { clientScopes } from '../../fencing/clients/current-transaction.js';
@@ -38,8 +39,7 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     private readonly moduleRef: ModuleRef,
     private readonly options: LockModuleOptions,
   ) {
-    if (typeof (options.mysqlIdleTimeout ?? false) !== 'boolean')
-      throw new LockOptionsError('mysqlIdleTimeout', 'must be true or false.');
+    parseBoolean('mysqlIdleTimeout', options.mysqlIdleTimeout ?? false);
     this.detector.addProbe(() => clientScopes.findOpen() !== undefined);
     for (const [name, client] of parseClients(options.transactions)) {
       this.detector.addProbe(() => client.isInTransaction?.() === true);

@@ -1,4 +1,6 @@
 import { Logger } from '@nestjs/common';
+import { isObject } from '../../core/util/is-object.js';
+import { ignoreErrors } from '../../core/util/ignore-errors.js';
 import { mongooseTransactions } from '../../fencing/clients/mongoose.client.js';
 import { isInMikroOrmTransaction } from '../../fencing/clients/orm.clients.js';
 import { hasMethods } from '../../fencing/clients/transaction-client.js';
@@ -26,6 +28,7 @@ export class OpenTransactionDetector {
   /** Adds a probe for each of the application's providers that can report an open transaction. */
   discover(candidates: Iterable<unknown>): void {
     for (const candidate of new Set(candidates)) {
+      // Some providers, such as the proxies of nestjs-cls, throw when they are used or probed outside a request.
       const probe = ignoreErrors(() => createProbe(candidate));
       if (probe) this.addProbe(probe);
       if (probe && isTransactionHost(candidate)) this.hasTransactionHost = true;
@@ -53,18 +56,6 @@ export class OpenTransactionDetector {
   }
 }
 
-/**
- * Returns `undefined` if the callback throws. Some providers, such as the proxies of nestjs-cls, throw when used
- * outside a request.
- */
-function ignoreErrors<T>(callback: () => T): T | undefined {
-  try {
-    return callback();
-  } catch {
-    return undefined;
-  }
-}
-
 function createProbe(candidate: unknown): TransactionProbe | undefined {
   const { manager, createQueryRunner, isTransactionActive, base } = Object(candidate) as {
     readonly [name: string]: unknown;
@@ -88,8 +79,4 @@ function createProbe(candidate: unknown): TransactionProbe | undefined {
 
 function isTransactionHost(candidate: unknown): boolean {
   return hasMethods(candidate, 'isTransactionActive', 'withTransaction');
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
 }

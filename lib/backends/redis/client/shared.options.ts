@@ -1,4 +1,5 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
+import { parseString } from '../../../core/contract/known-options.js';
 import { warn } from '../../../core/util/warn.js';
 
 /** The options that `redis()` and `redisQuorum()` have in common. */
@@ -22,7 +23,7 @@ export function parseSharedOptions(options: SharedOptions): {
   onWarning: (message: string) => void;
 } {
   const { prefix = 'lock:', keyOf, onWarning = (message) => warn('REDIS', message) } = options;
-  if (typeof prefix !== 'string') throw new LockOptionsError('prefix', 'must be a string.');
+  parseString('prefix', prefix);
   if (keyOf !== undefined && typeof keyOf !== 'function')
     throw new LockOptionsError('keyOf', 'must be a function that maps a lock key to its Redis key.');
   if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');

@@ -1,5 +1,5 @@
 import type { LockBackend } from '../../../core/contract/backend.js';
-import { assertKnownOptions } from '../../../core/contract/known-options.js';
+import { assertKnownOptions, parseString } from '../../../core/contract/known-options.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import type { DriverOptions } from '../pool/server.js';
 import {
@@ -46,8 +46,7 @@ export function createServerBackend(
 }
 
 function parseUrlForEngine(engine: ServerEngine, url: unknown): ParsedServerUrl {
-  if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string.');
-  const parsed = parseServerUrl(url);
+  const parsed = parseServerUrl(parseString('url', url));
   if (parsed?.engine === engine) return parsed;
   throw new LockOptionsError(
     'url',

@@ -1,5 +1,6 @@
 import { warnIfCredentialsAreAmbiguous } from '../../../core/backend/url-parts.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
+import { parseBoolean, parseInteger } from '../../../core/contract/known-options.js';
 import { warn } from '../../../core/util/warn.js';
 import { validateTableName } from '../../../sql-common/table-name.js';
 import type { Dialect } from '../table/lock-table.js';
@@ -56,10 +57,8 @@ const DEFAULT_POOL_SIZE = 5;
 export function createServerDialect(server: Server, options: ServerOwnOptions): Dialect {
   const { table, schema, createTable = false, poolSize = DEFAULT_POOL_SIZE, listen = true } = options;
   const { onWarning = warn.bind(undefined, 'SQL') } = options;
-  if (typeof createTable !== 'boolean') throw new LockOptionsError('createTable', 'must be true or false.');
-  if (!Number.isInteger(poolSize) || poolSize < 2 || poolSize > 100) {
-    throw new LockOptionsError('poolSize', 'must be an integer from 2 to 100.');
-  }
+  parseBoolean('createTable', createTable);
+  parseInteger('poolSize', poolSize, 2, 100);
   if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
   const settings = { table: validateTableName(table), createTable, poolSize, onWarning };
   if (server.engine !== 'postgres') {

@@ -1,6 +1,6 @@
 import type { LockBackend } from '../../../core/contract/backend.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { assertKnownOptions } from '../../../core/contract/known-options.js';
+import { assertKnownOptions, parseChoice } from '../../../core/contract/known-options.js';
 import { SqlBackend } from '../sql.backend.js';
 import { SqliteDialect } from './sqlite.dialect.js';
 import { validateTableName } from '../../../sql-common/table-name.js';
@@ -27,9 +27,7 @@ export interface SqliteOptions {
 export function openSqlite(options: SqliteOptions): LockBackend {
   assertKnownOptions(options, ['file', 'table', 'synchronous']);
   const { file, table, synchronous = 'normal' } = options;
-  if (synchronous !== 'normal' && (synchronous as unknown) !== 'full') {
-    throw new LockOptionsError('synchronous', "must be 'normal' or 'full'.");
-  }
+  parseChoice('synchronous', synchronous, ['normal', 'full']);
   return new SqlBackend(
     new SqliteDialect({ file: validateFilePath(file), table: validateTableName(table), synchronous }),
   );

@@ -3,9 +3,10 @@
  * All times are in ms since the Unix epoch, on the backend's clock.
  */
 
+import { isObject } from '../../util/is-object.js';
 import type { LockMode } from '../../contract/backend.js';
 import type { LockRole } from '../../contract/options.js';
-import { isObject, parseVersionedJson, toAsciiJson } from '../record-text.js';
+import { parseVersionedJson, toAsciiJson } from '../record-text.js';
 
 /** A Locker writes a heartbeat at this interval, and reports the leases and waits that are at least this old. */
 export const HEARTBEAT_INTERVAL_MS = 1_000;

@@ -1,7 +1,7 @@
 import type { BackendClient } from '../../backend/backend-client.js';
 import { parseDuration } from '../../contract/duration.js';
-import { LockBackendError, LockOptionsError, LockUsageError } from '../../contract/errors.js';
-import { assertKnownOptions } from '../../contract/known-options.js';
+import { LockBackendError, LockUsageError } from '../../contract/errors.js';
+import { assertKnownOptions, parseBoolean } from '../../contract/known-options.js';
 import type { Settings } from '../../contract/options.js';
 import { warnAboutMissingValues } from '../../diagnostics/missing-value.js';
 import type { KeyScope } from '../../operations/lock-info.js';
@@ -39,8 +39,7 @@ export class Claims {
     const { force = false, namespace } = options;
     const owner = encodeOwner(options.owner);
     const ttlMs = parseDuration('ttl', options.ttl, TTL_BOUNDS);
-    // The string 'false' from a query would otherwise take the claim over.
-    if (typeof force !== 'boolean') throw new LockOptionsError('force', 'must be true or false.');
+    parseBoolean('force', force);
     const { fullKey, claimKey } = this.#useKey(key, { namespace });
     warnAboutMissingValues(key);
 

@@ -1,3 +1,6 @@
+import { ignoreErrors } from '../../util/ignore-errors.js';
+import { isObject } from '../../util/is-object.js';
+
 /**
  * The metadata of a cached value. It has its own cache key, so that other code can read the plain value. It is stored
  * as JSON, so the field names must not change.
@@ -21,19 +24,14 @@ export function serializeMetadata({ at, by, isLoading, isNull }: CacheMetadata):
 
 /** Returns empty metadata for anything that this library did not write. */
 export function parseMetadata(text: unknown): CacheMetadata {
-  if (typeof text !== 'string') return {};
-  try {
-    const parsed: unknown = JSON.parse(text);
-    if (typeof parsed !== 'object' || parsed === null) return {};
-    const { at, by, isLoading, isNull } = parsed as Readonly<Record<string, unknown>>;
-    const ms = typeof at === 'string' ? Date.parse(at) : NaN;
-    return {
-      at: Number.isNaN(ms) ? undefined : ms,
-      by: typeof by === 'string' ? by : undefined,
-      isLoading: isLoading === true,
-      isNull: isNull === true,
-    };
-  } catch {
-    return {};
-  }
+  const parsed = typeof text === 'string' && ignoreErrors((): unknown => JSON.parse(text));
+  if (!isObject(parsed)) return {};
+  const { at, by, isLoading, isNull } = parsed;
+  const ms = typeof at === 'string' ? Date.parse(at) : NaN;
+  return {
+    at: Number.isNaN(ms) ? undefined : ms,
+    by: typeof by === 'string' ? by : undefined,
+    isLoading: isLoading === true,
+    isNull: isNull === true,
+  };
 }
