@@ -1,6 +1,5 @@
 import { type ClockTimer, systemClock } from '../../core/util/clock.js';
-import { jittered } from '../../core/util/retry.js';
-import { withTimeout } from '../../core/util/watchdog.js';
+import { jittered, sleep } from '../../core/util/retry.js';
 import type { Awaitable } from './table/lock-table.js';
 
 const FIRST_SCAN_MS = 30_000;
@@ -50,12 +49,14 @@ export class PurgeScheduler {
     this.stop();
     if (!this.#isFirstScan || this.getUsedKey() === undefined) return;
     const deadline = systemClock.mono() + FINISH_TIMEOUT_MS;
+    const ended = new AbortController();
     const scanUntilDeadline = async (): Promise<void> => {
       let hasMore = true;
-      // SQLite is synchronous, so the timeout below cannot end this loop.
-      while (hasMore && systemClock.mono() < deadline) hasMore = await this.#purgeSlice(purge);
+      // SQLite is synchronous, so the timer below cannot end this loop.
+      while (hasMore && !ended.signal.aborted && systemClock.mono() < deadline) hasMore = await this.#purgeSlice(purge);
     };
-    await withTimeout(scanUntilDeadline(), FINISH_TIMEOUT_MS);
+    await Promise.race([scanUntilDeadline(), sleep(FINISH_TIMEOUT_MS, { signal: ended.signal })]);
+    ended.abort();
   }
 
   #schedule(delayMs: number): void {
