@@ -2,8 +2,9 @@ import { Logger, type OnApplicationBootstrap } from '@nestjs/common';
 import type { ModuleRef } from '@nestjs/core';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
+import { parseBoolean } from '../../core/contract/known-options.js';
 import { getTick } from '../../core/recipes/once/current-tick.js';
-import { sleep } from '../../core/util/retry.js';
+import { withTimeout } from '../../core/util/watchdog.js';
 import { clientScopes } from '../../fencing/clients/current-transaction.js';
 import { fencedTransaction } from '../../fencing/clients/fenced.transaction.js';
 import { findFenceTableProblem } from '../../fencing/clients/sql.fencing.js';
@@ -38,8 +39,7 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     private readonly moduleRef: ModuleRef,
     private readonly options: LockModuleOptions,
   ) {
-    if (typeof (options.mysqlIdleTimeout ?? false) !== 'boolean')
-      throw new LockOptionsError('mysqlIdleTimeout', 'must be true or false.');
+    parseBoolean('mysqlIdleTimeout', options.mysqlIdleTimeout ?? false);
     this.detector.addProbe(() => clientScopes.findOpen() !== undefined);
     for (const [name, client] of parseClients(options.transactions)) {
       this.detector.addProbe(() => client.isInTransaction?.() === true);
@@ -68,9 +68,7 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
       this.#checkFenceTable(dataSource, [...methods].join(', ')),
     );
     // The application's queries may have no timeout, and an unresponsive database must not block the startup.
-    const timeout = new AbortController();
-    await Promise.race([Promise.all(checks), sleep(OPERATION_TIMEOUT_MS, { signal: timeout.signal })]);
-    timeout.abort();
+    await withTimeout(Promise.all(checks), OPERATION_TIMEOUT_MS);
   }
 
   warnIfInTransaction(usedBy: string, isReentrant: () => boolean): void {
