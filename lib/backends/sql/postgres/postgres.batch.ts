@@ -1,4 +1,4 @@
-import type { BatchStatement } from '../pool/batcher.js';
+import type { BatchStatement, BatchValues } from '../pool/batcher.js';
 import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import type { SentAt } from '../table/lock-table.js';
 import type { Columns } from '../table/statement.js';
@@ -15,19 +15,27 @@ export interface TimedRow<C extends string> {
   readonly sent: SentAt;
 }
 
+/** Returns one of the values that were passed to `Batcher.add`, for all keys of the batch. Index 0 returns the keys. */
+type GetColumn = (index: number) => (string | number)[];
+
 /**
- * Adapts a statement with array parameters to the batcher.
+ * Adapts a statement to the batcher. The batcher has a list of values for each key, but the statement takes an array
+ * for each parameter.
  *
- * @param run receives one array per parameter. In each row that it returns, `position` is the 1-based index of the key
+ * @param run sends the statement. In each row that it returns, `position` is the 1-based index of the row's key
  */
 export function createPostgresBatch<C extends string>(
-  run: (arrays: readonly (string | number)[][]) => Promise<TimedResult<Columns<C | 'position'>>>,
+  run: (column: GetColumn) => Promise<TimedResult<Columns<C | 'position'>>>,
 ): BatchStatement<TimedRow<C>> {
   return {
     async run(batch) {
-      const arrays = batch[0]?.map((_, index) => batch.map((values) => values[index] as string | number)) ?? [];
-      const { rows, sent } = await run(arrays);
-      return new Map(rows.map((row) => [batch[Number(row.position) - 1]?.[0] ?? '', { row, sent }]));
+      const { rows, sent } = await run((index) => batch.map((values) => values[index] as string | number));
+      const resultsByKey = new Map<string, TimedRow<C>>();
+      for (const row of rows) {
+        const [key] = batch[Number(row.position) - 1] as BatchValues;
+        resultsByKey.set(key, { row, sent });
+      }
+      return resultsByKey;
     },
     isRolledBack: (error) => ROLLED_BACK_SQLSTATE.test(String(unwrapDriverError(error).code)),
   };

@@ -71,7 +71,7 @@ export interface LockTable extends SharedLockTable {
   readStatus(key: string): Awaitable<RowStatus | undefined>;
   /**
    * Records that a process is waiting for the key, by writing a wait marker. It writes nothing if the stored marker is
-   * still fresh, or if `owner` is in the queue.
+   * still fresh, or if `owner` is in the queue. Call `listen` first, or a release may go unnoticed.
    *
    * @param owner given if the waiter may use the queue
    * @returns the row that blocks the waiter; `undefined` if the waiter should call `acquire` now, because the key is

@@ -68,8 +68,8 @@ describe('Batcher for SQL statements', () => {
     const batches = new Batcher(
       scheduler,
       'acquirer',
-      createPostgresBatch(([keys]) => {
-        sent.push(keys as string[]);
+      createPostgresBatch((column) => {
+        sent.push(column(0) as string[]);
         return Promise.resolve({ rows: [], rowCount: 0, sent: 0 });
       }),
     );
