@@ -222,7 +222,7 @@ export class MemoryBackend implements LockBackend {
 
   #release(key: string, entry: Entry, holder: Holder, { used, keepMs = 0 }: ReleaseRequest): Promise<boolean> {
     const now = this.#clock.mono();
-    if (!isHolding(holder, now)) return Promise.resolve(false);
+    if (!this.#getLiveEntry(key, now) || !isHolding(holder, now)) return Promise.resolve(false);
     holder.owner = undefined;
     holder.endsAt = now + keepMs;
     // A shared holder cannot return its unused tokens, because another holder may already have higher ones.

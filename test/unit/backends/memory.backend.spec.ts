@@ -84,6 +84,15 @@ describe('memory()', () => {
     expect(await held.release({ used: 1 })).toBe(true);
   });
 
+  it('removes an expired key when its holder releases it', async () => {
+    const clock = new FakeClock();
+    const backend = new MemoryBackend(clock);
+    const hold = await acquireHold(backend, 'k');
+    clock.block(1_000);
+    expect(await hold.release({ used: 1 })).toBe(false);
+    expect(backend.size).toBe(0);
+  });
+
   it('keeps held keys when it removes expired ones', async () => {
     const clock = new FakeClock();
     const backend = new MemoryBackend(clock);
