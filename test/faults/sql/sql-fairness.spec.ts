@@ -110,7 +110,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
       const loops = lockers.map(async (locker) => {
         while (served.size < lockers.length) await locker.using('full', { wait: '60s' }, () => served.add(locker));
       });
-      await pollUntil('the overflow has left a wait marker', async () => (await fixture.count('wanted_until > 0')) > 0);
+      await pollUntil('the overflow has left a marker', async () => (await fixture.count('wanted_until <> 0')) > 0);
       expect(await fixture.ownerEntries('full')).toHaveLength(1 + CAPACITY[engine]);
       await held.release();
       await Promise.all(loops);

@@ -14,6 +14,7 @@ import {
 } from '../table/lock-row.js';
 import { maintenanceStatements, rowColumns, snapshotColumns } from '../table/common.statements.js';
 import { sqlTag } from '../table/statement.js';
+import { MAX_LENGTH_IF_RESERVED } from './owner-column.js';
 
 const sql = sqlTag('?');
 
@@ -26,6 +27,11 @@ const HOLDER = `SUBSTRING_INDEX(owner, '${ENTRY_END}', 1)`;
 const QUEUE = `IF(LOCATE('${ENTRY_END}', owner) > 0, SUBSTRING(owner, LOCATE('${ENTRY_END}', owner) + 1), '')`;
 /** Converts a parameter that is concatenated with `owner`, because MySQL refuses to mix character sets. */
 const toAscii = (parameter: string): string => `CONVERT(${parameter} USING ascii) COLLATE ascii_bin`;
+/** Whether an overflow marker reserves the room that is left after `names`. */
+const isReserved = (names: string): string =>
+  `(wanted_until < 0 AND CHAR_LENGTH(${names}) > ${MAX_LENGTH_IF_RESERVED})`;
+/** How long the waiter that wrote the overflow marker has waited, in ms; -1 if there is no such marker. */
+const OVERFLOW_MS = `IF(wanted_until < 0, ${NOW} + wanted_until, -1)`;
 /** The key was released, and has no wait marker. */
 const IS_UNCONTENDED = 'expires_at = 0 AND wanted_until = 0';
 
@@ -113,16 +119,19 @@ ON DUPLICATE KEY UPDATE
      * The current holder gets the same tokens again, with a full lease. This makes a retry safe, and confirms a
      * provisional grant. An owner that acquires a free key drops the waiters ahead of it, which may be dead.
      *
+     * Only an admitted owner may take an entry that an overflow marker reserves. It also removes that marker.
+     *
      * The last assignment reads `owner` after it was assigned. For a grant, its condition is true with both the old and
      * the new value.
      */
-    acquire: sql('key', 'name', 'entry', 'turns', 'leaseMs', 'maxLength')`UPDATE ${table} SET
+    acquire: sql('key', 'name', 'entry', 'turns', 'leaseMs', 'maxLength', 'isAdmitted')`UPDATE ${table} SET
   first_token = IF(${isFree}, LAST_INSERT_ID(${nextToken}), first_token + 0 * LAST_INSERT_ID(IF(${HOLDER} = :name, first_token, 1))),
   last_token = IF(${isFree}, ${nextToken} + :turns - 1, IF(${HOLDER} = :name, GREATEST(last_token, first_token + :turns - 1), last_token)),
-  wanted_until = IF(expires_at = 0, ${graceMarker}, wanted_until),
+  wanted_until = IF(expires_at = 0, ${graceMarker}, IF(:isAdmitted = 1, GREATEST(wanted_until, 0), wanted_until)),
   owner = IF(${HOLDER} = :name, owner, IF(${isFree}, CONCAT(${toAscii(':entry')}, SUBSTRING_INDEX(${QUEUE}, :entry, -1)), CONCAT(owner, ${toAscii(':entry')}))),
   expires_at = IF(${isFree} OR ${HOLDER} = :name, ${extendedExpiry}, expires_at)
-WHERE name = :key AND (${isFree} OR ${HOLDER} = :name OR (owner LIKE '%${ENTRY_END}' AND LOCATE(:entry, owner) = 0 AND CHAR_LENGTH(owner) <= :maxLength))`,
+WHERE name = :key AND (${isFree} OR ${HOLDER} = :name OR (owner LIKE '%${ENTRY_END}' AND LOCATE(:entry, owner) = 0 AND CHAR_LENGTH(owner) <= :maxLength
+  AND (:isAdmitted = 1 OR NOT ${isReserved('owner')})))`,
 
     /**
      * Acquires a free key for the first shared holder, unless a waiting writer has priority. Returns the first token,
@@ -201,7 +210,7 @@ WHERE name = :key AND owner = :entry AND wanted_until = 0 AND expires_at > ${NOW
     /**
      * Hands the key to the first waiter in the queue as a provisional grant. The key is never free in between, so no
      * other process can jump the queue. The new tokens start after those that the holder used. `again` is a queue entry
-     * to append, or ''.
+     * to append, or ''. It is not appended if an overflow marker reserves the room. The handoff keeps that marker.
      *
      * It matches no row if the queue is empty. A wait marker also prevents the handoff, so that waiters outside the
      * queue are not starved.
@@ -210,8 +219,8 @@ WHERE name = :key AND owner = :entry AND wanted_until = 0 AND expires_at > ${NOW
   last_token = ${handoffToken} + ${MAX_TURNS - 1},
   first_token = ${handoffToken},
   expires_at = ${NOW} + ${PROVISIONAL_GRANT_MS},
-  wanted_until = 0 * LAST_INSERT_ID(1),
-  owner = CONCAT(REPLACE(${QUEUE}, :again, ''), ${toAscii(':again')})
+  wanted_until = LEAST(wanted_until, 0 * LAST_INSERT_ID(1)),
+  owner = IF(${isReserved(QUEUE)}, ${QUEUE}, CONCAT(REPLACE(${QUEUE}, :again, ''), ${toAscii(':again')}))
 WHERE name = :key AND ${HOLDER} = :name AND owner <> :entry AND wanted_until <= ${NOW} + ${MARKER_GRACE_MS} AND expires_at > ${NOW}`,
 
     /**
@@ -228,7 +237,8 @@ WHERE name = :key AND ${HOLDER} = :name AND owner <> :entry AND wanted_until <= 
   owner = NULL
 WHERE name = :key AND ${HOLDER} = :name AND expires_at > ${NOW}`,
 
-    readStatus: sql('key')`SELECT ${{ ...rowColumns(NOW), owner: 'owner' }} FROM ${table} WHERE name = :key`,
+    readStatus: sql('key')`SELECT ${{ ...rowColumns(NOW), owner: 'owner', overflowMs: OVERFLOW_MS }}
+FROM ${table} WHERE name = :key`,
 
     /**
      * Removes a waiter from the queue. `delimited` is the waiter's name with `ENTRY_END` on both sides. The holder's
@@ -248,6 +258,10 @@ WHERE name = :key AND LOCATE(:delimited, owner) > 0`,
       'ttlMs',
     )`UPDATE ${table} SET wanted_until = ${writerMarkerSql(`${NOW} + :ttlMs`)} + 0 * LAST_INSERT_ID(1)
 WHERE name = :key AND expires_at > ${NOW}`,
+
+    /** Writes an overflow marker, but never replaces an older one or a live wait marker. It does not set the insert ID. */
+    waitForRoom: sql('key', 'waitedMs')`UPDATE ${table} SET wanted_until = :waitedMs - ${NOW}
+WHERE name = :key AND expires_at > ${NOW} AND wanted_until <= ${NOW} + ${MARKER_GRACE_MS} AND ${OVERFLOW_MS} < :waitedMs`,
 
     ...maintenanceStatements(sql, table, NOW),
   };

@@ -1,3 +1,4 @@
+import { systemClock } from '../../../core/util/clock.js';
 import { RowChangedError } from '../../../sql-common/diagnosis.js';
 import { ContendedKeys } from '../pool/contended-keys.js';
 import type { Priority } from '../pool/connection-scheduler.js';
@@ -16,13 +17,14 @@ import type {
   WaitMarker,
 } from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
-import { capMarkerForRow } from '../waiting/poll-schedule.js';
+import { capMarkerForRow, MARKER_TTL_MS } from '../waiting/poll-schedule.js';
 import { countWaitersAhead, hasQueue } from '../table/queue.js';
 import { parseRow, parseSnapshot } from '../table/common.statements.js';
 import type { Columns } from '../table/statement.js';
 import type { MariadbBatches } from './mariadb.batches.js';
 import type { MysqlRunner } from './mysql.runner.js';
 import type { mysqlStatements } from './mysql.statements.js';
+import { OverflowWaiters } from './overflow-waiters.js';
 import {
   toOwnerColumn,
   isHashed,
@@ -40,6 +42,7 @@ const NOOP_LISTENER: Listener = { isListening: false, close: () => undefined };
 /** The lock table on MySQL or MariaDB. Every statement is its own transaction. */
 export class MysqlTable implements LockTable {
   readonly #contendedKeys = new ContendedKeys();
+  readonly #overflow = new OverflowWaiters();
 
   constructor(
     private readonly sql: ReturnType<typeof mysqlStatements>,
@@ -64,6 +67,7 @@ export class MysqlTable implements LockTable {
       turns,
       leaseMs: Math.ceil(leaseMs),
       maxLength: joinsQueue ? MAX_LENGTH_TO_JOIN : 0,
+      isAdmitted: Number(this.#overflow.takeAdmission(owner)),
     };
     const isUncontended = !this.#contendedKeys.has(key);
     if (isUncontended) {
@@ -120,6 +124,7 @@ export class MysqlTable implements LockTable {
   }
 
   async waitExclusive(key: string, marker: WaitMarker, owner?: string): Promise<RowStatus | undefined> {
+    const startedAt = systemClock.mono();
     this.#contendedKeys.add(key);
     const { row: columns } = await this.runner.select('acquirer', this.sql.readStatus, { key });
     const row = columns && parseRow(columns);
@@ -129,8 +134,17 @@ export class MysqlTable implements LockTable {
       const name = toShortName(owner);
       const waitersAhead = countWaitersAhead(name, names);
       if (names.includes(name)) return waitersAhead < 0 ? undefined : { ...row, waitersAhead };
-      // The queue has room, so the caller should join it with `acquire`.
-      if (names.length <= MAX_LENGTH_TO_JOIN) return undefined;
+      // The TTL of a polling waiter's marker includes the time that it has waited.
+      const beforeMs = marker.ttlMs - MARKER_TTL_MS;
+      const afterMs = Math.ceil(beforeMs + systemClock.mono() - startedAt);
+      const poll = { ...row, ownerLength: names.length, overflowMs: Number(columns.overflowMs), beforeMs, afterMs };
+      const step = this.#overflow.nextStep(owner, poll);
+      if (step === 'join') return undefined;
+      if (step === 'writeOverflowMarker')
+        await this.runner.update('acquirer', this.sql.waitForRoom, { key, waitedMs: afterMs });
+      // The oldest waiter polls as often as the second in the queue. The others poll as they do behind an older marker.
+      if (step === 'waitBehind') return { ...row, wantedMs: Infinity };
+      if (step !== 'writeWaitMarker') return { ...row, waitersAhead: 1 };
     }
     const { ttlMs, refreshBelowMs } = capMarkerForRow(row, marker);
     if (row.wantedMs >= refreshBelowMs && row.isWriterWaiting) return row;

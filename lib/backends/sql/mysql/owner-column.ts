@@ -10,8 +10,11 @@ const HASHED_PREFIX = `${SHARED_PREFIX}#`;
 /** Keys cannot contain control characters, so this prefix never collides with a job record. */
 const HOLDER_LIST_PREFIX = '\u0001';
 
+const ENTRY_LENGTH = NAME_LENGTH + ENTRY_END.length;
 /** The queue has room for another name while the column is at most this long. */
-export const MAX_LENGTH_TO_JOIN = COLUMN_LENGTH - NAME_LENGTH - ENTRY_END.length;
+export const MAX_LENGTH_TO_JOIN = COLUMN_LENGTH - ENTRY_LENGTH;
+/** The same limit while an overflow marker reserves the last entry for an older waiter. */
+export const MAX_LENGTH_IF_RESERVED = MAX_LENGTH_TO_JOIN - ENTRY_LENGTH;
 
 /** Returns the stored name of an exclusive holder or waiter. It is short, so that a queue fits in the column. */
 export function toShortName(owner: string): string {

@@ -12,7 +12,8 @@
  *   the entries ahead of its own.
  * - A waiter does not join the queue if the queue is full, its lease is short, or it wants a shared lock. It writes a
  *   wait marker (an expiry time in `wanted_until`) instead. A release that finds such a marker erases the queue and
- *   frees the key, so those waiters are not starved.
+ *   frees the key, so those waiters are not starved. On MySQL and MariaDB, a full queue is kept: see
+ *   `mysql/overflow-waiters.ts`.
  *
  * The statements are in each engine's folder. docs/internals/storage-formats.md describes the stored data.
  */

@@ -20,6 +20,11 @@ const OTHERS_MAX_INTERVAL_MS = 100;
  */
 const LONG_HOLD_RATIO = 1 / 100;
 const LONG_HOLD_MAX_INTERVAL_MS = 1_000;
+/**
+ * For each waiter ahead of it, a queued waiter sleeps for half of the mean hold that it has seen, but at most this long.
+ * The limit keeps the key from lying idle when short holds follow a long one.
+ */
+const MAX_TURN_DELAY_MS = 8;
 /** Writing a marker competes with the holder for the row, so a marker younger than this is never rewritten. */
 const MIN_REFRESH_MS = 10;
 
@@ -32,6 +37,8 @@ const MIN_REFRESH_MS = 10;
  */
 export class PollSchedule {
   #hold = { last: -1n, seenAt: 0 };
+  #holdsSeen = 0;
+  #firstPollAt: number | undefined;
 
   constructor(private readonly since: number) {}
 
@@ -45,16 +52,19 @@ export class PollSchedule {
 
   /** The delay before the next poll, given the row that this poll found. */
   nextDelayMs({ last, wantedMs, waitersAhead }: RowStatus, marker: WaitMarker, now: number): number {
-    if (last !== this.#hold.last) this.#hold = { last, seenAt: now };
+    this.#firstPollAt ??= now;
+    if (last !== this.#hold.last) {
+      this.#hold = { last, seenAt: now };
+      this.#holdsSeen++;
+    }
     const baseMs = basePollIntervalMs(now - this.#hold.seenAt);
-    if (waitersAhead !== undefined)
-      return Math.min(Math.max(1, waitersAhead) * baseMs, Math.max(OTHERS_MAX_INTERVAL_MS, 2 * baseMs));
+    const maxMs = Math.max(OTHERS_MAX_INTERVAL_MS, 2 * baseMs);
+    if (waitersAhead !== undefined) {
+      const turnMs = Math.min((now - this.#firstPollAt) / this.#holdsSeen / 2, MAX_TURN_DELAY_MS);
+      return clamp(baseMs, waitersAhead * Math.max(baseMs, turnMs), maxMs);
+    }
     if (wantedMs <= marker.ttlMs) return baseMs;
-    return clamp(
-      OTHERS_FACTOR * baseMs,
-      (now - this.since) * INTERVAL_RATIO,
-      Math.max(OTHERS_MAX_INTERVAL_MS, 2 * baseMs),
-    );
+    return clamp(OTHERS_FACTOR * baseMs, (now - this.since) * INTERVAL_RATIO, maxMs);
   }
 }
 

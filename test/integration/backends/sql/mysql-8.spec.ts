@@ -3,6 +3,7 @@ import { lockTableDdl, markTableDdl } from '../../../../lib/backends/typeorm/ind
 import { mysql } from '../../../../lib/backends/sql/mysql/index.js';
 import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statements.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
+import { describeOverflowMarker } from '../../../support/fixtures/describe-overflow-marker.js';
 import { startMysql } from '../../../support/servers/mysql-server.js';
 import { CONCURRENT_RUNNER } from '../../../support/rounds.js';
 import type { Server } from '../../../support/servers/start-server.js';
@@ -42,6 +43,12 @@ describe('MySQL 8', () => {
       await connection.end();
     }
     expect(failures).toEqual([]);
+  });
+
+  describeOverflowMarker(async () => {
+    const connection = await createConnection({ uri: server.url, charset: 'utf8mb4' });
+    await connection.query(lockTableDdl('mysql'));
+    return connection;
   });
 
   describeLockBackend(

@@ -51,6 +51,22 @@ describe('PollSchedule', () => {
     }
   });
 
+  it.each([
+    [2, [1, 1, 3]],
+    [10, [1, 4, 12]],
+    [1_000, [1, 8, 24]],
+  ])('paces the waiters behind the first by the holds that they have seen: %d ms each', (holdMs, expected) => {
+    const delayAfterFourHolds = (waitersAhead: number): number | undefined => {
+      const schedule = new PollSchedule(0);
+      const poll = (hold: number): number => {
+        const row = { last: BigInt(hold), remainingMs: 10_000, wantedMs: 0, waitersAhead };
+        return schedule.nextDelayMs(row, schedule.marker(hold * holdMs), hold * holdMs);
+      };
+      return [0, 1, 2, 3, 4].map(poll).at(-1);
+    };
+    expect([0, 1, 3].map(delayAfterFourHolds)).toEqual(expected);
+  });
+
   it('polls less often as a hold gets older, but at least every 100 ms during a hold of a few seconds', () => {
     const schedule = new PollSchedule(0);
     const delayAt = (now: number, wantedMs: number): number =>

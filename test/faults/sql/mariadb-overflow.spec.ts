@@ -1,0 +1,142 @@
+import { jest } from '@jest/globals';
+import { createConnection } from 'mysql2/promise';
+import { mysqlStatements } from '../../../lib/backends/sql/mysql/mysql.statements.js';
+import type { Lease } from '../../../lib/core/index.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
+import { describeOverflowMarker } from '../../support/fixtures/describe-overflow-marker.js';
+import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+
+/** The number of waiters that fit into a row. */
+const CAPACITY = 4;
+const OPTIONS = { lease: '60s', wait: '60s', handOver: false } as const;
+
+describe('mariadb: more waiting processes than the queue holds', () => {
+  let fixture: SqlFixture;
+
+  beforeAll(async () => {
+    fixture = await SqlFixture.start('mariadb');
+  }, 120_000);
+  afterAll(() => fixture.stop());
+
+  const readMarker = async (key: string): Promise<number> => Number((await fixture.row(key))['wanted_until']);
+  const untilMarked = (key: string): Promise<void> =>
+    pollUntil(`${key} has a marker`, async () => (await readMarker(key)) !== 0);
+
+  /** Starts a waiter in a new Locker, and resolves when the backend has refused it. */
+  async function startWaiter(key: string): Promise<{ readonly granted: Promise<Lease> }> {
+    const locker = await ensureConnected(fixture.locker());
+    const freed = jest.spyOn(locker.backend, 'freed');
+    const granted = locker.acquire(key, OPTIONS);
+    await pollUntil('the waiter has been refused', () => Promise.resolve(freed.mock.calls.length > 0));
+    return { granted };
+  }
+
+  async function startWaiters(key: string, count: number): Promise<Promise<Lease>[]> {
+    const waiters: Promise<Lease>[] = [];
+    while (waiters.length < count) waiters.push((await startWaiter(key)).granted);
+    return waiters;
+  }
+
+  /** Releases each lease in turn, and checks that the next of `waiters` gets the key. */
+  async function expectOrder(
+    held: Lease,
+    waiters: readonly Promise<Lease>[],
+    beforeRelease?: (left: number) => unknown,
+  ) {
+    let lease = held;
+    for (let turn = 0; turn < waiters.length; turn++) {
+      await beforeRelease?.(waiters.length - turn);
+      await lease.release();
+      const next = await Promise.race(waiters.slice(turn).map(async (waiter, i) => ({ i, lease: await waiter })));
+      expect(turn + next.i).toBe(turn);
+      expect(next.lease.token).toBeGreaterThan(lease.token);
+      lease = next.lease;
+    }
+    await lease.release();
+  }
+
+  /** Resolves when the queue has been refilled, and the oldest waiter outside it has written the marker. */
+  async function untilSettled(key: string, arrivals: readonly number[], left: number): Promise<void> {
+    await fixture.untilQueued(key, Math.min(left, CAPACITY));
+    if (left <= CAPACITY) return;
+    const nextArrival = arrivals[arrivals.length - left + CAPACITY + 1] ?? Infinity;
+    await pollUntil('the oldest waiter has written the marker', async () => {
+      const marker = await readMarker(key);
+      return marker !== 0 && -marker < nextArrival;
+    });
+  }
+
+  it('grants the key to eight processes in request order', async () => {
+    const held = await fixture.locker().acquire('order', OPTIONS);
+    const arrivals: number[] = [];
+    const waiters: Promise<Lease>[] = [];
+    while (waiters.length < 2 * CAPACITY) {
+      arrivals.push(Date.now());
+      waiters.push((await startWaiter('order')).granted);
+    }
+    await expectOrder(held, waiters, (left) => untilSettled('order', arrivals, left));
+    expect(await fixture.row('order')).toMatchObject({ owner: null });
+    expect(await readMarker('order')).toBe(0);
+  });
+
+  it('queues the next caller of the releasing process behind a process that found the queue full', async () => {
+    const locker = fixture.locker();
+    const held = await locker.acquire('again', OPTIONS);
+    const waiters = await startWaiters('again', CAPACITY + 1);
+    await untilMarked('again');
+    waiters.push(locker.acquire('again', OPTIONS));
+    await expectOrder(held, waiters, (left) => fixture.untilQueued('again', Math.min(left, CAPACITY)));
+  });
+
+  it('refuses the reserved entry to a new request', async () => {
+    const held = await fixture.locker().acquire('reserved', OPTIONS);
+    const table = await fixture.table();
+    await fixture.sql(`UPDATE nestjs_locked SET wanted_until = -1 WHERE name = 'reserved'`);
+    const owners = ['a', 'b', 'c', 'd'];
+    for (const owner of owners) await table.acquire('reserved', owner, 1, 60_000, true);
+    expect(await fixture.ownerEntries('reserved')).toHaveLength(CAPACITY);
+    for (const owner of owners) await table.dequeue?.('reserved', owner);
+    await table.close();
+    await held.release();
+    expect(await readMarker('reserved')).toBe(0);
+  });
+
+  it('removes the marker of a dead waiter once the queue has room for two', async () => {
+    const held = await fixture.locker().acquire('dead', OPTIONS);
+    const waiters = await startWaiters('dead', CAPACITY);
+    await fixture.sql(`UPDATE nestjs_locked SET wanted_until = -1 WHERE name = 'dead'`);
+    waiters.push((await startWaiter('dead')).granted);
+    await expectOrder(held, waiters, async (left) => {
+      if (left !== CAPACITY - 1) return;
+      await fixture.untilQueued('dead', left);
+      expect(await readMarker('dead')).toBe(0);
+    });
+  });
+
+  it('writes a wait marker if a process of an earlier release keeps removing its marker', async () => {
+    const held = await fixture.locker().acquire('ignored', OPTIONS);
+    const waiters = await startWaiters('ignored', CAPACITY + 1);
+    await pollUntil('the waiter has written a wait marker', async () => {
+      // Imitates the effect of such a process's handoff on the marker.
+      await fixture.sql(`UPDATE nestjs_locked SET wanted_until = 0 WHERE name = 'ignored' AND wanted_until < 0`);
+      return (await readMarker('ignored')) > Date.now();
+    });
+    await Promise.all([held.release(), ...waiters.map(async (waiter) => (await waiter).release())]);
+  });
+
+  describeOverflowMarker(() => createConnection(fixture.server.url));
+
+  it.each([
+    ['a live wait marker', () => Date.now() + 60_000],
+    ['the marker of an older waiter', () => 60_000 - Date.now()],
+  ])('does not replace %s that was written since the last poll', async (key, createMarker) => {
+    const held = await fixture.locker().acquire(key, OPTIONS);
+    const marker = createMarker();
+    await fixture.sql('UPDATE nestjs_locked SET wanted_until = ? WHERE name = ?', [marker, key]);
+    const { waitForRoom } = mysqlStatements('nestjs_locked', 'nestjs_locked_marks');
+    await fixture.sql(waitForRoom.text, waitForRoom.bind({ key, waitedMs: 1_000 }));
+    expect(await readMarker(key)).toBe(marker);
+    await held.release();
+  });
+});
