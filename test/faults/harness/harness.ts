@@ -87,7 +87,7 @@ export interface Run extends RunSettings, Stats {
 export function getRunSettings({ backend: { kind }, fault, seed, ms, processes, leaseMs }: RunOptions): RunSettings {
   const size = FULL_RUN_SIZE(fault, kind);
   return {
-    ...{ store: kind.name, fault: fault.id, seed, hasKnownLimit: fault.excuses !== undefined },
+    ...{ store: kind.name, fault: fault.id, seed, hasKnownLimit: fault.excuses?.(kind) !== undefined },
     ms: ms ?? size.ms,
     processes: processes ?? size.processes,
     leaseMs: leaseMs ?? fault.leaseMs?.(kind) ?? kind.leaseMs,
@@ -153,7 +153,6 @@ export async function runFault(options: RunOptions): Promise<Run> {
     ...{ leaseMs, isHarmless: fault.isHarmless ?? false, blocksLoops: fault.blocksLoops ?? false },
     ...{ usesQueue, keepsLeases, excuse: fault.excuses?.(backend.kind), found },
     ...{ starvesWorkers: fault.starvesWorkers ?? false, stallExcuses: finalChecks.stallExcuses },
-    timeoutsPerOperation: backend.kind.timeoutsPerOperation,
     isEvidence: (event) => fault.isEvidence?.(event) ?? false,
   });
   const { staleRefused } = pool.registers;

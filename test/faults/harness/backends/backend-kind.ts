@@ -35,12 +35,6 @@ export interface RunningBackend {
   stop(): Promise<void>;
 }
 
-/**
- * The documented limits of compare-and-swap backends. A renewal can conflict with the waiters' writes, and a write that
- * times out is followed by a read.
- */
-export const CAS_LIMITS = { roundTripsPerLease: 30, timeoutsPerOperation: 2 } as const;
-
 /** Describes a backend and starts it. */
 export interface BackendKind {
   readonly name: string;
@@ -54,10 +48,8 @@ export interface BackendKind {
   /** Whether each worker connects through a TCP proxy, which network faults need. */
   readonly hasProxy: boolean;
   readonly hasServer: boolean;
-  /** How many network round trips must fit into a lease for the backend to renew it reliably. */
-  readonly roundTripsPerLease: number;
-  /** How many requests of one operation time out before it fails, if the server does not respond. */
-  readonly timeoutsPerOperation: number;
+  /** Whether the backend is an adapter for the compare-and-swap backend, which has known limits of its own. */
+  readonly usesCompareAndSwap: boolean;
   /** The longest provisional grant that a release gives to the next waiter. Absent if the backend makes none. */
   readonly provisionalMs: number | undefined;
   /** The IDs of the backend-specific faults that this backend implements. */
@@ -75,8 +67,7 @@ export interface BackendDefinition<S extends Fixture> {
   readonly leaseMs: number;
   readonly hasProxy: boolean;
   readonly isVariant?: true;
-  readonly roundTripsPerLease?: number;
-  readonly timeoutsPerOperation?: number;
+  readonly usesCompareAndSwap?: true;
   /** Whether the server is one process with several threads that read the clock concurrently. */
   readonly hasThreads?: boolean;
   /** @param environment additional environment variables for the server */
@@ -101,8 +92,7 @@ export function defineBackend<S extends Fixture>(definition: BackendDefinition<S
   const kind: BackendKind = {
     ...{ name, leaseMs, hasProxy, isVariant, hasServer: server !== undefined, disruptions: Object.keys(disruptions) },
     provisionalMs: queue?.provisionalMs,
-    roundTripsPerLease: definition.roundTripsPerLease ?? 6,
-    timeoutsPerOperation: definition.timeoutsPerOperation ?? 1,
+    usesCompareAndSwap: definition.usesCompareAndSwap ?? false,
     start: async () => {
       const fixture = await definition.start();
       return {

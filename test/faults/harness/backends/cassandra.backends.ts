@@ -6,14 +6,14 @@ import { CassandraCluster } from '../../../support/servers/cassandra-cluster.js'
 import { CassandraServer } from '../../../support/servers/cassandra-server.js';
 import { stopOnFailure } from '../../../support/servers/start-together.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
-import { CAS_LIMITS, defineBackend } from './backend-kind.js';
+import { defineBackend } from './backend-kind.js';
 
 async function createTable({ url }: CassandraServer): Promise<void> {
   await withCassandra(url, (client) => client.execute(lockTableCql(keyspaceOf(url))));
 }
 
 export const cassandraBackend = defineBackend<CassandraServer>({
-  ...{ name: 'cassandra', leaseMs: 1_000, hasProxy: true, ...CAS_LIMITS },
+  ...{ name: 'cassandra', leaseMs: 1_000, hasProxy: true, usesCompareAndSwap: true },
   start: async () => {
     const server = await CassandraServer.start();
     await stopOnFailure([server], () => createTable(server));
@@ -44,7 +44,7 @@ const deadNodes = new WeakMap<CassandraCluster, CassandraServer>();
 
 /** Three nodes with a quorum of two. The driver discovers the nodes' own addresses, so it would bypass a proxy. */
 export const cassandraClusterBackend = defineBackend<CassandraCluster>({
-  ...{ name: 'cassandra', leaseMs: 2_000, hasProxy: false, isVariant: true, ...CAS_LIMITS },
+  ...{ name: 'cassandra', leaseMs: 2_000, hasProxy: false, isVariant: true, usesCompareAndSwap: true },
   start: async () => {
     const cluster = await CassandraCluster.start();
     await stopOnFailure([cluster], () => createTable(cluster.nodes[0]).then(() => warmUp(cluster)));

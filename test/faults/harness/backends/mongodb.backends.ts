@@ -1,13 +1,13 @@
 import { listLiveEntries } from '../../../support/clients/mongodb-locks.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
 import { MongodbServer, withMongodb } from '../../../support/servers/mongodb-server.js';
-import { CAS_LIMITS, defineBackend } from './backend-kind.js';
+import { defineBackend } from './backend-kind.js';
 
 const listResidue = (url: string): Promise<string[]> =>
   withMongodb(url, (client) => listLiveEntries(client.db().collection('nestjs_locked')));
 
 export const mongodbBackend = defineBackend<MongodbServer>({
-  ...{ name: 'mongodb', leaseMs: 1_000, hasProxy: true, ...CAS_LIMITS },
+  ...{ name: 'mongodb', leaseMs: 1_000, hasProxy: true, usesCompareAndSwap: true },
   start: () => MongodbServer.start(),
   url: ({ url }) => url,
   server: (server) => server,
@@ -19,7 +19,7 @@ export const mongodbBackend = defineBackend<MongodbServer>({
  * Elections are quicker than by default, but not so quick that a busy machine causes them.
  */
 export const mongodbReplicaSetBackend = defineBackend<MongodbReplicaSet>({
-  ...{ name: 'mongodb', leaseMs: 2_000, hasProxy: false, isVariant: true, ...CAS_LIMITS },
+  ...{ name: 'mongodb', leaseMs: 2_000, hasProxy: false, isVariant: true, usesCompareAndSwap: true },
   start: () => MongodbReplicaSet.start({ electionTimeoutMs: 4_000 }),
   url: ({ url }) => url,
   residue: ({ url }) => listResidue(url),

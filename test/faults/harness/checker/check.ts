@@ -21,7 +21,7 @@ import { WaitingRule } from './waiting.rule.js';
 
 export interface Verdict {
   readonly violations: readonly Violation[];
-  /** Violations within a known limit: no library could avoid them on this backend under this fault. */
+  /** Violations within a known limit of this backend under this fault. */
   readonly excused: readonly Violation[];
   /** Timing checks that only passed because of a measured stall. */
   readonly stallExcuses: number;
@@ -30,8 +30,6 @@ export interface Verdict {
 
 export interface Conditions {
   readonly leaseMs: number;
-  /** How many requests of one backend operation may time out. Default: 1. */
-  readonly timeoutsPerOperation?: number;
   /** Whether the fault must cause neither lost leases nor backend errors. */
   readonly isHarmless?: boolean;
   /** Whether no lease may be lost, although calls may fail. */
@@ -73,7 +71,7 @@ export function check(events: readonly HistoryEvent[], conditions: Conditions): 
   const claims = new Claims();
   const delays = new EventLoopDelays();
   const disruptions = new Disruptions();
-  const waiting = new WaitingRule(conditions.timeoutsPerOperation);
+  const waiting = new WaitingRule();
   const aborts = new AbortRule();
   const errors = new ErrorsRule();
   const blocking = new BlockingRule();

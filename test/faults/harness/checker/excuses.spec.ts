@@ -1,6 +1,17 @@
-import { tokenReset, type Excuse, droppedLease } from './excuses.js';
+import { tokenReset, type Excuse, droppedLease, slowAttempt, slowRenewal } from './excuses.js';
 import type { RuleName } from './rule.js';
-import { backendRequest, granted, releasing, type Script, disruption, verdict } from './script.fixture.js';
+import {
+  backendRequest,
+  closed,
+  granted,
+  lost,
+  rejected,
+  releasing,
+  requested,
+  type Script,
+  disruption,
+  verdict,
+} from './script.fixture.js';
 
 /** The request and the reply of a successful grant by the backend. */
 const hold = (requestedAt: number, repliedAt: number, process: string, owner: string): Script => [
@@ -128,5 +139,45 @@ describe('the known limit of a server that resets its tokens', () => {
   it('does not excuse an overlap', () => {
     const { violatedRules } = checkWith(tokenReset, ...overlapping('5', '6'), [[100, 'harness', disruption(20)]]);
     expect(violatedRules).toEqual(['overlap']);
+  });
+});
+
+describe('the known limits of compare-and-swap backends', () => {
+  it.each([
+    { waitMs: 0, tookMs: 4_050, violatedRules: [], excused: [] },
+    { waitMs: 0, tookMs: 8_050, violatedRules: [], excused: ['waiting'] },
+    { waitMs: 0, tookMs: 8_200, violatedRules: ['waiting'], excused: [] },
+    { waitMs: 1_000, tookMs: 1_200, violatedRules: ['waiting'], excused: [] },
+  ])('judge a call with wait: $waitMs that takes $tookMs ms', ({ waitMs, tookMs, ...expected }) => {
+    const call: Script = [
+      [0, 'A', requested('a', waitMs)],
+      [tookMs, 'A', rejected('a', 'LOCK_BACKEND')],
+    ];
+    expect(checkWith(slowAttempt, call)).toEqual(expected);
+  });
+
+  it('do not excuse a call that never settles', () => {
+    const call: Script = [
+      [0, 'A', requested('a')],
+      [100, 'A', closed],
+    ];
+    expect(checkWith(slowAttempt, call).violatedRules).toEqual(['waiting']);
+  });
+
+  it.each([
+    { notifiedAt: 300, violatedRules: [] },
+    { notifiedAt: 400, violatedRules: ['signal'] },
+  ])('excuse a lost lease, but not a late signal (at $notifiedAt ms)', ({ notifiedAt, violatedRules }) => {
+    const history: Script = [
+      [1, 'A', granted('a', '5', 300)],
+      [notifiedAt, 'A', lost('a', 300)],
+    ];
+    const { violations, excused } = verdict(history, { excuse: slowRenewal, isHarmless: true });
+    expect(violations.map(({ rule }) => rule)).toEqual(violatedRules);
+    expect(excused.map(({ rule }) => rule)).toEqual(['loss']);
+  });
+
+  it.each([slowAttempt, slowRenewal])('do not excuse two holders (%#)', (excuse) => {
+    expect(checkWith(excuse, ...overlapping('5', '6')).violatedRules).toEqual(['overlap']);
   });
 });

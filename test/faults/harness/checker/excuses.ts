@@ -1,3 +1,4 @@
+import { OPERATION_TIMEOUT_MS } from 'nestjs-locked/core';
 import type { HistoryEvent } from '../history/event.js';
 import type { Claim } from './claims.js';
 import type { Span } from './grant-times.js';
@@ -10,7 +11,7 @@ export interface RunFacts {
   readonly leaseMs: number;
 }
 
-/** Returns true only for a violation that no library can avoid on this backend under this fault: a known limit. */
+/** Returns true only for a violation within a known limit of this backend under this fault. */
 export type Excuse = (violation: Violation, past: RunFacts) => boolean;
 
 /**
@@ -43,6 +44,18 @@ export const tokenReset: Excuse = ({ rule, between }, { disruptions }) => {
   const [before, claim] = between;
   return disruptions.some(({ from, until }) => before.grant.from <= until && claim.grant.until >= from);
 };
+
+/**
+ * On a compare-and-swap backend, a renewal that conflicts with the writes of waiters takes several round trips, so a
+ * slow network can cost a healthy holder its lease. The holder must still be notified in time.
+ */
+export const slowRenewal: Excuse = ({ rule }) => rule === 'loss';
+
+/**
+ * On a compare-and-swap backend, a write that times out is followed by a read. The two operations of a call with
+ * `wait: 0` can therefore take four timeouts.
+ */
+export const slowAttempt: Excuse = ({ triedMs = Infinity }) => triedMs <= 4 * OPERATION_TIMEOUT_MS;
 
 /** Sorts two claims by token. Keeps their order if a token is missing. */
 function sortByToken([before, claim]: readonly [Claim, Claim]): readonly [older: Claim, newer: Claim] {

@@ -26,6 +26,8 @@ export interface Violation {
   readonly description: string;
   /** The two conflicting claims, in the order in which their callers received them. */
   readonly between?: readonly [Claim, Claim];
+  /** How long a late call with `wait: 0` took, without the tolerance and the delays of its event loop. */
+  readonly triedMs?: number;
 }
 
 /** Observes each event of a history once, in time order, and then reports the violations. */

@@ -25,8 +25,6 @@ export class WaitingRule {
   /** Processes that closed gracefully. The other processes may have been killed with calls still pending. */
   readonly #closed = new Set<string>();
 
-  constructor(private readonly timeoutsPerOperation = 1) {}
-
   observe(event: HistoryEvent): void {
     if (event.op === 'process' && event.phase === 'closed') this.#closed.add(event.process);
     if (event.op !== 'acquire') return;
@@ -40,13 +38,14 @@ export class WaitingRule {
       if (until === undefined) {
         return this.#closed.has(process) ? [{ rule: 'waiting', description: `${call} never settled` }] : [];
       }
-      const limitMs = waitMs || TRY_MS * this.timeoutsPerOperation;
+      const limitMs = waitMs || TRY_MS;
       const lateMs = until - from - limitMs - TIMER_TOLERANCE_MS - delays.delayedMs(process, from, until);
       if (lateMs <= 0) return [];
       return [
         {
           rule: 'waiting',
           description: `${call} exceeded its wait timeout and the tolerance by ${lateMs.toFixed()} ms`,
+          ...(waitMs === 0 && { triedMs: limitMs + lateMs }),
         },
       ];
     });

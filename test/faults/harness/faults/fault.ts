@@ -49,7 +49,7 @@ export interface Fault {
   /** Whether it takes the CPU from the workers. */
   readonly starvesWorkers?: true;
   /** The known limit of a backend under this fault. docs/reference/faults.md explains each limit. */
-  readonly excuses?: (kind: BackendKind) => Excuse;
+  readonly excuses?: (kind: BackendKind) => Excuse | undefined;
   /** Replaces the default scenarios of the workload. */
   readonly scenarios?: readonly Scenario[];
   /** Replaces the backend's default lease. */

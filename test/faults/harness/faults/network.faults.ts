@@ -13,6 +13,7 @@ import {
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { inBothDirections } from '../../../support/proxy/toxic.js';
+import { slowRenewal } from '../checker/excuses.js';
 import { type Fault, type FaultContext, withDisruption, withProxy } from './fault.js';
 
 /** Returns how many chunks or connections a fault has affected so far. */
@@ -100,17 +101,20 @@ export const networkFaults: readonly Fault[] = [
       proxy.add(lostReplies({ how: context.pick(['cut', 'silence'] as const), times: 1, onLost })),
     { countHits: () => () => 0 },
   ),
-  networkFault(
-    'F25',
-    'latency',
-    'round trips of up to 1/6 lease (MongoDB, Cassandra: 1/30)',
-    (proxy, { random, leaseMs, backend }) => {
-      // The latency applies in both directions, and the jitter adds up to half of it.
-      const latencyMs = (random() * leaseMs) / backend.kind.roundTripsPerLease / 3;
-      proxy.add(latency({ latencyMs, jitterMs: latencyMs / 2, random }));
-    },
-    { isHarmless: true },
-  ),
+  {
+    ...networkFault(
+      'F25',
+      'latency',
+      'round trips of up to 1/6 lease',
+      (proxy, { random, leaseMs }) => {
+        // The latency applies in both directions, and the jitter adds up to half of it.
+        const latencyMs = (random() * leaseMs) / 6 / 3;
+        proxy.add(latency({ latencyMs, jitterMs: latencyMs / 2, random }));
+      },
+      { isHarmless: true },
+    ),
+    excuses: ({ usesCompareAndSwap }) => (usesCompareAndSwap ? slowRenewal : undefined),
+  },
   networkFault(
     'F26',
     'drip',

@@ -1,4 +1,4 @@
-import { tokenReset, type Excuse, droppedLease } from '../checker/excuses.js';
+import { tokenReset, type Excuse, droppedLease, slowAttempt } from '../checker/excuses.js';
 import { type Fault, type FaultContext, withServer, withDisruption } from './fault.js';
 
 /**
@@ -65,7 +65,10 @@ export const serverFaults: readonly Fault[] = [
     },
   },
   backendFault('F44', 'leader-killed', 'the leader, or one node of a cluster, is killed'),
-  backendFault('F45', 'minority', 'a server loses contact with the rest of its cluster'),
+  {
+    ...backendFault('F45', 'minority', 'a server loses contact with the rest of its cluster'),
+    excuses: ({ usesCompareAndSwap }) => (usesCompareAndSwap ? slowAttempt : undefined),
+  },
   backendFault('F49', 'out-of-memory', 'the server is out of memory and rejects writes'),
   backendFault('F51', 'no-connections', 'the server closes connections and is at its connection limit'),
   backendFault('F52', 'forgetful', 'the script cache is flushed, or the database rejects writes'),

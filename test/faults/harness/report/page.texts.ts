@@ -61,7 +61,7 @@ export const RULES = `## Rules
 | signal | A holder is notified of a lost lease before its deadline. A paused or blocked process is notified as soon as it resumes. |
 | loss | No lease is lost under a fault that should not affect leases. |
 | revoke | Only the grant that \`revoke()\` named is revoked. |
-| waiting | Every call settles within 100 ms of its wait timeout, and within 45 ms of an abort. A call with \`wait: 0\` may take two operation timeouts, or four on MongoDB and Cassandra. |
+| waiting | Every call settles within 100 ms of its wait timeout, and within 45 ms of an abort. A call with \`wait: 0\` may take two operation timeouts. |
 | errors | Every error code matches its cause. For example, \`LOCK_TIMEOUT\` only occurs after the wait timeout. |
 | blocking | The library does not block the event loop. |
 | unexpected | There are no unhandled rejections, uncaught exceptions or process warnings, and the workload's own checks pass. |
@@ -94,14 +94,17 @@ saw no violation.
 - **ZooKeeper loses all its data** (F41). Its transaction IDs are the fencing tokens, and they restart from zero. The
   fencing check rejects new holders until you call \`resetFence\`, and a reused token can admit a stale holder. The
   checker does not compare tokens across the restart, and accepts lost fenced writes in this cell.
+- **A slow network can cost a holder its lease on MongoDB and Cassandra** (F25). A renewal that conflicts with the write
+  of a waiter takes several round trips, so these backends need a
+  [lease of 30 round trips](../guides/custom-backends.md#limits), and the fault leaves only 6. The checker accepts lost
+  leases in these cells. The holder must still be notified in time, and holders must not overlap.
+- **A call with \`wait: 0\` can take four operation timeouts on MongoDB** while the primary does not respond (F45),
+  because a write that times out is followed by a read. The checker accepts that time instead of two timeouts, and only
+  for such calls.
 
 The harness does not inject F46 and F53 on MongoDB and Cassandra, but the first limit applies to them too. Their leases
 also depend on the servers' clocks: see [MongoDB](../backends/mongodb.md) and
-[Cassandra](../backends/cassandra.md#clock-skew).
-
-MongoDB and Cassandra tolerate less latency (F25) than the other backends, because a renewal can conflict with the
-writes of waiters. With the latency that the other backends get, a holder can lose its lease. See the
-[minimum lease](../guides/custom-backends.md#limits).`;
+[Cassandra](../backends/cassandra.md#clock-skew).`;
 
 export const REPRODUCTION = `## Reproduce the results
 
