@@ -43,6 +43,14 @@ export class AdapterClient {
     return result;
   }
 
+  /** Returns `undefined` if the adapter has no hint. A hint is quicker than a write, so it does not set `roundTripMs`. */
+  async peek(id: string): Promise<StoredRecord | undefined> {
+    if (!this.adapter.peek || !this.#isReady) return undefined;
+    const record = await this.#request('peek', async () => this.adapter.peek?.(id));
+    if (record !== undefined) this.#checkRecord(record);
+    return record;
+  }
+
   async swap(request: SwapRequest): Promise<SwapResult> {
     if (!this.#isReady) await this.waitUntilReady();
     const result = (await this.#request('swap', () => this.adapter.swap(request))) as SwapResult | undefined;
@@ -93,7 +101,8 @@ export class AdapterClient {
         Promise.resolve(send()).then(resolve, reject);
       });
       // An unknown outcome usually means that the driver's own timeout has passed without a reply.
-      if ((reply as SwapResult | undefined)?.outcome !== 'unknown') this.roundTripMs = systemClock.mono() - sentAt;
+      if (method !== 'peek' && (reply as SwapResult | undefined)?.outcome !== 'unknown')
+        this.roundTripMs = systemClock.mono() - sentAt;
       return reply;
     } finally {
       timer?.cancel();

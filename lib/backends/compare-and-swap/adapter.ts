@@ -48,6 +48,11 @@ export interface CompareAndSwapAdapter {
    */
   swap(request: SwapRequest): Promise<SwapResult>;
   /**
+   * Reads a record more cheaply than `read`, for waiters that poll. The result is only a hint: it may be out of date, or
+   * show a write that is later rolled back, but all its properties must come from one write. A stale hint delays a waiter.
+   */
+  peek?(id: string): Promise<StoredRecord | undefined>;
+  /**
    * Reports the changes of a record, so that waiters need not poll. Call `onChange` once when the watch is active, and
    * then after every change. Extra calls are harmless, and a missed change only delays a waiter.
    *

@@ -13,6 +13,7 @@ import { LockState } from './lock.state.js';
 import {
   type Contention,
   type Plan,
+  type Planner,
   type RecordStore,
   ROUND_TRIPS_PER_UPDATE,
   type Snapshot,
@@ -24,6 +25,7 @@ export type Operation<T> = (state: LockState, contention: Contention) => T;
 
 interface PendingOperation {
   readonly run: Operation<unknown>;
+  readonly isPoll: boolean;
   resolve(result: Updated<unknown>): void;
   reject(error: unknown): void;
 }
@@ -63,9 +65,10 @@ export class LockUpdater {
     this.#capacity = getCapacity(settings.maxTextLength);
   }
 
-  run<T>(key: string, run: Operation<T>): Promise<Updated<T>> {
+  /** @param isPoll whether a result that needs no write may come from a hint, which can be stale */
+  run<T>(key: string, run: Operation<T>, isPoll = false): Promise<Updated<T>> {
     return new Promise((resolve, reject) => {
-      const operation: PendingOperation = { run, resolve: (result) => resolve(result as Updated<T>), reject };
+      const operation: PendingOperation = { run, isPoll, resolve: (result) => resolve(result as Updated<T>), reject };
       const existing = this.#backlogs.get(key);
       if (existing) {
         existing.operations.push(operation);
@@ -87,9 +90,9 @@ export class LockUpdater {
     backlog.stallTimer = undefined;
     const batchNumber = ++backlog.sentBatches;
     try {
-      const updated = await this.store.update('lock', key, (snapshot, contention) =>
-        this.#plan(snapshot, contention, batch),
-      );
+      const planner: Planner<unknown[]> = (snapshot, contention) => this.#plan(snapshot, contention, batch);
+      const hasOnlyPolls = batch.every(({ isPoll }) => isPoll);
+      const updated = await this.store.update('lock', key, planner, hasOnlyPolls);
       for (const [i, operation] of batch.entries()) operation.resolve({ ...updated, value: updated.value[i] });
     } catch (error) {
       for (const operation of batch) operation.reject(error);

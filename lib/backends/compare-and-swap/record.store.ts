@@ -82,7 +82,8 @@ const CROWD_BACK_OFF_ROUND_TRIPS = 3;
  *
  * An update first swaps against the last known state of the record, or against "absent", which takes one round trip if
  * that guess is right. After a conflict or an unknown outcome, it plans again on the current state. A plan that writes
- * nothing is not confirmed by a swap, so it counts only if it was made on a fresh read.
+ * nothing is not confirmed by a swap, so it counts only if it was made on a fresh read. A poll is the exception:
+ * it may use a hint, which is trusted no more than the last known state when it comes to writing or expiring anything.
  *
  * A lost race for a lock record is no failure, because the store works and another process has made progress. The update
  * goes on until it wins, or until its plan no longer writes: the hold has expired, or the request has given up.
@@ -104,13 +105,15 @@ export class RecordStore {
     return this.client.roundTripMs;
   }
 
-  async update<T>(kind: 'lock' | 'mark', key: string, planner: Planner<T>): Promise<Updated<T>> {
+  /** @param isPoll whether a plan that writes nothing may rest on a hint, because its result only paces a waiter */
+  async update<T>(kind: 'lock' | 'mark', key: string, planner: Planner<T>, isPoll = false): Promise<Updated<T>> {
     const id = `${kind}:${key}`;
     const context = { key, backend: this.client.name, outcome: 'unknown' } as const;
     if (kind === 'lock' && this.#throttle.isCheckDue(key)) await this.#throttle.pauseIfRequested(key);
     let started = getLocalTime();
     const beganAt = started.mono;
     let snapshot = this.#estimate(this.#cache.get(id));
+    let hint: Snapshot | undefined;
     let swaps = 0;
     let conflicts = 0;
     let lostRaces = 0;
@@ -130,8 +133,8 @@ export class RecordStore {
           (count > CONFLICTS_PER_PAUSE_REQUEST && systemClock.mono() - beganAt > this.client.timeoutMs);
         const plan = planner(snapshot, { lostRaces, isOverdue: isOverdue(lostRaces) });
         if (!plan?.write) {
-          if (!plan || !snapshot.isRead) {
-            snapshot = undefined;
+          if (!plan || !(snapshot.isRead || snapshot === hint)) {
+            snapshot = hint = plan && isPoll && swaps === 0 ? await this.#peek(id) : undefined;
             continue;
           }
           if (!unconfirmed || unconfirmed.expectedVersion !== snapshot.record?.version)
@@ -219,6 +222,13 @@ export class RecordStore {
     this.#clockReading = { now, sent, receivedAt: systemClock.mono() };
     this.#cache.set(id, record);
     return { record, now, earliestNow: now, isRead: true };
+  }
+
+  /** @returns `undefined` if there is no hint, so that the record must be read */
+  async #peek(id: string): Promise<Snapshot | undefined> {
+    const record = await this.client.peek(id);
+    if (record) this.#cache.set(id, record);
+    return record && this.#estimate(record);
   }
 
   /** @returns `undefined` if there is no recent reading of the server's clock */

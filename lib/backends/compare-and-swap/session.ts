@@ -71,13 +71,14 @@ export class Session {
       let result = await this.#attemptUntilAnswered(request, attempt, pacer);
       if ('busy' in result.value) request.onQueued?.();
       while ('busy' in result.value) {
-        await pacer.delay(result.value);
+        const isWoken = await pacer.delay(result.value);
         if (pacer.isStopped) {
           await this.updateLock(key, (state, { lostRaces }) => state.abandon(attempt.owner, lostRaces));
           this.wakeWaiters(key);
           break;
         }
-        result = await this.#attemptUntilAnswered(request, attempt, pacer);
+        // A hint may not show the change that woke the waiter.
+        result = await this.#attemptUntilAnswered(request, attempt, pacer, !isWoken);
       }
       return result;
     } finally {
@@ -114,6 +115,7 @@ export class Session {
     request: AcquireRequest,
     attempt: Attempt,
     pacer: WaitPacer,
+    isPoll = false,
   ): Promise<Updated<Grant | Refusal>> {
     let timer: ClockTimer | undefined;
     let isAnswered = false;
@@ -127,8 +129,9 @@ export class Session {
     };
     try {
       return await new Promise((resolve, reject) => {
-        const send = (): void => void this.updateLock(request.key, operation).then(resolve, reject);
-        send();
+        const send = (mayPeek = false): void =>
+          void this.#updater.run(request.key, operation, mayPeek).then(resolve, reject);
+        send(isPoll);
         const delayMs = this.client.timeoutMs / 2;
         timer = systemClock.setTimer(() => {
           // On a slow store the attempt is probably still running, and a copy would only delay the first renewal.

@@ -37,9 +37,9 @@ export class WaitPacer {
     return this.#isStopped;
   }
 
-  /** Resolves when the next attempt is due, or after `stop`. */
-  async delay({ position, remainingMs = Infinity }: Refusal): Promise<void> {
-    if (this.#isStopped) return;
+  /** Resolves when the next attempt is due, or after `stop`, with whether the waiter was woken. */
+  async delay({ position, remainingMs = Infinity }: Refusal): Promise<boolean> {
+    if (this.#isStopped) return true;
     const now = systemClock.mono();
     if (position !== this.#position) this.#movedAt = now;
     this.#position = position;
@@ -59,7 +59,9 @@ export class WaitPacer {
     }
     const restMs = now + Math.min(position * DELAY_PER_POSITION_MS, this.maxPollMs) - systemClock.mono();
     if (restMs >= 1 && !this.isStopped) await sleep(restMs, { keepAlive: true });
+    const wasWoken = this.#isWoken;
     this.#isWoken = false;
+    return wasWoken;
   }
 
   wake(): void {

@@ -3,7 +3,8 @@
 // A read is a write too. An ordinary read can be stale on a primary that has been replaced without noticing, and on a
 // standalone server it can see a write that is not in the journal yet. An update that a majority has journaled has
 // neither problem, on any topology, and it returns the server's clock in the same round trip. MongoDB skips an update
-// that changes nothing, so every operation increments a counter in the document.
+// that changes nothing, so every operation increments a counter in the document. Only `peek`, whose result may be
+// stale, is an ordinary read.
 
 import type { Document } from 'mongodb';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
@@ -63,6 +64,14 @@ export class MongodbAdapter implements CompareAndSwapAdapter {
   async read(id: string): Promise<ReadResult> {
     const document = await this.#update(id, []);
     return { record: toRecord(document), now: document.readAt.getTime() };
+  }
+
+  async peek(id: string): Promise<StoredRecord | undefined> {
+    const options = { maxTimeMS: this.#timeoutMs, readConcern: 'local' } as const;
+    const document = await this.#run(this.#timeoutMs, (collection) =>
+      collection.findOne<LockDocument>({ _id: id }, options),
+    );
+    return document ? toRecord(document) : undefined;
   }
 
   async swap({ id, expectedVersion, version, text, ttlMs }: SwapRequest): Promise<SwapResult> {

@@ -42,9 +42,9 @@ export function ownClient(
   database: string | undefined,
   collectionName: string,
 ): MongodbSource {
-  let current: { readonly client: MongoClient; readonly connected: Promise<MongoClient> } | undefined;
+  let current: { readonly client: MongoClient; readonly collection: Promise<LockCollection> } | undefined;
 
-  const connect = async (client: MongoClient): Promise<MongoClient> => {
+  const connect = async (client: MongoClient): Promise<LockCollection> => {
     try {
       await client.connect();
     } catch (error) {
@@ -53,7 +53,7 @@ export function ownClient(
     }
     // A client that was closed while it resolved an SRV name still connects, so it must be closed again.
     if (current?.client !== client) await client.close();
-    return client;
+    return openCollection(client.db(database), collectionName);
   };
 
   return {
@@ -62,9 +62,9 @@ export function ownClient(
     getCollection: async (timeoutMs) => {
       if (!current) {
         const client = createClient(timeoutMs);
-        current = { client, connected: connect(client) };
+        current = { client, collection: connect(client) };
       }
-      return openCollection((await current.connected).db(database), collectionName);
+      return current.collection;
     },
     close: async () => {
       const client = current?.client;

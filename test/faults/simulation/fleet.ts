@@ -2,6 +2,7 @@
 import {
   type CompareAndSwapAdapter,
   compareAndSwapBackend,
+  type StoredRecord,
   type SwapRequest,
   type SwapResult,
 } from '../../../lib/backends/compare-and-swap/index.js';
@@ -16,8 +17,10 @@ const DRIVER_TIMEOUT_MS = 1_999;
 export interface Link {
   /** Each direction varies by ±10 %. */
   roundTripMs: number;
-  /** Whether the reply to a swap has `writtenAt` and `current`, as on MongoDB. */
+  /** Whether the reply to a swap has `writtenAt` and `current`, and whether polls get hints, as on MongoDB. */
   hasFullReplies: boolean;
+  /** The share of hints that show a recent swap instead of the record, even a swap that was never applied. */
+  staleHintRate: number;
   /** The share of messages that are lost. The same share is delayed by up to 3 s, and of swaps, duplicated. */
   faultRate: number;
   /** Until when all messages are lost. */
@@ -62,8 +65,14 @@ export class Process extends Machine {
       if (fleet.random() < link.faultRate) fleet.schedule(undefined, fleet.between(0, 5_000), () => swap(request));
       return link.hasFullReplies ? result : { outcome: result.outcome };
     };
+    const peek = (id: string): StoredRecord | undefined => {
+      fleet.reads.push(id);
+      const isStale = fleet.random() < link.staleHintRate;
+      return isStale ? fleet.pick(fleet.store.recentSwaps.get(id) ?? [undefined]) : fleet.store.records.get(id);
+    };
     return {
       name: 'imitation',
+      ...(link.hasFullReplies && { peek: (id) => this.#request(() => peek(id)) }),
       read: (id) =>
         this.#request(() => {
           fleet.reads.push(id);
@@ -98,12 +107,26 @@ export class Process extends Machine {
 }
 
 class VirtualTimeStore extends ImitationStore {
+  /** What the last few swaps of each record wrote, or would have written. */
+  readonly recentSwaps = new Map<string, StoredRecord[]>();
+  readonly #versions = new Set<string>();
+
   constructor(private readonly scheduler: Scheduler) {
     super();
   }
 
   override get now(): number {
     return Math.floor(EPOCH_MS + this.scheduler.now);
+  }
+
+  override swap(request: SwapRequest): SwapResult {
+    const { id, version, text } = request;
+    const earlier = this.recentSwaps.get(id) ?? [];
+    // A version stands for one write, so the copy of a swap must not appear with another time.
+    if (!this.#versions.has(version))
+      this.recentSwaps.set(id, [...earlier.slice(-7), { version, text, writtenAt: this.now }]);
+    this.#versions.add(version);
+    return super.swap(request);
   }
 }
 
@@ -121,7 +144,7 @@ export class Fleet extends Scheduler {
 
   /** Starts a process with the default options. */
   start(link: Partial<Link> = {}): Process {
-    const defaults = { roundTripMs: 2, hasFullReplies: true, faultRate: 0, cutUntil: 0 };
+    const defaults = { roundTripMs: 2, hasFullReplies: true, staleHintRate: 0.1, faultRate: 0, cutUntil: 0 };
     const started = new Process(this, `p${this.processes.length}`, { ...defaults, ...link });
     this.processes.push(started);
     return started;

@@ -26,7 +26,7 @@ export async function simulate(seed: number): Promise<Run> {
   const getLive = (): Process[] => fleet.processes.filter(({ stoppedUntil }) => stoppedUntil < Infinity);
   const start = (faultRate: number): void => {
     const link = { roundTripMs: fleet.pick([2, 20, 60]), hasFullReplies: fleet.random() < 0.5, faultRate };
-    const process = fleet.start(link);
+    const process = fleet.start({ ...link, staleHintRate: fleet.pick([0.1, 0.9]) });
     // A lease allows for a drift of 1 %.
     process.clockRate = fleet.between(0.991, 1.009);
     process.wallOffsetMs = fleet.between(-2_000, 2_000);

@@ -1,9 +1,10 @@
 import { AsyncResource } from 'node:async_hooks';
-import { MongoClient, type MongoClientOptions } from 'mongodb';
+import { type Document, MongoClient, type MongoClientOptions } from 'mongodb';
 import { Mongoose } from 'mongoose';
 import { fencedTransaction, fencedUpdate, mongodb } from '../../../../lib/backends/mongodb/index.js';
 import { Locker, StaleTokenError } from '../../../../lib/core/index.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
+import { pollUntil } from '../../../support/timing/poll-until.js';
 import { type Stock, useFencing } from '../../fencing/mongodb/fencing.fixture.js';
 
 describe("the options of the application's MongoDB client", () => {
@@ -36,6 +37,25 @@ describe("the options of the application's MongoDB client", () => {
       data: { failCommands: [command], ...data },
     });
   const SALE = { $inc: { remaining: -1 } };
+
+  it.each<MongoClientOptions>([{}, { readConcernLevel: 'linearizable' }, { raw: true }, { promoteValues: false }])(
+    'lets a waiter poll with local reads instead of writes, with %j',
+    async (options) => {
+      const holder = await connect({}).locker.acquire('lamp');
+      const { db, locker } = connect({ ...options, monitorCommands: true });
+      const commands: Document[] = [];
+      db.client.on('commandStarted', ({ command }) => commands.push(command));
+      const waiter = locker.using('lamp', () => 'done');
+      const isPoll = (command: Document): boolean => 'find' in command;
+      await pollUntil(
+        'the waiter has polled five times in a row',
+        async () => commands.length > 5 && commands.slice(-5).every(isPoll),
+      );
+      expect(commands.findLast(isPoll)).toMatchObject({ readConcern: { level: 'local' } });
+      await holder.release();
+      expect(await waiter).toBe('done');
+    },
+  );
 
   describe.each(['local', 'majority', 'linearizable', 'available'] as const)('the read concern %s', (level) => {
     it('works for locks and fenced transactions', async () => {
