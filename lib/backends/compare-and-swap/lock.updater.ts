@@ -1,5 +1,6 @@
 import { type ClockTimer, systemClock } from '../../core/util/clock.js';
 import { YoungMap } from '../../core/util/young-map.js';
+import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import type { CompareAndSwapSettings } from './compare-and-swap.options.js';
 import {
   formatLockRecord,
@@ -46,7 +47,7 @@ const MAX_STALL = { ms: 250, roundTrips: ROUND_TRIPS_PER_UPDATE };
  * On a slow store, a queue entry lasts this many round trips, so that its refresh survives a few conflicts. The limit in
  * timeouts applies if the measured round trip includes a pause of this process.
  */
-const SLOW_WAITER_TTL = { roundTrips: 12, maxTimeouts: 4 };
+const SLOW_WAITER_TTL = { roundTrips: 12, maxTimeouts: TIMEOUT_SHARES.compareAndSwapWaiterTtl };
 /** Waiters count as a crowd if one write for each of them takes this long. In a shorter queue, yielding costs more. */
 const CROWD_MS = 500;
 

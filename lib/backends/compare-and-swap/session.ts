@@ -1,4 +1,5 @@
 import type { AcquireRequest } from '../../core/contract/backend.js';
+import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import { type ClockTimer, systemClock } from '../../core/util/clock.js';
 import { sleep } from '../../core/util/retry.js';
 import { AdapterClient } from './adapter.client.js';
@@ -102,7 +103,7 @@ export class Session {
       this.#onNoWaiters = () => done.abort();
       for (const pacers of this.#pacers.values()) for (const pacer of pacers) pacer.stop();
       // The core times out the whole `close`. An entry that remains in a queue expires on its own.
-      await sleep(this.client.timeoutMs / 2, { signal: done.signal, keepAlive: true });
+      await sleep(TIMEOUT_SHARES.close * this.client.timeoutMs, { signal: done.signal, keepAlive: true });
     }
     this.client.close();
   }
@@ -132,7 +133,7 @@ export class Session {
         const send = (mayPeek = false): void =>
           void this.#updater.run(request.key, operation, mayPeek).then(resolve, reject);
         send(isPoll);
-        const delayMs = this.client.timeoutMs / 2;
+        const delayMs = TIMEOUT_SHARES.compareAndSwapResend * this.client.timeoutMs;
         timer = systemClock.setTimer(() => {
           // On a slow store the attempt is probably still running, and a copy would only delay the first renewal.
           const isSlow = ROUND_TRIPS_PER_UPDATE * this.client.roundTripMs > delayMs;

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { systemClock } from '../../core/util/clock.js';
 import { ExpiringMap } from '../../core/util/expiring-map.js';
 import { sleep } from '../../core/util/retry.js';
+import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import type { AdapterClient } from './adapter.client.js';
 
 /** An urgent write of another process: a renewal that is due, or a release and the grant that follows it. */
@@ -69,7 +70,8 @@ export class WriteThrottle {
   async yieldTo(rival: Rival, key: string, recordAgeMs: number): Promise<void> {
     const { roundTripMs, timeoutMs } = this.client;
     // The measured round trip may include a pause of this process.
-    const quietMs = Math.min(QUIET_ROUND_TRIPS * roundTripMs, timeoutMs / 4) * (1 + Math.random());
+    const quietMs =
+      Math.min(QUIET_ROUND_TRIPS * roundTripMs, TIMEOUT_SHARES.compareAndSwapYield * timeoutMs) * (1 + Math.random());
     const delayMs = quietMs - Math.max(0, recordAgeMs);
     await Promise.all([
       delayMs >= 1 ? sleep(delayMs, { keepAlive: true }) : undefined,

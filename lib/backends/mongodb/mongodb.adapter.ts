@@ -9,6 +9,7 @@
 import type { Document } from 'mongodb';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockBackendError } from '../../core/contract/errors.js';
+import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import type {
   CompareAndSwapAdapter,
   ReadResult,
@@ -57,8 +58,7 @@ export class MongodbAdapter implements CompareAndSwapAdapter {
   }
 
   prepare(): Promise<void> {
-    // Connecting and creating the collection take several requests.
-    return this.#run(5 * this.#timeoutMs, runStartupChecks);
+    return this.#run(TIMEOUT_SHARES.mongodbPrepare * this.#timeoutMs, runStartupChecks);
   }
 
   async read(id: string): Promise<ReadResult> {

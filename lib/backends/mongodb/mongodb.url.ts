@@ -1,18 +1,17 @@
 import type { MongoClient, MongoClientOptions } from 'mongodb';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
+import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 
 export type MongoClientClass = new (url: string, options: MongoClientOptions) => MongoClient;
 
 /** Applied unless the URL has the same parameter. The driver's own timeouts are longer than a lease, or infinite. */
 function getDefaults(timeoutMs: number): MongoClientOptions {
-  const longerMs = Math.ceil(2.5 * timeoutMs);
+  const longerMs = Math.ceil(TIMEOUT_SHARES.mongodbDriver * timeoutMs);
   return {
     appName: 'nestjs-locked',
     connectTimeoutMS: longerMs,
-    // The driver reports why no server is usable, for example that it is too old, only after this time. The report must
-    // arrive before the operation times out.
-    serverSelectionTimeoutMS: Math.ceil(0.75 * timeoutMs),
+    serverSelectionTimeoutMS: Math.ceil(TIMEOUT_SHARES.mongodbServerSelection * timeoutMs),
     socketTimeoutMS: longerMs,
     waitQueueTimeoutMS: longerMs,
   };

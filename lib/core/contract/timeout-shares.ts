@@ -23,9 +23,25 @@ export const TIMEOUT_SHARES = {
   /** Waiting for a connection. The rest is left for the requests. */
   zookeeperConnect: 0.5,
 
+  /** The longest wait for a rival's write, before a jitter that can double it. */
+  compareAndSwapYield: 0.25,
+  /** After this, an attempt without a result is sent again, so that the copy can still succeed. */
+  compareAndSwapResend: 0.5,
+  /** The longest extension of a queue entry on a slow store. It outlasts a refresh that times out. */
+  compareAndSwapWaiterTtl: 4,
+
+  /** The driver reports why no server is usable, for example that it is too old, only after this time. */
+  mongodbServerSelection: 0.75,
+  /** The driver's other timeouts, which only clean up after a request has timed out. */
+  mongodbDriver: 2.5,
+  /** Connecting and creating the collection take several requests. */
+  mongodbPrepare: 5,
+
   /** By default slightly longer than Cassandra's write timeout of 2 s, so that the server can report a timeout itself. */
   cassandraDriver: 1.25,
 
+  /** A caller with `wait: 0` repeats an attempt whose grant came too late, unless the attempt took longer than this. */
+  lateGrantRetry: 0.5,
   /** A graceful step of closing a backend. The core times out the whole `close`. */
   close: 0.5,
 } as const;

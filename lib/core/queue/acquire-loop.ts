@@ -8,6 +8,7 @@ import { LazyAbort } from '../util/lazy-abort.js';
 import { KeyQueueRequest } from '../backend/key-queue-request.js';
 import { POLL_MS } from '../backend/wait-strategy.js';
 import type { Settings } from '../contract/options.js';
+import { TIMEOUT_SHARES } from '../contract/timeout-shares.js';
 import type { Waiter, WaiterList } from '../lease/waiter-list.js';
 import { jittered } from '../util/retry.js';
 
@@ -187,7 +188,7 @@ export class AcquireLoop<Granted> {
   async #handleLateGrant(lateHold: Hold, { mono: triedAt, wasLate }: Attempt): Promise<void> {
     const error = await this.#releaseLateGrant(lateHold);
     const now = this.context.clock.mono();
-    const mayRetry = !wasLate && now - triedAt < this.context.client.timeoutMs / 2;
+    const mayRetry = !wasLate && now - triedAt < TIMEOUT_SHARES.lateGrantRetry * this.context.client.timeoutMs;
     // The error is transient, so a caller that is willing to wait gets the normal retries.
     if (!mayRetry || !this.waiters.head?.triesOnce) throw error;
     this.attempt(now, true);

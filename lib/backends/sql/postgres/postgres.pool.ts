@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { sleep } from '../../../core/util/retry.js';
+import { withTimeout } from '../../../core/util/watchdog.js';
 import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
 import { CLOSE_TIMEOUT_MS } from '../pool/server.js';
@@ -168,9 +168,7 @@ export class PostgresPool {
 
   /** Closes the connections gracefully, and destroys the sockets of statements that get no reply in time. */
   async close(): Promise<void> {
-    const timeout = new AbortController();
-    await Promise.race([this.driverPool.end(), sleep(CLOSE_TIMEOUT_MS, { signal: timeout.signal })]);
-    timeout.abort();
+    await withTimeout(this.driverPool.end(), CLOSE_TIMEOUT_MS);
     for (const client of this.#busyClients) client.connection?.stream.destroy();
   }
 

@@ -1,3 +1,4 @@
+import { isObject } from '../../util/is-object.js';
 import { LockBackendError } from '../../contract/errors.js';
 
 /**
@@ -92,8 +93,4 @@ function isJobRecord(value: unknown): value is JobRecord {
 
 function isCount(value: unknown): boolean {
   return Number.isSafeInteger(value) && (value as number) >= 0;
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
