@@ -1,4 +1,4 @@
-// `npm test`, `npm run test:faults` (--faults) and `npm run test:all` (--all). CONTRIBUTING.md describes what each one runs.
+// `npm test`, `test:slow` (--slow), `test:faults` (--faults) and `test:all` (--all). CONTRIBUTING.md describes each one.
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
@@ -9,6 +9,7 @@ import { runOnNode } from './support/other-node.mjs';
 import { capture, run } from './support/run.mjs';
 import { main, ROOT, ScriptError } from './support/script.mjs';
 import { seconds, stage, stageDurations } from './support/stage.mjs';
+import { SCOPES, SUITES } from './support/suites.mjs';
 import { readTestOptions } from './support/test-options.mjs';
 import { failure, evaluateRun, verdict } from './support/verdict.mjs';
 
@@ -18,41 +19,6 @@ const CHECKS = {
   imports: ['depcruise', 'lib', 'sample-app'],
   'unused code': ['knip', '--no-progress'],
   'public API': ['node', 'scripts/api.mjs'],
-};
-
-const FAULTS = 'test/faults/';
-/** With all rounds, each of these specs keeps every core busy, so they run one at a time. */
-const CPU_BOUND = [
-  'test/faults/harness/',
-  'test/faults/samples/',
-  'test/faults/fleet/',
-  'test/e2e/',
-  'test/faults/refresh.spec.ts',
-];
-/** Specs that only `test:all` runs. */
-const ONLY_IN_ALL = [
-  'old-drivers.spec.ts', // Installs old versions of all drivers.
-  'mysql-8.spec.ts', // Installs MySQL, which Debian does not package.
-  '[^/]+[.]mongodb.spec.ts', // Installs MongoDB, which Debian does not package.
-  'kafka.spec.ts', // Downloads Kafka with Maven.
-  'frozen-process.spec.ts', // Freezes a real process for seconds. A unit test covers it with a fake clock.
-  'dashboard-page.spec.ts', // Installs Chromium.
-  '[^/]+[.]cassandra.spec.ts', // Downloads Cassandra with Maven.
-  'old-program.spec.ts', // Checks a fixture of other specs.
-  'flash-sale-under-faults.spec.ts', // Combines faults that other specs inject one at a time.
-];
-
-const except = (...paths) => `--testPathIgnorePatterns=/(${paths.join('|')})`;
-const within = (path) => `--testMatch=**/${path}${path.endsWith('/') ? '**/*.spec.ts' : ''}`;
-
-/** The Jest runs of each command: stage name and arguments. */
-const SUITES = {
-  default: { specs: [except(FAULTS, ...ONLY_IN_ALL)] },
-  faults: { faults: [within(FAULTS), except(...ONLY_IN_ALL)] },
-  all: {
-    'fault harness and e2e': [...CPU_BOUND.map(within), '--maxWorkers=1'],
-    specs: [except(...CPU_BOUND)],
-  },
 };
 
 async function runJest(args, env) {
@@ -94,7 +60,7 @@ async function runStages({ suite, jestArgs, filtersByName }) {
   const isFiltered = jestArgs.length > 0;
 
   if (!(await attempt('build', async () => ((await buildForTests()) ? '' : '(up to date)')))) return outcomes;
-  if (suite !== 'faults') {
+  if (suite === 'default' || suite === 'all') {
     const check = ([name, [command, ...args]]) => attempt(name, async () => void (await capture(command, args)));
     await pMap(Object.entries(CHECKS), check, { concurrency: 2 });
   }
@@ -102,7 +68,7 @@ async function runStages({ suite, jestArgs, filtersByName }) {
     if (!(await attempt('better-sqlite3', () => void Object.assign(env, installBetterSqlite3())))) return outcomes;
     if (!isFiltered) await attempt('mutants', async () => void (await capture('node', ['scripts/mutants.mjs'])));
   }
-  const filtered = { specs: suite === 'faults' ? [...jestArgs, within(FAULTS)] : jestArgs };
+  const filtered = { specs: [...jestArgs, ...(SCOPES[suite] ?? [])] };
   for (const [name, args] of Object.entries(isFiltered ? filtered : SUITES[suite])) {
     let jest;
     await stage(name, async () => {

@@ -23,7 +23,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24]
+        node: [20, 22, 24, 26]
     # The tests use the packages of Debian 12, such as Java 17 and Chromium, and need root to install them.
     container:
       image: node:${{ matrix.node }}-bookworm
@@ -48,20 +48,28 @@ jobs:
           rabbitmq-server nats-server mosquitto faketime
           default-jdk-headless libcurator-recipes-java libslf4j-java python3-redis python3-kazoo
 
-      - name: Run npm test and npm run test:faults
-        if: env.IS_FULL_RUN != 'true'
-        run: .ci/run
-
-      - name: Install Chromium, and Maven for Kafka and Cassandra
-        if: env.IS_FULL_RUN == 'true'
-        run: sh scripts/apt-install.sh chromium maven
-
-      - name: Install micromamba for MySQL and MongoDB
-        if: env.IS_FULL_RUN == 'true'
+      - name: Install micromamba for MySQL, MongoDB and other Node versions
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+
+      # The stages of .ci/run, except the one on Node 26, which the matrix covers.
+      - name: Run npm test
+        if: env.IS_FULL_RUN != 'true'
+        run: npm test
+
+      - name: Run npm run test:slow
+        if: ${{ !cancelled() && env.IS_FULL_RUN != 'true' }}
+        run: npm run test:slow
+
+      - name: Run npm run test:faults
+        if: ${{ !cancelled() && env.IS_FULL_RUN != 'true' }}
+        run: npm run test:faults
+
+      - name: Install Chromium, and Maven for Kafka and Cassandra
+        if: env.IS_FULL_RUN == 'true'
+        run: sh scripts/apt-install.sh chromium maven
 
       - name: Run npm run test:all
         if: env.IS_FULL_RUN == 'true'

@@ -1,19 +1,26 @@
-import { existsSync, mkdirSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { existsSync, mkdirSync, realpathSync, renameSync, symlinkSync, writeSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
-import { npm, run } from './run.mjs';
-import { ROOT } from './script.mjs';
+import { capture, run } from './run.mjs';
+import { ROOT, ScriptError } from './script.mjs';
 
-/** Installs a major version of Node from npm, once, and returns the path of its executable. */
+/** Installs a major version of Node from conda-forge, once, and returns the path of its executable. */
 export async function installNode(major) {
-  const home = join(ROOT, '.nodes', major);
-  const name = `node-${process.platform === 'win32' ? 'win' : process.platform}-${process.arch}`;
-  const program = join(home, 'node_modules', name, 'bin', 'node');
-  if (!existsSync(program)) {
-    console.error(`Installing Node ${major} …`);
-    mkdirSync(home, { recursive: true });
-    await npm(['install', '--prefix', home, '--no-save', `${name}@${major}`]);
+  const link = join(ROOT, '.nodes', `node-${major}`);
+  if (!existsSync(link)) {
+    await capture('micromamba', ['--version']).catch(() => {
+      throw new ScriptError(`Node ${major} is installed with micromamba, which was not found. Add it to the PATH.`);
+    });
+    // Not through the console, because a spec that prints there fails.
+    writeSync(2, `Installing Node ${major} with micromamba …\n`);
+    // Several Jest workers may install at the same time, so each uses its own folder, and publishes a link at the end.
+    const prefix = `${link}-${randomUUID()}`;
+    mkdirSync(dirname(prefix), { recursive: true });
+    await capture('micromamba', ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', `nodejs=${major}`]);
+    symlinkSync(join(prefix, 'bin/node'), join(prefix, 'link'));
+    renameSync(join(prefix, 'link'), link);
   }
-  return program;
+  return realpathSync(link);
 }
 
 /** Runs a script on another major version of Node and returns its exit code. */

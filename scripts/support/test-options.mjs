@@ -1,7 +1,7 @@
 import { ScriptError } from './script.mjs';
 
 const USAGE = 'npm test [-- [--node <major version>] [<spec file or folder> …] [<Jest option> …]]';
-const SUITES = ['--faults', '--all'];
+const SUITES = ['--slow', '--faults', '--all'];
 
 /** Separates the arguments of the test script from those for Jest. `rest` is everything except `--node`. */
 export function readTestOptions(args) {

@@ -3,6 +3,7 @@ import { readTestOptions } from '../../../scripts/support/test-options.mjs';
 describe('the arguments of npm test', () => {
   it.each([
     [[], { node: undefined, rest: [], suite: 'default', filtersByName: false, jestArgs: [] }],
+    [['--slow'], { node: undefined, rest: ['--slow'], suite: 'slow', filtersByName: false, jestArgs: [] }],
     [['--faults'], { node: undefined, rest: ['--faults'], suite: 'faults', filtersByName: false, jestArgs: [] }],
     [['--all'], { node: undefined, rest: ['--all'], suite: 'all', filtersByName: false, jestArgs: [] }],
     [

@@ -1,0 +1,25 @@
+import { ONLY_IN_ALL, SUITES } from '../../../scripts/support/suites.mjs';
+import { runNode } from '../../support/processes/run-node.js';
+
+/** Returns the spec files of the given Jest runs. A file that belongs to two runs appears twice. */
+async function listSpecs(runs: readonly string[][]): Promise<string[]> {
+  const specs: string[] = [];
+  for (const args of runs) {
+    const { code, output } = await runNode(['node_modules/jest/bin/jest.js', '--listTests', '--json', ...args]);
+    expect(code).toBe(0);
+    specs.push(...(JSON.parse(output) as string[]));
+  }
+  return specs.sort();
+}
+
+describe('the stages of the test commands', () => {
+  it('run every spec exactly once in test:all', async () => {
+    expect(await listSpecs(Object.values(SUITES.all))).toEqual(await listSpecs([[]]));
+  }, 120_000);
+
+  it('run every spec exactly once in .ci/run, except those that only test:all runs', async () => {
+    const runs = [SUITES.default, SUITES.slow, SUITES.faults].flatMap((suite) => Object.values(suite));
+    const onlyInAll = ONLY_IN_ALL.map((pattern) => `/${pattern}`);
+    expect(await listSpecs([...runs, onlyInAll])).toEqual(await listSpecs([[]]));
+  }, 120_000);
+});
