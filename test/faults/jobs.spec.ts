@@ -8,6 +8,7 @@ import { childPids, watchCpuWait } from '../support/timing/stall-monitor.js';
 import { createSeededRandom } from '../support/random.js';
 import { timeoutForRounds, rounds, SEED, firstInQuickRun } from '../support/rounds.js';
 import { CONTENDED_BACKENDS, type ContendedBackend } from '../support/fixtures/contended-backends.js';
+import { printNote } from '../support/print-note.js';
 
 const CHILD = join(process.cwd(), 'test/faults/jobs.child.mjs');
 /** For a longer run: `JOB_TICKS=1000 npx jest test/faults/jobs`. */
@@ -151,7 +152,7 @@ describe.each(firstInQuickRun(['redis', 'sqlite', 'postgres', 'mariadb', 'zookee
         const sorted = fleet.takeoverDelaysMs.toSorted((a, b) => a - b);
         const p95 = sorted[Math.ceil(0.95 * sorted.length) - 1];
         if ('JOB_TICKS' in process.env) {
-          console.log(
+          printNote(
             `${name}: ${TICKS} ticks, ${sorted.length} taken over, p95 ${p95?.toFixed(0)} ms after the fault; ` +
               `ticks not written exactly once: ${findMiscountedTicks(writes).length}; with "lock, run, delete": ${findMiscountedTicks(plain).length}`,
           );

@@ -10,6 +10,7 @@ import {
 import { pollUntil } from '../support/timing/poll-until.js';
 import { createSeededRandom } from '../support/random.js';
 import { timeoutForRounds, rounds, SEED, firstInQuickRun } from '../support/rounds.js';
+import { printNote } from '../support/print-note.js';
 
 const CHILD = join(process.cwd(), 'test/faults/leaders.child.mjs');
 const CANDIDATES = 4;
@@ -126,7 +127,7 @@ describe.each(firstInQuickRun(['redis', ...DEDICATED_BACKEND_NAMES.filter((name)
         expect(terms.length).toBeGreaterThan(TERMS);
         if ('LEADER_WAITS' in process.env) {
           const sorted = gapsMs.sort((a, b) => a - b);
-          console.log(
+          printNote(
             `${name}: time between the end of a term and the next leader: p50 ${sorted[sorted.length >> 1]?.toFixed(1)} ms`,
           );
         }

@@ -3,6 +3,9 @@ import { type LockBackend, LockBackendError, Locker, type MarkStore } from '../.
 import type { Claim } from '../../../lib/core/recipes/claims/claim.js';
 import { EDGE_CASE_KEYS } from '../../../lib/testing/conformance/edge-case-keys.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_KEY .* a value is probably missing/);
 
 const ttl = '10m';
 

@@ -15,6 +15,9 @@ import { readCodeBlocks } from '../../support/manual.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { Children, receive } from './children.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_KEY .* both a claim and a lock/, /^NESTJS_LOCKED_FENCING guard\(\) ran outside/);
 
 const children = new Children();
 let redis: Server;

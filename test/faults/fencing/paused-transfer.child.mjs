@@ -6,6 +6,9 @@ import { Locked, LockModule } from 'nestjs-locked';
 import { insideTransaction } from 'nestjs-locked/fencing';
 import { openClient } from '../../integration/fencing/clients/open-client.mjs';
 
+// Knex and Sequelize print a message when the server ends the connection of the paused transaction.
+console.log = console.warn = () => undefined;
+
 const [name, url, backend, lease] = process.argv.slice(2);
 const { transactions: client, read, write } = await openClient(name, url, 1);
 let pauseAt;

@@ -8,6 +8,10 @@ import { until } from '../../integration/nest/support.js';
 import { acquireOlderAndNewer, createLocker } from '../../integration/fencing/fencing.fixture.js';
 import { ENGINES, listClients, useBank } from '../../integration/fencing/clients/bank.fixture.js';
 import { type OpenClient, openClient } from '../../integration/fencing/clients/open-client.mjs';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+// Postgres.js prints the server's notices.
+allowWarnings(/there is no transaction in progress/);
 
 const UNCHANGED = [100, 100, 100];
 const CANNOT_COMMIT = { code: 'LOCK_USAGE', message: expect.stringContaining('cannot commit') };

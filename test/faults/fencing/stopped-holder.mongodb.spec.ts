@@ -5,6 +5,7 @@ import { MongoClient } from 'mongodb';
 import { fencedTransaction, mongodb } from '../../../lib/backends/mongodb/index.js';
 import { LockBackendError, Locker } from '../../../lib/core/index.js';
 import { MongodbReplicaSet } from '../../support/servers/mongodb-replica-set.js';
+import { printNote } from '../../support/print-note.js';
 
 const LEASE_MS = 3_000;
 const STALL_MS = 3_000;
@@ -53,7 +54,7 @@ describe.each([60, 10])('with a transactionLifetimeLimitSeconds of %d', (limitSe
         throw error;
       }
       const blockedMs = performance.now() - stoppedAt;
-      process.stdout.write(`limit ${limitSeconds} s, ${signal}: blocked for ${(blockedMs / 1000).toFixed(1)} s\n`);
+      printNote(`limit ${limitSeconds} s, ${signal}: blocked for ${(blockedMs / 1000).toFixed(1)} s`);
       return { child, blockedMs, failures, read: () => stock.findOne({ _id: signal }) };
     }
   }

@@ -7,6 +7,7 @@ import { findSource, type Source } from './report/source.js';
 import { FULL_RUN_SIZE, QUICK_RUN_SIZE, type RunSize } from './run-size.js';
 import type { RunningBackend, BackendKind } from './backends/backend-kind.js';
 import { CpuWatchers } from './workload/cpu-watchers.js';
+import { printNote } from '../../support/print-note.js';
 
 interface Settings {
   readonly size?: RunSize;
@@ -30,7 +31,7 @@ export function describeFaults(
     let source: Source | undefined;
 
     beforeAll(async () => {
-      if (IS_FULL_RUN && leaseMs === undefined) source = findSource((message) => process.stderr.write(`${message}\n`));
+      if (IS_FULL_RUN && leaseMs === undefined) source = findSource(printNote);
       cpuWatchers = await CpuWatchers.start();
       backend = await kind.start();
     }, 120_000);

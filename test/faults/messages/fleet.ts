@@ -6,6 +6,10 @@ import { type LockModuleOptions, Locker } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+// The clients of NestJS log the state of their connections to the brokers.
+allowWarnings(/\[Client\w+\]/);
 
 export const CONSUMER_SCRIPT = 'test/faults/messages/consumer.child.mjs';
 const WORKER_SCRIPT = 'test/faults/messages/worker.child.mjs';

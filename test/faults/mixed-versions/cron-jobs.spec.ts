@@ -32,7 +32,9 @@ beforeAll(async () => {
   await released.copy(SCRIPT);
   server = await startServer('redis');
   const scripts = [join(released.folder, SCRIPT), SCRIPT];
-  children = [...scripts, ...scripts].map((script) => fork(script, { execArgv: [] }));
+  // The processes would warn that their fake clock differs from that of Redis.
+  const execArgv = ['--disable-warning=NESTJS_LOCKED_REDIS'];
+  children = [...scripts, ...scripts].map((script) => fork(script, { execArgv }));
 }, 300_000);
 
 afterAll(async () => {

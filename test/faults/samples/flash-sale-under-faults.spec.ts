@@ -7,6 +7,7 @@ import { IS_FULL_RUN, rounds, firstInQuickRun } from '../../support/rounds.js';
 import type { SaleRun } from '../../support/processes/flash-sale.js';
 import { SALE_BACKENDS, type SaleBackendKind } from './sale.backends.js';
 import { getSaleTimeout, type Scale, sellUnderFaults, type SaleUnderFaults } from './sale.under-faults.js';
+import { printNote } from '../../support/print-note.js';
 
 const {
   SALE_BUYERS = '400',
@@ -82,7 +83,7 @@ async function sellOnce(kind: SaleBackendKind, mode: SaleRun['mode']): Promise<S
     const backend = await kind.start(folder);
     try {
       const sale = await sellUnderFaults(backend, folder, mode, SCALE);
-      if ('SALE_BUYERS' in process.env) console.log(`${kind.name}, ${mode}: ${JSON.stringify(sale)}`);
+      if ('SALE_BUYERS' in process.env) printNote(`${kind.name}, ${mode}: ${JSON.stringify(sale)}`);
       return sale;
     } catch (error) {
       if (!MISSED_PAUSE.test(String(error))) throw error;

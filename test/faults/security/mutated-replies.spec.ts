@@ -6,6 +6,10 @@ import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { createSeededRandom } from '../../support/random.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { type DedicatedBackend, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+// The drivers print whatever they make of the random replies.
+allowWarnings(/^(?!NESTJS_LOCKED_|MaxListenersExceededWarning)/);
 
 /** The number of corrupted replies per backend, of all kinds together. For a longer run, set `LOCKED_FLIPS=5000`. */
 const ATTEMPTS = Number(process.env['LOCKED_FLIPS'] ?? rounds('corruptedReplies'));

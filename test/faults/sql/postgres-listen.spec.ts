@@ -9,6 +9,9 @@ import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { startPgBouncer } from '../../support/servers/pg-bouncer.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_SQL Cannot listen/);
 
 const OPTIONS = { lease: 30_000, wait: 20_000 };
 /** The shortest poll interval of a waiter that receives notifications. */

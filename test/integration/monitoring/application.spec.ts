@@ -23,6 +23,9 @@ import { startServer } from '../../support/servers/start-server.js';
 import { inSpan, lockedCallPaths, recordSpans } from '../../support/span-recorder.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { boot, serve, until } from '../nest/support.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_METRICS .* no meter provider/);
 
 @Controller()
 class Orders {

@@ -9,6 +9,9 @@ import { exerciseBackend, listLeaks, type Attempt } from './exercise-backend.js'
 import { SECRETS, findLeaks } from './canary.js';
 import { LogRecorder } from './log.recorder.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_REDIS .* are the same server/);
 
 const [username, password] = ['alice', SECRETS.special];
 const host = '127.0.0.1';

@@ -6,6 +6,9 @@ import { failure } from '../../unit/core/support/fixture.js';
 import { createKeyFamilies, countPairs, INVALID_KEYS } from './hostile-keys.js';
 import { type DedicatedBackend, DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from './dedicated-backends.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_KEY .* a value is probably missing/);
 
 const SEED = 20_260;
 const LEASE = { lease: '1m' } as const;

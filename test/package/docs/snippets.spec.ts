@@ -8,6 +8,9 @@ import { Assembler, OUTPUT_DIR } from './program.js';
 import { canRun, hasTests, run } from './run.js';
 import { readPages } from './snippet.js';
 import { typeCheck } from './type-check.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_METRICS .* no meter provider/);
 
 const pages = await readPages();
 const assembler = new Assembler(pages.keys());

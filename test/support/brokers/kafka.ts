@@ -6,6 +6,7 @@ import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { JAVA_OPTIONS } from '../servers/java-options.js';
 import { findOrInstall } from '../servers/programs.js';
 import { type Broker, startProgram } from './broker.js';
+import { printNote } from '../print-note.js';
 
 const JARS = resolve('node_modules/.cache/kafka');
 const CONFIG = 'server.properties';
@@ -51,7 +52,7 @@ async function downloadJars(): Promise<void> {
   if (existsSync(stamp)) return;
   const maven = await findOrInstall({ program: 'mvn', packages: ['maven'] }, process.env);
   if (!maven) throw new Error('This test needs Maven to download Kafka (Debian: apt-get install maven).');
-  process.stderr.write('Downloading Kafka with Maven …\n');
+  printNote('Downloading Kafka with Maven …');
   const pom = resolve('test/support/brokers/kafka.pom.xml');
   await execa(maven, ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${JARS}`]);
   writeFileSync(stamp, '');

@@ -4,6 +4,7 @@ import { execa } from 'execa';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { locate } from '../servers/programs.js';
 import { type Broker, startProgram } from './broker.js';
+import { printNote } from '../print-note.js';
 
 const PACKAGES = ['rabbitmq-server'];
 /** The script on the PATH switches to the system's RabbitMQ account and data. */
@@ -68,7 +69,7 @@ async function installFromConda(): Promise<void> {
   if (existsSync(stamp)) return;
   const micromamba = locate('micromamba', process.env);
   if (!micromamba) throw new Error('This test needs micromamba to install RabbitMQ 4.');
-  process.stderr.write('Installing RabbitMQ 4 with micromamba …\n');
+  printNote('Installing RabbitMQ 4 with micromamba …');
   await execa(micromamba, ['create', '-y', '-q', '-p', CONDA_FOLDER, '-c', 'conda-forge', 'rabbitmq-server=4.2']);
   writeFileSync(stamp, '');
 }

@@ -6,6 +6,7 @@ import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { JAVA_OPTIONS } from './java-options.js';
 import { findOrInstall } from './programs.js';
 import type { PrepareContext, ServerDefinition } from './server-definition.js';
+import { printNote } from '../print-note.js';
 
 const JARS = resolve('node_modules/.cache/cassandra');
 const CONFIG = 'cassandra.yaml';
@@ -132,7 +133,7 @@ export async function downloadJars(): Promise<void> {
       'This test needs Maven to download Cassandra (Debian: apt-get install maven). Tests that do not kill or ' +
         'reconfigure the server can use the one in LOCKED_CASSANDRA_URL instead.',
     );
-  process.stderr.write('Downloading Cassandra with Maven …\n');
+  printNote('Downloading Cassandra with Maven …');
   const pom = resolve('test/support/servers/cassandra.pom.xml');
   await promisify(execFile)(maven, [
     '-q',

@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { locate } from './programs.js';
 import type { ServerDefinition } from './server-definition.js';
+import { printNote } from '../print-note.js';
 
 const INSTALL_FOLDER = resolve('node_modules/.cache/mongodb');
 
@@ -43,7 +44,7 @@ export async function findMongod(env: NodeJS.ProcessEnv = process.env): Promise<
   if (!micromamba) return undefined;
 
   // Several Jest workers may install at the same time, so each uses its own folder, and publishes a link at the end.
-  process.stderr.write('Installing MongoDB 8 with micromamba …\n');
+  printNote('Installing MongoDB 8 with micromamba …');
   const prefix = join(INSTALL_FOLDER, randomUUID());
   await mkdir(INSTALL_FOLDER, { recursive: true });
   await promisify(execFile)(micromamba, ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', 'mongodb=8']);

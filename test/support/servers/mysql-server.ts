@@ -9,6 +9,7 @@ import type { ProgramDefinition } from './server-definition.js';
 import { ServerProgram } from './server-program.js';
 import { ADMIN, sqlUrl } from './sql-accounts.js';
 import type { Server } from './start-server.js';
+import { printNote } from '../print-note.js';
 
 const run = promisify(execFile);
 const INSTALL_FOLDER = resolve('node_modules/.cache/mysql');
@@ -50,7 +51,7 @@ async function ensureInstalled(): Promise<string> {
   const micromamba = locate('micromamba', process.env);
   if (!micromamba)
     throw new Error('This test needs MySQL 8: install micromamba, or set LOCKED_MYSQLD to the path of mysqld.');
-  process.stderr.write('Installing MySQL 8 with micromamba …\n');
+  printNote('Installing MySQL 8 with micromamba …');
   await run(micromamba, ['create', '-y', '-q', '-p', INSTALL_FOLDER, '-c', 'conda-forge', 'mysql-server=8']);
   return program;
 }

@@ -1,6 +1,7 @@
 import { appendFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import { type Stall, StallMonitor } from './stall-monitor.js';
+import { printNote } from '../print-note.js';
 
 export const MAX_ATTEMPTS = 3;
 const MAX_RETRIES_PER_FILE = 10;
@@ -86,5 +87,5 @@ export function recordStall(reason: string): void {
   const line = `${relative(process.cwd(), testPath)}: ${test}: ${reason}`.replaceAll('\n', ' ');
   const log = process.env['LOCKED_RETRY_LOG'];
   if (log) appendFileSync(log, `${line}\n`);
-  else console.warn(`Machine stall: ${line}`);
+  else printNote(`Machine stall: ${line}`);
 }

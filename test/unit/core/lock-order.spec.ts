@@ -1,5 +1,8 @@
 import { type CallOptions, detached, type Locker, LockUsageError } from '../../../lib/core/index.js';
 import { failure, NO_LEAKS, Fixture, watch } from './support/fixture.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_REENTRANCY .* does not seem to wait/);
 
 /** Acquires the keys in nested `using()` calls, in the given order. */
 async function nest(locker: Locker, keys: readonly string[], options: CallOptions = {}): Promise<void> {

@@ -9,6 +9,9 @@ import { subscribeTo } from '../../support/subscribe-to.js';
 import { FakeCache } from './support/fake-cache.js';
 import { blackhole, fails, FaultyBackend, never, pause } from './support/faulty-backend.js';
 import { failure, gate, listenForWarnings, Fixture, watch } from './support/fixture.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_CACHE Another process just loaded/);
 
 const MINUTE = 60_000;
 const TIMES = { fresh: '5m', stale: '1h' } as const;

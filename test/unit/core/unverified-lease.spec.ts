@@ -1,6 +1,9 @@
 import { once } from 'node:events';
 import { delayReply } from './support/faulty-backend.js';
 import { gate, LEASE, Fixture, watch } from './support/fixture.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_REENTRANCY .* does not seem to wait/);
 
 const LOST = { code: 'LOCK_LOST' };
 

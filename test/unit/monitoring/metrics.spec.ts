@@ -7,6 +7,9 @@ import { type Exporter, EXPORTERS } from '../../support/metric-exporters.js';
 import { FakeCache } from '../core/support/fake-cache.js';
 import { blackhole, fails } from '../core/support/faulty-backend.js';
 import { failure, Fixture, gate, LEASE, listenForWarnings } from '../core/support/fixture.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_METRICS .* their limit of 2 labels/);
 
 describe.each(EXPORTERS)('metrics with %s', (_name, createExporter) => {
   let fixture: Fixture;

@@ -9,6 +9,9 @@ import { subscribeTo } from '../../support/subscribe-to.js';
 import { FakeCache } from '../core/support/fake-cache.js';
 import { blackhole } from '../core/support/faulty-backend.js';
 import { failure, Fixture, gate, LEASE } from '../core/support/fixture.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_METRICS .* no meter provider/);
 
 describe('OpenTelemetry spans', () => {
   const spans = recordSpans();

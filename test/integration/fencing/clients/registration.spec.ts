@@ -14,6 +14,9 @@ import { bindLocks } from 'nestjs-locked/testing';
 import { boot } from '../../nest/support.js';
 import { createLocker } from '../fencing.fixture.js';
 import { allowRequireOfNest, useBank } from './bank.fixture.js';
+import { allowWarnings } from '../../../support/allow-warnings.js';
+
+allowWarnings(/\[ExceptionHandler\] LockOptionsError/);
 
 await allowRequireOfNest();
 const { ClsModule } = await import('nestjs-cls');

@@ -5,6 +5,9 @@ import { provideFakeLocks } from 'nestjs-locked/testing';
 import type { Provider } from '@nestjs/common';
 import { LocksModule, LocksStorage } from '../../../support/nestjs-locks/index.js';
 import { boot } from '../support.js';
+import { allowWarnings } from '../../../support/allow-warnings.js';
+
+allowWarnings(/\[ExceptionHandler\] LockOptionsError/);
 
 /** Starts an application with a stand-in for the LocksModule of `@nestjs/locks`, written from its documentation. */
 const start = (options?: LockModuleOptions, lockedStore: Provider = LockedStore) =>

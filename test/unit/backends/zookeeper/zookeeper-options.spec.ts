@@ -2,6 +2,9 @@ import { inspect } from 'node:util';
 import { zookeeper, type ZookeeperLockOptions } from '../../../../lib/backends/zookeeper/index.js';
 import { parseZookeeperUrl } from '../../../../lib/backends/zookeeper/zookeeper.url.js';
 import { realProcess } from '../../core/support/fixture.js';
+import { allowWarnings } from '../../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_ZOOKEEPER .* is not encrypted/);
 
 const LOOPBACK = { host: '127.0.0.1', port: 2181 };
 

@@ -4,6 +4,9 @@ import { appliedButFails, delayRequest, fails } from '../support/faulty-backend.
 import { watch } from '../support/fixture.js';
 import { SessionBackend } from '../support/session-backend.js';
 import { Fleet, type Process, VISIBLE_MS } from './fleet.js';
+import { allowWarnings } from '../../../support/allow-warnings.js';
+
+allowWarnings(/^NESTJS_LOCKED_REENTRANCY .* does not seem to wait/);
 
 describe('revoke()', () => {
   let fleet: Fleet;
