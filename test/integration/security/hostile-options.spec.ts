@@ -9,6 +9,10 @@ import { Locker, LockOptionsError } from '../../../lib/core/index.js';
 import { openLockers } from '../../../lib/nest/module/open-lockers.js';
 import { LockShutdown } from '../../../lib/nest/lifecycle/lock.shutdown.js';
 import { propertyRuns } from '../../support/rounds.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+// Random options may be valid but questionable.
+allowWarnings(/^NESTJS_LOCKED_/);
 
 /** Prototype pollution payloads. They must neither set an option nor modify a prototype. */
 const POLLUTION = [
