@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { createConnection } from 'mysql2/promise';
 import { mysqlStatements } from '../../../lib/backends/sql/mysql/mysql.statements.js';
@@ -9,6 +10,7 @@ import { pollUntil } from '../../support/timing/poll-until.js';
 
 /** The number of waiters that fit into a row. */
 const CAPACITY = 4;
+const LONG_HOLD_MS = 1_000;
 const OPTIONS = { lease: '60s', wait: '60s', handOver: false } as const;
 
 describe('mariadb: more waiting processes than the queue holds', () => {
@@ -114,6 +116,33 @@ describe('mariadb: more waiting processes than the queue holds', () => {
     });
   });
 
+  it('serves every process after the waiter that wrote the marker has given up', async () => {
+    const key = 'abandoned';
+    const lockers = await Promise.all(Array.from({ length: CAPACITY + 1 }, () => ensureConnected(fixture.locker())));
+    const held = await lockers[0]!.acquire(key, OPTIONS);
+    const served = new Set<unknown>();
+    let isRunning = true;
+    // With two callers in a process, each release queues the other caller, so the queue never has room for two.
+    const loops = [...lockers, ...lockers].map(async (locker) => {
+      while (isRunning) await locker.using(key, OPTIONS, () => served.add(locker));
+    });
+    await fixture.untilQueued(key, CAPACITY);
+    const controller = new AbortController();
+    const aborted = fixture.locker().acquire(key, { ...OPTIONS, signal: controller.signal });
+    await untilMarked(key);
+    controller.abort();
+    await expect(aborted).rejects.toThrow(/abort/i);
+    // Makes the marker older than the callers that the first process has started.
+    await fixture.sql(`UPDATE nestjs_locked SET wanted_until = wanted_until + 60000 WHERE name = '${key}'`);
+    await held.release();
+    try {
+      await pollUntil('every process has had the key', () => Promise.resolve(served.size === lockers.length));
+    } finally {
+      isRunning = false;
+      await Promise.all(loops);
+    }
+  });
+
   it('writes a wait marker if a process of an earlier release keeps removing its marker', async () => {
     const held = await fixture.locker().acquire('ignored', OPTIONS);
     const waiters = await startWaiters('ignored', CAPACITY + 1);
@@ -123,6 +152,19 @@ describe('mariadb: more waiting processes than the queue holds', () => {
       return (await readMarker('ignored')) > Date.now();
     });
     await Promise.all([held.release(), ...waiters.map(async (waiter) => (await waiter).release())]);
+  });
+
+  it('writes a wait marker at once if its marker is removed after a long hold', async () => {
+    const held = await fixture.locker().acquire('slow', OPTIONS);
+    const waiters = await startWaiters('slow', CAPACITY + 1);
+    await untilMarked('slow');
+    await sleep(LONG_HOLD_MS);
+    // Imitates one handoff by a process of an earlier release, which refills the queue.
+    await fixture.sql(`UPDATE nestjs_locked SET wanted_until = 0 WHERE name = 'slow'`);
+    await untilMarked('slow');
+    const marker = await readMarker('slow');
+    await Promise.all([held.release(), ...waiters.map(async (waiter) => (await waiter).release())]);
+    expect(marker).toBeGreaterThan(0);
   });
 
   describeOverflowMarker(() => createConnection(fixture.server.url));

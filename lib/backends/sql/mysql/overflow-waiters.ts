@@ -20,6 +20,10 @@ const TOLERANCE_MS = 2;
  * writes a wait marker instead, so that they cannot starve it.
  */
 const MAX_MISSING_MARKERS = 8;
+/** A waiter that loses its marker after this long writes a wait marker at once, or it would wait for many long holds. */
+const LONG_RESERVATION_MS = 250;
+/** A reserved entry that stays empty for this long is open to any waiter, because the marker's waiter may be gone. */
+const MAX_UNCLAIMED_MS = 250;
 
 /** What a waiter outside the queue does after a poll. */
 type OverflowStep = 'join' | 'writeOverflowMarker' | 'waitAsOldest' | 'waitBehind' | 'writeWaitMarker';
@@ -37,19 +41,30 @@ interface OverflowPoll {
 /** The state of this process's waiters that are outside a queue. */
 export class OverflowWaiters {
   readonly #missingMarkers = new ExpiringMap<number>();
+  /** When each waiter first found the reserved entry empty, since it last found the queue full. */
+  readonly #unclaimedSince = new ExpiringMap<number>();
+  /** Since when each waiter has found its own marker in every poll. */
+  readonly #reservedSince = new ExpiringMap<number>();
   readonly #admitted = new ExpiringMap<true>();
 
   nextStep(owner: string, { ownerLength, wantedMs, overflowMs, beforeMs, afterMs }: OverflowPoll): OverflowStep {
-    const expiresAt = systemClock.mono() + STATE_TTL_MS;
+    const now = systemClock.mono();
+    const expiresAt = now + STATE_TTL_MS;
     const isOldest = overflowMs <= afterMs + TOLERANCE_MS;
+    const unclaimedSince = this.#unclaimedSince.take(owner) ?? now;
+    const reservedSince = this.#reservedSince.take(owner) ?? now;
+    const mayTakeLastEntry = isOldest || now - unclaimedSince > MAX_UNCLAIMED_MS;
     // If there is room for two, the marker's waiter has missed its entry, and may be dead.
-    if (ownerLength <= (isOldest ? MAX_LENGTH_TO_JOIN : MAX_LENGTH_IF_RESERVED)) {
+    if (ownerLength <= (mayTakeLastEntry ? MAX_LENGTH_TO_JOIN : MAX_LENGTH_IF_RESERVED)) {
       this.#admitted.set(owner, true, expiresAt);
       return 'join';
     }
+    if (ownerLength <= MAX_LENGTH_TO_JOIN) this.#unclaimedSince.set(owner, unclaimedSince, expiresAt);
     // A live wait marker occupies the column, and the next release will erase the queue anyway.
     if (wantedMs > MARKER_GRACE_MS) return 'writeWaitMarker';
-    const missing = (this.#missingMarkers.get(owner) ?? 0) + Number(overflowMs < 0);
+    let missing = this.#missingMarkers.get(owner) ?? 0;
+    if (overflowMs < 0) missing = now - reservedSince > LONG_RESERVATION_MS ? Infinity : missing + 1;
+    else if (isOldest) this.#reservedSince.set(owner, reservedSince, expiresAt);
     this.#missingMarkers.set(owner, missing, expiresAt);
     if (missing > MAX_MISSING_MARKERS) return 'writeWaitMarker';
     if (overflowMs < Math.max(0, beforeMs - TOLERANCE_MS)) return 'writeOverflowMarker';
