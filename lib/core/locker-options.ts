@@ -4,7 +4,7 @@ import { DEFAULT_QUOTA, type Quota } from './lease/context.js';
 import { type ConfiguredDuration, parseDuration } from './contract/duration.js';
 import { LockOptionsError } from './contract/errors.js';
 import type { ConfiguredLockOptions } from './contract/options.js';
-import { assertKnownOptions, assertObject, parseBoolean } from './contract/known-options.js';
+import { assertKnownOptions, assertObject, parseBoolean } from './contract/option-checks.js';
 import type { LockLogger } from './operations/incident-log.js';
 
 /** How a process appears in `list()` and `inspect()`. */

@@ -1,4 +1,4 @@
-import { assertKnownOptions, parseChoice } from '../core/contract/known-options.js';
+import { assertKnownOptions, parseChoice } from '../core/contract/option-checks.js';
 import { parseEngineName, quoteIdentifier, type SqlEngineName } from '../sql-common/engine.js';
 import { validateTableName } from '../sql-common/table-name.js';
 

@@ -3,7 +3,7 @@ import type { Client } from 'cassandra-driver';
 import { checkDriverVersion } from '../../core/backend/driver-package.js';
 import type { LockBackend } from '../../core/contract/backend.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { assertKnownOptions, parseBoolean, parseChoice, parseString } from '../../core/contract/known-options.js';
+import { assertKnownOptions, parseBoolean, parseChoice, parseString } from '../../core/contract/option-checks.js';
 import { compareAndSwapBackend, type CompareAndSwapOptions } from '../compare-and-swap/index.js';
 import { CassandraAdapter } from './cassandra.adapter.js';
 import { borrowClient, type Connection, type Driver, OwnClient } from './cassandra.connection.js';

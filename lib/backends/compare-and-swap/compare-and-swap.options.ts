@@ -1,7 +1,7 @@
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import type { CompareAndSwapAdapter } from './adapter.js';
 
 /** Options of `compareAndSwapBackend()`. */

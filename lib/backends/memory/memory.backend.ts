@@ -15,7 +15,7 @@ import type {
   StoredHold,
   Wish,
 } from '../../core/contract/backend.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import { type Clock, systemClock } from '../../core/util/clock.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';

@@ -2,7 +2,7 @@ import type { Db } from 'mongodb';
 import { checkDriverVersion } from '../../core/backend/driver-package.js';
 import type { LockBackend } from '../../core/contract/backend.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import { validateCollectionName } from '../../fencing/mongodb/collection-name.js';
 import {
   getDb,

@@ -1,6 +1,6 @@
 import { registerRedisAddresses } from '../../core/backend/redis-address.js';
 import type { LockBackend } from '../../core/contract/backend.js';
-import { assertKnownOptions, parseBoolean, parseInteger } from '../../core/contract/known-options.js';
+import { assertKnownOptions, parseBoolean, parseInteger } from '../../core/contract/option-checks.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { RedisBackend } from './redis.backend.js';

@@ -1,6 +1,6 @@
 import type { DataSource } from 'typeorm';
 import type { LockBackend } from '../../core/contract/backend.js';
-import { assertKnownOptions, parseString } from '../../core/contract/known-options.js';
+import { assertKnownOptions, parseString } from '../../core/contract/option-checks.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { validateTableName } from '../../sql-common/table-name.js';
 import { createServerDialect, SERVER_SETTINGS, type ServerOwnOptions } from '../sql/config/server.options.js';

@@ -1,5 +1,5 @@
 import type { LockBackend } from '../../core/contract/backend.js';
-import { assertKnownOptions, parseBoolean, parseChoice, parseString } from '../../core/contract/known-options.js';
+import { assertKnownOptions, parseBoolean, parseChoice, parseString } from '../../core/contract/option-checks.js';
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { checkDriverVersion } from '../../core/backend/driver-package.js';
 import { LockOptionsError } from '../../core/contract/errors.js';

@@ -9,7 +9,7 @@ import {
   parseChoice,
   parseInteger,
   parseString,
-} from './known-options.js';
+} from './option-checks.js';
 
 export const DEFAULT_SETTINGS: Settings = {
   waitMs: 15_000,

@@ -2,7 +2,7 @@
 
 import { LockOptionsError } from '../contract/errors.js';
 import { MAX_KEY_BYTES, toStoreKey } from '../contract/key.js';
-import { assertKnownOptions, parseInteger } from '../contract/known-options.js';
+import { assertKnownOptions, parseInteger } from '../contract/option-checks.js';
 import type { Settings } from '../contract/options.js';
 import { prepare } from '../contract/prepare.js';
 import type { KeyScope, ListOptions, RevokeOptions } from './lock-info.js';

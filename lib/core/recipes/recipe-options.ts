@@ -1,4 +1,4 @@
-import { assertKnownOptions } from '../contract/known-options.js';
+import { assertKnownOptions } from '../contract/option-checks.js';
 import { MAX_LEASE_MS } from '../contract/deadline.js';
 import { parseDuration } from '../contract/duration.js';
 import type { OnceOptions, Settings } from '../contract/options.js';

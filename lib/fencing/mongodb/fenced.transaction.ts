@@ -1,6 +1,6 @@
 import type { ClientSession, Db, TransactionOptions } from 'mongodb';
 import { isLockError, LockBackendError, LockUsageError } from '../../core/contract/errors.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { exponentialDelay, jittered, sleep } from '../../core/util/retry.js';

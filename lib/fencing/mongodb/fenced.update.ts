@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import type { ClientSession, Collection, Document, Filter, UpdateFilter } from 'mongodb';
 import { LockOptionsError, LockUsageError, StaleTokenError } from '../../core/contract/errors.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import type { FencingToken } from '../fencing-token.js';
 import { getDefaultTokenField, toSingleToken } from '../to-fencing-tokens.js';
 import type { MongodbSession } from './database.js';

@@ -1,6 +1,6 @@
 import type { ClientSession } from 'mongodb';
 import { LockUsageError } from '../../core/contract/errors.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import { type Fence, toFencingTokens } from '../to-fencing-tokens.js';
 import { getDb, type MongodbDatabase, type MongodbSession, type MongooseConnection } from './database.js';
 import { createFenceCollection, type FenceCheckOptions, getFenceCollection, raiseFences } from './fence.collection.js';

@@ -1,5 +1,5 @@
 import { toStoreKey } from '../../core/contract/key.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import { validateBackendKind } from '../parse-fencing-token.js';
 import { getDb, type MongodbDatabase, type MongooseConnection } from './database.js';
 import { type FenceCollectionOptions, getFenceCollection } from './fence.collection.js';

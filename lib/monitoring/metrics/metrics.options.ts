@@ -1,5 +1,5 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { parseInteger } from '../../core/contract/known-options.js';
+import { parseInteger } from '../../core/contract/option-checks.js';
 import { DEFAULT_BUCKETS } from './definitions.js';
 
 /** The options that both metrics integrations share. */

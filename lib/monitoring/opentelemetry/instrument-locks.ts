@@ -6,7 +6,7 @@ import {
   trace,
   type TracerProvider,
 } from '@opentelemetry/api';
-import { assertKnownOptions, parseBoolean } from '../../core/contract/known-options.js';
+import { assertKnownOptions, parseBoolean } from '../../core/contract/option-checks.js';
 import type { Locker } from '../../core/locker.js';
 import { warn } from '../../core/util/warn.js';
 import { attach, type LockInstrumentation, toLockerList } from '../attachment.js';

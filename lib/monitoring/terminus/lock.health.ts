@@ -2,7 +2,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { type HealthIndicatorResult, HealthIndicatorService } from '@nestjs/terminus';
 import { type Duration, parseDuration } from '../../core/contract/duration.js';
 import { isLockError, LockNotBoundError, LockOptionsError } from '../../core/contract/errors.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import { Locker } from '../../core/locker.js';
 import { withTimeout } from '../../core/util/watchdog.js';
 import { describeReplacement, getLocker, LockService } from '../../nest/module/lock.service.js';

@@ -1,7 +1,7 @@
 import { type DynamicModule, Inject, Logger, Module, type NestModule } from '@nestjs/common';
 import { ApplicationConfig, HttpAdapterHost, ModuleRef } from '@nestjs/core';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import { addPageRoute, createDashboardController } from './dashboard.controller.js';
 import {
   type LockDashboardAsyncOptions,

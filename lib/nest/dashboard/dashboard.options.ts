@@ -1,6 +1,6 @@
 import type { CanActivate, ControllerOptions, FactoryProvider, ModuleMetadata, Type } from '@nestjs/common';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { assertKnownOptions, parseBoolean } from '../../core/contract/known-options.js';
+import { assertKnownOptions, parseBoolean } from '../../core/contract/option-checks.js';
 import { parseLimit } from '../../core/operations/operations.options.js';
 
 /** Where the dashboard is served, and who may use it. */

@@ -4,7 +4,7 @@ import { LockUsageError } from '../../core/contract/errors.js';
 import { toStoreKey } from '../../core/contract/key.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeadOptions } from '../../core/contract/options.js';
-import { parseBoolean } from '../../core/contract/known-options.js';
+import { parseBoolean } from '../../core/contract/option-checks.js';
 import { prepareLead } from '../../core/recipes/recipe-options.js';
 import { warnOnce } from '../../core/util/warn.js';
 import { DEFAULT_BACKEND } from '../module/default-backend.js';

@@ -2,7 +2,7 @@ import type { BeforeApplicationShutdown, OnApplicationShutdown } from '@nestjs/c
 import type { ModulesContainer } from '@nestjs/core';
 import { parseDuration } from '../../core/contract/duration.js';
 import type { Locker } from '../../core/locker.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import { type ApplicationLocks, ApplicationLocksModule, closeLocker } from './application-locks.module.js';
 import type { ShutdownOptions } from '../module/lock.options.js';
 import type { Lockers } from '../module/lock.service.js';

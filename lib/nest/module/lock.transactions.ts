@@ -2,7 +2,7 @@ import { Logger, type OnApplicationBootstrap } from '@nestjs/common';
 import type { ModuleRef } from '@nestjs/core';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { parseBoolean } from '../../core/contract/known-options.js';
+import { parseBoolean } from '../../core/contract/option-checks.js';
 import { getTick } from '../../core/recipes/once/current-tick.js';
 import { withTimeout } from '../../core/util/watchdog.js';
 import { clientScopes } from '../../fencing/clients/current-transaction.js';

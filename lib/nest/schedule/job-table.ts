@@ -1,6 +1,6 @@
 import { LockUsageError } from '../../core/contract/errors.js';
 import { toStoreKey } from '../../core/contract/key.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import type { JobOptions } from '../../core/contract/options.js';
 import type { Locker } from '../../core/locker.js';
 import type { RunNowOptions } from '../../core/recipes/once/forced-run.js';

@@ -3,7 +3,7 @@
 import { Logger } from '@nestjs/common';
 import { type Duration, parseDuration } from '../../core/contract/duration.js';
 import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
-import { assertKnownOptions } from '../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import type { JobOptions } from '../../core/contract/options.js';
 import { detached } from '../../core/lease/current-lease.js';
 import type { Locker } from '../../core/locker.js';

@@ -1,5 +1,5 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { parseString } from '../../../core/contract/known-options.js';
+import { parseString } from '../../../core/contract/option-checks.js';
 import { warn } from '../../../core/util/warn.js';
 
 /** The options that `redis()` and `redisQuorum()` have in common. */

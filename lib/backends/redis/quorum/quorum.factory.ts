@@ -1,7 +1,7 @@
 import * as ioredis from 'ioredis';
 import { type RedisAddress, registerRedisAddresses } from '../../../core/backend/redis-address.js';
 import type { LockBackend } from '../../../core/contract/backend.js';
-import { assertKnownOptions } from '../../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../../core/contract/option-checks.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { warnAboutKeyPrefix } from '../client/node-redis.client.js';
 import { type RedisTarget, createClientSource, TARGET_OPTIONS } from '../client/redis.target.js';

@@ -1,5 +1,5 @@
 import type { LockBackend } from '../../../core/contract/backend.js';
-import { assertKnownOptions, parseString } from '../../../core/contract/known-options.js';
+import { assertKnownOptions, parseString } from '../../../core/contract/option-checks.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import type { DriverOptions } from '../pool/server.js';
 import {

@@ -1,6 +1,6 @@
 import { warnIfCredentialsAreAmbiguous } from '../../../core/backend/url-parts.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { parseBoolean, parseInteger } from '../../../core/contract/known-options.js';
+import { parseBoolean, parseInteger } from '../../../core/contract/option-checks.js';
 import { warn } from '../../../core/util/warn.js';
 import { validateTableName } from '../../../sql-common/table-name.js';
 import type { Dialect } from '../table/lock-table.js';

@@ -1,6 +1,6 @@
 import { getEditDistance } from '../../../core/util/edit-distance.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { assertKnownOptions } from '../../../core/contract/known-options.js';
+import { assertKnownOptions } from '../../../core/contract/option-checks.js';
 
 /** The parameters with which other clients turn TLS on or off. */
 const TLS_SWITCH = /^(ssl|tls|useSSL)$/i;

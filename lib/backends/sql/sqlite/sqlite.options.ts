@@ -1,6 +1,6 @@
 import type { LockBackend } from '../../../core/contract/backend.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { assertKnownOptions, parseChoice } from '../../../core/contract/known-options.js';
+import { assertKnownOptions, parseChoice } from '../../../core/contract/option-checks.js';
 import { SqlBackend } from '../sql.backend.js';
 import { SqliteDialect } from './sqlite.dialect.js';
 import { validateTableName } from '../../../sql-common/table-name.js';

@@ -1,7 +1,7 @@
 import type { BackendClient } from '../../backend/backend-client.js';
 import { parseDuration } from '../../contract/duration.js';
 import { LockBackendError, LockUsageError } from '../../contract/errors.js';
-import { assertKnownOptions, parseBoolean } from '../../contract/known-options.js';
+import { assertKnownOptions, parseBoolean } from '../../contract/option-checks.js';
 import type { Settings } from '../../contract/options.js';
 import { warnAboutMissingValues } from '../../diagnostics/missing-value.js';
 import type { KeyScope } from '../../operations/lock-info.js';

@@ -6,7 +6,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { assertKnownOptions } from '../../contract/known-options.js';
+import { assertKnownOptions } from '../../contract/option-checks.js';
 import type { CallOptions } from '../../contract/options.js';
 import { prepare } from '../../contract/prepare.js';
 import type { HeldLease } from '../../lease/held-lease.js';

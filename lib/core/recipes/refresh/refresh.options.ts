@@ -1,4 +1,4 @@
-import { assertKnownOptions } from '../../contract/known-options.js';
+import { assertKnownOptions } from '../../contract/option-checks.js';
 import { type Duration, parseDuration } from '../../contract/duration.js';
 import { LockOptionsError, LockUsageError } from '../../contract/errors.js';
 import type { CallOptions, Settings } from '../../contract/options.js';

@@ -4,7 +4,7 @@ import {
   parseChoice,
   parseInteger,
   parseString,
-} from '../../../lib/core/contract/known-options.js';
+} from '../../../lib/core/contract/option-checks.js';
 
 describe('the shared option checks', () => {
   describe.each<[message: string, parse: (value: unknown) => unknown, valid: unknown[], invalid: unknown[]]>([
