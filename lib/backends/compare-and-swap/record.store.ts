@@ -64,6 +64,11 @@ interface LocalTime {
  * far a new fencing token can be behind the clock, so twice this time must be well below the minimum of `idleTtl`.
  */
 export const MAX_AGE_MS = 60_000;
+/**
+ * How long after a reading of the server's clock a poll may use a hint, which has no clock. With a wrong estimate, a
+ * waiter misses the end of a lease, and refreshes its queue entry too late or too often.
+ */
+const HINT_MAX_CLOCK_AGE_MS = 1_000;
 /** An update of a record that another process has changed takes a failed swap, a read and a second swap. */
 export const ROUND_TRIPS_PER_UPDATE = 3;
 /** A longer TTL is sent as "for ever", because stores limit their TTLs. */
@@ -226,6 +231,7 @@ export class RecordStore {
 
   /** @returns `undefined` if there is no hint, so that the record must be read */
   async #peek(id: string): Promise<Snapshot | undefined> {
+    if (!this.#clockReading || getAgeMs(this.#clockReading.sent) > HINT_MAX_CLOCK_AGE_MS) return undefined;
     const record = await this.client.peek(id);
     if (record) this.#cache.set(id, record);
     return record && this.#estimate(record);

@@ -7,7 +7,7 @@ const LEASE_MS = 10_000;
 const HOUR_MS = 3_600_000;
 const OWNER = 'owner';
 const NAME = toShortName(OWNER);
-const PARAMS = { key: 'k', name: NAME, entry: `${NAME}|`, turns: 1, leaseMs: LEASE_MS, maxLength: 0 };
+const PARAMS = { key: 'k', name: NAME, entry: `${NAME}|`, turns: 1, leaseMs: LEASE_MS, maxLength: 0, isAdmitted: 0 };
 
 /** A statement's clock is fixed when it starts. If it then waits for the table, later statements can finish first. */
 describe('mariadb: delayed statements', () => {

@@ -6,7 +6,7 @@ import {
 } from '../../../../lib/backends/compare-and-swap/index.js';
 import type { LockBackend } from '../../../../lib/core/contract/backend.js';
 import { ImitationStore } from '../../../support/imitation-store.js';
-import { acquire, advance, expectGrant, KEY, LOCK_ID, settle, useVirtualTime } from './fixtures.js';
+import { acquire, advance, delay, expectGrant, KEY, LEASE_MS, LOCK_ID, settle, useVirtualTime } from './fixtures.js';
 
 useVirtualTime();
 
@@ -81,6 +81,40 @@ describe('a waiter whose adapter has hints', () => {
     staleHint = getRecord();
     await hold.release({ used: 1 });
     await settle(waiter, 5);
+  });
+
+  it("takes over a dead holder's key on time after the server's clock has stepped forwards", async () => {
+    await expectGrant(open());
+    const waiter = expectGrant(open(), { mayWait: true });
+    await advance(200);
+    store.clockOffsetMs = 5_000;
+    await settle(waiter, LEASE_MS - store.clockOffsetMs);
+  });
+
+  it("keeps its position after the server's clock has stepped forwards", async () => {
+    const hold = await expectGrant(open(), { leaseMs: 60_000 });
+    const waiter = expectGrant(open(), { mayWait: true });
+    await advance(200);
+    store.clockOffsetMs = 2_500;
+    await advance(3_000);
+    void acquire(open(), { mayWait: true });
+    await advance(4_000);
+    await hold.release({ used: 1 });
+    await settle(waiter, 130);
+  });
+
+  it('does not keep refreshing its queue entry early after one slow read', async () => {
+    await expectGrant(open(), { leaseMs: 60_000 });
+    const delaysMs = [900];
+    const read: CompareAndSwapAdapter['read'] = async (id) => {
+      if (id === LOCK_ID) await delay(delaysMs.pop() ?? 0);
+      return store.read(id);
+    };
+    void acquire(open({ ...store.createAdapter({ hasFullReplies: true }), read }), { mayWait: true });
+    await advance(10_000);
+    store.swaps.length = 0;
+    await advance(5_000);
+    expect(store.swaps.length).toBeLessThanOrEqual(5);
   });
 
   it('rejects a hint with a time in seconds', async () => {
