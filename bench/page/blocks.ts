@@ -71,14 +71,16 @@ function renderEnvironment(): string {
 }
 
 function renderHeadlines(): string {
-  const rounded = (benchmark: string, metric: string): string =>
-    getRatio({ benchmark, metric, baseline: RAW, subject: LOCKED }).median.toPrecision(2);
+  const times = (benchmark: string, metric: string): string => ratio(benchmark, metric).replace(/ ×.*/, ' times');
   return [
+    'Requests for one key arrive at random on 8 instances, and each holds the lock for 5 ms. Only one request in a hundred',
+    `waits longer than this (\`${getCommand('redis-load-120')}\`):`,
+    '',
     renderLoadHeadline(),
     '',
-    `On Redis, a lock that nobody else wants takes ${rounded(NEW_KEYS, 'p50 µs')} times as long as a bare \`SET NX\` and its release. When 100 callers in`,
-    `4 processes do nothing but take one key, nestjs-locked is ${rounded('redis-contended', 'grants/s')} times as fast, because most grants stay within a process.`,
-    `To repeat these figures, run \`${getCommand('redis-load-120')}\`, or see [Performance](docs/reference/performance.md).`,
+    `On Redis, a lock that nobody else wants takes ${times(NEW_KEYS, 'p50 µs')} as long as a bare \`SET NX\` and its release. When 4`,
+    `processes with 25 callers each do nothing but take one key, nestjs-locked is ${times('redis-contended', 'grants/s')} as fast as \`SET NX\`,`,
+    'because most grants stay within a process.',
   ].join('\n');
 }
 
