@@ -12,5 +12,5 @@ export function monotonicMs(): number {
 }
 
 export async function untilMonotonic(ms: number): Promise<void> {
-  await new Promise((resolve) => setTimeout(resolve, ms - monotonicMs()));
+  await new Promise((resolve) => setTimeout(resolve, Math.max(0, ms - monotonicMs())));
 }

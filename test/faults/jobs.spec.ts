@@ -145,7 +145,7 @@ describe.each(firstInQuickRun(['redis', 'sqlite', 'postgres', 'mariadb', 'zookee
         await fleet.start();
         const first = Math.ceil((Date.now() + 1_000) / period) * period;
         const end = first + TICKS * period;
-        await sleep(end + 3_000 - Date.now());
+        await sleep(Math.max(0, end + 3_000 - Date.now()));
         const ticks = Array.from({ length: TICKS }, (_, i) => first + i * period);
         const [writes, plain] = [await countWrites('once'), await countWrites('plain')];
         const findMiscountedTicks = (counts: Map<number, number>) => ticks.filter((tick) => counts.get(tick) !== 1);

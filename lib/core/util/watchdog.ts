@@ -7,11 +7,11 @@
  */
 export function startWatchdog(ms: number, onTimeout: () => void, keepAlive = false): () => void {
   let isCancelled = false;
-  const timer = setTimeout(() => {
-    setImmediate(() => {
-      if (!isCancelled) onTimeout();
-    });
-  }, ms);
+  const expire = (): void => {
+    if (!isCancelled) onTimeout();
+  };
+  // Node 22 and later warn about a negative delay, which a deadline gives after a pause.
+  const timer = setTimeout(() => setImmediate(expire), Math.max(0, ms));
   if (!keepAlive) timer.unref();
   return () => {
     isCancelled = true;

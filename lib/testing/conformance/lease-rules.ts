@@ -67,7 +67,7 @@ export const leaseRules: Rules = {
     blockEventLoop(REPLY_DELAY_MS);
     const renewed = await pending;
     assert.ok(renewed !== false && renewed > deadline);
-    await sleep(grantedAt + context.leaseMs + 2 * ROUNDING_MS - performance.now());
+    await sleep(Math.max(0, grantedAt + context.leaseMs + 2 * ROUNDING_MS - performance.now()));
     await context.expectBusy(context.clientB);
     const { at } = await context.pollUntilGranted(context.clientB, 5 * context.leaseMs);
     assert.ok(renewed < at, `the renewed deadline is ${(renewed - at).toFixed(1)} ms after the next grant`);

@@ -43,7 +43,7 @@ async function runInstances(count: number, reports: ReportsService): Promise<Tic
       tracker.handleMessage(from, message);
     };
     // Give the last tick a full period, like the others.
-    await setTimeout((tracker.ticks.at(-1) ?? 0) + PERIOD_MS - Date.now());
+    await setTimeout(Math.max(0, (tracker.ticks.at(-1) ?? 0) + PERIOD_MS - Date.now()));
     await faults.end();
     await waitForAllTicks(tracker, reports);
     return tracker;

@@ -53,6 +53,7 @@ describe('RedisSentinel', () => {
 
     await first.restart('lost');
     await sentinel.untilReady();
+    expect(await sentinel.master()).toBe(second);
     await expect(withRedis(first.url, (redis) => redis.set('lock:written', 'rejected'))).rejects.toThrow('READONLY');
 
     expect(await sentinel.failOver()).toEqual({ killed: second, master: first });

@@ -75,12 +75,20 @@ export class RedisSentinel {
   async untilReady(): Promise<void> {
     await pollUntil('the replica is linked to the master, and the Sentinels know the topology', async () => {
       const ready = await Promise.all(this.sentinels.map((sentinel) => this.#knowsTopology(sentinel)));
-      return ready.every(Boolean);
+      // A Sentinel reports what it last saw, so the servers must confirm it.
+      return ready.every(Boolean) && (await this.#isReplicaLinked());
     });
   }
 
   stop(): Promise<void> {
     return stopAll([...this.sentinels, ...this.servers]);
+  }
+
+  async #isReplicaLinked(): Promise<boolean> {
+    const master = await this.master();
+    const replica = this.servers.find((server) => server !== master);
+    const info = await replica?.administer((redis) => redis.info('replication'));
+    return info?.includes('master_link_status:up') === true;
   }
 
   async #knowsTopology(sentinel: SentinelServer): Promise<boolean> {

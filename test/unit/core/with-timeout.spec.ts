@@ -20,6 +20,11 @@ describe('withTimeout', () => {
     await expect(withTimeout(never, 1, { onTimeout: fail })).rejects.toBe(error);
   });
 
+  // On Node 22 and later, a negative delay causes a warning, which fails this spec.
+  it('times out without a warning if its deadline has passed', async () => {
+    await expect(withTimeout(never, -5, { onTimeout: () => 'late' })).resolves.toBe('late');
+  });
+
   it('prefers a result that is ready in the same iteration of the event loop as the timeout', async () => {
     const reply = new Promise((resolve) => setTimeout(() => setImmediate(resolve, 'reply'), 1));
     const result = withTimeout(reply, 1, { onTimeout: fail });

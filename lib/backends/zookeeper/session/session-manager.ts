@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { sleep } from '../../../core/util/retry.js';
 import { systemClock } from '../../../core/util/clock.js';
+import { startWatchdog } from '../../../core/util/watchdog.js';
 import { Connection } from '../client/connection.js';
 import { CODES, type SessionIdentity } from '../client/raw-client.js';
 import { isKeeperError, KeeperError } from '../client/keeper-error.js';
@@ -61,11 +62,12 @@ export class SessionManager {
     if (session && session.keptNodes.size > 0) session.disconnect();
     else if (session && !(await session.close(CLOSE_TIMEOUT_MS / 2)))
       this.#closeOnServers(session, deadline - systemClock.mono());
-    const timer = setTimeout(() => {
+    const abortCloses = (): void => {
       for (const closing of this.#pendingCloses.values()) closing.abort();
-    }, deadline - systemClock.mono());
+    };
+    const cancelTimeout = startWatchdog(deadline - systemClock.mono(), abortCloses, true);
     await Promise.all(this.#pendingCloses.keys());
-    clearTimeout(timer);
+    cancelTimeout();
   }
 
   /**
