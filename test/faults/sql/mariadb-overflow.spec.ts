@@ -143,6 +143,17 @@ describe('mariadb: more waiting processes than the queue holds', () => {
     }
   });
 
+  it('erases a full queue after the holder has died, because the queued processes may have died too', async () => {
+    const table = await fixture.table();
+    for (const owner of ['holder', 'a', 'b', 'c', 'd']) await table.acquire('crash', owner, 1, 60_000, true);
+    await table.close();
+    const { granted } = await startWaiter('crash');
+    await untilMarked('crash');
+    await fixture.sql(`UPDATE nestjs_locked SET expires_at = 1 WHERE name = 'crash'`);
+    await (await granted).release();
+    expect(await fixture.row('crash')).toMatchObject({ owner: null });
+  });
+
   it('writes a wait marker if a process of an earlier release keeps removing its marker', async () => {
     const held = await fixture.locker().acquire('ignored', OPTIONS);
     const waiters = await startWaiters('ignored', CAPACITY + 1);

@@ -65,6 +65,8 @@ export class OverflowWaiters {
     let missing = this.#missingMarkers.get(owner) ?? 0;
     if (overflowMs < 0) missing = now - reservedSince > LONG_RESERVATION_MS ? Infinity : missing + 1;
     else if (isOldest) this.#reservedSince.set(owner, reservedSince, expiresAt);
+    // Only the oldest waiter counts, because the others find the marker missing whenever an older waiter joins.
+    else missing = 0;
     this.#missingMarkers.set(owner, missing, expiresAt);
     if (missing > MAX_MISSING_MARKERS) return 'writeWaitMarker';
     if (overflowMs < Math.max(0, beforeMs - TOLERANCE_MS)) return 'writeOverflowMarker';
