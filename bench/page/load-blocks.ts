@@ -32,18 +32,18 @@ function renderWaits(): string {
   return formatTable(['backend, requests/s', 'limit', 'version 1.0.0', LOCKED, 'peer', 'its wait', 'ratio'], rows);
 }
 
-function renderHandoffs(): string {
+function renderMedians(metric: string): string {
   return formatTable(
     ['backend, requests/s', 'version 1.0.0', LOCKED, 'peer'],
     ROWS.map(({ benchmark, label, rate, peer }) => [
       `${label}, ${String(rate)}`,
-      ...[OTHER_BUILD, LOCKED, peer].map((name) => getMedian(benchmark, name, 'handoff p50 ms').toFixed(1)),
+      ...[OTHER_BUILD, LOCKED, peer].map((name) => formatValue(Number(getMedian(benchmark, name, metric).toFixed(1)))),
     ]),
   );
 }
 
 export function renderLoadBlocks(): Record<string, string> {
-  return { waits: renderWaits(), handoffs: renderHandoffs() };
+  return { waits: renderWaits(), medians: renderMedians('wait p50 ms'), handoffs: renderMedians('handoff p50 ms') };
 }
 
 /** The table of README.md. */
