@@ -50,7 +50,8 @@ export function renderLoadBlocks(): Record<string, string> {
 export function renderLoadHeadline(): string {
   const rows = ROWS.filter(({ rate }) => rate >= 60).map(({ benchmark, label, rate, peer, peerLabel }) => {
     const libraries = benchmark === REDIS ? REDIS_LIBRARIES.map((name) => `${name}: ${wait(REDIS, name)} ms`) : [];
-    const others = [...libraries, `${peerLabel}: ${wait(benchmark, peer)} ms`];
+    const hasFailed = getMedian(benchmark, peer, 'failed calls') > 0;
+    const others = [...libraries, `${peerLabel}: ${hasFailed ? 'times out' : `${wait(benchmark, peer)} ms`}`];
     return [label, String(rate), `${wait(benchmark, LOCKED)} ms`, others.join('; ')];
   });
   return formatTable(['Backend', 'Requests per second', LOCKED, 'Other locks on that backend'], rows);
