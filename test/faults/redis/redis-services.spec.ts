@@ -11,6 +11,10 @@ import { LOCKER, type RedisServer, startRedis } from '../../support/servers/redi
 import { thirdInQuickRun } from '../../support/rounds.js';
 import { SentinelServer } from '../../support/servers/sentinel-server.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+
+// ioredis adds a listener to its socket with every disconnect(), and the number of those in an outage depends on timing.
+allowWarnings(/^MaxListenersExceededWarning .* close listeners added to \[Socket\]/);
 
 /** Runs the startup check that LockModule runs. Returns its error, if any. */
 async function getStartupError(options: Parameters<typeof redis>[0], warnings: string[] = []): Promise<unknown> {
