@@ -14,7 +14,7 @@ import type { Statements } from './cassandra.statements.js';
 
 /** A schema change waits for the disk, so it takes much longer than other statements. */
 const CREATE_TIMEOUT_MS = 20_000;
-/** Records with a longer TTL are kept for ever, because Cassandra rejects a TTL that ends after January 2038. */
+/** Records with a longer TTL are kept forever, because Cassandra rejects a TTL that ends after January 2038. */
 const MAX_TTL_SECONDS = 366 * 24 * 60 * 60;
 const NO_TTL = 0;
 

@@ -99,7 +99,7 @@ export interface SwapRequest {
   readonly text: string;
   /**
    * How long the store must keep the record after this write, in whole ms. It replaces the TTL of earlier writes, and
-   * `undefined` means for ever. The TTL is only for cleanup: the store may remove the record any time later, or never,
+   * `undefined` means forever. The TTL is only for cleanup: the store may remove the record any time later, or never,
    * but not earlier. If the store counts whole seconds, round up and add one second.
    */
   readonly ttlMs: number | undefined;

@@ -71,7 +71,7 @@ export const MAX_AGE_MS = 60_000;
 const HINT_MAX_CLOCK_AGE_MS = 1_000;
 /** An update of a record that another process has changed takes a failed swap, a read and a second swap. */
 export const ROUND_TRIPS_PER_UPDATE = 3;
-/** A longer TTL is sent as "for ever", because stores limit their TTLs. */
+/** A longer TTL is sent as "forever", because stores limit their TTLs. */
 const MAX_TTL_MS = 365 * 24 * 60 * 60_000;
 const MAX_SWAPS = 40;
 const MAX_UNKNOWN_OUTCOMES = 8;
