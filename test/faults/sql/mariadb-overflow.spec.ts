@@ -150,8 +150,23 @@ describe('mariadb: more waiting processes than the queue holds', () => {
     const { granted } = await startWaiter('crash');
     await untilMarked('crash');
     await fixture.sql(`UPDATE nestjs_locked SET expires_at = 1 WHERE name = 'crash'`);
-    await (await granted).release();
+    const lease = await granted;
+    expect(await fixture.ownerEntries('crash')).toHaveLength(1);
+    await lease.release();
     expect(await fixture.row('crash')).toMatchObject({ owner: null });
+    expect(await readMarker('crash')).toBe(0);
+  });
+
+  it('serves the live processes of a full queue after the holder has died', async () => {
+    const table = await fixture.table();
+    await table.acquire('survivors', 'holder', 1, 60_000, true);
+    await table.close();
+    const waiters = await startWaiters('survivors', CAPACITY + 2);
+    await untilMarked('survivors');
+    await fixture.sql(`UPDATE nestjs_locked SET expires_at = 1 WHERE name = 'survivors'`);
+    const releases = await Promise.all(waiters.map(async (waiter) => (await waiter).release()));
+    expect(releases).toEqual(waiters.map(() => ({ released: true })));
+    expect(await fixture.row('survivors')).toMatchObject({ owner: null });
   });
 
   it('writes a wait marker if a process of an earlier release keeps removing its marker', async () => {

@@ -87,7 +87,7 @@ export function mysqlStatements(table: string, markTable: string) {
   const isFree = `expires_at <= ${NOW}`;
   const handoffToken = `GREATEST(first_token + :used, ${NOW_US})`;
   const markerAfterRelease = `IF(${QUEUE} = '', wanted_until, ${writerMarkerSql(`GREATEST(wanted_until, ${NOW} + ${3 * MARKER_GRACE_MS})`)})`;
-  const markerAfterAcquire = `IF(${isFree} AND wanted_until < 0, ${writerMarkerSql(`${NOW} + ${WRITER_MARKER.ttlMs}`)}, IF(:isAdmitted = 1, GREATEST(wanted_until, 0), wanted_until))`;
+  const queueAfterAcquire = `IF(wanted_until < 0, '', SUBSTRING_INDEX(${QUEUE}, :entry, -1))`;
   const swapParams = ['key', 'expectedOwner', 'expectedExpiresAt', 'owner', 'expiresAt', 'turns'] as const;
   const swap = (join = '', assignments = ''): string => `UPDATE ${table} AS l${join} SET
   last_token = GREATEST(last_token + LEAST(:turns, 1), first_token + :turns - 1),
@@ -121,8 +121,8 @@ ON DUPLICATE KEY UPDATE
      * provisional grant. An owner that acquires a free key drops the waiters ahead of it, which may be dead.
      *
      * Only an admitted owner may take an entry that an overflow marker reserves. It also removes that marker. If the
-     * holder has expired, the queued waiters may be dead too, and each would block the key for a provisional grant. The
-     * overflow marker then becomes a wait marker, so that the next release erases the queue.
+     * holder has expired and the row has that marker, the whole queue is dropped: its waiters may be dead too, and each
+     * would block the key for a provisional grant. Live ones join again after their next poll.
      *
      * The last assignment reads `owner` after it was assigned. For a grant, its condition is true with both the old and
      * the new value.
@@ -130,8 +130,8 @@ ON DUPLICATE KEY UPDATE
     acquire: sql('key', 'name', 'entry', 'turns', 'leaseMs', 'maxLength', 'isAdmitted')`UPDATE ${table} SET
   first_token = IF(${isFree}, LAST_INSERT_ID(${nextToken}), first_token + 0 * LAST_INSERT_ID(IF(${HOLDER} = :name, first_token, 1))),
   last_token = IF(${isFree}, ${nextToken} + :turns - 1, IF(${HOLDER} = :name, GREATEST(last_token, first_token + :turns - 1), last_token)),
-  wanted_until = IF(expires_at = 0, ${graceMarker}, ${markerAfterAcquire}),
-  owner = IF(${HOLDER} = :name, owner, IF(${isFree}, CONCAT(${toAscii(':entry')}, SUBSTRING_INDEX(${QUEUE}, :entry, -1)), CONCAT(owner, ${toAscii(':entry')}))),
+  owner = IF(${HOLDER} = :name, owner, IF(${isFree}, CONCAT(${toAscii(':entry')}, ${queueAfterAcquire}), CONCAT(owner, ${toAscii(':entry')}))),
+  wanted_until = IF(expires_at = 0, ${graceMarker}, IF(:isAdmitted = 1, GREATEST(wanted_until, 0), wanted_until)),
   expires_at = IF(${isFree} OR ${HOLDER} = :name, ${extendedExpiry}, expires_at)
 WHERE name = :key AND (${isFree} OR ${HOLDER} = :name OR (owner LIKE '%${ENTRY_END}' AND LOCATE(:entry, owner) = 0 AND CHAR_LENGTH(owner) <= :maxLength
   AND (:isAdmitted = 1 OR NOT ${isReserved('owner')})))`,
