@@ -64,10 +64,12 @@ export class Acquirer {
       if (leases) return leases;
     }
     const leases: InternalLease[] = [];
+    const lateAt = clock.mono() + settings.waitMs / 2;
     try {
       for (const key of orderedKeys) {
         const waitMs = settings.waitMs === 0 ? 0 : Math.max(1, deadline - clock.mono());
-        const lease = await this.joinOrEnqueue(key, { ...settings, waitMs, held }, mayJoin);
+        const isLate = clock.mono() > lateAt;
+        const lease = await this.joinOrEnqueue(key, { ...settings, waitMs, held, isLate }, mayJoin);
         leases.push(lease);
         held = { lease, outer: held };
       }

@@ -194,6 +194,8 @@ export interface Settings {
    * long to wait for the backend's reply, as a monotonic deadline in ms.
    */
   readonly trialUntil?: number;
+  /** @internal Whether earlier keys of the call have used up most of its wait, so a missing reply is only a timeout. */
+  readonly isLate?: boolean;
   /**
    * How long the caller has already waited outside the Locker. Metrics and spans count it as part of the wait. If it is
    * set, `quiesce()` does not shorten the wait.

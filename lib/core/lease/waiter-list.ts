@@ -270,8 +270,8 @@ export class WaiterList<Granted> {
    * Whether a request was sent but the backend did not reply during the entire wait. It is then unknown whether the key
    * was busy.
    */
-  #isUnanswered({ since, deadline }: Waiter<Granted>): boolean {
-    return this.#unansweredSince <= deadline && this.#lastReplyAt < since;
+  #isUnanswered({ since, deadline, settings }: Waiter<Granted>): boolean {
+    return !settings.isLate && this.#unansweredSince <= deadline && this.#lastReplyAt < since;
   }
 
   #createNoReplyError(): LockBackendError {

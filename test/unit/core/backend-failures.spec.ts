@@ -1,4 +1,4 @@
-import { blackhole, fails, never, type Operation } from './support/faulty-backend.js';
+import { blackhole, delayReply, fails, never, type Operation } from './support/faulty-backend.js';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { isBusy, LockBackendError, Locker, type ReleaseRequest } from '../../../lib/core/index.js';
 import { LEASE, Fixture, watch } from './support/fixture.js';
@@ -43,6 +43,26 @@ describe('waiting while the backend fails', () => {
     await fixture.clock.advance(1_050);
     expect(waiting.error).toMatchObject({ code: 'LOCK_TIMEOUT' });
   });
+
+  test('reports a timeout if a busy key has left too little time for a reply about the next key', async () => {
+    const theirs = await fixture.createLocker().acquire('a');
+    const waiting = watch(fixture.locker.using(['a', 'b'], { wait: '1s' }, () => undefined));
+    await fixture.clock.advance(980);
+    fixture.backend.next.acquire = [undefined, delayReply(200)];
+    await theirs.release();
+    await fixture.clock.advance(300);
+    expect(waiting.error).toMatchObject({ code: 'LOCK_TIMEOUT', key: 'b' });
+  });
+
+  test.each(['a', 'b'])(
+    'reports a backend error to a call with two keys if the key %s never gets a reply',
+    async (key) => {
+      fixture.backend.always.acquire = (apply, _, call) => (call.key === key ? never() : apply());
+      const waiting = watch(fixture.locker.using(['a', 'b'], { wait: '1s' }, () => undefined));
+      await fixture.clock.advance(1_200);
+      expect(waiting.error).toMatchObject({ code: 'LOCK_BACKEND', key });
+    },
+  );
 
   test('R14: reports a backend error to a caller that arrived after the last reply', async () => {
     await fixture.createLocker().acquire('k');
