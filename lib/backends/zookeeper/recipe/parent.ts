@@ -78,12 +78,15 @@ export class LockParent {
     }
   }
 
-  /**
-   * Whether the shared hold on the znode `path` may admit more callers, which requires that no request is waiting.
-   * Syncs first to avoid a stale read.
-   */
-  async admits(connection: Connection, path: string): Promise<boolean> {
+  /** Like `getChildren`, but includes the requests of other sessions that this server has not seen yet. */
+  async #getCurrentChildren(connection: Connection): Promise<readonly string[]> {
     const [, children] = await Promise.all([connection.sync(this.path), this.getChildren(connection)]);
+    return children;
+  }
+
+  /** Whether the shared hold on the znode `path` may admit more callers, which requires that no request is waiting. */
+  async admits(connection: Connection, path: string): Promise<boolean> {
+    const children = await this.#getCurrentChildren(connection);
     const isInQueue = children.includes(path.slice(this.path.length + 1));
     return isInQueue && !children.some((name) => this.isSequenceExhausted(name)) && !hasWaiters(children, this.names);
   }
@@ -142,7 +145,7 @@ export class LockParent {
       // the wait.
       const connection = await session.getConnection(session.identity && Infinity);
       try {
-        const names = (await this.getChildren(connection)).filter((name) => belongsToOwner(owner, name));
+        const names = (await this.#getCurrentChildren(connection)).filter((name) => belongsToOwner(owner, name));
         const paths = names.map((name) => `${this.path}/${name}`).filter((path) => !session.keptNodes.has(path));
         await Promise.all(paths.map((path) => deleteGuaranteed(session, path)));
         return;

@@ -9,7 +9,7 @@ import type { ZookeeperServer } from '../../support/servers/zookeeper-server.js'
 /** How far one server lags behind the others. */
 const LAG_MS = 400;
 
-describe('zookeeper: admitting more local readers to a shared hold', () => {
+describe('zookeeper: decisions that need the current queue', () => {
   let ensemble: ZookeeperEnsemble;
   let leader: ZookeeperServer;
   let admin: ZookeeperAdmin;
@@ -59,7 +59,7 @@ describe('zookeeper: admitting more local readers to a shared hold', () => {
     });
   }
 
-  it('admits none once a writer waits, even if the reader’s server has not seen the writer yet', async () => {
+  it('admits no reader once a writer waits, even if the reader’s server has not seen the writer yet', async () => {
     const lagging = await ensemble.follower();
     const reader = await acquireShared(open(lagging));
     expect(await reader.admits?.()).toBe(true);
@@ -70,7 +70,7 @@ describe('zookeeper: admitting more local readers to a shared hold', () => {
     expect(await expectHold(await writer.result).release({ used: 1 })).toBe(true);
   }, 30_000);
 
-  it('admits none when the queue must be reset, and other readers get the key after the reset', async () => {
+  it('admits no reader when the queue must be reset, and other readers get the key after the reset', async () => {
     const reader = await acquireShared(open(leader, 0));
     expect(await reader.admits?.()).toBe(true);
     const other = await enqueue(open(leader, 0), 'shared');
@@ -79,12 +79,26 @@ describe('zookeeper: admitting more local readers to a shared hold', () => {
     expect(await expectHold(await other.result).release({ used: 1 })).toBe(true);
   }, 30_000);
 
-  it('admits none after the reader’s node was deleted', async () => {
+  it('admits no reader after the reader’s node was deleted', async () => {
     const reader = await acquireShared(open(leader));
     const [name] = await admin.children(`/locks/${key}`);
     await admin.remove(`/locks/${key}/${name as string}`);
     expect(await reader.admits?.()).toBe(false);
   });
+
+  it('abandons the hold of another client, even if this client’s server has not seen it yet', async () => {
+    const lagging = await ensemble.follower();
+    const other = open(lagging);
+    await other.ping();
+    ensemble.delay(lagging, LAG_MS);
+    const { signal } = new AbortController();
+    const owner = randomUUID();
+    expectHold(
+      await open(leader).acquire({ key, owner, leaseMs: 10_000, turns: 1, mode: 'exclusive', mayWait: false, signal }),
+    );
+    await other.abandon(key, owner);
+    expect(await admin.children(`/locks/${key}`)).toEqual([]);
+  }, 30_000);
 });
 
 function expectHold(result: Hold | Busy): Hold {
