@@ -71,12 +71,9 @@ describe('the MongoDB backend', () => {
       const place = { database: 'other', collection: 'shop_locks' };
       for (const [index, source] of [{ url: replicaSet.url }, { client: admin }, { connection }].entries())
         await createLocker({ ...source, ...place }).acquire(`key${index}`);
-      expect(
-        await admin
-          .db('other')
-          .collection('shop_locks')
-          .countDocuments({ text: { $exists: true } }),
-      ).toBe(3);
+      // After a second, the collection also has heartbeats.
+      const records = admin.db('other').collection<{ _id: string }>('shop_locks');
+      expect(await records.distinct('_id', { _id: /^lock:/ })).toEqual(['lock:key0', 'lock:key1', 'lock:key2']);
     });
 
     it("overrides the client's write concern in every command", async () => {
