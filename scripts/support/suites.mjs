@@ -20,6 +20,7 @@ const CPU_BOUND = [
   'test/faults/fleet/',
   'test/e2e/',
   'test/faults/refresh.spec.ts',
+  'test/faults/mixed-versions/mixed-fleet.mongodb.spec.ts',
 ];
 /** Specs that only `test:all` runs. */
 export const ONLY_IN_ALL = [
