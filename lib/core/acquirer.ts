@@ -11,6 +11,9 @@ import { PublisherWait } from './publisher-wait.js';
 import type { KeyQueueRegistry } from './queue/key-queue-registry.js';
 import { releaseUnused } from './stale-lease-retry.js';
 
+/** If earlier keys have left less of the wait than this, a missing reply does not show that the backend is down. */
+const MIN_SILENCE_MS = 500;
+
 /**
  * Acquires leases for a caller. It checks the lock order first. If the current async context already holds the key and
  * `mayJoin` is set, the caller joins that lease as a reentrant call. Otherwise the caller enters the key's local queue.
@@ -68,7 +71,7 @@ export class Acquirer {
     try {
       for (const key of orderedKeys) {
         const waitMs = settings.waitMs === 0 ? 0 : Math.max(1, deadline - clock.mono());
-        const isLate = clock.mono() > lateAt;
+        const isLate = leases.length > 0 && clock.mono() > lateAt && waitMs < MIN_SILENCE_MS;
         const lease = await this.joinOrEnqueue(key, { ...settings, waitMs, held, isLate }, mayJoin);
         leases.push(lease);
         held = { lease, outer: held };

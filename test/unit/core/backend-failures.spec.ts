@@ -54,6 +54,16 @@ describe('waiting while the backend fails', () => {
     expect(waiting.error).toMatchObject({ code: 'LOCK_TIMEOUT', key: 'b' });
   });
 
+  test('reports a backend error if the next key had enough time for a reply', async () => {
+    const theirs = await fixture.createLocker().acquire('a');
+    const waiting = watch(fixture.locker.using(['a', 'b'], { wait: '4s' }, () => undefined));
+    await fixture.clock.advance(3_000);
+    fixture.backend.next.acquire = [undefined, blackhole];
+    await theirs.release();
+    await fixture.clock.advance(1_100);
+    expect(waiting.error).toMatchObject({ code: 'LOCK_BACKEND', key: 'b' });
+  });
+
   test.each(['a', 'b'])(
     'reports a backend error to a call with two keys if the key %s never gets a reply',
     async (key) => {
