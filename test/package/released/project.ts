@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { HAS_BETTER_SQLITE3 } from '../../support/clients/sqlite-engines.js';
@@ -30,7 +30,8 @@ export class Project {
   }
 
   static async #create(): Promise<Project> {
-    const project = new Project(await mkdtemp(resolve('node_modules/.nestjs-locked-project-')));
+    // Node reports the real path of a module, and `node_modules` may be a symbolic link.
+    const project = new Project(await mkdtemp(join(await realpath('node_modules'), '.nestjs-locked-project-')));
     await mkdir(join(project.folder, 'node_modules'));
     await writeFile(join(project.folder, 'package.json'), '{ "type": "module" }');
     if (!HAS_BETTER_SQLITE3) {
