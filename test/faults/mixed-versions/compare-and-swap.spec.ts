@@ -1,11 +1,11 @@
 // Both versions run in this process, on an imitation of a store: a Map. The specs for MongoDB and Cassandra run
 // separate processes on real servers.
 import { randomUUID } from 'node:crypto';
-import { join } from 'node:path';
 import * as presentBackend from '../../../lib/backends/compare-and-swap/index.js';
 import * as presentCore from '../../../lib/core/index.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { countWaiters, DIRECTIONS, type Version } from './fleet/fleet.js';
+import { createReleaseLoader } from './fleet/load-package.js';
 import { useRelease } from './fleet/use-release.js';
 
 class MapStore implements presentBackend.CompareAndSwapAdapter {
@@ -28,15 +28,13 @@ class MapStore implements presentBackend.CompareAndSwapAdapter {
   }
 }
 
-describe('compare-and-swap records in a mixed fleet with release 8c7f4f6', () => {
-  const getRelease = useRelease('8c7f4f6');
+describe.each(['8c7f4f6', '2228004'] as const)('compare-and-swap records with release %s', (release) => {
+  const load = createReleaseLoader(useRelease(release));
   let store: MapStore;
   let lockers: Record<Version, presentCore.Locker>;
 
   beforeEach(async () => {
-    const folder = join(getRelease().folder, 'node_modules/nestjs-locked/dist/lib');
-    const core = (await import(join(folder, 'core/index.js'))) as typeof presentCore;
-    const backend = (await import(join(folder, 'backends/compare-and-swap/index.js'))) as typeof presentBackend;
+    const [core, backend] = [await load('core'), await load('backends/compare-and-swap')];
     expect(core.Locker).not.toBe(presentCore.Locker);
     store = new MapStore();
     lockers = {

@@ -1,13 +1,14 @@
 import { lockTableCql } from '../../../lib/backends/cassandra/index.js';
 import { createCassandraClient, keyspaceOf } from '../../support/clients/with-cassandra.js';
 import { startServer } from '../../support/servers/start-server.js';
+import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';
-import { describeOperations } from './fleet/describe-operations.js';
+import { describeOperations, describeOtherKeys } from './fleet/describe-operations.js';
 import { countWaiters, useFleet } from './fleet/fleet.js';
 import { useRelease } from './fleet/use-release.js';
 
-describe('a mixed fleet with release 8c7f4f6 on Cassandra', () => {
-  const fleet = useFleet(useRelease('8c7f4f6'), async () => {
+describe.each(['8c7f4f6', '2228004'] as const)('a mixed fleet with release %s on Cassandra', (release) => {
+  const fleet = useFleet(useRelease(release), async () => {
     const server = await startServer('cassandra');
     const client = createCassandraClient(server.url);
     // Cassandra does not support concurrent schema changes, so the processes must not all create the table.
@@ -27,4 +28,8 @@ describe('a mixed fleet with release 8c7f4f6 on Cassandra', () => {
 
   describeLocks(fleet, { hasQueue: true });
   describeOperations(fleet);
+  if (release !== '8c7f4f6') {
+    describeOtherKeys(fleet);
+    describeClaims(fleet);
+  }
 });

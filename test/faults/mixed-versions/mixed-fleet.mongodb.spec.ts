@@ -1,12 +1,13 @@
 import { MongoClient } from 'mongodb';
 import { MongodbReplicaSet } from '../../support/servers/mongodb-replica-set.js';
+import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';
-import { describeOperations } from './fleet/describe-operations.js';
+import { describeOperations, describeOtherKeys } from './fleet/describe-operations.js';
 import { countWaiters, DIRECTIONS, useFleet } from './fleet/fleet.js';
 import { useRelease } from './fleet/use-release.js';
 
-describe('a mixed fleet with release 8c7f4f6 on MongoDB', () => {
-  const fleet = useFleet(useRelease('8c7f4f6'), async () => {
+describe.each(['8c7f4f6', '2228004'] as const)('a mixed fleet with release %s on MongoDB', (release) => {
+  const fleet = useFleet(useRelease(release), async () => {
     const server = await MongodbReplicaSet.start({ members: 1 });
     const client = new MongoClient(server.url);
     const records = client.db().collection<{ _id: string; text?: string }>('nestjs_locked');
@@ -22,6 +23,10 @@ describe('a mixed fleet with release 8c7f4f6 on MongoDB', () => {
 
   describeLocks(fleet, { hasQueue: true });
   describeOperations(fleet);
+  if (release !== '8c7f4f6') {
+    describeOtherKeys(fleet);
+    describeClaims(fleet);
+  }
 
   describe.each(['guard', 'fencedUpdate'] as const)('%s()', (method) => {
     it.each(DIRECTIONS)('compares the token that a %s process stored in a %s process', async (first, second) => {

@@ -1,7 +1,8 @@
 import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
-import { halfInQuickRun } from '../../support/rounds.js';
+import { halfInQuickRun, oneInQuickRun } from '../../support/rounds.js';
+import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';
-import { describeOperations } from './fleet/describe-operations.js';
+import { describeOperations, describeOtherKeys } from './fleet/describe-operations.js';
 import { useFleet } from './fleet/fleet.js';
 import { useRelease } from './fleet/use-release.js';
 
@@ -21,4 +22,19 @@ describe('a mixed fleet with release 8c7f4f6', () => {
     describeLocks(fleet, { hasQueue: backend !== 'sqlite' });
     describeOperations(fleet);
   });
+});
+
+describe('a mixed fleet with release 2228004', () => {
+  const getRelease = useRelease('2228004');
+
+  describe.each(oneInQuickRun(DEDICATED_BACKEND_NAMES.indexOf('postgres'), DEDICATED_BACKEND_NAMES))(
+    'on %s',
+    (backend) => {
+      const fleet = useFleet(getRelease, DEDICATED_BACKENDS[backend]);
+      describeLocks(fleet, { hasQueue: backend !== 'sqlite' });
+      describeOperations(fleet);
+      describeOtherKeys(fleet);
+      describeClaims(fleet);
+    },
+  );
 });

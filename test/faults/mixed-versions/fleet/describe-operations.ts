@@ -51,3 +51,19 @@ export function describeOperations(fleet: Fleet): void {
     });
   });
 }
+
+/** Defines the tests of the field `call` in heartbeats, which storage format 4 adds. */
+export function describeOtherKeys(fleet: Fleet): void {
+  describe('the heartbeat of a call with several keys', () => {
+    it.each(DIRECTIONS)('shows a %s process the other keys of that call in a %s process', async (first, second) => {
+      const [[observer], [holder]] = [fleet.of(first), fleet.of(second)];
+      const [from, to, unrelated] = [`from-${first}`, `to-${first}`, `unrelated-${first}`];
+      await holder.call('acquire', unrelated, {});
+      await holder.call('acquireAll', [from, to]);
+      const getHolders = async (key: string) => (await observer.call('inspect', key)).holders;
+      await pollUntil('the holder is visible', async () => (await getHolders(to)).length > 0);
+      expect(await getHolders(from)).toMatchObject([{ pid: holder.pid, otherKeys: [to] }]);
+      for (const key of [from, unrelated]) expect(await holder.call('release', key)).toBe(true);
+    });
+  });
+}

@@ -109,6 +109,15 @@ const commands = {
       await client.close();
     }
   },
+
+  // The commands below need release 2228004 or later.
+  claim: (key, options) => locks.claim(key, options),
+  getClaim: (key) => locks.getClaim(key),
+  releaseClaim: (key, owner) => locks.releaseClaim(key, owner),
+
+  async acquireAll(keys) {
+    leases.set(keys[0], await locks.acquire(keys));
+  },
 };
 
 process.on('message', async ({ id, command, args }) => {

@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import type {
   CallOptions,
+  ClaimOptions,
   LockInspection,
   LockOptions,
   RevokeOptions,
@@ -24,6 +25,19 @@ interface SerializedJobStatus {
   readonly running?: { readonly tick?: string };
   readonly nextDue?: string;
 }
+
+/** A `Claim` after JSON serialization. */
+export interface SerializedClaim {
+  readonly storeKey: string;
+  readonly backend: string;
+  readonly owner: string;
+  readonly token: string;
+  readonly expiresAt: string;
+}
+
+export type SerializedClaimResult =
+  | { readonly claimed: true; readonly claim: SerializedClaim }
+  | { readonly claimed: false; readonly owner: string; readonly expiresAt: string };
 
 /** The commands of worker.child.mjs. */
 interface Commands {
@@ -57,6 +71,11 @@ interface Commands {
     method: 'guard' | 'fencedUpdate',
     token: { storeKey: string; backend: string; token: string },
   ): undefined;
+  claim(key: string, options: ClaimOptions): SerializedClaimResult;
+  getClaim(key: string): SerializedClaim | undefined;
+  releaseClaim(key: string, owner: string): boolean;
+  /** Acquires the keys in one call. The worker holds them until `release` with the first key. */
+  acquireAll(keys: readonly string[]): undefined;
 }
 
 interface Reply {

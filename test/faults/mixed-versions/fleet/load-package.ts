@@ -1,0 +1,27 @@
+import { join } from 'node:path';
+import type * as compareAndSwap from '../../../../lib/backends/compare-and-swap/index.js';
+import type * as memory from '../../../../lib/backends/memory/index.js';
+import type * as mysql from '../../../../lib/backends/sql/mysql/index.js';
+import type * as typeorm from '../../../../lib/backends/typeorm/index.js';
+import type * as core from '../../../../lib/core/index.js';
+import type * as fencing from '../../../../lib/fencing/index.js';
+import type { Project } from '../../../package/released/project.js';
+
+/** The entry points by folder. A release has the present types, although it may lack some of the exports. */
+interface EntryPoints {
+  core: typeof core;
+  fencing: typeof fencing;
+  'backends/compare-and-swap': typeof compareAndSwap;
+  'backends/memory': typeof memory;
+  'backends/sql/mysql': typeof mysql;
+  'backends/typeorm': typeof typeorm;
+}
+
+/** Imports an entry point of one version of the package into this process. */
+export type PackageLoader = <Name extends keyof EntryPoints>(name: Name) => Promise<EntryPoints[Name]>;
+
+export const loadPresent: PackageLoader = (name) => import(`../../../../lib/${name}/index.js`);
+
+export function createReleaseLoader(getRelease: () => Project): PackageLoader {
+  return (name) => import(join(getRelease().folder, 'node_modules/nestjs-locked/dist/lib', name, 'index.js'));
+}
