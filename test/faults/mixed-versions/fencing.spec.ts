@@ -1,0 +1,55 @@
+// A release and the present package fence each other through one fence table, as in a rolling deployment. Both run in
+// this process, each with its own connections to a real server.
+import { Application, METHODS } from './fencing/application.js';
+import { Database } from './fencing/database.js';
+import { describeFences } from './fencing/describe-fences.js';
+import { Writer } from './fencing/writer.js';
+import { DIRECTIONS, type Version } from './fleet/fleet.js';
+import { createReleaseLoader, loadPresent } from './fleet/load-package.js';
+import { useRelease } from './fleet/use-release.js';
+
+const RELEASES = [
+  { release: '8c7f4f6', methods: ['TypeORM'], load: createReleaseLoader(useRelease('8c7f4f6')) },
+  { release: '2228004', methods: METHODS, load: createReleaseLoader(useRelease('2228004')) },
+] as const;
+
+describe.each(['postgres', 'mariadb'] as const)('fences on %s', (engine) => {
+  let database: Database;
+  beforeAll(async () => {
+    database = await Database.start(engine);
+  }, 120_000);
+  afterAll(() => database.stop());
+
+  describe.each(RELEASES)('with release $release', ({ release, methods, load }) => {
+    let applications: Record<Version, Application>;
+    beforeAll(async () => {
+      expect((await load('core')).Locker).not.toBe((await loadPresent('core')).Locker);
+      applications = {
+        released: new Application(load, await database.connect()),
+        present: new Application(loadPresent, await database.connect()),
+      };
+    }, 120_000);
+    afterEach(() => Promise.all([applications.released.releaseAll(), applications.present.releaseAll()]));
+
+    const pairings = methods.flatMap((released) => METHODS.map((present) => ({ released, present })));
+    describe.each(pairings)('released $released and present $present', (pairing) => {
+      const createWriter = (version: Version): Writer => new Writer(() => applications[version], pairing[version]);
+
+      describe.each(DIRECTIONS)('%s before %s', (first, second) => {
+        describeFences(() => database, createWriter(first), createWriter(second));
+      });
+    });
+
+    if (release !== '8c7f4f6') {
+      it.each(DIRECTIONS)('keeps the fence of a %s claim for a %s claim, apart from leases', async (first, second) => {
+        const key = `document-${first}`;
+        const [one, other] = [applications[first], applications[second]];
+        const [lease, older, newer] = [await other.acquire(key), await other.claim(key), await one.claim(key)];
+        const work = async (): Promise<void> => undefined;
+        await one.guarded(newer, {}, work);
+        await expect(other.guarded(older, {}, work)).rejects.toMatchObject({ name: 'StaleTokenError' });
+        await expect(other.guarded(lease, {}, work)).resolves.toBeUndefined();
+      });
+    }
+  });
+});
