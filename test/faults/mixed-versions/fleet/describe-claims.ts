@@ -59,7 +59,10 @@ export function describeClaims(fleet: Fleet): void {
       const key = `expired-${first}`;
       const claim = expectGranted(await one.call('claim', key, { ...ANN, ttl: '1s' }));
       await pollUntil('the claim has expired', async () => (await other.call('getClaim', key)) === undefined);
-      expect(BigInt(expectGranted(await other.call('claim', key, BOB)).token)).toBeGreaterThan(BigInt(claim.token));
+      const next = expectGranted(await other.call('claim', key, { ...BOB, ttl: '1s' }));
+      expect(BigInt(next.token)).toBeGreaterThan(BigInt(claim.token));
+      // By the backend's clock, the second claim began when the first had ended. Some backends estimate that clock.
+      expect(Date.parse(next.expiresAt) - Date.parse(claim.expiresAt)).toBeGreaterThan(900);
     });
   });
 
