@@ -20,6 +20,8 @@ import { redisUnequal } from './redis/contended/unequal.bench.js';
 import { redisWaiters } from './redis/contended/waiters.bench.js';
 import { sqlContended } from './sql/contended/throughput.bench.js';
 import { sqlFence } from './sql/uncontended/fence.bench.js';
+import { fenceRoundTrips } from './sql/fenced/added-trips.bench.js';
+import { sqlSale } from './sql/fenced/sale.bench.js';
 import { sqlHandoff } from './sql/contended/handoff.bench.js';
 import { sqlDistinct, sqlUncontended } from './sql/uncontended/pairs.bench.js';
 import { flashSale } from './sale.bench.js';
@@ -60,6 +62,9 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'mariadb-hand-off': sqlHandoff('mariadb'),
   'postgres-fence': sqlFence('postgres'),
   'mariadb-fence': sqlFence('mariadb'),
+  'fence-round-trips': fenceRoundTrips,
+  'postgres-sale': sqlSale('postgres'),
+  'mariadb-sale': sqlSale('mariadb'),
   'redis-permits': redisPermits,
   permits: permitsUnderFaults,
   ...loadBenchmarks(),

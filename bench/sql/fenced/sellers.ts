@@ -1,0 +1,72 @@
+import { Locker } from 'nestjs-locked/core';
+import { mysql } from 'nestjs-locked/mysql';
+import { postgres } from 'nestjs-locked/postgres';
+import { redis } from 'nestjs-locked/redis';
+import { open as openSetNx } from '../../adapters/raw.js';
+import { acquireOrThrow } from '../../support/adapter.js';
+import { detectEngine, openDatabase } from '../drivers/database.js';
+import { type ClientName, openClient, type Run } from './clients.js';
+import { createDecrement } from './stock.js';
+
+/** How a sale is protected. */
+export type Method =
+  | { readonly lock: 'row' | 'advisory' | 'none' }
+  | { readonly lock: 'SET NX'; readonly retryMs: number }
+  | { readonly lock: 'fenced'; readonly client: ClientName; readonly backend: 'redis' | 'database' };
+
+export interface Urls {
+  readonly url: string;
+  readonly redisUrl: string;
+}
+
+interface Seller {
+  /** Locks the product, decrements its stock, commits and unlocks. */
+  sell(product: number): Promise<unknown>;
+  close(): Promise<unknown>;
+}
+
+const BEGIN = { name: 'begin', text: 'START TRANSACTION' };
+const COMMIT = { name: 'commit', text: 'COMMIT' };
+const XACT_LOCK = { name: 'lock', text: 'SELECT pg_advisory_xact_lock(?)' };
+const GET_LOCK = { name: 'lock', text: 'SELECT GET_LOCK(?, 60)' };
+const RELEASE_LOCK = { name: 'unlock', text: 'SELECT RELEASE_LOCK(?)' };
+
+const getKey = (product: number): string => `product:${String(product)}`;
+
+export async function openSeller(method: Method, { url, redisUrl }: Urls): Promise<Seller> {
+  if (method.lock !== 'fenced') return await openPeer(method, { url, redisUrl });
+  const decrement = createDecrement(url);
+  const client = await openClient(method.client, url);
+  const inDatabase = detectEngine(url) === 'postgres' ? postgres : mysql;
+  const locker = new Locker(method.backend === 'redis' ? redis({ url: redisUrl }) : inDatabase({ url }));
+  return {
+    sell: (product) => locker.using(getKey(product), (lease) => client.fenced(lease, (run) => decrement(run, product))),
+    close: () => Promise.all([locker.close(), client.close()]),
+  };
+}
+
+/** The peers use prepared statements on one connection, without a pool or an ORM. */
+async function openPeer(method: Method, { url, redisUrl }: Urls): Promise<Seller> {
+  const decrement = createDecrement(url, method.lock === 'row' ? 'FOR UPDATE' : '');
+  const database = await openDatabase({ url, connections: 1 });
+  const run: Run = (statement, values) => database.run(statement, values);
+  const isPostgres = detectEngine(url) === 'postgres';
+  const transact = async (product: number): Promise<void> => {
+    await run(BEGIN);
+    // After BEGIN, so that the key is not blocked during that round trip. InnoDB takes its snapshot at the first read.
+    if (method.lock === 'advisory') await run(isPostgres ? XACT_LOCK : GET_LOCK, [String(product)]);
+    await decrement(run, product);
+    await run(COMMIT);
+    if (method.lock === 'advisory' && !isPostgres) await run(RELEASE_LOCK, [String(product)]);
+  };
+  if (method.lock !== 'SET NX') return { sell: transact, close: () => database.close() };
+  const setNx = openSetNx({ url: redisUrl, leaseMs: 10_000, waitMs: 60_000, retryMs: method.retryMs });
+  return {
+    sell: async (product) => {
+      const release = await acquireOrThrow(setNx, getKey(product));
+      await transact(product);
+      await release();
+    },
+    close: () => Promise.all([setNx.close(), database.close()]),
+  };
+}

@@ -1,0 +1,41 @@
+import { fenceTableDdl } from 'nestjs-locked/fencing';
+import { withSql } from '../../../test/support/clients/with-sql.js';
+import { detectEngine } from '../drivers/database.js';
+import type { Run } from './clients.js';
+
+/** The product that all processes sell. Each of the others is sold at most once. */
+export const BUSY_PRODUCT = 0;
+const INITIAL_STOCK = 1_000_000_000;
+
+/** Creates the fence table, and the stock of the products 0 to `lastProduct`. */
+export function createTables(url: string, lastProduct: number): Promise<void> {
+  const engine = detectEngine(url);
+  const last = String(lastProduct);
+  const ids = engine === 'postgres' ? `generate_series(0, ${last}) AS seq` : `seq_0_to_${last}`;
+  return withSql(url, async (query) => {
+    await query(fenceTableDdl(engine));
+    await query('CREATE TABLE stock (id integer PRIMARY KEY, remaining integer NOT NULL)');
+    await query(`INSERT INTO stock SELECT seq, ${String(INITIAL_STOCK)} FROM ${ids}`);
+  });
+}
+
+/** Returns a function that reads the stock of a product and writes it back decremented, which is unsafe without a lock. */
+export function createDecrement(url: string, lockClause = ''): (run: Run, product: number) => Promise<void> {
+  const [first, second] = detectEngine(url) === 'postgres' ? ['$1', '$2'] : ['?', '?'];
+  const read = { name: 'read', text: `SELECT remaining FROM stock WHERE id = ${first} ${lockClause}` };
+  const write = { name: 'write', text: `UPDATE stock SET remaining = ${first} WHERE id = ${second}` };
+  return async (run, product) => {
+    const result = (await run(read, [product])) as object[] | { rows: object[] };
+    const [row] = Array.isArray(result) ? result : result.rows;
+    if (!row) throw new Error(`The product ${String(product)} does not exist.`);
+    await run(write, [Number(Object.values(row)[0]) - 1, product]);
+  };
+}
+
+/** Counts the products whose stock is not exactly the initial stock minus their sales. */
+export async function countWrongStocks(url: string, soldProducts: readonly number[]): Promise<number> {
+  const sold = new Map<unknown, number>();
+  for (const product of soldProducts) sold.set(product, (sold.get(product) ?? 0) + 1);
+  const rows = await withSql(url, (query) => query('SELECT id, remaining FROM stock'));
+  return rows.filter(({ id, remaining }) => remaining !== INITIAL_STOCK - (sold.get(id) ?? 0)).length;
+}
