@@ -4,6 +4,7 @@ import { getMedian, getRatio, isSlower, LOCKED, NO_HANDOVER, type Scenario, SCEN
 import { renderLoadBlocks, renderLoadHeadline } from './load-blocks.js';
 import { getCommand, PLAN } from './plan.js';
 import { readResult } from './results.js';
+import { renderSaleBlocks } from './sale-blocks.js';
 
 const NEW_KEYS = 'redis-new-keys';
 const RAW = 'raw SET NX PX';
@@ -108,6 +109,7 @@ export function renderBlocks(): Record<string, string> {
   return {
     ...Object.fromEntries(Object.entries(SCENARIOS).map(([name, scenario]) => [name, renderScenario(scenario)])),
     ...renderLoadBlocks(),
+    ...renderSaleBlocks(),
     slower: renderSlower(),
     previous: renderPreviousVersion(),
     'new-keys': renderNewKeys(),
