@@ -36,6 +36,8 @@ const ROUNDS = {
   queuedHistories: [200, 2_000],
   /** Fenced transactions that race with a newer holder's write. Must be a multiple of 16. */
   fencedRuns: [64, 256],
+  /** Seeds of the accounting test of fenced transactions, per client and database. */
+  accountingSeeds: [1, 3],
   /** Random histories for the model test against each real backend. */
   realHistories: [4, 20],
   /** Keys with 100 waiters each. */

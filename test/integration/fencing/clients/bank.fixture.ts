@@ -32,9 +32,18 @@ export async function allowRequireOfNest(): Promise<void> {
   }
 }
 
-/** Gives each test of the enclosing `describe` block three accounts with a balance of 100, and an empty fence table. */
-export function useBank(engine: Engine) {
+/**
+ * Gives each test of the enclosing `describe` block three accounts with a balance of 100, and an empty fence table.
+ *
+ * @param otherTables The DDL of further tables, by name. They start empty too.
+ */
+export function useBank(engine: Engine, otherTables: Readonly<Record<string, string>> = {}) {
   let stop: () => Promise<void>;
+  const tables = {
+    nestjs_locked_fences: fenceTableDdl(engine),
+    accounts: 'CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL)',
+    ...otherTables,
+  };
   const bank = {
     /** Except on MySQL, the URL of a user with minimal privileges. */
     url: '',
@@ -46,10 +55,6 @@ export function useBank(engine: Engine) {
   beforeAll(async () => {
     await allowRequireOfNest();
     if (IS_FULL_RUN) await installPrisma();
-    const tables = {
-      nestjs_locked_fences: fenceTableDdl(engine),
-      accounts: 'CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL)',
-    };
     if (engine === 'mysql') {
       const server = await startMysql();
       stop = () => server.stop();
@@ -65,7 +70,7 @@ export function useBank(engine: Engine) {
 
   beforeEach(() =>
     withSql(bank.adminUrl, async (query) => {
-      for (const table of ['nestjs_locked_fences', 'accounts']) await query(`DELETE FROM ${table}`);
+      for (const table of Object.keys(tables)) await query(`DELETE FROM ${table}`);
       await query('INSERT INTO accounts VALUES (1, 100), (2, 100), (3, 100)');
     }),
   );

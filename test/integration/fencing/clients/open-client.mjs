@@ -88,7 +88,7 @@ async function openMikroOrm(url, max) {
 }
 
 /** Returns the TransactionHost of a NestJS application whose provider `db` is `client`. */
-async function createHost(client, adapter) {
+export async function createHost(client, adapter) {
   const { NestFactory } = await import('@nestjs/core');
   const { ClsModule } = await import('nestjs-cls');
   const { ClsPluginTransactional, TransactionHost } = await import('@nestjs-cls/transactional');

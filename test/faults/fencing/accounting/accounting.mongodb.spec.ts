@@ -1,0 +1,18 @@
+import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
+import { expectRulesToHold, SEEDS, TIMEOUT_MS } from './run-accounting.js';
+
+let server: MongodbReplicaSet;
+
+beforeAll(async () => {
+  server = await MongodbReplicaSet.start({ members: 1 });
+}, 300_000);
+
+afterAll(() => server.stop());
+
+describe.each(['Mongoose', 'Mongoose and nestjs-cls'])('fenced transactions on MongoDB with %s', (client) => {
+  it.each(SEEDS)(
+    'account for every call of seed %i',
+    (seed) => expectRulesToHold({ client, url: server.url, seed }),
+    TIMEOUT_MS,
+  );
+});

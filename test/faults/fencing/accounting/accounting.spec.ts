@@ -1,0 +1,19 @@
+import { ENGINES, listClients, useBank } from '../../../integration/fencing/clients/bank.fixture.js';
+import { expectRulesToHold, SEEDS, TIMEOUT_MS } from './run-accounting.js';
+
+describe.each(ENGINES)('fenced transactions on %s', (engine) => {
+  const bank = useBank(engine, { entries: 'CREATE TABLE entries (entry varchar(20) PRIMARY KEY)' });
+
+  beforeAll(async () => {
+    // By default, PostgreSQL looks for a deadlock only after a second.
+    if (engine === 'postgres') await bank.query(`ALTER ROLE ${new URL(bank.url).username} SET deadlock_timeout = 50`);
+  });
+
+  describe.each([...listClients(engine), 'TypeORM', 'a custom client'])('with %s', (client) => {
+    it.each(SEEDS)(
+      'account for every call of seed %i',
+      (seed) => expectRulesToHold({ client, url: bank.url, adminUrl: bank.adminUrl, seed }),
+      TIMEOUT_MS,
+    );
+  });
+});

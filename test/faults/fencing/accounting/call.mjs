@@ -1,0 +1,84 @@
+/** One call of a locked method. It records what the database has told it, to compare that with what is stored. */
+export class Call {
+  /** @type {'running' | 'succeeded' | 'failed'} */
+  outcome = 'running';
+  /** Set if the call has done something for which the manual suspends rule 1. */
+  isExcused = false;
+  #error;
+  #mistake;
+  #choices;
+  /** Each write, and whether its code may expect it to be stored if the call succeeds. */
+  #writes = [];
+
+  /** @param mistake The name of the call's mistake, or `undefined` if it is well-behaved. */
+  constructor(ledger, mistake, choices) {
+    this.ledger = ledger;
+    this.id = ledger.calls.push(this);
+    this.#mistake = mistake;
+    this.#choices = [...choices];
+    // Some calls share a key, and some have two. A call with a mistake has keys of its own.
+    const shared = mistake ? [] : [[`busy:${this.id % 3}`], [`busy:${this.id % 3}`, `key:${this.id}`]];
+    this.keys = this.pick([[`key:${this.id}`], [`key:${this.id}`, `other:${this.id}`], ...shared]);
+  }
+
+  pick(options) {
+    this.#choices.push(this.#choices.shift());
+    return options[this.#choices[0] % options.length];
+  }
+
+  /** Creates a well-behaved call that this one starts. */
+  createInner() {
+    return new Call(this.ledger, undefined, this.#choices);
+  }
+
+  /** Writes, makes the mistake, and then writes again, returns or throws. */
+  async run(method = 'fenced', makeMistake = undefined) {
+    const ending = makeMistake ? this.pick(['write', 'return', 'return', 'throw']) : 'write';
+    try {
+      await this.ledger.service[method](this.keys, async () => {
+        // MongoDB runs the method again after a transient error.
+        for (const write of this.#writes) write.isUndone = true;
+        await this.write();
+        await makeMistake?.();
+        if (ending === 'write') await this.write();
+        if (ending === 'throw') throw new Error('declined');
+      });
+      this.outcome = 'succeeded';
+    } catch (error) {
+      this.outcome = 'failed';
+      this.#error = error;
+    }
+  }
+
+  async write(tx = this.ledger.db.current(), { isUndone = false } = {}) {
+    const write = { entry: `${this.id}.${this.#writes.length}`, isUndone, isDone: false };
+    this.#writes.push(write);
+    // The manual lists this case: after the transaction, `txHost.tx` is the application's client.
+    write.isOutside = this.ledger.db.isOutside?.(tx) === true;
+    await this.ledger.db.insert(tx, write.entry);
+    write.isDone = true;
+  }
+
+  /** Starts a task that the method does not wait for. */
+  leave(task) {
+    const running = (async () => await task())();
+    this.ledger.tasks.push(running.catch(() => undefined));
+  }
+
+  /** Returns the rules that this call has broken. */
+  audit(stored) {
+    const problems = [];
+    if (!this.#mistake && this.outcome !== 'succeeded') problems.push(`Rule 2: ${String(this)}.`);
+    for (const { entry, isDone, isUndone, isOutside } of this.#writes) {
+      const isExpected = this.outcome === 'succeeded' && isDone && !isUndone;
+      if (isOutside || this.isExcused || stored.has(entry) === isExpected) continue;
+      problems.push(`Rule 1: ${String(this)}, but its write ${entry} is ${isExpected ? 'missing' : 'stored'}.`);
+    }
+    return problems;
+  }
+
+  toString() {
+    const error = this.#error ? ` with ${JSON.stringify(String(this.#error).slice(0, 200))}` : '';
+    return `call ${this.id} (${this.#mistake ?? 'no mistake'}) ${this.outcome}${error}`;
+  }
+}

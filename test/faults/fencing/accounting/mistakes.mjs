@@ -1,0 +1,120 @@
+// What a method can do wrong. `needs` names the step that the database must support.
+import { once } from 'node:events';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+import { currentLease, detached } from 'nestjs-locked';
+
+export const SHORT_LEASE_MS = 1_000;
+
+const ignore = () => undefined;
+
+/** Runs a step whose error the method may swallow. */
+async function attempt(call, step) {
+  const swallows = call.pick([true, true, false]);
+  try {
+    await step();
+  } catch (error) {
+    if (!swallows) throw error;
+  }
+}
+
+/** Leaves a few reads running, followed by `lastStep`, so that it comes before, during or after the commit. */
+function leaveChain(call, lastStep) {
+  const { db, events } = call.ledger;
+  const kept = db.current();
+  const getTx = call.pick([() => kept, () => kept, () => db.current()]);
+  const reads = call.pick([0, 1, 1, 1, 2, 3, 6]);
+  const pause = call.pick([ignore, ignore, ignore, setImmediate, () => sleep(5)]);
+  const start = () =>
+    call.leave(async () => {
+      for (let i = 0; i < reads; i++) await db.read(getTx());
+      await pause();
+      await lastStep(getTx());
+    });
+  if (call.pick([true, false])) start();
+  else events.emit('event', start);
+}
+
+async function endByHand(call, tx) {
+  const { controls } = call.ledger.db;
+  await attempt(call, () => call.pick(controls)(tx, call));
+  await attempt(call, () => call.write(tx));
+  await attempt(call, () => call.pick(controls)(tx, call));
+}
+
+const MISTAKES = {
+  'a database error': { make: (call, db) => attempt(call, () => db.fail(db.current())) },
+  'an error of its own': { make: () => Promise.reject(new Error('out of stock')) },
+  'a late write': { weight: 12, make: (call) => leaveChain(call, (tx) => call.write(tx)) },
+  'a late failure': { weight: 12, make: (call, db) => leaveChain(call, (tx) => db.fail(tx)) },
+  'late transaction control': { make: (call) => leaveChain(call, (tx) => endByHand(call, tx)) },
+  'transaction control': { weight: 12, make: (call, db) => endByHand(call, db.current()) },
+  'a savepoint': {
+    needs: 'savepoint',
+    async make(call, db) {
+      const isUndone = call.pick([true, false]);
+      const inSavepoint = async (tx) => {
+        await call.write(tx, { isUndone });
+        if (isUndone) await db.fail(tx);
+      };
+      await attempt(call, () => db.savepoint(db.current(), inSavepoint));
+    },
+  },
+  'a deadlock': {
+    needs: 'prepareDeadlock',
+    async make(call, db) {
+      const { deadlock, ended } = await db.prepareDeadlock(db.current(), call.id);
+      call.leave(() => ended);
+      const how = call.pick(['awaited', 'with a queued write', 'late', 'late']);
+      if (how === 'late') return leaveChain(call, deadlock);
+      const steps = () => [deadlock(db.current()), ...(how === 'awaited' ? [] : [call.write()])];
+      await attempt(call, () => Promise.all(steps()));
+    },
+  },
+  'a lost connection': {
+    weight: 2,
+    async make(call, db) {
+      await db.disconnect(db.current());
+      await attempt(call, () => call.write());
+    },
+  },
+  'an idle transaction': {
+    weight: 1,
+    method: 'shortLease',
+    async make(call) {
+      await sleep(SHORT_LEASE_MS + 300);
+      await attempt(call, () => call.write());
+    },
+  },
+  'a lost lease': {
+    weight: 1,
+    method: 'shortHold',
+    async make() {
+      const { signal } = currentLease();
+      if (!signal.aborted) await once(signal, 'abort');
+    },
+  },
+  'a nested call': {
+    async make(call) {
+      const keys = call.pick([call.keys, `nested:${call.id}`]);
+      const method = call.pick(['lockOnly', 'fenced']);
+      await attempt(call, () => call.ledger.service[method](keys, () => call.write()));
+    },
+  },
+  'a call that it does not wait for': {
+    weight: 8,
+    async make(call, db) {
+      const inner = call.createInner();
+      inner.keys = call.pick([call.keys, inner.keys]);
+      const start = () => call.leave(() => inner.run());
+      if (call.pick([true, false])) detached(start);
+      else call.ledger.events.emit('event', start);
+      for (let reads = call.pick([0, 1, 5]); reads > 0; reads--) await db.read(db.current());
+    },
+  },
+};
+
+export function listMistakes(db) {
+  return Object.entries(MISTAKES)
+    .filter(([, { needs }]) => needs === undefined || needs in db)
+    .map(([name, { weight = 4, method, make }]) => ({ name, weight, method, make: (call) => make(call, db) }));
+}

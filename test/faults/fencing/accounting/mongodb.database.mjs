@@ -1,0 +1,44 @@
+// The steps of the accounting test on MongoDB, which has no savepoints, and reports a conflict instead of a deadlock.
+import mongoose from 'mongoose';
+import { clsTransactions, currentTransaction, mongooseTransactions } from 'nestjs-locked/fencing';
+import { createHost } from '../../../integration/fencing/clients/open-client.mjs';
+
+async function openHost(connection) {
+  const { TransactionalAdapterMongoose } = await import('@nestjs-cls/transactional-adapter-mongoose');
+  return await createHost(connection, new TransactionalAdapterMongoose({ mongooseConnectionToken: 'db' }));
+}
+
+export async function openMongodb({ client, url, poolSize }) {
+  const options = { dbName: `accounting-${process.pid}`, maxPoolSize: poolSize };
+  const connection = await mongoose.createConnection(url, options).asPromise();
+  const Entry = connection.model('Entry', new mongoose.Schema({ _id: String }));
+  await Entry.create({ _id: 'taken' });
+  const host = client.includes('cls') ? await openHost(connection) : undefined;
+  const transactions = mongooseTransactions(connection);
+  const admin = connection.getClient().db('admin');
+  const countOpen = async () => (await admin.command({ serverStatus: 1 })).transactions.currentOpen;
+
+  return {
+    transactions: host ? clsTransactions(host, transactions) : transactions,
+    current: () => (host ? host.tx : currentTransaction(connection)),
+    isOutside: (session) => session === null,
+    controls: ['startTransaction', 'commitTransaction', 'abortTransaction', 'endSession'].map(
+      (method) => async (session, call) => {
+        const ending = session?.[method]();
+        // The manual lists this case: the callback may commit early, with a warning.
+        if (ending && method === 'commitTransaction') call.isExcused = true;
+        await ending;
+      },
+    ),
+    insert: (session, _id) => Entry.create([{ _id }], { session }),
+    read: (session) => Entry.findById('taken').session(session).exec(),
+    fail: (session) => Entry.create([{ _id: 'taken' }], { session }),
+    disconnect: (session) => admin.command({ killSessions: [session.id] }),
+    listEntries: () => Entry.distinct('_id').exec(),
+    hasOpenTransaction: async () => (await countOpen()) > 0,
+    describePool: async () => {
+      const sessions = [...connection.getClient().s.activeSessions].filter(({ explicit }) => explicit);
+      return `used by ${sessions.length} sessions`;
+    },
+  };
+}

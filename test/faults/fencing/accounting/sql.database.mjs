@@ -1,0 +1,148 @@
+// The steps of the accounting test on PostgreSQL, MySQL and MariaDB.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createPool } from 'mysql2/promise';
+import { currentTransaction } from 'nestjs-locked/fencing';
+import { Pool } from 'pg';
+import { openClient } from '../../../integration/fencing/clients/open-client.mjs';
+
+const POSTGRES = {
+  connectionId: 'SELECT CAST(pg_backend_pid() AS text) AS id',
+  kill: (id) => `SELECT pg_terminate_backend(${id})`,
+  findConnection: (id) => `SELECT 1 FROM pg_stat_activity WHERE pid = ${id}`,
+  findOpen: `SELECT 1 FROM pg_stat_activity WHERE state LIKE 'idle in transaction%' AND datname = current_database()`,
+  settings: `SELECT concat_ws(' ', current_setting('lock_timeout'), current_setting('idle_in_transaction_session_timeout'), current_setting('transaction_read_only')) AS settings`,
+  controls: ['BEGIN', 'COMMIT', 'ROLLBACK', 'end;', '/* done */ ABORT', 'SELECT 1; COMMIT', 'COMMIT AND CHAIN'],
+};
+
+const mysql = (isMariadb) => ({
+  connectionId: 'SELECT CAST(connection_id() AS CHAR) AS id',
+  kill: (id) => `KILL ${id}`,
+  findConnection: (id) => `SELECT 1 FROM information_schema.processlist WHERE id = ${id}`,
+  findOpen: 'SELECT 1 FROM information_schema.innodb_trx',
+  settings: `SELECT concat_ws(' ', @@autocommit, @@wait_timeout, @@innodb_lock_wait_timeout, ${isMariadb ? '@@tx_read_only, @@idle_transaction_timeout' : '@@transaction_read_only'}) AS settings`,
+  controls: ['BEGIN', 'COMMIT', 'ROLLBACK', 'start transaction;', '/* done */ COMMIT WORK', 'COMMIT AND CHAIN'],
+});
+
+function getRows(result) {
+  const rows = result.rows ?? result;
+  return Array.isArray(rows[0]) ? rows[0] : rows;
+}
+
+async function openTypeOrm(url, poolSize) {
+  const { DataSource } = await import('typeorm');
+  const typeorm = await import('nestjs-locked/typeorm');
+  const type = url.startsWith('postgres:') ? 'postgres' : 'mysql';
+  const extra = type === 'mysql' ? { allowPublicKeyRetrieval: true } : {};
+  const dataSource = await new DataSource({ type, url, poolSize, extra }).initialize();
+  return {
+    providers: [{ provide: DataSource, useValue: dataSource }],
+    current: typeorm.currentTransaction,
+    query: (manager, sql) => manager.query(sql),
+    transaction: (work) => dataSource.transaction(work),
+    savepoint: (manager, work) => manager.transaction(work),
+    controls: ['startTransaction', 'commitTransaction', 'rollbackTransaction', 'release'].map(
+      (method) => (manager) => manager.queryRunner[method](),
+    ),
+  };
+}
+
+async function openRegistered(name, url, poolSize) {
+  const isCustom = name === 'a custom client';
+  const opened = await openClient(isCustom ? 'Knex' : name, url, poolSize);
+  const { client, transaction, query } = opened.transactions;
+  const transactions = isCustom ? { client, transaction, query } : opened.transactions;
+  const { txHost } = transactions;
+  // Each method is called on the transaction, or on the injected EntityManager of MikroORM.
+  const targets = name === 'MikroORM' ? [(tx) => tx, () => client] : [(tx) => tx];
+  const methods = ['begin', 'beginTransaction', 'commit', 'rollback', 'release'];
+  return {
+    transactions,
+    current: () => txHost?.tx ?? currentTransaction(client),
+    isOutside: (tx) => tx === client,
+    // The adapter's own method would clear the state by which Sequelize refuses late queries.
+    query: async (tx, sql) => await (name === 'Sequelize' ? client.query(sql, { transaction: tx }) : query(tx, sql)),
+    transaction,
+    async savepoint(tx, work) {
+      if (name === 'Sequelize') return await client.transaction({ transaction: tx }, work);
+      const nest = tx.transactional ?? tx.$transaction ?? (name === 'Kysely' ? undefined : tx.transaction);
+      if (nest) return await nest.call(tx, work);
+      await query(tx, 'SAVEPOINT own');
+      await work(tx).catch(() => query(tx, 'ROLLBACK TO SAVEPOINT own'));
+    },
+    controls: targets.flatMap((getTarget) =>
+      methods.map((method) => (tx) => {
+        // After the fenced transaction, MikroORM's `begin()` rightly starts a new one.
+        const startsOwn = method === 'begin' && tx.getTransactionContext?.()?.isCompleted();
+        return startsOwn ? undefined : getTarget(tx)[method]?.();
+      }),
+    ),
+    // The manual lists this case: the library does not see the SQL of a custom client.
+    allowsRawControl: isCustom,
+  };
+}
+
+function openAdmin(url) {
+  if (!url.startsWith('postgres:')) {
+    const pool = createPool({ uri: url, connectionLimit: 20 });
+    return { query: (sql) => pool.query(sql), connect: () => pool.getConnection() };
+  }
+  // The call, and not its rival, must be the first to notice a deadlock.
+  return new Pool({ connectionString: url, max: 20, options: '-c deadlock_timeout=5s' });
+}
+
+export async function openSql({ client: name, url, adminUrl, poolSize }) {
+  const admin = openAdmin(adminUrl);
+  const ask = async (sql) => getRows(await admin.query(sql));
+  const [{ version }] = await ask('SELECT version() AS version');
+  const sql = url.startsWith('postgres:') ? POSTGRES : mysql(/mariadb/i.test(version));
+  const client = await (name === 'TypeORM' ? openTypeOrm(url, poolSize) : openRegistered(name, url, poolSize));
+  const { query } = client;
+  const rawControls = client.allowsRawControl ? [] : sql.controls.map((text) => (tx) => query(tx, text));
+  const lockRow = (id) => `UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`;
+
+  return {
+    ...client,
+    controls: [...client.controls, ...rawControls].map((control) => async (tx) => {
+      if (!client.isOutside?.(tx)) await control(tx);
+    }),
+    insert: (tx, entry) => query(tx, `INSERT INTO entries VALUES ('${entry}')`),
+    read: (tx) => query(tx, 'SELECT 1 AS one'),
+    fail: (tx) => query(tx, 'INSERT INTO accounts VALUES (1, 0)'),
+    listEntries: async () => (await ask('SELECT entry FROM entries')).map(({ entry }) => entry),
+    hasOpenTransaction: async () => (await ask(sql.findOpen)).length > 0,
+
+    async disconnect(tx) {
+      const [{ id }] = getRows(await query(tx, sql.connectionId));
+      await ask(sql.kill(id));
+      while ((await ask(sql.findConnection(id))).length > 0) await sleep(5);
+    },
+
+    /** Makes a rival wait for a row of `tx`. The step `deadlock` then waits for a row of the rival. */
+    async prepareDeadlock(tx, callId) {
+      const [ours, ...theirs] = Array.from({ length: 30 }, (_, i) => 100 * callId + i);
+      await ask(`INSERT INTO accounts VALUES (${ours}, 0)`);
+      await query(tx, lockRow(ours));
+      const rival = await admin.connect();
+      await rival.query('BEGIN');
+      // MySQL rolls back the transaction that has written less.
+      await rival.query(`INSERT INTO accounts VALUES ${theirs.map((id) => `(${id}, 0)`).join()}`);
+      const end = () => rival.query('ROLLBACK').then(() => rival.release());
+      const ended = rival.query(lockRow(ours)).then(end, end);
+      await ask('SELECT 1');
+      return { ended, deadlock: (victim) => query(victim, `INSERT INTO accounts VALUES (${theirs[0]}, 0)`) };
+    },
+
+    /** Reads the settings of all connections. Hangs if the pool has lost one. */
+    async describePool() {
+      const settings = [];
+      let finish;
+      const finished = new Promise((resolve) => (finish = resolve));
+      const read = async (tx) => {
+        if (settings.push(getRows(await query(tx, sql.settings))[0].settings) === poolSize) finish();
+        await finished;
+      };
+      await Promise.all(Array.from({ length: poolSize }, () => client.transaction(read)));
+      return JSON.stringify(settings);
+    },
+  };
+}
