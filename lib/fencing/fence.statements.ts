@@ -1,5 +1,6 @@
 import { parseEngineName } from '../sql-common/engine.js';
 import { type FenceOptions, quoteFenceTable } from './fence.options.js';
+import { toHex } from './fence.upsert.js';
 import type { FencingToken } from './fencing-token.js';
 import { castToBigInt, type Bind, type Statement, buildStatement } from './statement.js';
 
@@ -8,10 +9,8 @@ export interface FenceStatements {
   /**
    * Stores the token in the key's row. Affects no row if the stored token is higher, the row belongs to another backend
    * kind, or the row is missing.
-   *
-   * @param from Builds an optional FROM clause for the UPDATE.
    */
-  raise(fence: FencingToken, from?: (bind: Bind) => string): Statement;
+  raise(fence: FencingToken): Statement;
   /** Affects the key's row only if it stores a higher token of the same backend kind. */
   detectStale(fence: FencingToken): Statement;
   /** Inserts the key's row with token 0, unless the row already exists. */
@@ -26,37 +25,40 @@ export function createFenceStatements(options: FenceOptions): FenceStatements {
   const table = quoteFenceTable(options);
   const build = (buildSql: (bind: Bind) => string): Statement => buildStatement(placeholder, buildSql);
   const bindToken = (bind: Bind, value: bigint): string => castToBigInt(engine, bind(String(value)));
+  const isMysql = engine === 'mysql' || engine === 'mariadb';
+  // MySQL would store a key in the connection's character set, which may not be able to represent it.
+  const bindKey = (bind: Bind, storeKey: string): string =>
+    isMysql && /\P{ASCII}/u.test(storeKey) ? `UNHEX(${bind(toHex({ storeKey }))})` : bind(storeKey);
   const insertRow = ({ storeKey, backend }: Omit<FencingToken, 'token'>, bind: Bind): string =>
-    `INSERT INTO ${table} (resource, backend, token, raised) VALUES (${bind(storeKey)}, ${bind(backend)}, 0, 0)`;
-  const hasConflictClause = engine === 'postgres' || engine === 'sqlite';
+    `INSERT INTO ${table} (resource, backend, token, raised) VALUES (${bindKey(bind, storeKey)}, ${bind(backend)}, 0, 0)`;
 
   return {
-    raise: (fence, from) =>
+    raise: (fence) =>
       build(
         (bind) =>
-          `UPDATE ${table} SET token = ${bindToken(bind, fence.token)}, raised = raised + 1${from?.(bind) ?? ''} ` +
-          `WHERE resource = ${bind(fence.storeKey)} AND backend = ${bind(fence.backend)} AND token <= ${bindToken(bind, fence.token)}`,
+          `UPDATE ${table} SET token = ${bindToken(bind, fence.token)}, raised = raised + 1 ` +
+          `WHERE resource = ${bindKey(bind, fence.storeKey)} AND backend = ${bind(fence.backend)} AND token <= ${bindToken(bind, fence.token)}`,
       ),
     detectStale: (fence) =>
       build(
         (bind) =>
           `UPDATE ${table} SET raised = raised + 1 ` +
-          `WHERE resource = ${bind(fence.storeKey)} AND backend = ${bind(fence.backend)} AND token > ${bindToken(bind, fence.token)}`,
+          `WHERE resource = ${bindKey(bind, fence.storeKey)} AND backend = ${bind(fence.backend)} AND token > ${bindToken(bind, fence.token)}`,
       ),
     // INSERT IGNORE is avoided because it also suppresses errors other than duplicate keys.
     insert: (fence) =>
       build(
         (bind) =>
           insertRow(fence, bind) +
-          (hasConflictClause ? ' ON CONFLICT (resource) DO NOTHING' : ' ON DUPLICATE KEY UPDATE resource = resource'),
+          (isMysql ? ' ON DUPLICATE KEY UPDATE resource = resource' : ' ON CONFLICT (resource) DO NOTHING'),
       ),
     reset: (storeKey, backend) =>
       build((bind) => {
         const set = `token = 0, raised = ${table}.raised + 1`;
         const insert = insertRow({ storeKey, backend }, bind);
-        return hasConflictClause
-          ? `${insert} ON CONFLICT (resource) DO UPDATE SET backend = excluded.backend, ${set}`
-          : `${insert} ON DUPLICATE KEY UPDATE backend = VALUES(backend), ${set}`;
+        return isMysql
+          ? `${insert} ON DUPLICATE KEY UPDATE backend = VALUES(backend), ${set}`
+          : `${insert} ON CONFLICT (resource) DO UPDATE SET backend = excluded.backend, ${set}`;
       }),
   };
 }

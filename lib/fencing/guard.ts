@@ -48,13 +48,7 @@ export async function guard(fence: Fence, execute: FenceExecutor, { tick, ...opt
   const [first] = fences;
   const probed = process.env['NODE_ENV'] === 'production' ? undefined : parseEngineName(options.engine);
   let isOutside = (probed === 'mysql' || probed === 'mariadb') && (await isOutsideMysqlTransaction(execute));
-  await raiseFences(fences, {
-    statements,
-    run,
-    insert: async (missing) => {
-      await run(statements.insert(missing));
-    },
-  });
+  await raiseFences(fences, statements, run);
   if (first && probed === 'postgres') isOutside = (await run(createPostgresProbe(statements.raise(first)))) === 0;
   if (isOutside) {
     warnAtCallSite(

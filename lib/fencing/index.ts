@@ -9,12 +9,12 @@ export type { SqlEngine, SqlEngineName } from '../sql-common/engine.js';
 export { clsTransactions } from './clients/cls.client.js';
 export { currentTransaction, insideTransaction } from './clients/current-transaction.js';
 export { fencedTransaction } from './clients/fenced.transaction.js';
+export { mikroOrmTransactions } from './clients/mikro-orm.client.js';
 export { mongooseTransactions } from './clients/mongoose.client.js';
 export {
   drizzleTransactions,
   knexTransactions,
   kyselyTransactions,
-  mikroOrmTransactions,
   prismaTransactions,
   sequelizeTransactions,
 } from './clients/orm.clients.js';

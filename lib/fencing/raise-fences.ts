@@ -3,27 +3,25 @@ import type { FenceStatements } from './fence.statements.js';
 import type { FencingToken } from './fencing-token.js';
 import type { Statement } from './statement.js';
 
-/** The database operations that the fencing check needs. */
-interface FenceDatabase {
-  readonly statements: FenceStatements;
-  /** Runs a statement in the fenced transaction and returns the number of affected rows. */
-  readonly run: (statement: Statement) => Promise<number>;
-  /** Ensures that the key has a row. May throw instead, so that the caller can insert the row and start over. */
-  readonly insert: (fence: FencingToken) => Promise<void>;
-}
+/** Runs a statement in the fenced transaction and returns the number of affected rows. */
+type Run = (statement: Statement) => Promise<number>;
 
 /**
- * Runs the fencing check for each token in the given order. "Raising" a fence stores the token in the key's row, which
- * succeeds only if the stored token is not higher.
+ * Runs the fencing check for each token in the given order, using only row counts. "Raising" a fence stores the token in
+ * the key's row, which succeeds only if the stored token is not higher.
  *
  * @throws StaleTokenError if a row stores a higher token
  * @throws LockUsageError if a row belongs to a different kind of backend
  */
-export async function raiseFences(fences: readonly FencingToken[], database: FenceDatabase): Promise<void> {
+export async function raiseFences(
+  fences: readonly FencingToken[],
+  statements: FenceStatements,
+  run: Run,
+): Promise<void> {
   for (const fence of fences) {
-    if (await tryRaise(fence, database)) continue;
-    await database.insert(fence);
-    if (await tryRaise(fence, database)) continue;
+    if (await tryRaise(fence, statements, run)) continue;
+    await run(statements.insert(fence));
+    if (await tryRaise(fence, statements, run)) continue;
     throw createBackendMismatchError(fence);
   }
 }
@@ -37,7 +35,7 @@ export function createBackendMismatchError(fence: FencingToken): LockUsageError 
 }
 
 /** Returns `false` if the key's row is missing or belongs to a different kind of backend. */
-async function tryRaise(fence: FencingToken, { statements, run }: FenceDatabase): Promise<boolean> {
+async function tryRaise(fence: FencingToken, statements: FenceStatements, run: Run): Promise<boolean> {
   if ((await run(statements.raise(fence))) > 0) return true;
   // Test for a higher token explicitly. A row that was inserted after the first UPDATE does not imply a newer holder.
   if ((await run(statements.detectStale(fence))) === 0) return false;

@@ -30,6 +30,6 @@ export function getErrorContext(lease: Lease | LeaseSet): LockErrorContext {
   return { key: first?.storeKey, backend: first?.backend };
 }
 
-function toLeaseArray(lease: Lease | LeaseSet): readonly Lease[] {
+export function toLeaseArray(lease: Lease | LeaseSet): readonly Lease[] {
   return 'leases' in lease ? lease.leases : [lease];
 }

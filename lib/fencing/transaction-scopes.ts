@@ -1,28 +1,56 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { toRolledBackError } from '../core/call-outcome.js';
-import { getLeaseScope, isInsideReentrantCall, type LeaseScope, listScopes } from '../core/lease/current-lease.js';
+import {
+  getCaller,
+  getLeaseScope,
+  isInsideReentrantCall,
+  type LeaseScope,
+  listScopes,
+  runAsCaller,
+} from '../core/lease/current-lease.js';
+import type { Lease } from '../core/lease/lease.js';
+import type { LeaseSet } from '../core/lease/lease-set.js';
+import { toLeaseArray } from './transaction-leases.js';
+
+/** The code that started a transaction. */
+export interface TransactionOrigin {
+  /** The leases that it held. */
+  readonly leases: LeaseScope | undefined;
+  readonly caller: object;
+}
 
 /** A transaction in the current async context, linked to the transactions that enclose it. */
-interface TransactionScope<Client, Tx> {
+interface TransactionScope<Client, Tx> extends TransactionOrigin {
   /** The application's database client, on which the transaction was started. */
   readonly client: Client;
   readonly tx: Tx;
   readonly outer: TransactionScope<Client, Tx> | undefined;
-  /** The leases under which the transaction was started. */
-  readonly leases: LeaseScope | undefined;
+  /** The leases whose fences the transaction has locked. */
+  readonly fenced: readonly Lease[];
+  /** Whether the callback has ended, and whether it threw. */
   hasEnded: boolean;
+  hasFailed: boolean;
 }
 
 /**
- * Whether the transaction belongs to the publisher of an event, and the current async context to a handler that nobody
- * waits for. The handler must hold leases of its own: under the publisher's, it would wait for the publisher's fence.
+ * Whether the transaction belongs to another caller: the current async context is inside `detached()`, or is an event
+ * handler that nobody waits for. A handler must hold leases of its own, because under the publisher's it would wait for
+ * the publisher's fence.
  */
-export function isInherited({ leases }: TransactionScope<unknown, unknown>): boolean {
+export function isInherited({ leases, caller }: TransactionOrigin): boolean {
+  if (caller !== getCaller()) return true;
   if (!leases || !getLeaseScope()) return false;
   for (let scope: LeaseScope | undefined = leases; scope; scope = scope.outer)
     if (isInsideReentrantCall(scope.lease)) return false;
   for (let held = getLeaseScope(); held; held = held.outer) if (held === leases) return false;
   return listScopes().includes(leases);
+}
+
+/** Whether a new transaction under `lease` would be nested in the scope's, or would wait for one of its fences. */
+export function encloses(scope: TransactionScope<unknown, unknown>, lease?: Lease | LeaseSet): boolean {
+  const isFenced = ({ storeKey, token }: Lease): boolean =>
+    scope.fenced.some((other) => other.storeKey === storeKey && other.token === token);
+  return !scope.hasEnded && (!isInherited(scope) || (lease !== undefined && toLeaseArray(lease).some(isFenced)));
 }
 
 type Predicate<Client, Tx> = (scope: TransactionScope<Client, Tx>) => boolean;
@@ -32,18 +60,22 @@ export class TransactionScopes<Client, Tx> {
   readonly #storage = new AsyncLocalStorage<TransactionScope<Client, Tx>>();
 
   /** Runs `work` with `tx` as the current transaction of its async context. */
-  async run<T>(client: Client, tx: Tx, work: () => Promise<T>): Promise<T> {
+  run<T>(client: Client, tx: Tx, work: () => Promise<T>, lease?: Lease | LeaseSet): Promise<T> {
     // Tasks that outlive an event handler's own transaction must not find the publisher's.
     const outer = this.find((candidate) => !isInherited(candidate));
-    const scope = { client, tx, outer, leases: getLeaseScope(), hasEnded: false };
-    try {
-      return await this.#storage.run(scope, work);
-    } catch (error) {
-      throw toRolledBackError(error);
-    } finally {
-      // Tasks that the callback did not await keep this async context. They must not see the ended transaction.
-      scope.hasEnded = true;
-    }
+    const fenced = lease ? toLeaseArray(lease) : [];
+    return runAsCaller(async (caller) => {
+      const scope = { client, tx, outer, fenced, caller, leases: getLeaseScope(), hasEnded: false, hasFailed: false };
+      try {
+        return await this.#storage.run(scope, work);
+      } catch (error) {
+        scope.hasFailed = true;
+        throw toRolledBackError(error);
+      } finally {
+        // Tasks that the callback did not await keep this async context. They must not see the ended transaction.
+        scope.hasEnded = true;
+      }
+    });
   }
 
   /** Returns the innermost matching scope, even if it has ended. */
@@ -55,4 +87,14 @@ export class TransactionScopes<Client, Tx> {
   findOpen(predicate: Predicate<Client, Tx> = () => true): TransactionScope<Client, Tx> | undefined {
     return this.find((scope) => !scope.hasEnded && predicate(scope));
   }
+}
+
+/** The transactions that fake locks pretend to run, by the name of their data source. */
+export const fakeScopes = new TransactionScopes<string, undefined>();
+
+/** Returns how to fix a call of `currentTransaction()` that found none: `advice`, unless the locks are fake. */
+export function adviseOnMissingTransaction(advice: string): string {
+  return fakeScopes.findOpen()
+    ? 'Fake locks start no transaction. In the test, wrap the call in insideTransaction() to supply one.'
+    : advice;
 }

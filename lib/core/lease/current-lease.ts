@@ -17,6 +17,8 @@ export interface LeaseScope {
 const scopes = new AsyncLocalStorage<LeaseScope | undefined>();
 /** In a separate caller: the leases of the code that started it, innermost first. See {@link runAsSeparateCaller}. */
 const inheritedScopes = new AsyncLocalStorage<readonly LeaseScope[] | undefined>();
+/** Set only by {@link runAsCaller}, so that other applications do not pay for it. */
+const callers = new AsyncLocalStorage<object | undefined>();
 
 /** Runs `work` in an async context that holds `leases`, in addition to the leases of the current context. */
 export function runWithLeases<T>(
@@ -54,7 +56,18 @@ export function runAsSeparateCaller<T>(work: () => T): T {
  * locks, and are not reentrant calls on them.
  */
 export function detached<T>(work: () => T): T {
+  if (getCaller()) return callers.run(undefined, detached<T>, work);
   return isSeparateCaller() ? inheritedScopes.run(undefined, detached<T>, work) : scopes.run(undefined, work);
+}
+
+/** Gives `work` an identity, or keeps the current one. All work that it starts shares it, except in {@link detached}. */
+export function runAsCaller<T>(work: (caller: object) => T): T {
+  const caller = getCaller() ?? {};
+  return callers.run(caller, work, caller);
+}
+
+export function getCaller(): object | undefined {
+  return callers.getStore();
 }
 
 /** Whether the current async context has inherited leases. */

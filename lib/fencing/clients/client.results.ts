@@ -15,16 +15,25 @@ const MYSQL_CODES: Fields = {
 
 const getFields = (value: unknown): Fields => Object(value) as Fields;
 
-/** Returns the first row of a result that has the form `rows`, `{ rows }` or `[rows, fields]`. */
-export function getFirstRow(result: unknown): Fields {
-  const first = getFields(getFields(result)['rows'] ?? result)[0];
-  return getFields(Array.isArray(first) ? first[0] : first);
+/** Returns the rows of a result that has the form `rows`, `{ rows }` or `[rows, fields]`. */
+export function getRows(result: unknown): Fields[] {
+  const outer = getFields(result)['rows'] ?? result;
+  const rows: unknown = Array.isArray(outer) && Array.isArray(outer[0]) ? outer[0] : outer;
+  return Array.isArray(rows) ? rows.map(getFields) : [];
 }
 
-/** Returns the driver's error, which Prisma, Drizzle and Sequelize wrap in their own. */
-export function findDriverError(error: unknown): DriverError {
-  const { meta, original, cause } = getFields(error);
+export function getFirstRow(result: unknown): Fields {
+  return getRows(result)[0] ?? {};
+}
+
+/**
+ * Returns the driver's error, which Prisma, Drizzle and Sequelize wrap in their own.
+ *
+ * @param trustsCause `false` for an error that the application may have wrapped. Only Drizzle's `cause` then counts.
+ */
+export function findDriverError(error: unknown, { trustsCause = true } = {}): DriverError {
+  const { meta, original, cause, query } = getFields(error);
   const { originalCode: code, originalMessage } = getFields(getFields(getFields(meta)['driverAdapterError'])['cause']);
   if (typeof code === 'string') return { code: MYSQL_CODES[code] ?? code, message: originalMessage };
-  return getFields(original ?? cause ?? error);
+  return getFields(original ?? (trustsCause || query !== undefined ? cause : undefined) ?? error);
 }

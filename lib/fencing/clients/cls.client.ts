@@ -1,6 +1,14 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
+import { separateTransactions, transactionViews } from './cls.host.js';
 import { drizzleTransactions, knexTransactions, PRISMA_OPTIONS, prismaTransactions } from './orm.clients.js';
-import { type AnyTransactionClient, asClient, hasMethods, type WithMethods } from './transaction-client.js';
+import { WATCH, type Watch } from './statement.monitor.js';
+import {
+  type AnyTransactionClient,
+  asClient,
+  directlyQueried,
+  hasMethods,
+  type WithMethods,
+} from './transaction-client.js';
 
 /**
  * Connects fenced transactions to the `TransactionHost` of `@nestjs-cls/transactional`. `txHost.tx` and nested
@@ -17,14 +25,28 @@ export function clsTransactions<Tx>(
   const host = asClient(txHost, 'the TransactionHost of @nestjs-cls/transactional', 'withTransaction');
   const base = client ?? detectClient(txHost.tx);
   const defaults = hasMethods(base.client, '$queryRawUnsafe') ? PRISMA_OPTIONS : {};
+  separateTransactions(txHost);
+  // An event handler inherits its publisher's `tx`, which the default propagation would join.
+  const transaction = (work: (tx: NonNullable<Tx>) => Promise<unknown>, options: object = defaults) =>
+    host.withTransaction('REQUIRES_NEW', options, () => work(txHost.tx as NonNullable<Tx>));
+  if (directlyQueried.has(Reflect.get(base, 'transaction'))) directlyQueried.add(transaction);
+  const { [WATCH]: watch } = base as { [WATCH]?: Watch };
   return {
     ...base,
     ...{ txHost }, // LockModule warns if the application has a host that no client uses.
-    // An event handler inherits its publisher's `tx`, which the default propagation would join.
-    transaction: (work: (tx: NonNullable<Tx>) => Promise<unknown>, options: object = defaults) =>
-      host.withTransaction('REQUIRES_NEW', options, () => work(txHost.tx as NonNullable<Tx>)),
+    ...(watch && { [WATCH]: watchForHost(watch) }),
+    transaction,
     isInTransaction: (except?: unknown) =>
       (txHost.isTransactionActive() === true && txHost.tx !== except) || base.isInTransaction?.(except) === true,
+  };
+}
+
+/** Makes `txHost.tx` return the same object as `currentTransaction()`. */
+function watchForHost(watch: Watch): Watch {
+  return async (tx, monitor) => {
+    const view = await watch(tx, monitor);
+    transactionViews.set(tx, view);
+    return view;
   };
 }
 

@@ -1,5 +1,5 @@
 import { LockUsageError } from '../../core/contract/errors.js';
-import { TransactionScopes } from '../transaction-scopes.js';
+import { adviseOnMissingTransaction, TransactionScopes } from '../transaction-scopes.js';
 import { isTransactionClient, type TransactionOf } from './transaction-client.js';
 
 export const clientScopes = new TransactionScopes<object, unknown>();
@@ -13,10 +13,11 @@ export const clientScopes = new TransactionScopes<object, unknown>();
 export function currentTransaction<Client extends object>(client: Client): TransactionOf<Client> {
   const scope = clientScopes.findOpen((candidate) => candidate.client === unwrap(client));
   if (scope) return scope.tx as TransactionOf<Client>;
-  throw new LockUsageError(
-    'currentTransaction() found no open transaction on this client. Call it from a method with `transaction: true`, in the same ' +
-      'async context, and pass the client that is registered in the `transactions` option of LockModule.',
+  const advice = adviseOnMissingTransaction(
+    'Call it from a method with `transaction: true`, in the same async context, and pass the client that is registered in the ' +
+      '`transactions` option of LockModule.',
   );
+  throw new LockUsageError(`currentTransaction() found no open transaction on this client. ${advice}`);
 }
 
 /**

@@ -2,7 +2,7 @@ import { LockUsageError } from '../../core/contract/errors.js';
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
-import { isInherited } from '../transaction-scopes.js';
+import { encloses } from '../transaction-scopes.js';
 import { clientScopes } from './current-transaction.js';
 import { runOnMongoose } from './mongoose.client.js';
 import { runFenced } from './sql.fencing.js';
@@ -24,9 +24,10 @@ type Work<Tx, T> = (tx: Tx) => Promise<T>;
  * @returns the result of `work`, after COMMIT
  * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Nothing is written.
  * @throws LockLostError if the lease is lost before COMMIT. Nothing is written.
- * @throws LockUsageError if a transaction of the client is already open, `work` caught an error that aborted the
- * transaction, the lease is shared or released, or the key is fenced by tokens from a different kind of backend
- * @throws LockBackendError if the fencing check cannot run, or the connection fails between `work` and COMMIT
+ * @throws LockUsageError if a transaction of the client is already open, `work` has aborted the transaction or tried to
+ * end it, the lease is shared or released, or the key is fenced by tokens from a different kind of backend
+ * @throws LockBackendError if the fencing check cannot run, the connection fails between `work` and COMMIT, or the
+ * database cannot confirm the commit. Only in the last case is `outcome` `'unknown'`.
  * @throws any other error from `work`, its statements or COMMIT, unchanged
  */
 export function fencedTransaction<Tx, T>(
@@ -50,15 +51,15 @@ export async function fencedTransaction<Tx, T>(
   if (!isTransactionClient(client) || !hasMethods(lease, 'assertHeld'))
     throw new LockUsageError('fencedTransaction() needs a client, such as prismaTransactions(prisma), and a lease.');
   lease.assertHeld();
-  // The client may still report a fenced transaction that has ended, or that belongs to the publisher of an event.
+  // The client may still report a fenced transaction that has ended, or that belongs to another caller.
   const outer = clientScopes.find((scope) => scope.client === client.client);
-  if ((outer && !outer.hasEnded && !isInherited(outer)) || client.isInTransaction?.(outer?.tx)) {
+  if ((outer && encloses(outer, lease)) || client.isInTransaction?.(outer?.tx)) {
     throw new LockUsageError(
       'A transaction is already open on this client. The lock would be released before the outer transaction commits, so the next ' +
         'holder would not see its writes. Remove the outer transaction, or remove `transaction` from the inner method.',
     );
   }
-  const runWork = (tx: Tx): Promise<T> => clientScopes.run(client.client, tx, () => work(tx));
+  const runWork = (tx: Tx): Promise<T> => clientScopes.run(client.client, tx, () => work(tx), lease);
   return await ('query' in client
     ? runFenced(client, lease, options, runWork)
     : runOnMongoose(client, lease, options, runWork));

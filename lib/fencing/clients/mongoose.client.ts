@@ -3,7 +3,7 @@ import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { assertNotAborted } from '../mongodb/aborted-transaction.js';
 import type { MongooseConnection } from '../mongodb/database.js';
 import { fencedTransaction } from '../mongodb/fenced.transaction.js';
-import { TransactionScopes } from '../transaction-scopes.js';
+import { isInherited, TransactionScopes } from '../transaction-scopes.js';
 import {
   asClient,
   type FencedTransactionOptions,
@@ -35,7 +35,8 @@ export function mongooseTransactions<Client extends WithMethods<'transaction' | 
     client: connection,
     transaction: (work, options) => target.transaction(work, options),
     isInTransaction: (except) =>
-      scopes.findOpen(({ client, tx }) => client === connection && tx !== except) !== undefined,
+      scopes.findOpen((scope) => scope.client === connection && scope.tx !== except && !isInherited(scope)) !==
+      undefined,
   };
 }
 

@@ -1,8 +1,10 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { markCallUntraceable } from '../../core/diagnostics/unawaited-join.js';
+import { warnAfterCommit } from '../transaction.errors.js';
+import { watchDrizzle, watchKnex, watchKysely, watchPrisma, watchSequelize } from './orm.watchers.js';
 import { ignoreConnectionErrors } from './pool.clients.js';
-import { warnAfterCommit } from './sql.transaction.js';
-import { asClient, hasMethods, type Methods } from './transaction-client.js';
+import { WATCH } from './statement.monitor.js';
+import { asClient, directlyQueried, hasMethods, type Methods } from './transaction-client.js';
 import type { TransactionClient, TransactionOf, WithMethods } from './transaction-client.js';
 
 /**
@@ -16,10 +18,13 @@ export function prismaTransactions<Client extends WithMethods<'$transaction' | '
   prisma: Client,
 ): TransactionClient<TransactionOf<Client>> {
   const client = asClient<'$transaction' | '$queryRawUnsafe'>(prisma, 'a PrismaClient', '$queryRawUnsafe');
+  const transaction = (work: unknown) => client.$transaction(work, PRISMA_OPTIONS);
+  directlyQueried.add(transaction);
   return {
     client,
-    transaction: (work) => client.$transaction(work, PRISMA_OPTIONS),
+    transaction,
     query: (tx, sql) => (tx as Methods<'$queryRawUnsafe'>).$queryRawUnsafe(sql),
+    ...{ [WATCH]: watchPrisma },
   };
 }
 
@@ -40,6 +45,7 @@ export function drizzleTransactions<Client extends WithMethods<'transaction' | '
     client,
     transaction: (work) => client.transaction(work),
     query: (tx, sql) => (tx as Methods<'execute'>).execute(sql),
+    ...{ [WATCH]: watchDrizzle },
   };
 }
 
@@ -62,6 +68,7 @@ export function kyselyTransactions<Client extends WithMethods<'transaction' | 'e
       const query = { kind: 'RawNode', sqlFragments: [sql], parameters: [] };
       return (tx as Methods<'executeQuery'>).executeQuery({ sql, parameters: [], query, queryId: { queryId: sql } });
     },
+    ...{ [WATCH]: watchKysely },
   };
 }
 
@@ -78,30 +85,8 @@ export function knexTransactions<Client extends WithMethods<'transaction' | 'raw
       markCallUntraceable();
       return (tx as Methods<'raw'>).raw(sql);
     },
+    ...{ [WATCH]: watchKnex },
   };
-}
-
-/** Connects fenced transactions to the `EntityManager` of MikroORM. Each starts with an empty identity map. */
-export function mikroOrmTransactions<Client extends WithMethods<'transactional'>>(
-  em: Client,
-): TransactionClient<TransactionOf<Client>> {
-  const expected = 'the EntityManager of an SQL driver of MikroORM';
-  const client = asClient<'fork' | 'execute' | 'getContext', Methods<'transactional'>>(em, expected, 'fork', 'execute');
-  return {
-    client,
-    // Without the fork, an entity that was loaded before the lock would be returned with its old values.
-    transaction: (work) => client.fork().transactional(work),
-    query: (tx, sql) => (tx as Methods<'execute'>).execute(sql),
-    flush: (tx) => (tx as Methods<'flush'>).flush(),
-    isInTransaction: (except) => isInMikroOrmTransaction(em) && client.getContext(false) !== except,
-  };
-}
-
-export function isInMikroOrmTransaction(em: unknown): boolean {
-  type Context = { isCompleted?(): boolean; isCommitted?: boolean; isRolledBack?: boolean } | undefined;
-  const context = (em as Methods<'getTransactionContext', Context>).getTransactionContext();
-  // Tasks that a transaction did not await keep its context. It comes from Knex in MikroORM 6, and from Kysely in 7.
-  return context ? ![context.isCompleted?.(), context.isCommitted, context.isRolledBack].includes(true) : false;
 }
 
 /** Connects fenced transactions to Sequelize. */
@@ -120,5 +105,6 @@ export function sequelizeTransactions<Client extends WithMethods<'transaction' |
       }),
     // After a deadlock, Sequelize marks the transaction as finished, and would neither query nor release its connection.
     query: (tx, sql) => client.query(sql, { transaction: Object.assign(tx as object, { finished: undefined }) }),
+    ...{ [WATCH]: watchSequelize },
   };
 }

@@ -1,4 +1,6 @@
 import type { EventEmitter } from 'node:events';
+import { createConnectionView } from './connection.view.js';
+import { WATCH, type Watch } from './statement.monitor.js';
 import { asClient, hasMethods, type Methods } from './transaction-client.js';
 import type { TransactionClient, TransactionOf, WithMethods } from './transaction-client.js';
 
@@ -58,8 +60,12 @@ function createPoolClient<Tx>(
       }
     },
     query: (tx, sql) => (tx as Connection).query(sql),
+    ...{ [WATCH]: watchConnection },
   };
 }
+
+const watchConnection: Watch = (connection, monitor) =>
+  createConnectionView(connection, monitor, { getConnection: (tx) => tx, isSharedWithClient: false });
 
 /**
  * When the server closes a connection that is checked out of a pg pool, the connection emits an `error` event, which

@@ -1,56 +1,94 @@
-// These statements have no parameters and return rows, because clients disagree on placeholders and on how they report
-// affected rows. A key is therefore written as hex digits. Backend kinds and table names are validated identifiers.
-
-import { randomInt } from 'node:crypto';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
+import { buildMysqlRead, buildMysqlUpsert, buildPostgresUpsert, checkFences, type Row } from '../fence.upsert.js';
 import type { FencingToken } from '../fencing-token.js';
-import { getFirstRow } from './client.results.js';
+import { getFirstRow, getRows } from './client.results.js';
 
-type Query = (sql: string) => PromiseLike<unknown>;
+export type Query = (sql: string) => PromiseLike<unknown>;
 
 /** The engine-specific steps of one fenced transaction. */
 export interface Statements {
-  /** Stores the higher token, locks the key's row, and returns the row's `backend` and `token`. */
-  raise(query: Query, fence: FencingToken): PromiseLike<unknown>;
-  /** Returns `false` or fails, unless the transaction that raised the fences is still open. */
-  isOpen(query: Query): Promise<boolean>;
+  /** Runs the fencing check. */
+  raise(query: Query): Promise<RaisedFences>;
   /** Settings that outlive the transaction, and must be restored before the connection returns to the pool. */
   readonly session?: { readonly apply: string; readonly restore: readonly string[] };
 }
 
-export interface Dialect {
-  readonly engine: SqlEngine;
-  createStatements(table: string, timeoutMs: number): Statements;
+/** The questions that can be asked about a transaction once it has passed the fencing check. */
+export interface RaisedFences {
+  /** The statement of the open check. It fails, or `isOpen` rejects its result, if the transaction has ended. */
+  readonly openCheck: string;
+  isOpen(result: unknown): boolean;
+  /** Asks after COMMIT whether it took effect. Returns `undefined` if the database no longer shows that. */
+  hasCommitted(query: Query): Promise<boolean | undefined>;
 }
 
-const toHex = (key: string): string => Buffer.from(key).toString('hex');
+export interface Dialect {
+  readonly engine: SqlEngine;
+  createStatements(table: string, fences: readonly FencingToken[], timeoutMs: number): Statements;
+}
 
-function createPostgresStatements(table: string, timeoutMs: number): Statements {
-  // Both settings are local to the transaction. The lock timeout already applies to the statement that sets it.
-  const set = (name: string): string => `set_config('${name}', '${Math.max(1, Math.floor(timeoutMs))}', true)`;
+/** @param hasTransactionIds Whether the server has `txid_current()` and `txid_status()`, and the role may call them. */
+export function createPostgresDialect(hasTransactionIds: boolean): Dialect {
+  const columns = hasTransactionIds ? ['CAST(txid_current() AS text) AS txid'] : [];
+  const describe = ({ txid }: Row): RaisedFences => ({
+    // Fails outside a transaction and in an aborted one. It names no table, because the role or search path may have changed.
+    openCheck: 'SAVEPOINT nestjs_locked',
+    isOpen: () => true,
+    // The status is "in progress" if a test has put the transaction into a savepoint of its own.
+    hasCommitted: async (query) =>
+      !hasTransactionIds ||
+      getFirstRow(await query(`SELECT txid_status(${BigInt(String(txid))}) AS status`))['status'] !== 'aborted',
+  });
   return {
-    raise: (query, { storeKey, backend, token }) =>
-      query(
-        `INSERT INTO ${table} AS fence (resource, backend, token, raised) ` +
-          `SELECT convert_from(decode('${toHex(storeKey)}', 'hex'), 'UTF8'), '${backend}', ${token}, 1 ` +
-          `FROM (SELECT ${set('lock_timeout')}, ${set('idle_in_transaction_session_timeout')}) AS timeouts ` +
-          `ON CONFLICT (resource) DO UPDATE SET token = GREATEST(fence.token, ${token}), raised = fence.raised + 1 ` +
-          'RETURNING backend, CAST(token AS text) AS token',
-      ),
-    async isOpen(query) {
-      // Fails outside a transaction and in an aborted one. It names no table, because the role or search path may have changed.
-      await query('SAVEPOINT nestjs_locked');
-      return true;
-    },
+    engine: 'postgres',
+    createStatements: (table, fences, timeoutMs) => ({
+      async raise(query) {
+        const upsert = async (batch: readonly FencingToken[]) =>
+          getRows(await query(buildPostgresUpsert(table, batch, timeoutMs, ...columns)));
+        return describe(await checkFences(fences, upsert));
+      },
+    }),
   };
 }
 
 /**
- * A deadlock rolls the transaction back, and the server then runs further statements as if nothing had happened. With
- * autocommit off, they are not committed. `isOpen` detects the rollback by a random number that the check has written.
+ * A deadlock rolls the transaction back, and the server then runs further statements as if nothing had happened. The
+ * session's settings put them into a read-only transaction, in which the open check fails.
+ *
+ * @param version The result of `SELECT version()`.
  */
-function createMysqlStatements(version: string, table: string, timeoutMs: number): Statements {
+export function createMysqlDialect(version: string): Dialect {
+  return {
+    engine: 'mysql',
+    createStatements: (table, fences, timeoutMs) => ({
+      async raise(query) {
+        const row = await checkFences(fences, async (batch) => {
+          await query(buildMysqlUpsert(table, batch));
+          return getRows(await query(buildMysqlRead(table, batch)));
+        });
+        return describeMysqlFences(table, fences.slice(0, 1), row);
+      },
+      session: createMysqlSession(version, timeoutMs),
+    }),
+  };
+}
+
+/** The fencing check has changed `row`, and a rollback undoes that change. */
+function describeMysqlFences(table: string, fence: readonly FencingToken[], row: Row): RaisedFences {
+  const read = ({ token = -1, raised = -1 }: Row) => ({ token: BigInt(String(token)), raised: BigInt(String(raised)) });
+  const hasChange = (result: unknown): boolean | undefined => {
+    const [written, stored] = [read(row), read(getFirstRow(result))];
+    return stored.token > written.token ? undefined : stored.token === written.token && stored.raised >= written.raised;
+  };
+  return {
+    openCheck: buildMysqlRead(table, fence),
+    isOpen: (result) => hasChange(result) === true,
+    hasCommitted: async (query) => hasChange(await query(buildMysqlRead(table, fence, { locks: false }))),
+  };
+}
+
+function createMysqlSession(version: string, timeoutMs: number): NonNullable<Statements['session']> {
   const isMariadb = /mariadb/i.test(version);
   const seconds = Math.max(1, Math.ceil(timeoutMs / 1000));
   const readOnly = isMariadb && /^(10|11\.0)\./.test(version) ? 'tx_read_only' : 'transaction_read_only';
@@ -62,36 +100,12 @@ function createMysqlStatements(version: string, table: string, timeoutMs: number
     [readOnly]: 1,
   });
   const resets = settings.map(([name]) => `SESSION ${name} = @nestjs_locked_${name}`);
-  const marker = randomInt(2 ** 47);
-  let row = '';
   return {
-    async raise(query, { storeKey, backend, token }) {
-      const key = `X'${toHex(storeKey)}'`;
-      // An UPDATE followed by an INSERT would deadlock with the first checks of other keys.
-      await query(
-        `INSERT INTO ${table} (resource, backend, token, raised) VALUES (${key}, '${backend}', ${token}, ${marker}) ` +
-          `ON DUPLICATE KEY UPDATE token = GREATEST(token, ${token}), raised = ${marker}`,
-      );
-      // A plain SELECT would start the transaction's snapshot before the rows of the other keys are locked.
-      row = `FROM ${table} WHERE resource = ${key} AND raised = ${marker} FOR UPDATE`;
-      return await query(`SELECT backend, CAST(token AS CHAR) AS token ${row}`);
-    },
-    isOpen: async (query) => 'backend' in getFirstRow(await query(`SELECT backend ${row}`)),
-    session: {
-      apply: `SET ${settings.map(([name, value]) => `@nestjs_locked_${name} = @@SESSION.${name}, SESSION ${name} = ${value}`).join(', ')}`,
-      // The client accepts queries until its own COMMIT or ROLLBACK. The chained transaction keeps them read-only until then.
-      // Restoring autocommit would end it, so that comes first. Prisma cannot send START TRANSACTION on MySQL.
-      restore: [`SET ${resets.slice(0, -1).join(', ')}`, 'ROLLBACK AND CHAIN', `SET ${resets.slice(-1).join()}`],
-    },
+    apply: `SET ${settings.map(([name, value]) => `@nestjs_locked_${name} = @@SESSION.${name}, SESSION ${name} = ${value}`).join(', ')}`,
+    // The client accepts queries until its own COMMIT or ROLLBACK. The chained transaction keeps them read-only until then.
+    // Restoring autocommit would end it, so that comes first. Prisma cannot send START TRANSACTION on MySQL.
+    restore: [`SET ${resets.slice(0, -1).join(', ')}`, 'ROLLBACK AND CHAIN', `SET ${resets.slice(-1).join()}`],
   };
-}
-
-/** @param version The result of `SELECT version()`. */
-export function getDialect(version: unknown): Dialect {
-  const text = String(version);
-  if (text.startsWith('PostgreSQL')) return { engine: 'postgres', createStatements: createPostgresStatements };
-  if (/^\d/.test(text)) return { engine: 'mysql', createStatements: (...args) => createMysqlStatements(text, ...args) };
-  throw createUnsupportedError();
 }
 
 export function createUnsupportedError(cause?: unknown): LockUsageError {

@@ -1,110 +1,164 @@
+/*
+ * One attempt of a fenced transaction on a registered client.
+ *
+ * COMMIT also succeeds in a transaction that the server has already rolled back, so its reply proves nothing. The open
+ * check runs before it, but a query that the callback did not await can still fail between the two. The attempt
+ * therefore counts as committed in only two cases:
+ *
+ * - The monitor has seen every statement, and none has followed the last open check.
+ * - The server confirms it after COMMIT. This is needed for Prisma, for custom clients, and if a commit hook has sent
+ *   a statement.
+ */
+
 import { LockBackendError, LockUsageError } from '../../core/contract/errors.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
-import { warn } from '../../core/util/warn.js';
-import { getErrorContext } from '../transaction-leases.js';
+import { backOff } from '../../sql-common/back-off.js';
+import type { SqlEngine } from '../../sql-common/engine.js';
+import { createEndedError, isClosedConnection, toLostError, warnAfterCommit } from '../transaction.errors.js';
+import { getErrorContext, getTimeoutMs } from '../transaction-leases.js';
 import { findDriverError } from './client.results.js';
-import type { Statements } from './sql.dialects.js';
-import { hasMethods, type TransactionClient } from './transaction-client.js';
+import type { Query, RaisedFences, Statements } from './sql.dialects.js';
+import { StatementMonitor } from './statement.monitor.js';
+import { queryOutside, runInTransaction, type TransactionClient } from './transaction-client.js';
 
-/** The errors of `Statements.isOpen`: the transaction is aborted, or there is none. */
+/** The errors of the open check: the transaction is aborted, or there is none. */
 const ENDED_CODES = new Set<unknown>(['25P02', '25P01', 'ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION']);
 
-/** Runs `work` in a transaction of the client, and returns its result only after the client has reported success. */
-export async function runInTransaction<Tx, T>(client: TransactionClient<Tx>, work: (tx: Tx) => Promise<T>): Promise<T> {
-  let outcome: Promise<T> | undefined;
-  try {
-    await client.transaction((tx) => (outcome = work(tx)));
-  } catch (error) {
-    // If ROLLBACK fails, some clients throw that error instead of the one that caused the rollback.
-    await outcome;
-    throw error;
-  }
-  if (outcome) return await outcome;
-  throw new LockUsageError('The `transaction` method of a TransactionClient must call its callback, and wait for it.');
-}
+export class SqlTransaction<Tx, T> {
+  hasPassedCheck = false;
+  readonly #monitor: StatementMonitor;
+  /** Set on MySQL and MariaDB once the library's own COMMIT has succeeded. */
+  #sentCommit: { readonly result: T; readonly fences: RaisedFences } | undefined;
+  #isConfirmed = false;
 
-/** Runs `work` in a transaction, and returns its result only if that transaction has committed under the lease. */
-export async function runAndCommit<Tx, T>(
-  client: TransactionClient<Tx>,
-  statements: Statements,
-  lease: Lease | LeaseSet,
-  work: (tx: Tx) => Promise<T>,
-): Promise<T> {
-  const workAndCheck = async (tx: Tx): Promise<T> => {
-    const result = await work(tx);
-    // In a transaction that the server has aborted, COMMIT succeeds without committing.
-    const isOpen = await statements
-      .isOpen((sql) => client.query(tx, sql))
-      .catch((cause: unknown) => {
-        if (ENDED_CODES.has(findDriverError(cause).code)) return false;
-        lease.assertHeld();
-        const message =
-          'The fenced transaction failed before COMMIT. The server rolls it back if it is idle for longer than the lease length. ' +
-          'Move slow work, such as HTTP calls, out of the transaction, or see `cause` for another reason.';
-        throw new LockBackendError(message, { ...getErrorContext(lease), outcome: 'not-applied', cause });
-      });
-    lease.assertHeld();
+  constructor(
+    private readonly client: TransactionClient<Tx>,
+    engine: SqlEngine,
+    private readonly statements: Statements,
+    private readonly lease: Lease | LeaseSet,
+    private readonly work: (tx: Tx) => Promise<T>,
+  ) {
+    this.#monitor = new StatementMonitor(client, engine);
+  }
+
+  /** Returns the result of the callback only if the transaction has committed under the lease. */
+  async execute(): Promise<T> {
+    let hasCommitted = false;
+    try {
+      const { result, fences } = await runInTransaction(this.client, (tx) => this.#runInside(tx)).catch(
+        (error: unknown) => {
+          if (!this.#sentCommit) throw error;
+          warnAfterCommit(error);
+          return this.#sentCommit;
+        },
+      );
+      if (!this.#isConfirmed && !this.#monitor.isChecked) await this.#confirm(fences);
+      hasCommitted = true;
+      return result;
+    } finally {
+      this.#monitor.finish(hasCommitted);
+    }
+  }
+
+  /**
+   * On MySQL and MariaDB, this also ends the transaction. The client releases the connection right after its own COMMIT
+   * or ROLLBACK, too early to restore the session, and the timeouts must stay in force until the transaction has ended.
+   */
+  async #runInside(tx: Tx): Promise<{ readonly result: T; readonly fences: RaisedFences }> {
+    const query: Query = (sql) => this.client.query(tx, sql);
+    const { session } = this.statements;
+    const restore = async (): Promise<void> => {
+      for (const sql of session?.restore ?? []) await query(sql);
+    };
+    if (session) await query(session.apply);
+    try {
+      const fences = await this.statements.raise(query);
+      this.hasPassedCheck = true;
+      const outcome = { result: await this.#workAndCheck(tx, query, fences), fences };
+      if (!session) return outcome;
+      await query('COMMIT');
+      this.#sentCommit = outcome;
+      // After an error or a negative answer, `#confirm` asks again and reports the result.
+      this.#isConfirmed = this.#monitor.isChecked || (await fences.hasCommitted(query)) === true;
+      await restore();
+      return outcome;
+    } catch (error) {
+      // ROLLBACK fails on a closed connection. Restoring autocommit without it would commit an open transaction.
+      if (session) await Promise.allSettled([query('ROLLBACK').then(restore)]);
+      throw error;
+    } finally {
+      this.#monitor.handBack();
+    }
+  }
+
+  async #workAndCheck(tx: Tx, query: Query, fences: RaisedFences): Promise<T> {
+    const monitor = this.#monitor;
+    try {
+      const result = await this.work(await monitor.watch(tx));
+      await this.client.flush?.(tx);
+      await this.#assertOpen(query, fences);
+      monitor.seal();
+      // Queries that the callback has left running may have followed the check. No more can follow now.
+      if (monitor.seesAll && !monitor.isChecked) await this.#assertOpen(query, fences);
+      if (monitor.refusal) throw monitor.refusal;
+      return result;
+    } catch (error) {
+      monitor.seal();
+      // Some clients wrap the error of a refused statement in their own.
+      if (monitor.refusal && findDriverError(error, { trustsCause: false }) instanceof LockUsageError)
+        throw monitor.refusal;
+      throw (await this.#explainClosedConnection(error, query)) ?? error;
+    }
+  }
+
+  async #assertOpen(query: Query, fences: RaisedFences): Promise<void> {
+    this.#monitor.expectCheck(fences.openCheck);
+    let isOpen = false;
+    try {
+      isOpen = fences.isOpen(await query(fences.openCheck));
+    } catch (cause) {
+      if (!ENDED_CODES.has(findDriverError(cause).code))
+        throw toLostError(this.lease, cause) ?? this.#toIdleError(cause);
+    }
+    this.lease.assertHeld();
     if (!isOpen) throw createEndedError();
-    return result;
-  };
-  const runWork = (tx: Tx): Promise<T> => refuseManualEnd(tx, () => workAndCheck(tx));
-  const { session } = statements;
-  if (!session) return await runInTransaction(client, runWork);
-
-  // The client releases the connection right after its own COMMIT or ROLLBACK, too early to restore the session. The
-  // timeouts must also stay in force until the transaction has ended. It is therefore ended here.
-  const restore = async (tx: Tx): Promise<void> => {
-    for (const sql of session.restore) await client.query(tx, sql);
-  };
-  let committed: { readonly result: T } | undefined;
-  try {
-    return await runInTransaction(client, async (tx) => {
-      await client.query(tx, session.apply);
-      try {
-        const result = await runWork(tx);
-        await client.query(tx, 'COMMIT');
-        committed = { result };
-        await restore(tx);
-        return result;
-      } catch (error) {
-        // ROLLBACK fails on a closed connection. Restoring autocommit without it would commit an open transaction.
-        await Promise.allSettled([client.query(tx, 'ROLLBACK').then(() => restore(tx))]);
-        throw error;
-      }
-    });
-  } catch (error) {
-    if (!committed) throw error;
-    warnAfterCommit(error);
-    return committed.result;
   }
-}
 
-export function warnAfterCommit(error: unknown): void {
-  warn('SQL', 'The database client failed after a fenced transaction had committed.', String(error));
-}
+  #toIdleError(cause: unknown): LockBackendError {
+    this.lease.assertHeld();
+    const message =
+      'The fenced transaction failed before COMMIT. The server rolls it back if it is idle for longer than the lease length. ' +
+      'Move slow work, such as HTTP calls, out of the transaction, or see `cause` for another reason.';
+    return new LockBackendError(message, { ...getErrorContext(this.lease), outcome: 'not-applied', cause });
+  }
 
-/**
- * Makes `tx.commit()` and `tx.rollback()` throw while `work` runs. They would skip the last check of the lease, and
- * release the connection before its session is restored. Sequelize calls `rollback()` itself after a deadlock.
- */
-async function refuseManualEnd<T>(tx: unknown, work: () => Promise<T>): Promise<T> {
-  if (!hasMethods(tx, 'commit', 'rollback')) return await work();
-  const methods = tx as { commit: unknown; rollback: unknown };
-  const { commit, rollback } = methods;
-  let refusal: LockUsageError | undefined;
-  methods.commit = methods.rollback = (cause?: unknown): never => {
-    throw (refusal = createEndedError(cause));
-  };
-  const result = await work().finally(() => Object.assign(methods, { commit, rollback }));
-  if (refusal) throw refusal;
-  return result;
-}
+  /** Returns a `LockLostError` if the lease is lost, and `error` says that this transaction's connection is closed. */
+  async #explainClosedConnection(error: unknown, query: Query): Promise<unknown> {
+    const lost = isClosedConnection(findDriverError(error, { trustsCause: false })) && toLostError(this.lease, error);
+    if (!lost) return undefined;
+    // The error may come from another socket, such as that of an HTTP call.
+    const [probe] = await Promise.allSettled([(async () => await query('SELECT 1'))()]);
+    return probe.status === 'rejected' && isClosedConnection(findDriverError(probe.reason)) ? lost : undefined;
+  }
 
-function createEndedError(cause?: unknown): LockUsageError {
-  return new LockUsageError(
-    'The fenced transaction cannot commit. Its callback caught a database error that aborts the transaction, or tried to commit ' +
-      'or roll back. Let such errors propagate, and throw an error to roll back.',
-    { cause },
-  );
+  /** @throws unless the server confirms the commit. Asks for up to one lease length, because the outcome is settled. */
+  async #confirm(fences: RaisedFences): Promise<void> {
+    const deadline = performance.now() + getTimeoutMs(this.lease);
+    for (let attempt = 1; ; attempt++) {
+      const [answer] = await Promise.allSettled([fences.hasCommitted((sql) => queryOutside(this.client, sql))]);
+      if (answer.status === 'fulfilled') {
+        if (answer.value === true) return;
+        throw answer.value === false ? createEndedError() : this.#toUnconfirmedError(undefined);
+      }
+      if (performance.now() > deadline) throw this.#toUnconfirmedError(answer.reason);
+      await backOff(attempt);
+    }
+  }
+
+  #toUnconfirmedError(cause: unknown): LockBackendError {
+    const message =
+      'The fenced transaction has probably committed, but the database could not confirm that. Read the data again before you retry.';
+    return new LockBackendError(message, { ...getErrorContext(this.lease), outcome: 'unknown', cause });
+  }
 }

@@ -1,4 +1,4 @@
-import { LockOptionsError } from '../../core/contract/errors.js';
+import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
 
 /**
  * Connects fenced transactions to a client for PostgreSQL, MySQL or MariaDB. Functions such as `prismaTransactions()`
@@ -74,4 +74,30 @@ export function asClient<Name extends string, Result = Promise<unknown>>(
 ): Methods<Name, Result> {
   if (hasMethods(client, ...methods)) return client as Methods<Name, Result>;
   throw new LockOptionsError('transactions', `expected ${expected}.`);
+}
+
+/** Runs `work` in a transaction of the client, and returns its result only after the client has reported success. */
+export async function runInTransaction<Tx, T>(client: TransactionClient<Tx>, work: (tx: Tx) => Promise<T>): Promise<T> {
+  let outcome: Promise<T> | undefined;
+  try {
+    await client.transaction((tx) => (outcome = work(tx)));
+  } catch (error) {
+    // If ROLLBACK fails, some clients throw that error instead of the one that caused the rollback.
+    await outcome;
+    throw error;
+  }
+  if (outcome) return await outcome;
+  throw new LockUsageError('The `transaction` method of a TransactionClient must call its callback, and wait for it.');
+}
+
+/**
+ * The `transaction` methods of the built-in clients whose `client` also works as a `tx`, on the same database. An
+ * application that replaces the method may choose another database.
+ */
+export const directlyQueried = new WeakSet<object>();
+
+/** Runs one statement outside the caller's transaction. */
+export async function queryOutside<Tx>(client: TransactionClient<Tx>, sql: string): Promise<unknown> {
+  if (directlyQueried.has(Reflect.get(client, 'transaction'))) return await client.query(client.client as Tx, sql);
+  return await runInTransaction(client, async (tx) => await client.query(tx, sql));
 }

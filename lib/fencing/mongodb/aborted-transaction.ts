@@ -18,8 +18,8 @@ export function createAbortCheck(): <T>(session: ClientSession, work: () => Prom
     const abort = session.abortTransaction.bind(session);
     abortedSessions.delete(session);
     session.abortTransaction = async (options) => {
-      await abort(options);
       abortedSessions.add(session);
+      await abort(options);
       // Outside a transaction, the callback's later writes would commit.
       session.startTransaction();
     };

@@ -10,6 +10,7 @@ import { getTimeoutMs } from '../transaction-leases.js';
 import { createAbortCheck } from './aborted-transaction.js';
 import { getDb, isMongooseConnection, type MongodbDatabase, type MongooseConnection } from './database.js';
 import { createFenceCollection, type FenceCheckOptions, getFenceCollection, raiseFences } from './fence.collection.js';
+import { startRun } from './late-operations.js';
 import { explainMissingTransactions, isTransientTransactionError } from './transaction.errors.js';
 import { createTransactionScope } from './transaction.scope.js';
 
@@ -75,6 +76,7 @@ export async function fencedTransaction<T>(
   const runWork = createAbortCheck();
 
   return await runTransaction(database, db, async (session) => {
+    const runCallback = startRun(session);
     lease.assertHeld();
     try {
       await createFenceCollection(db, collection);
@@ -83,7 +85,7 @@ export async function fencedTransaction<T>(
       throw await conflicts.handle(error);
     }
     conflicts.reset();
-    const result = await runInScope(() => runWork(session, () => work(session)));
+    const result = await runInScope(() => runWork(session, () => runCallback(() => work(session))));
     lease.assertHeld();
     return result;
   });

@@ -1,6 +1,8 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
-import { isInherited, TransactionScopes } from '../transaction-scopes.js';
+import type { Lease } from '../../core/lease/lease.js';
+import type { LeaseSet } from '../../core/lease/lease-set.js';
+import { adviseOnMissingTransaction, encloses, TransactionScopes } from '../transaction-scopes.js';
 import { getDataSource, unwrapDataSource } from './data-source.js';
 
 /** A scope has the application's DataSource, even if the transaction runs on the dedicated SQLite connection. */
@@ -11,8 +13,9 @@ export function runInTransactionScope<T>(
   dataSource: DataSource,
   manager: EntityManager,
   work: (manager: EntityManager) => Promise<T>,
+  lease?: Lease | LeaseSet,
 ): Promise<T> {
-  return scopes.run(dataSource, manager, () => work(manager));
+  return scopes.run(dataSource, manager, () => work(manager), lease);
 }
 
 /**
@@ -34,7 +37,7 @@ export function currentTransaction(): EntityManager {
   if (manager) return manager;
   const fix =
     'Call it from a method with `transaction: true`, or from the callback of fencedTransaction() or plainTransaction(), in the same async context.';
-  throw new LockUsageError(`currentTransaction() found no open transaction. ${fix}`);
+  throw new LockUsageError(`currentTransaction() found no open transaction. ${adviseOnMissingTransaction(fix)}`);
 }
 
 /** Like {@link currentTransaction}, but returns `undefined` if no transaction is open. */
@@ -42,24 +45,20 @@ export function findCurrentTransaction(): EntityManager | undefined {
   return scopes.findOpen()?.tx;
 }
 
-/**
- * Returns the state of the transaction callback for `runner`, or `undefined` if the calling code was not started by
- * that callback.
- */
-export function getCallbackState(runner: QueryRunner): 'running' | 'ended' | undefined {
-  const scope = scopes.find(({ tx }) => tx.queryRunner === runner);
-  return scope && (scope.hasEnded ? 'ended' : 'running');
+/** Whether the calling code is the transaction callback for `runner`, or a task that it has started. */
+export function isInCallback(runner: QueryRunner): boolean {
+  return scopes.find(({ tx }) => tx.queryRunner === runner) !== undefined;
 }
 
 /** @throws LockUsageError if a transaction of this DataSource is already open in the current async context */
-export function assertNoOpenTransaction(dataSource: DataSource): void {
+export function assertNoOpenTransaction(dataSource: DataSource, lease?: Lease | LeaseSet): void {
   // The typeorm-transactional package exposes its current transaction through `dataSource.manager`.
   const { queryRunner } = dataSource.manager;
   const unwrapped = unwrapDataSource(dataSource);
   // On SQLite, the transaction's manager belongs to the dedicated DataSource, so compare both.
   const open = scopes.findOpen(({ client, tx }) => client === unwrapped || getDataSource(tx) === unwrapped);
-  // SQLite runs one transaction at a time, so an event handler and its publisher could wait for each other forever.
-  const isIndependent = !open || (isInherited(open) && unwrapped.options.type !== 'better-sqlite3');
+  // SQLite runs one transaction at a time, so two callers could wait for each other forever.
+  const isIndependent = !open || (!encloses(open, lease) && unwrapped.options.type !== 'better-sqlite3');
   if (isIndependent && queryRunner?.isTransactionActive !== true) return;
   throw new LockUsageError(
     'A transaction is already open on this DataSource. The lock would be released before the outer transaction commits, so the next ' +

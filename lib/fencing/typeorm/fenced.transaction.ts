@@ -2,13 +2,15 @@ import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
+import { unwrapDriverError } from '../../sql-common/diagnosis.js';
 import { toFenceError } from '../fence.diagnosis.js';
+import { isClosedConnection, toLostError } from '../transaction.errors.js';
 import { getErrorContext, hasTimeLeft } from '../transaction-leases.js';
 import { assertNoOpenTransaction, runInTransactionScope } from './current-transaction.js';
-import { FencedTransactionStarter } from './fenced-transaction.starter.js';
+import { beginFencedTransaction } from './fenced-transaction.starter.js';
 import { unwrapDataSource } from './data-source.js';
 import { createEngineAdapter } from './engine.adapter.js';
-import { explainIdleTimeout } from './idle-timeout.js';
+import { explainIdleTimeout, isRunnerReleasedError } from './idle-timeout.js';
 import { connectFromPool } from './pool.js';
 import { runAndCommit, type FencedTransactionOptions } from './transaction.js';
 
@@ -33,8 +35,9 @@ type Work<T> = (manager: EntityManager) => Promise<T>;
  * @returns the result of `work`, after COMMIT
  * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Nothing is written.
  * @throws LockLostError if the lease is lost before the transaction begins or before COMMIT
- * @throws LockUsageError if the lease was released, a transaction of the same DataSource is already open, the database
- * is an in-memory SQLite database, or the key is fenced by tokens from a different kind of backend
+ * @throws LockUsageError if the lease was released, a transaction of the same DataSource is already open, `work`
+ * tried to end the transaction, the database is an in-memory SQLite database, or the key
+ * is fenced by tokens from a different kind of backend
  * @throws LockBackendError if the fencing check cannot run (for example, no fence table or no connection), or if
  * PostgreSQL rolled the transaction back because it was idle for too long
  * @throws any other error from `work`, its statements or COMMIT, unchanged
@@ -54,7 +57,7 @@ export async function fencedTransaction<T>(
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
   assertKnownOptions(options, ['isolation', 'table', 'tick', 'mysqlIdleTimeout']);
   lease.assertHeld();
-  assertNoOpenTransaction(given);
+  assertNoOpenTransaction(given, lease);
   const dataSource = unwrapDataSource(given);
   const context = getErrorContext(lease);
   const isHeld = (): boolean => {
@@ -66,26 +69,35 @@ export async function fencedTransaction<T>(
     // Only MySQL and MariaDB run a query here, to detect the server type.
     throw toFenceError(error, { engine: 'mysql', table: options.table }, context);
   });
-  const starter = new FencedTransactionStarter(adapter, lease, options);
   const mayWait = (): boolean => hasTimeLeft(lease);
-  const progress = { begun: false };
+  const progress = { hasBegun: false, isCommitting: false };
+  const commit = async (runner: QueryRunner): Promise<void> => {
+    lease.assertHeld();
+    progress.isCommitting = true;
+    await adapter.commit(runner, mayWait);
+  };
+  const explainLoss = (error: unknown): unknown =>
+    progress.isCommitting || !isClosedRunner(error) ? undefined : toLostError(lease, error);
   try {
     return await adapter.run(mayWait, async (source) => {
-      const transaction = await starter.begin(source);
-      progress.begun = true;
+      const transaction = await beginFencedTransaction(source, adapter, lease, options);
+      progress.hasBegun = true;
+      const runWork = (manager: EntityManager): Promise<T> => runInTransactionScope(dataSource, manager, work, lease);
       const run = (): Promise<T> =>
-        runAndCommit(
-          transaction,
-          (manager) => runInTransactionScope(dataSource, manager, work),
-          async (runner) => {
-            lease.assertHeld();
-            await adapter.commit(runner, mayWait);
-          },
-        );
+        runAndCommit(transaction, runWork, commit, adapter.engine).catch((error: unknown) => {
+          throw explainLoss(error) ?? error;
+        });
       return await (adapter.engine === 'postgres' ? explainIdleTimeout(transaction, context, run) : run());
     });
   } catch (error) {
+    if (progress.hasBegun) throw error;
     const { engine, schema } = adapter;
-    throw progress.begun ? error : toFenceError(error, { engine, schema, table: options.table }, context);
+    throw explainLoss(error) ?? toFenceError(error, { engine, schema, table: options.table }, context);
   }
+}
+
+/** Only TypeORM's own errors count, because the callback may also use other sockets. */
+function isClosedRunner(error: unknown): boolean {
+  const driverError = unwrapDriverError(error);
+  return isRunnerReleasedError(error) || (driverError !== error && isClosedConnection(driverError));
 }

@@ -57,6 +57,6 @@ export async function explainIdleTimeout<T>(
 }
 
 /** Some EntityManager methods throw this error without calling the runner. It has no code, so match the message. */
-function isRunnerReleasedError(error: unknown): boolean {
+export function isRunnerReleasedError(error: unknown): boolean {
   return error instanceof Error && /query runner (was )?already released/i.test(error.message);
 }

@@ -1,5 +1,7 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
+import type { SqlEngine } from '../../sql-common/engine.js';
+import { warnAfterCommit } from '../transaction.errors.js';
 import { QueryMonitor } from './query.monitor.js';
 
 /** A transaction isolation level. Ignored on SQLite, where transactions are always serializable. */
@@ -66,23 +68,34 @@ export async function beginTransaction(
   }
 }
 
-/** Runs `work` in the transaction, then calls `commit`. Any error causes a rollback and is rethrown unchanged. */
+/**
+ * Runs `work` in the transaction, then calls `commit`. Any error before the commit causes a rollback and is rethrown
+ * unchanged.
+ *
+ * @param fencedOn The engine of a fenced transaction, which must not report a failure once it has committed.
+ */
 export async function runAndCommit<T>(
   { runner, close }: OpenTransaction,
   work: (manager: EntityManager) => Promise<T>,
   commit: (runner: QueryRunner) => Promise<void>,
+  fencedOn?: SqlEngine,
 ): Promise<T> {
-  const monitor = new QueryMonitor(runner);
+  const monitor = new QueryMonitor(runner, fencedOn);
   try {
     const result = await work(runner.manager);
-    monitor.end();
+    monitor.end('commit');
     monitor.assertOpen();
-    await commit(runner);
-    if (runner.isTransactionActive) throw createNestedTransactionError();
+    await commit(runner).catch((error: unknown) => {
+      if (!fencedOn || monitor.outcome !== 'committed') throw error;
+      warnAfterCommit(error);
+    });
+    if (runner.isTransactionActive && monitor.outcome !== 'committed') throw createNestedTransactionError();
     return result;
   } catch (error) {
-    monitor.end();
+    monitor.end('rollback');
     await rollBack(runner);
+    // If a subscriber prevents a nested transaction from starting, TypeORM forgets the outer one.
+    if (!monitor.outcome && !runner.isReleased) await forceRollBack(runner);
     throw error;
   } finally {
     await close();
@@ -108,10 +121,14 @@ async function rollBack(runner: QueryRunner): Promise<void> {
     // Each call ends only one level of nested transactions.
     while (runner.isTransactionActive && !runner.isReleased) await runner.rollbackTransaction();
   } catch {
-    // A subscriber may have thrown before ROLLBACK was sent. The connection must not return to the pool with an open
-    // transaction.
-    await runner.query('ROLLBACK').catch(() => destroyConnection(runner));
+    // A subscriber may have thrown before ROLLBACK was sent.
+    await forceRollBack(runner);
   }
+}
+
+/** The connection must not return to the pool with an open transaction. */
+async function forceRollBack(runner: QueryRunner): Promise<void> {
+  await runner.query('ROLLBACK').catch(() => destroyConnection(runner));
 }
 
 /**

@@ -1,11 +1,10 @@
 import { Logger } from '@nestjs/common';
 import { isObject } from '../../core/util/is-object.js';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
+import { separateTransactions } from '../../fencing/clients/cls.host.js';
+import { isInMikroOrmTransaction } from '../../fencing/clients/mikro-orm.client.js';
 import { mongooseTransactions } from '../../fencing/clients/mongoose.client.js';
-import { isInMikroOrmTransaction } from '../../fencing/clients/orm.clients.js';
-import { hasMethods } from '../../fencing/clients/transaction-client.js';
-
-type AnyFunction = (...args: never[]) => unknown;
+import { hasMethods, type Methods } from '../../fencing/clients/transaction-client.js';
 
 interface Manager {
   readonly queryRunner?: { readonly isTransactionActive?: boolean };
@@ -57,7 +56,7 @@ export class OpenTransactionDetector {
 }
 
 function createProbe(candidate: unknown): TransactionProbe | undefined {
-  const { manager, createQueryRunner, isTransactionActive, base } = Object(candidate) as {
+  const { manager, createQueryRunner, base } = Object(candidate) as {
     readonly [name: string]: unknown;
   };
   // A TypeORM DataSource. Inside a transaction, typeorm-transactional replaces its `manager`.
@@ -66,7 +65,8 @@ function createProbe(candidate: unknown): TransactionProbe | undefined {
   }
   // The TransactionHost of nestjs-cls, for any database.
   if (isTransactionHost(candidate)) {
-    return () => Reflect.apply(isTransactionActive as AnyFunction, candidate, []) === true;
+    separateTransactions(candidate as object);
+    return () => (candidate as Methods<'isTransactionActive', unknown>).isTransactionActive() === true;
   }
   if (hasMethods(candidate, 'transactional', 'getTransactionContext')) return () => isInMikroOrmTransaction(candidate);
   // A Mongoose connection. Unlike a mock, whose methods must not be wrapped, it knows the version of Mongoose.

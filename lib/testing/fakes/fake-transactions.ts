@@ -1,5 +1,6 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { LockUsageError } from '../../core/contract/errors.js';
+import { encloses, fakeScopes } from '../../fencing/transaction-scopes.js';
+import type { LeaseOrSet } from '../../nest/invocation/lock.rule.js';
 import type { TransactionRunner } from '../../nest/module/lock.transactions.js';
 
 /**
@@ -7,18 +8,17 @@ import type { TransactionRunner } from '../../nest/module/lock.transactions.js';
  * with `insideTransaction()`.
  */
 export class FakeTransactionRunner implements TransactionRunner {
-  /** The names of the data sources that would have an open transaction in the current async context. */
-  readonly #open = new AsyncLocalStorage<readonly string[]>();
-
-  async run(dataSource: string, _held: unknown, callback: () => unknown): Promise<unknown> {
-    const open = this.#open.getStore() ?? [];
-    if (open.includes(dataSource)) {
+  async run(dataSource: string, held: LeaseOrSet, callback: () => unknown): Promise<unknown> {
+    if (fakeScopes.find((scope) => scope.client === dataSource && encloses(scope, held))) {
       throw new LockUsageError(
         'A transaction is already open on this DataSource, and a locked transaction cannot be nested in it. ' +
           'Use currentTransaction() in the inner method.',
       );
     }
-    return await this.#open.run([...open, dataSource], async () => await callback());
+    const result = await fakeScopes.run(dataSource, undefined, async () => await callback(), held);
+    // A real transaction checks the lease before it commits.
+    held.assertHeld();
+    return result;
   }
 
   checkDataSource(): Promise<void> {

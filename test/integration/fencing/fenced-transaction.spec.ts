@@ -71,8 +71,7 @@ describe.each(FIXTURE_ENGINES)('fencedTransaction on %s', (engine) => {
     const { newer } = await acquireOlderAndNewer(`${key}:2`);
     await fencedTransaction(dataSource, newer, sell(id));
     await expect(fencedTransaction(dataSource, set, sell(id))).rejects.toThrow(StaleTokenError);
-    // The row was created with token 0 outside the transaction. The update that raised it was rolled back.
-    expect((await readFences(dataSource, `${key}:1`)).filter(({ token }) => token !== 0n)).toEqual([]);
+    expect(await readFences(dataSource, `${key}:1`)).toEqual([]);
     expect(await readSold(dataSource, id)).toBe(1);
   });
 

@@ -1,6 +1,6 @@
 import type { DataSource, Logger } from 'typeorm';
 import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeorm/index.js';
-import { FencingFixture, createLocker, sell, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
+import { FencingFixture, createLocker, readFences, sell, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
 
 /** Records the statements that TypeORM sends to the driver. These are all the round trips of a transaction. */
 class StatementRecorder implements Logger {
@@ -34,25 +34,37 @@ describe.each(FIXTURE_ENGINES)('a fenced transaction on %s', (engine) => {
 
   afterAll(() => fixture.stop());
 
-  it('sends one more statement than a plain transaction', async () => {
+  // MariaDB reads the rows back. The statement that restores its session is not logged.
+  const added = engine === 'mariadb' ? 2 : 1;
+
+  it(`adds ${added} to the statements of a plain transaction`, async () => {
     const { id, key } = await createStock(dataSource);
     const lease = await createLocker().acquire(key);
     await fencedTransaction(dataSource, lease, sell(id));
     const plain = await recorder.record(() => plainTransaction(dataSource, sell(id)));
     const fenced = await recorder.record(() => fencedTransaction(dataSource, lease, sell(id)));
     expect(plain).toHaveLength(3);
-    expect(fenced).toEqual([plain[0], expect.stringMatching(/UPDATE .nestjs_locked_fences/), ...plain.slice(1)]);
+    const check = Array.from({ length: added }, (): unknown => expect.stringContaining('nestjs_locked_fences'));
+    expect(fenced).toEqual([plain[0], ...check, ...plain.slice(1)]);
     const native = await recorder.record(() => dataSource.transaction(sell(id)));
     // On PostgreSQL, the extra SELECT makes the commit fail if an earlier error has aborted the transaction.
     expect(plain.map((sql) => sql.replace('SELECT 1; COMMIT', 'COMMIT'))).toEqual(native);
   });
 
-  it('sends one more statement for each additional key of a set', async () => {
-    const { id, key } = await createStock(dataSource);
-    const set = await createLocker().acquire([`${key}:a`, `${key}:b`, `${key}:c`]);
-    await fencedTransaction(dataSource, set, sell(id));
-    expect(await recorder.record(() => fencedTransaction(dataSource, set, sell(id)))).toHaveLength(6);
-  });
+  if (engine !== 'sqlite') {
+    it.each([
+      [1, 1],
+      [10, 1],
+      [100, 1],
+      [1_001, 11],
+    ])('checks %i new keys in %i batches', async (count, batches) => {
+      const { id, key } = await createStock(dataSource);
+      const set = await createLocker().acquire(Array.from({ length: count }, (_, i) => `${key}:${i}`));
+      const statements = await recorder.record(() => fencedTransaction(dataSource, set, sell(id)));
+      expect(statements).toHaveLength(3 + batches * added);
+      expect(await readFences(dataSource, `${key}:`)).toHaveLength(count);
+    });
+  }
 });
 
 describe('the server timeouts of a fenced transaction', () => {

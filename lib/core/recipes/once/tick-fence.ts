@@ -4,6 +4,7 @@ import { MAX_KEY_BYTES } from '../../contract/key.js';
 
 /** Appended to a job's key to name the fence for its ticks, which is separate from the fence for its lock tokens. */
 const TICK_SUFFIX = '#ticks';
+const TICK_BACKEND = 'tick';
 
 /** A fencing token derived from a tick. */
 export interface TickFence {
@@ -19,12 +20,16 @@ export interface TickFence {
  * @param tick in ms since the Unix epoch
  */
 export function createTickFences(storeKey: string, tick: number): readonly [TickFence, TickFence] {
-  const fence = { storeKey: shortenKey(storeKey) + TICK_SUFFIX, backend: 'tick' };
+  const fence = { storeKey: shortenKey(storeKey) + TICK_SUFFIX, backend: TICK_BACKEND };
   const token = 2n * BigInt(tick);
   return [
     { ...fence, token },
     { ...fence, token: token + 1n },
   ];
+}
+
+export function isTickFence({ backend }: TickFence): boolean {
+  return backend === TICK_BACKEND;
 }
 
 /** Hashes a long key, because a fence name has the same length limit as a key. */

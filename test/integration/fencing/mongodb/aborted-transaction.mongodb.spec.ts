@@ -1,11 +1,13 @@
 import type { ClientSession, Collection, Db } from 'mongodb';
 import * as fencing from '../../../../lib/fencing/index.js';
 import { fencedTransaction } from '../../../../lib/fencing/mongodb/fenced.transaction.js';
+import { captureWarnings } from '../../../support/capture-warnings.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
 import { type Stock, useFencing } from './fencing.fixture.js';
 
 const CANNOT_COMMIT = { code: 'LOCK_USAGE', message: expect.stringContaining('cannot commit') };
 const fixture = useFencing(() => MongodbReplicaSet.start({ members: 1 }));
+const warnings = captureWarnings();
 
 describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction, with %s', (name) => {
   let stock: Collection<Stock>;
@@ -38,13 +40,35 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
     await expect(run((session) => session.abortTransaction().then(() => Promise.reject(error)))).rejects.toBe(error);
   });
 
-  it('returns the result after commitTransaction()', async () => {
+  it('warns about commitTransaction(), and returns the result', async () => {
     const result = await run(async (session) => {
       await sell(session);
       await session.commitTransaction();
       return (await stock.findOne({ _id: 'lamp' }, { session }))?.remaining;
     });
     expect([result, await fixture.remaining()]).toEqual([9, 9]);
+    // Both clients share the call site, for which there is one warning.
+    if (name === 'the driver')
+      expect(warnings).toEqual([expect.stringContaining('committed a fenced transaction early')]);
+  });
+
+  it('refuses an operation that follows the abort, before the session has ended', async () => {
+    let late: Promise<unknown> | undefined;
+    const failing = run(async (session) => {
+      let resume = (): void => undefined;
+      late = new Promise<void>((resolve) => (resume = resolve)).then(() => sell(session)).catch(String);
+      const endSession = session.endSession.bind(session);
+      session.endSession = async () => {
+        resume();
+        await late;
+        await endSession();
+      };
+      await sell(session);
+      throw new Error('declined');
+    });
+    await expect(failing).rejects.toThrow('declined');
+    expect(await late).toMatch(/MongoExpiredSessionError/);
+    expect(await fixture.remaining()).toBe(10);
   });
 
   it.each([0, 1])('stops running a callback that catches a duplicate key and writes %i more times', async (writes) => {
