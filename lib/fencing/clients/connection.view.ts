@@ -4,6 +4,7 @@
  * a rollback. After a commit, it runs in a transaction of its own, in order with the other late queries of that call.
  */
 
+import { CallSite } from '../../core/diagnostics/call-site.js';
 import { needsSession } from '../transaction-control.js';
 import { createLateQueryError } from '../transaction.errors.js';
 import { warnAtCallSite } from '../warn-at-call-site.js';
@@ -34,13 +35,9 @@ export function createConnectionView(connection: object, monitor: StatementMonit
   const isCallback = (): boolean => isReleased || !options.isSharedWithClient || monitor.isCallback;
 
   const send = (name: 'query' | 'execute', method: Method, args: unknown[]): unknown => {
-    let isAdmitted: boolean;
-    try {
-      isAdmitted = monitor.admit(getSql(args[0]), isCallback());
-    } catch (error) {
-      return reply(args, () => Promise.reject(error));
-    }
-    return isAdmitted ? method(...args) : reply(args, (values) => runLate(name, values));
+    const refusal = monitor.admit(getSql(args[0]), isCallback());
+    if (!refusal) return method(...args);
+    return reply(args, (values) => (monitor.isOpen ? Promise.reject(refusal) : runLate(name, values)));
   };
   const release = (method: Method, args: unknown[]): unknown => {
     if (isCallback()) return Promise.resolve();
@@ -49,7 +46,8 @@ export function createConnectionView(connection: object, monitor: StatementMonit
   };
   // mysql2 caches the statement, so `execute` reuses it.
   const prepare = async (method: Method, sql: unknown): Promise<unknown> => {
-    if (!monitor.admit(getSql(sql), isCallback())) throw createLateQueryError();
+    const refusal = monitor.admit(getSql(sql), isCallback());
+    if (refusal) throw refusal;
     const execute = (values: unknown): unknown => (view as Methods<'execute'>).execute(sql, values);
     return Object.assign((await method(sql)) as object, { execute });
   };
@@ -74,7 +72,8 @@ function withCallbackView(view: object, monitor: StatementMonitor): object {
     if (name === 'promise') return () => view;
     if (name !== 'query' && name !== 'execute' && name !== 'prepare' && !CONTROL.has(name)) return undefined;
     return (...args) => {
-      if (CONTROL.has(name) || !monitor.admit(getSql(args[0]), true)) throw monitor.refuse();
+      const refusal = CONTROL.has(name) ? monitor.refuse() : monitor.admit(getSql(args[0]), true);
+      if (refusal) throw refusal;
       return method(...args);
     };
   });
@@ -88,7 +87,7 @@ function createLateRunner(monitor: StatementMonitor, { getConnection }: ViewOpti
   return async (name: 'query' | 'execute', args: unknown[]): Promise<unknown> => {
     // A cursor would need the connection for as long as it is read.
     if (hasMethods(args[0], 'submit') || needsSession(getSql(args[0]), monitor.engine)) throw createLateQueryError();
-    const turn = previous;
+    const [turn, callSite] = [previous, new CallSite()];
     let finish!: () => void;
     previous = new Promise<void>((resolve) => (finish = resolve));
     try {
@@ -96,6 +95,7 @@ function createLateRunner(monitor: StatementMonitor, { getConnection }: ViewOpti
       if (!(await monitor.outcome)) throw createLateQueryError();
       warnAtCallSite(
         'A query ran after its fenced transaction had committed, so it is not fenced. Add `await` to every query in the transaction callback.',
+        callSite,
       );
       return await runInTransaction(monitor.client, (tx) => (getConnection(tx) as Methods<typeof name>)[name](...args));
     } finally {

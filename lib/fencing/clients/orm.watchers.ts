@@ -1,7 +1,6 @@
 // Finds the connection behind each client's transaction, and reports its statements to the monitor. These rely on the
 // clients' internals. If one is missing, the monitor does not see all statements, and the server confirms each commit.
 
-import { createLateQueryError } from '../transaction.errors.js';
 import { createConnectionView } from './connection.view.js';
 import { getSql, type StatementMonitor, type Watch } from './statement.monitor.js';
 import { hasMethods, type Methods } from './transaction-client.js';
@@ -17,12 +16,8 @@ export const watchPrisma: Watch = (tx, monitor) =>
       const member: unknown = Reflect.get(tx, name, receiver);
       if (!PRISMA_RAW_METHODS.has(name) || typeof member !== 'function') return member;
       return (...args: unknown[]): unknown => {
-        try {
-          if (!monitor.admit(getSql(args[0]), true)) throw createLateQueryError();
-        } catch (error) {
-          return Promise.reject(error);
-        }
-        return Reflect.apply(member, tx, args);
+        const refusal = monitor.admit(getSql(args[0]), true);
+        return refusal ? Promise.reject(refusal) : Reflect.apply(member, tx, args);
       };
     },
   });

@@ -65,24 +65,25 @@ export class StatementMonitor {
   }
 
   /**
-   * Returns whether a statement may run on the connection, or is late.
+   * Decides on a statement that is about to be sent on the connection.
    *
-   * @throws LockUsageError if the callback tries to end the transaction
+   * @returns `undefined` if it may run, and otherwise the error for its caller
    */
-  admit(sql: string, isCallback = this.isCallback): boolean {
-    if (!this.isOpen && isCallback) return false;
+  admit(sql: string, isCallback = this.isCallback): LockUsageError | undefined {
+    if (!this.isOpen && isCallback) return this.refuse();
     const isControl = controlsTransaction(sql, this.engine);
-    if (this.isOpen && (isControl || commitsImplicitly(sql, this.engine))) throw this.refuse();
+    if (this.isOpen && (isControl || commitsImplicitly(sql, this.engine))) return this.refuse();
     if (isControl) {
       if (this.#phase === 'handed back') this.#end();
-      return true;
+      return undefined;
     }
+    if (this.#phase === 'ended') return this.refuse();
     // A client may add a comment to the open check.
-    if (this.#phase !== 'ended') this.#isChecked = this.#openCheck !== undefined && sql.includes(this.#openCheck);
-    return this.#phase !== 'ended';
+    this.#isChecked = this.#openCheck !== undefined && sql.includes(this.#openCheck);
+    return undefined;
   }
 
-  /** Returns the error for an attempt to end the transaction. */
+  /** Returns the error for a late statement, or for an attempt to end the transaction. */
   refuse(cause?: unknown): LockUsageError {
     if (this.isOpen) this.refusal = createEndedError(cause);
     // Some clients add their SQL to the message of the error that they receive.
@@ -92,7 +93,8 @@ export class StatementMonitor {
   /** Passes these methods of a connection through {@link admit}, until the client ends the transaction. */
   watchMethods(connection: object, ...names: string[]): void {
     const undo = intercept(connection, names, ([statement]) => {
-      if (!this.admit(getSql(statement))) throw createLateQueryError();
+      const refusal = this.admit(getSql(statement));
+      if (refusal) throw refusal;
     });
     this.#undoAtEnd.push(undo);
   }

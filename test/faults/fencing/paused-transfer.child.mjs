@@ -47,6 +47,7 @@ async function move() {
   }
   await write(1, from - 80);
   await write(2, to + 80);
+  reach('after writing');
   hasWritten = true;
 }
 
@@ -78,7 +79,11 @@ process.on('message', async ({ method, step }) => {
   process.send(
     await bank[method]().then(
       () => 'committed',
-      () => 'failed',
+      ({ code, completed, cause }) => ({
+        failed: code === 'LOCK_LOST' ? 'lost' : 'otherwise',
+        completed,
+        hasCause: cause !== undefined,
+      }),
     ),
   );
 });

@@ -11,13 +11,20 @@ import { assertInTime, retryOnStall, TimingFailure } from '../../support/timing/
 
 const LEASE_MS = 1_000;
 
+const LOST = { failed: 'lost', completed: false, hasCause: true };
+/** The client's own error. Once COMMIT is sent, the library cannot say that nothing was written. */
+const OTHERWISE = { failed: 'otherwise' };
+
 const CASES = [
-  { title: 'the sum holds if the holder is paused at the start', method: 'fenced', step: 'at the start' },
-  { title: 'the sum holds if the holder is paused after reading', method: 'fenced', step: 'after reading' },
-  { title: 'the sum holds if the holder is paused before COMMIT', method: 'fenced', step: 'before COMMIT' },
-  { title: 'the process survives the idle timeout while it is running', method: 'fenced', step: 'idle' },
-  { title: 'control: without fencing, a pause corrupts the sum', method: 'unfenced', step: 'after reading' },
-] as const;
+  ...[
+    { step: 'at the start', error: LOST },
+    { step: 'after reading', error: LOST },
+    { step: 'after writing', error: LOST },
+    { step: 'before COMMIT', error: OTHERWISE },
+  ].map((pause) => ({ ...pause, title: `the sum holds if the holder is paused ${pause.step}`, method: 'fenced' })),
+  { title: 'the process survives the idle timeout while it is running', method: 'fenced', step: 'idle', error: {} },
+  { title: 'control: without fencing, a pause corrupts the sum', method: 'unfenced', step: 'after reading', error: {} },
+];
 
 let redis: Server;
 let locker: Locker;
@@ -43,7 +50,8 @@ describe.each(ENGINES)('a transfer on %s', (engine) => {
     const nextMessage = async (): Promise<unknown> => (await messages.next()).value?.[0];
     const expectWithinLease = async (expected: string): Promise<void> => {
       const message = await nextMessage();
-      if (message === 'failed') throw new TimingFailure('The holder failed without a pause', { delayMs: LEASE_MS / 2 });
+      if (typeof message === 'object')
+        throw new TimingFailure('The holder failed without a pause', { delayMs: LEASE_MS / 2 });
       expect(message).toBe(expected);
     };
 
@@ -67,7 +75,7 @@ describe.each(ENGINES)('a transfer on %s', (engine) => {
       await client.close();
     });
 
-    it.each(oneInQuickRun(index + ENGINES.indexOf(engine), CASES))('$title', ({ method, step }) =>
+    it.each(oneInQuickRun(index + ENGINES.indexOf(engine), CASES))('$title', ({ method, step, error }) =>
       retryOnStall(async () => {
         await bank.query('UPDATE accounts SET balance = 100');
         holder.send({ method, step });
@@ -82,7 +90,7 @@ describe.each(ENGINES)('a transfer on %s', (engine) => {
         );
         const waitedMs = performance.now() - startedAt;
         holder.kill('SIGCONT');
-        expect(await nextMessage()).toBe('failed');
+        expect(await nextMessage()).toMatchObject({ failed: expect.any(String), ...error });
         expect(await bank.balances()).toEqual(method === 'fenced' ? [20, 100, 180] : [20, 180, 180]);
         if (step !== 'idle') assertInTime('The next holder', waitedMs, LEASE_MS + 1_000);
 

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { DataSource } from 'typeorm';
@@ -46,6 +47,24 @@ describe.each(ENGINES)('a registered client on %s', (engine) => {
       message: expect.stringMatching(/idle/),
     });
     expect(await bank.balances()).toEqual([100, 100, 100]);
+  });
+
+  it.each([
+    [
+      'its own error, although the connection is closed',
+      new Error('declined', { cause: { code: 'ECONNRESET' } }),
+      true,
+    ],
+    ["another socket's error", Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' }), false],
+  ])('keeps %s if the lease is lost', async (_, error, closesConnection) => {
+    const lease = await createLocker().acquire('lost', { maxHold: 2_000 });
+    const failing = fencedTransaction(client.transactions, lease, async (tx) => {
+      const kill = engine === 'postgres' ? 'SELECT pg_terminate_backend(pg_backend_pid())' : 'KILL CONNECTION_ID()';
+      if (closesConnection) await Promise.allSettled([client.transactions.query(tx, kill)]);
+      await once(lease.signal, 'abort');
+      throw error;
+    });
+    await expect(failing).rejects.toBe(error);
   });
 
   if (engine !== 'postgres') {

@@ -142,7 +142,8 @@ describe.each(ENGINES)('fenced transactions on %s', (engine) => {
             client.write(1, ++counts.calls),
           );
         });
-        expect(counts).toEqual({ attempts: 2, calls: 1 });
+        // With its `transaction` method replaced, Prisma needs a third one to confirm the commit.
+        expect(counts).toEqual({ attempts: name.includes('Prisma') && engine === 'postgres' ? 3 : 2, calls: 1 });
         expect(await bank.balances()).toEqual([1, 100, 100]);
       });
     }

@@ -1,7 +1,8 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { Cron } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
-import { currentLease, InjectLocks, Locked, LockService } from 'nestjs-locked';
+import { currentLease, detached, InjectLocks, Locked, LockService } from 'nestjs-locked';
+import * as fencing from 'nestjs-locked/fencing';
 import { currentTransaction, insideTransaction } from 'nestjs-locked/typeorm';
 import type { EntityManager } from 'typeorm';
 import { bindLocks, FakeLocks, provideFakeLocks } from 'nestjs-locked/testing';
@@ -35,6 +36,11 @@ class Stock {
   @Locked('shelf:<sku>', { transaction: true })
   async move(sku: string): Promise<unknown> {
     return await this.sell(sku);
+  }
+
+  @Locked('shelf:<sku>', { transaction: true })
+  async inspect(sku: string, work: () => unknown): Promise<unknown> {
+    return [sku, await work()];
   }
 }
 
@@ -113,6 +119,29 @@ describe('provideFakeLocks', () => {
     const stock = bindLocks(new Stock(), provideFakeLocks());
     const manager = { query: () => Promise.resolve('written') } as unknown as EntityManager;
     await expect(insideTransaction(manager, () => stock.move('hat'))).rejects.toMatchObject({ code: 'LOCK_USAGE' });
+  });
+
+  it('gives a detached call its own transaction, like the real implementation', async () => {
+    const stock = bindLocks(new Stock());
+    expect(await stock.inspect('hat', () => detached(() => stock.inspect('cap', () => 1)))).toEqual([
+      'hat',
+      ['cap', 1],
+    ]);
+  });
+
+  it('fails a method with a transaction after loseDuring(), as its commit would', async () => {
+    const fake = new FakeLocks();
+    fake.loseDuring('shelf:hat');
+    const inspecting = bindLocks(new Stock(), fake).inspect('hat', () => 1);
+    await expect(inspecting).rejects.toMatchObject({ code: 'LOCK_LOST', completed: false });
+  });
+
+  it.each([
+    ['TypeORM', currentTransaction],
+    ['a registered client', () => fencing.currentTransaction({})],
+  ])('names insideTransaction() if the test has supplied no transaction for %s', async (_, getTransaction) => {
+    await expect(bindLocks(new Stock()).inspect('hat', getTransaction)).rejects.toThrow(/insideTransaction\(\)/);
+    expect(getTransaction).toThrow(/Call it from a method/);
   });
 
   it('loses a lease while its callback runs after loseDuring()', async () => {

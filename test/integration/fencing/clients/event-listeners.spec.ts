@@ -1,7 +1,7 @@
 import { type INestApplicationContext, Injectable } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { DataSource } from 'typeorm';
-import { currentLease, Locked, LockService, memory } from 'nestjs-locked';
+import { currentLease, detached, type Lease, Locked, LockService, memory } from 'nestjs-locked';
 import { fencedTransaction, mikroOrmTransactions } from 'nestjs-locked/fencing';
 import { currentTransaction, fencedTransaction as fencedOnTypeOrm, plainTransaction } from 'nestjs-locked/typeorm';
 import { boot } from '../../nest/support.js';
@@ -64,6 +64,45 @@ describe.each([...listClients('postgres'), 'TypeORM'])('an event listener with `
     });
     await expect(publishing).rejects.toThrow('declined');
     expect(await bank.balances()).toEqual([100, 0, 100]);
+  });
+
+  describe('or a call in detached()', () => {
+    const under = (lease: Lease, work: Work): Promise<unknown> =>
+      client.transactions
+        ? fencedTransaction(client.transactions, lease, work)
+        : fencedOnTypeOrm(dataSource, lease, work);
+    const commitInnerOnly = async (): Promise<never> => {
+      await client.write(1, 0);
+      expect(await detached(() => fenced(2))).toBe(2);
+      throw new Error('declined');
+    };
+
+    it('commits on its own while the outer transaction is open', async () => {
+      await expect(fenced(1, commitInnerOnly)).rejects.toThrow('declined');
+      expect(await bank.balances()).toEqual([100, 0, 100]);
+    });
+
+    it('also does so if the outer lease was acquired manually, but is refused under that lease', async () => {
+      const lease = await app.get(LockService).acquire('account:1');
+      await expect(under(lease, commitInnerOnly)).rejects.toThrow('declined');
+      const nesting = under(lease, () => detached(() => under(lease, () => client.write(3, 0))));
+      await expect(nesting).rejects.toThrow('already open');
+      await lease.release();
+      expect(await bank.balances()).toEqual([100, 0, 100]);
+    });
+
+    if (/MikroORM|cls/.test(name)) {
+      it('also does so from a savepoint', async () => {
+        const { txHost, client: em } = client.transactions as object as Record<
+          string,
+          Record<string, (...args: unknown[]) => Promise<unknown>>
+        >;
+        const inSavepoint = () =>
+          txHost?.['withTransaction']?.('NESTED', commitInnerOnly) ?? em!['transactional']!(commitInnerOnly);
+        await expect(fenced(1, inSavepoint)).rejects.toThrow('declined');
+        expect(await bank.balances()).toEqual([100, 0, 100]);
+      });
+    }
   });
 
   it('is refused inside a transaction of its own, and if emitAsync() waits for it', async () => {

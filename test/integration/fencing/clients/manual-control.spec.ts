@@ -1,0 +1,73 @@
+import type { EntityManager } from '@mikro-orm/core';
+import { fencedTransaction } from '../../../../lib/fencing/index.js';
+import { createLocker } from '../fencing.fixture.js';
+import { ENGINES, listClients, useBank } from './bank.fixture.js';
+import { type OpenClient, openClient } from './open-client.mjs';
+
+const CANNOT_COMMIT = { code: 'LOCK_USAGE', message: expect.stringContaining('cannot commit') };
+const EMPTY = 'UPDATE accounts SET balance = 0';
+
+describe.each(ENGINES)('a callback that ends its fenced transaction on %s', (engine) => {
+  const bank = useBank(engine);
+  let client: OpenClient;
+  const query = async (tx: object, sql: string): Promise<unknown> => await client.transactions.query(tx, sql);
+
+  /** The call must fail and store nothing, and must leave the only connection of the pool usable. */
+  async function expectRefusal(work: (tx: object) => Promise<unknown>): Promise<void> {
+    const lease = await createLocker().acquire('account:1');
+    await expect(fencedTransaction(client.transactions, lease, work)).rejects.toMatchObject(CANNOT_COMMIT);
+    expect(await bank.balances()).toEqual([100, 100, 100]);
+    await client.transactions.transaction((tx) => query(tx, 'UPDATE accounts SET balance = 1 WHERE id = 3'));
+    expect(await bank.balances()).toEqual([100, 100, 1]);
+  }
+
+  afterEach(() => client.close());
+
+  describe.each(listClients(engine))('with %s', (name) => {
+    const statements = [['COMMIT'], ['ROLLBACK', 'BEGIN'], ...(engine === 'postgres' ? [] : [['TRUNCATE accounts']])];
+
+    it.each(statements.map((list) => [list]))('is refused if it sends %j and catches the error', async (list) => {
+      client = await openClient(name, bank.url, 1);
+      await expectRefusal(async (tx) => {
+        await query(tx, EMPTY);
+        for (const sql of [...list, EMPTY]) await Promise.allSettled([query(tx, sql)]);
+      });
+    });
+  });
+
+  describe.each(['injected', 'current'])('with the %s EntityManager of MikroORM', (kind) => {
+    const getManager = (tx: object) => (kind === 'injected' ? client.transactions.client : tx) as EntityManager;
+
+    beforeEach(async () => {
+      client = await openClient('MikroORM', bank.url, 2);
+    });
+
+    it('is refused if it calls begin() and commit()', () =>
+      expectRefusal(async (tx) => {
+        await getManager(tx).begin();
+        await client.write(1, 0);
+        await getManager(tx).commit();
+      }));
+
+    it.each(['begin', 'commit', 'rollback'] as const)('is refused if it calls %s() in a savepoint', (method) =>
+      expectRefusal((tx) =>
+        getManager(tx).transactional(async (inner) => {
+          await Promise.allSettled([getManager(inner)[method]()]);
+          await query(inner, EMPTY);
+        }),
+      ),
+    );
+
+    it('is refused if it calls rollback()', () => expectRefusal((tx) => getManager(tx).rollback()));
+
+    it('may begin and commit an independent transaction on a fork', async () => {
+      await fencedTransaction(client.transactions, await createLocker().acquire('account:1'), async (tx) => {
+        const fork = getManager(tx).fork();
+        await fork.begin();
+        await query(fork, EMPTY);
+        await fork.commit();
+      });
+      expect(await bank.balances()).toEqual([0, 0, 0]);
+    });
+  });
+});

@@ -1,0 +1,98 @@
+import type { DataSource, EntityManager, EntitySubscriberInterface } from 'typeorm';
+import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
+import { captureWarnings } from '../../support/capture-warnings.js';
+import { createLocker, createStock, FencingFixture, FIXTURE_ENGINES, readSold, sell } from './fencing.fixture.js';
+
+const warnings = captureWarnings();
+
+describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM on %s', (engine) => {
+  let fixture: FencingFixture;
+  let dataSource: DataSource;
+  let id: number;
+
+  /** Sells one unit, and then calls `work`. */
+  const run = <T>(work: (manager: EntityManager) => Promise<T>): Promise<T> =>
+    createLocker().using(`stock:${id}`, (lease) =>
+      fencedTransaction(dataSource, lease, (manager) => sell(id)(manager).then(() => work(manager))),
+    );
+  const subscribe = (subscriber: EntitySubscriberInterface) => dataSource.subscribers.push(subscriber);
+
+  beforeAll(async () => {
+    fixture = await FencingFixture.start(engine);
+    // With a single connection, the next query would see an open transaction that was left on it.
+    dataSource = await fixture.open(fixture.server ? { poolSize: 1, url: fixture.server.adminUrl } : {});
+  }, 120_000);
+  beforeEach(async () => {
+    dataSource.subscribers.length = 0;
+    ({ id } = await createStock(dataSource));
+  });
+  afterAll(() => fixture.stop());
+
+  it.each<[string, (manager: EntityManager) => Promise<unknown>]>([
+    ['sends COMMIT', (manager) => manager.query('COMMIT')],
+    ['sends a ROLLBACK of its own', (manager) => manager.query('rollback;')],
+    ['calls commitTransaction()', (manager) => manager.queryRunner!.commitTransaction()],
+  ])('is a failure that stores nothing if the callback %s', async (_, end) => {
+    const ending = run((manager) => Promise.allSettled([end(manager).then(() => sell(id)(manager))]));
+    await expect(ending).rejects.toThrow(/cannot commit/);
+    expect(await readSold(dataSource, id)).toBe(0);
+  });
+
+  it('is a failure that stores nothing if the callback releases its query runner', async () => {
+    await expect(run((manager) => manager.queryRunner!.release())).rejects.toThrow(/tried to release/);
+    expect(await readSold(dataSource, id)).toBe(0);
+  });
+
+  it('is a success with a warning if a subscriber throws after the commit', async () => {
+    subscribe({ afterTransactionCommit: () => Promise.reject(new Error('no mail')) });
+    expect(await run(() => Promise.resolve('done'))).toBe('done');
+    expect([await readSold(dataSource, id), warnings]).toEqual([1, [expect.stringContaining('had committed')]]);
+  });
+
+  it('includes the writes of subscribers, also of one that runs inside a query', async () => {
+    subscribe({
+      afterQuery: async ({ query, manager }) => (query === 'SELECT 7' ? await sell(id)(manager) : undefined),
+      beforeTransactionCommit: ({ manager }) => sell(id)(manager),
+    });
+    await run((manager) => manager.query('SELECT 7'));
+    expect(await readSold(dataSource, id)).toBe(3);
+  });
+
+  it('leaves no transaction open if a subscriber prevents a nested one', async () => {
+    const nesting = run((manager) => {
+      subscribe({ beforeTransactionStart: () => Promise.reject(new Error('vetoed')) });
+      return manager.transaction(sell(id));
+    });
+    await expect(nesting).rejects.toThrow('vetoed');
+    expect(await readSold(dataSource, id)).toBe(0);
+  });
+
+  if (engine === 'mariadb') {
+    it('comes with a warning if a statement commits implicitly', async () => {
+      await run((manager) => manager.query('ANALYZE TABLE stock'));
+      expect(warnings).toEqual([expect.stringContaining('committed a fenced transaction early')]);
+    });
+
+    it.each(['is queued behind it', 'is not awaited'])(
+      'is a failure that stores nothing after a deadlock whose successor %s',
+      async (how) => {
+        const [theirs, later] = [await createStock(dataSource), await createStock(dataSource)];
+        const rival = (await fixture.open()).createQueryRunner();
+        await rival.startTransaction();
+        // The server aborts the transaction that has written less.
+        for (let i = 0; i < 20; i++) await sell(theirs.id)(rival.manager);
+        let blocked: Promise<unknown> | undefined;
+        const deadlocking = run(async (manager) => {
+          blocked = sell(id)(rival.manager);
+          const queries = Promise.allSettled([sell(theirs.id)(manager), sell(later.id)(manager)]);
+          if (how === 'is queued behind it') await queries;
+        });
+        await expect(deadlocking).rejects.toMatchObject({ errno: 1213 });
+        await blocked;
+        await rival.rollbackTransaction();
+        await rival.release();
+        expect([await readSold(dataSource, id), await readSold(dataSource, later.id)]).toEqual([0, 0]);
+      },
+    );
+  }
+});
