@@ -79,7 +79,10 @@ export function buildPostgresUpsert(
   );
 }
 
-/** An UPDATE followed by an INSERT would lock a gap in the index, and deadlock with the first checks of other keys. */
+/**
+ * An UPDATE followed by an INSERT would lock a gap in the index, and deadlock with the first checks of other keys. The
+ * upsert locks a gap only if it waits for a new row whose transaction then rolls back.
+ */
 export function buildMysqlUpsert(table: string, fences: readonly FencingToken[]): string {
   const values = fences.map((fence) => `(X'${toHex(fence)}', '${fence.backend}', ${fence.token}, 1)`);
   return (

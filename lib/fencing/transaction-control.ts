@@ -3,27 +3,29 @@
 
 import type { SqlEngine } from '../sql-common/engine.js';
 
-const CONTROL = new RegExp(
-  '^(?:(?:COMMIT|ABORT|XA|START TRANSACTION|PREPARE TRANSACTION)\\b|BEGIN\\b(?! NOT ATOMIC)|ROLLBACK\\b(?!(?: WORK| TRANSACTION)? TO\\b))',
-  'i',
-);
+const CONTROL =
+  /^(?:COMMIT|ABORT|XA|START TRANSACTION|PREPARE TRANSACTION|ROLLBACK\b(?!(?: WORK| TRANSACTION)? TO\b))\b/i;
 const IMPLICIT_COMMIT = new RegExp(
   '^(?:(?:ALTER|RENAME|TRUNCATE|GRANT|REVOKE|FLUSH|OPTIMIZE|REPAIR|LOCK)\\b|(?:CREATE|DROP)\\b(?!(?: OR REPLACE)? (?:TEMPORARY|PREPARE)\\b)' +
-    '|(?:ANALYZE|CHECK)(?: LOCAL| NO_WRITE_TO_BINLOG)? TABLE|SET\\b.*\\bautocommit ?:?= ?(?:1|ON|TRUE|DEFAULT)\\b)',
+    '|(?:ANALYZE|CHECK)(?: LOCAL| NO_WRITE_TO_BINLOG)? TABLE|SET\\b.*(?:[ ,.]|@@)autocommit ?:?= ?(?:1|ON|TRUE|DEFAULT)\\b)',
   'i',
 );
 const NEEDS_SESSION = /^(?:SET|RESET|USE|DISCARD|SAVEPOINT|RELEASE|ROLLBACK|LOCK|LISTEN|DECLARE|PREPARE)\b/i;
 
+/** Returns the SQL of a driver's first argument: a string, a query object, a cursor or a template. */
+export function getSql(statement: unknown): string {
+  if (Array.isArray(statement)) return statement.join('?');
+  const { text, sql } = Object(statement) as { text?: unknown; sql?: unknown };
+  return [statement, text, sql].find((value) => typeof value === 'string') ?? '';
+}
+
 /** Whether the SQL begins, commits or rolls back a transaction. Savepoints do not count. */
 export function controlsTransaction(sql: string, engine: SqlEngine): boolean {
-  let openBlocks = 0;
-  return listStatements(sql, engine).some((statement) => {
-    // END means COMMIT, unless it closes the body of a function or a trigger. MySQL has only the second meaning.
-    if (/^END\b/i.test(statement)) return !isMysql(engine) && openBlocks-- <= 0;
-    const isInBlock = openBlocks > 0;
-    if (/^(?:BEGIN NOT ATOMIC\b|CREATE\b.*\bBEGIN\b)/i.test(statement)) openBlocks++;
-    return CONTROL.test(statement) && !(isInBlock && /^BEGIN\b/i.test(statement));
-  });
+  const statements = listStatements(sql, engine);
+  // BEGIN and END also enclose compound statements on MySQL, and the bodies of functions and triggers elsewhere.
+  const hasBody = statements.some((statement) => /^CREATE\b.*\bBEGIN\b/i.test(statement));
+  const blockWords = isMysql(engine) ? /^BEGIN(?: WORK)?$/i : hasBody ? /^BEGIN\b/i : /^(?:BEGIN|END)\b/i;
+  return statements.some((statement) => CONTROL.test(statement) || blockWords.test(statement));
 }
 
 /** Whether MySQL or MariaDB commits the open transaction before it runs the SQL. */
@@ -40,8 +42,10 @@ function isMysql(engine: SqlEngine): boolean {
   return engine === 'mysql' || engine === 'mariadb';
 }
 
-/** Splits SQL into statements, without their comments and quoted text, and with single spaces. */
+/** Splits SQL into statements, without their comments and quoted text, and with single spaces. Omits a lone query. */
 function listStatements(sql: string, engine: SqlEngine): string[] {
+  // A bulk insert can have many megabytes.
+  if (/^\s*(?:SELECT|INSERT|UPDATE|DELETE|WITH)\b/i.test(sql) && !sql.trimEnd().slice(0, -1).includes(';')) return [];
   const opening = isMysql(engine)
     ? /['"`#]|--(?=\s|$)|\/\*/g
     : /['"`]|--|\/\*|(?<![\p{L}\w$])(?:[eE]'|\$(?:[\p{L}_][\p{L}\w]*)?\$)/gu;

@@ -25,6 +25,8 @@ interface TransactionScope<Client, Tx> extends TransactionOrigin {
   readonly client: Client;
   readonly tx: Tx;
   readonly outer: TransactionScope<Client, Tx> | undefined;
+  /** The transactions that were open at its start, including those of other callers, which `outer` skips. */
+  readonly enclosing: readonly TransactionScope<Client, Tx>[];
   /** The leases whose fences the transaction has locked. */
   readonly fenced: readonly Lease[];
   /** Whether the callback has ended, and whether it threw. */
@@ -46,11 +48,11 @@ export function isInherited({ leases, caller }: TransactionOrigin): boolean {
   return listScopes().includes(leases);
 }
 
-/** Whether a new transaction under `lease` would be nested in the scope's, or would wait for one of its fences. */
+/** Whether a new transaction under `lease` would be nested in this open one, or would wait for one of its fences. */
 export function encloses(scope: TransactionScope<unknown, unknown>, lease?: Lease | LeaseSet): boolean {
   const isFenced = ({ storeKey, token }: Lease): boolean =>
     scope.fenced.some((other) => other.storeKey === storeKey && other.token === token);
-  return !scope.hasEnded && (!isInherited(scope) || (lease !== undefined && toLeaseArray(lease).some(isFenced)));
+  return !isInherited(scope) || (lease !== undefined && toLeaseArray(lease).some(isFenced));
 }
 
 type Predicate<Client, Tx> = (scope: TransactionScope<Client, Tx>) => boolean;
@@ -63,9 +65,9 @@ export class TransactionScopes<Client, Tx> {
   run<T>(client: Client, tx: Tx, work: () => Promise<T>, lease?: Lease | LeaseSet): Promise<T> {
     // Tasks that outlive an event handler's own transaction must not find the publisher's.
     const outer = this.find((candidate) => !isInherited(candidate));
-    const fenced = lease ? toLeaseArray(lease) : [];
+    const links = { outer, enclosing: this.listOpen(), fenced: lease ? toLeaseArray(lease) : [] };
     return runAsCaller(async (caller) => {
-      const scope = { client, tx, outer, fenced, caller, leases: getLeaseScope(), hasEnded: false, hasFailed: false };
+      const scope = { client, tx, ...links, caller, leases: getLeaseScope(), hasEnded: false, hasFailed: false };
       try {
         return await this.#storage.run(scope, work);
       } catch (error) {
@@ -82,6 +84,12 @@ export class TransactionScopes<Client, Tx> {
   find(predicate: Predicate<Client, Tx>): TransactionScope<Client, Tx> | undefined {
     for (let scope = this.#storage.getStore(); scope; scope = scope.outer) if (predicate(scope)) return scope;
     return undefined;
+  }
+
+  /** Returns all open transactions around the current async context, whichever caller they belong to. */
+  listOpen(): TransactionScope<Client, Tx>[] {
+    const scope = this.#storage.getStore();
+    return scope ? [scope, ...scope.enclosing].filter(({ hasEnded }) => !hasEnded) : [];
   }
 
   findOpen(predicate: Predicate<Client, Tx> = () => true): TransactionScope<Client, Tx> | undefined {

@@ -3,11 +3,12 @@
  * copies. An event handler inherits the copy of its publisher. It would join the publisher's transaction, even after that
  * has ended, and its own error would then roll nothing back.
  *
- * The host is therefore changed to hide a transaction from a call that holds a lock of its own, if that transaction has
- * ended or belongs to another caller.
+ * The host is therefore changed to hide a transaction from a call that holds a lock of its own, if that transaction
+ * belongs to another caller or has committed. A call that has once used a transaction keeps it, and so does the rest of
+ * a method that has failed, so that their late writes do not commit on the application's client.
  */
 
-import { getCaller, getLeaseScope, runAsCaller } from '../../core/lease/current-lease.js';
+import { getCaller, getLeaseScope, type LeaseScope, runAsCaller } from '../../core/lease/current-lease.js';
 import { isInherited, type TransactionOrigin } from '../transaction-scopes.js';
 import { warnAtCallSite } from '../warn-at-call-site.js';
 import { clientScopes } from './current-transaction.js';
@@ -16,8 +17,14 @@ import { hasMethods, type Methods } from './transaction-client.js';
 type Host = Methods<'withTransaction' | 'withoutTransaction' | 'isTransactionActive', unknown>;
 type Work = () => unknown;
 
+interface Origin extends TransactionOrigin {
+  state: 'open' | 'succeeded' | 'failed';
+  /** The locked calls that use the transaction. */
+  readonly users: WeakSet<LeaseScope>;
+}
+
 const changedHosts = new WeakSet<object>();
-const origins = new WeakMap<object, TransactionOrigin & { hasEnded: boolean }>();
+const origins = new WeakMap<object, Origin>();
 
 /** The objects that `txHost.tx` returns in place of some fenced transactions. */
 export const transactionViews = new WeakMap<object, object>();
@@ -46,7 +53,8 @@ export function separateTransactions(txHost: object): void {
     configurable: true,
     get(): unknown {
       const tx = getActive();
-      if (tx && isVisible(tx)) return transactionViews.get(tx) ?? tx;
+      // Like `currentTransaction()`, this gives an open transaction to any caller that has not started its own.
+      if (tx && (isVisible(tx) || origins.get(tx)?.state === 'open')) return transactionViews.get(tx) ?? tx;
       warnIfRolledBack();
       let client = getTx();
       // The callback runs synchronously.
@@ -63,25 +71,31 @@ function recordOrigin(tx: object, savepointOf: object | undefined, work: Work): 
     return work();
   }
   return runAsCaller(async (caller) => {
-    const origin = { leases: getLeaseScope(), caller, hasEnded: false };
+    const origin: Origin = { leases: getLeaseScope(), caller, state: 'open', users: new WeakSet() };
     origins.set(tx, origin);
     try {
-      return await work();
-    } finally {
-      origin.hasEnded = true;
+      const result = await work();
+      origin.state = 'succeeded';
+      return result;
+    } catch (error) {
+      origin.state = 'failed';
+      throw error;
     }
   });
 }
 
 function isVisible(tx: object | undefined): boolean {
-  const origin = tx && origins.get(tx);
-  if (!origin) return tx !== undefined;
-  return !holdsOwnLock(origin) || !(origin.hasEnded || isInherited(origin));
+  const [origin, held] = [tx && origins.get(tx), getLeaseScope()];
+  if (!origin || !held) return tx !== undefined;
+  if (holdsOwnLock(origin) && (origin.state === 'succeeded' || isInherited(origin))) return false;
+  origin.users.add(held);
+  return true;
 }
 
-/** Whether the current async context has acquired a lock that the transaction's origin did not hold. */
-function holdsOwnLock({ leases }: TransactionOrigin): boolean {
-  for (let held = getLeaseScope(); held && held !== leases; held = held.outer) if (!held.lease.isReentrant) return true;
+/** Whether the current async context has acquired a lock since it last used the transaction. */
+function holdsOwnLock({ leases, users }: Origin): boolean {
+  for (let held = getLeaseScope(); held && held !== leases && !users.has(held); held = held.outer)
+    if (!held.lease.isReentrant) return true;
   return false;
 }
 

@@ -5,26 +5,27 @@
  */
 
 import { CallSite } from '../../core/diagnostics/call-site.js';
-import { needsSession } from '../transaction-control.js';
+import { createView, type Method } from '../intercept.js';
+import { controlsTransaction, getSql, needsSession } from '../transaction-control.js';
 import { createLateQueryError } from '../transaction.errors.js';
 import { warnAtCallSite } from '../warn-at-call-site.js';
-import { createView } from '../intercept.js';
-import { getSql, type StatementMonitor } from './statement.monitor.js';
+import type { StatementMonitor } from './statement.monitor.js';
 import { hasMethods, type Methods, runInTransaction } from './transaction-client.js';
 
-type Method = (...args: unknown[]) => unknown;
+type Name = string | symbol;
+type Run = (args: unknown[]) => Promise<unknown>;
 
 /** mysql2's methods that end the transaction. */
-const CONTROL = new Set<unknown>(['beginTransaction', 'commit', 'rollback', 'changeUser', 'reset']);
+const CONTROL = new Set<Name>(['beginTransaction', 'commit', 'rollback', 'changeUser', 'reset']);
 /** These would free the connection while its transaction is open. */
-const RELEASE = new Set<unknown>(['release', 'end', Symbol.asyncDispose, Symbol.dispose]);
+const RELEASE = new Set<Name>(['release', 'end', Symbol.asyncDispose, Symbol.dispose]);
 /** After the transaction, these would disturb the connection's next user. */
-const DISRUPT = new Set<unknown>(['destroy', 'close', 'pause']);
+const DISRUPT = new Set<Name>(['destroy', 'close', 'pause']);
 
 interface ViewOptions {
   /** Returns the connection of another transaction of the same client. */
   readonly getConnection: (tx: unknown) => unknown;
-  /** Whether the client itself uses the view too, to commit and to release the connection. */
+  /** Whether the client itself uses the view too, to end the transaction and to release the connection. */
   readonly isSharedWithClient: boolean;
 }
 
@@ -32,61 +33,55 @@ interface ViewOptions {
 export function createConnectionView(connection: object, monitor: StatementMonitor, options: ViewOptions): object {
   const runLate = createLateRunner(monitor, options);
   let isReleased = false;
-  const isCallback = (): boolean => isReleased || !options.isSharedWithClient || monitor.isCallback;
+  const isClient = (): boolean => options.isSharedWithClient && !isReleased && !monitor.isCallback;
 
-  const send = (name: 'query' | 'execute', method: Method, args: unknown[]): unknown => {
-    const refusal = monitor.admit(getSql(args[0]), isCallback());
-    if (!refusal) return method(...args);
-    return reply(args, (values) => (monitor.isOpen ? Promise.reject(refusal) : runLate(name, values)));
+  /** Returns what to do instead of calling the method, if anything. */
+  const divert = (name: Name, [statement]: unknown[]): Run | undefined => {
+    const sql = getSql(statement);
+    if (isClient() && controlsTransaction(sql, monitor.engine)) return undefined;
+    const refusal = CONTROL.has(name) ? monitor.refuse() : monitor.refuseControl(sql);
+    if (refusal) return () => Promise.reject(refusal);
+    return monitor.isLate ? (args) => runLate(name, args) : undefined;
   };
-  const release = (method: Method, args: unknown[]): unknown => {
-    if (isCallback()) return Promise.resolve();
-    isReleased = true;
-    return method(...args);
-  };
+
+  const wrap = (target: object, reply: typeof replyAsPg): object =>
+    createView(target, (name, method) => {
+      if (DISRUPT.has(name)) return (...args) => (monitor.isOpen ? method(...args) : undefined);
+      if (RELEASE.has(name))
+        return (...args) => (isClient() ? ((isReleased = true), method(...args)) : Promise.resolve());
+      if (name === 'promise') return () => view;
+      if (name !== 'query' && name !== 'execute' && name !== 'prepare' && !CONTROL.has(name)) return undefined;
+      return (...args) => {
+        const run = divert(name, args);
+        if (run) return reply(args, run);
+        return name === 'prepare' && target === connection ? prepare(method, args[0]) : method(...args);
+      };
+    });
   // mysql2 caches the statement, so `execute` reuses it.
   const prepare = async (method: Method, sql: unknown): Promise<unknown> => {
-    const refusal = monitor.admit(getSql(sql), isCallback());
-    if (refusal) throw refusal;
     const execute = (values: unknown): unknown => (view as Methods<'execute'>).execute(sql, values);
     return Object.assign((await method(sql)) as object, { execute });
   };
 
-  const view = createView(connection, (name, method) => {
-    if (name === 'query' || name === 'execute') return (...args) => send(name, method, args);
-    if (name === 'prepare') return (sql) => prepare(method, sql);
-    if (CONTROL.has(name)) return () => Promise.reject(monitor.refuse());
-    if (RELEASE.has(name)) return (...args) => release(method, args);
-    return DISRUPT.has(name) ? (...args) => (monitor.isOpen ? method(...args) : undefined) : undefined;
-  });
-  monitor.seesAll = true;
-  return withCallbackView(view, monitor);
-}
-
-/** mysql2 has its callback API, which also streams rows, in the property `connection`. It refuses every late query. */
-function withCallbackView(view: object, monitor: StatementMonitor): object {
-  const { connection } = view as { connection?: object };
-  if (!connection || !hasMethods(connection, 'query', 'promise')) return view;
-  const callbackView = createView(connection, (name, method) => {
-    if (RELEASE.has(name) || (DISRUPT.has(name) && !monitor.isOpen)) return () => undefined;
-    if (name === 'promise') return () => view;
-    if (name !== 'query' && name !== 'execute' && name !== 'prepare' && !CONTROL.has(name)) return undefined;
-    return (...args) => {
-      const refusal = CONTROL.has(name) ? monitor.refuse() : monitor.admit(getSql(args[0]), true);
-      if (refusal) throw refusal;
-      return method(...args);
-    };
-  });
-  return new Proxy(view, {
-    get: (_, name): unknown => (name === 'connection' ? callbackView : Reflect.get(view, name)),
-  });
+  const view = wrap(connection, replyAsPg);
+  // mysql2 has its callback API in this property, and sends all statements through it.
+  const { connection: core } = connection as { connection?: object };
+  const isMysql2 = core !== undefined && hasMethods(core, 'query', 'promise');
+  if (isMysql2) Object.assign(view, { connection: wrap(core, replyAsMysql2) });
+  monitor.watchConnection(isMysql2 ? core : connection, 'query', 'execute');
+  return view;
 }
 
 function createLateRunner(monitor: StatementMonitor, { getConnection }: ViewOptions) {
   let previous: Promise<unknown> = Promise.resolve();
-  return async (name: 'query' | 'execute', args: unknown[]): Promise<unknown> => {
-    // A cursor would need the connection for as long as it is read.
-    if (hasMethods(args[0], 'submit') || needsSession(getSql(args[0]), monitor.engine)) throw createLateQueryError();
+  return async (name: Name, args: unknown[]): Promise<unknown> => {
+    // A cursor or a prepared statement would need the connection for as long as it is used.
+    if (
+      (name !== 'query' && name !== 'execute') ||
+      hasMethods(args[0], 'submit') ||
+      needsSession(getSql(args[0]), monitor.engine)
+    )
+      throw createLateQueryError();
     const [turn, callSite] = [previous, new CallSite()];
     let finish!: () => void;
     previous = new Promise<void>((resolve) => (finish = resolve));
@@ -104,8 +99,8 @@ function createLateRunner(monitor: StatementMonitor, { getConnection }: ViewOpti
   };
 }
 
-/** Reports the outcome of `run` in the way that the arguments of pg's `query()` ask for. */
-function reply(args: unknown[], run: (args: unknown[]) => Promise<unknown>): unknown {
+/** Reports the outcome of `run` to a cursor, to a callback, or as a promise. */
+function replyAsPg(args: unknown[], run: Run): unknown {
   const [query, ...rest] = args;
   if (hasMethods(query, 'submit', 'handleError')) {
     run(args).catch((error: unknown) => (query as Methods<'handleError', void>).handleError(error));
@@ -116,6 +111,17 @@ function reply(args: unknown[], run: (args: unknown[]) => Promise<unknown>): unk
   if (!callback) return run(args);
   void run([own ? config : query, ...rest.filter((value) => value !== callback)]).then(
     (result) => callback(null, result),
+    (error: unknown) => callback(error),
+  );
+  return undefined;
+}
+
+/** Reports the outcome of `run` to a callback. Without one, the caller expects a stream of rows. */
+function replyAsMysql2(args: unknown[], run: Run): unknown {
+  const callback = args.at(-1) as Method;
+  if (typeof callback !== 'function') throw createLateQueryError();
+  void run(args.slice(0, -1)).then(
+    (result) => callback(null, ...(result as unknown[])),
     (error: unknown) => callback(error),
   );
   return undefined;

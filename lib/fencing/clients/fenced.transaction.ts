@@ -51,9 +51,10 @@ export async function fencedTransaction<Tx, T>(
   if (!isTransactionClient(client) || !hasMethods(lease, 'assertHeld'))
     throw new LockUsageError('fencedTransaction() needs a client, such as prismaTransactions(prisma), and a lease.');
   lease.assertHeld();
+  const isNested = clientScopes.listOpen().some((scope) => scope.client === client.client && encloses(scope, lease));
   // The client may still report a fenced transaction that has ended, or that belongs to another caller.
   const outer = clientScopes.find((scope) => scope.client === client.client);
-  if ((outer && encloses(outer, lease)) || client.isInTransaction?.(outer?.tx)) {
+  if (isNested || client.isInTransaction?.(outer?.tx)) {
     throw new LockUsageError(
       'A transaction is already open on this client. The lock would be released before the outer transaction commits, so the next ' +
         'holder would not see its writes. Remove the outer transaction, or remove `transaction` from the inner method.',

@@ -14,7 +14,7 @@ interface Context {
 }
 
 type Manager = Methods<'getTransactionContext', Context | undefined> &
-  Methods<'getConnection' | 'fork' | 'getEventManager', object>;
+  Methods<'begin' | 'getConnection' | 'fork' | 'getEventManager', object>;
 
 const MANUAL_METHODS = new Set<unknown>(['begin', 'commit', 'rollback']);
 
@@ -51,6 +51,7 @@ function getRoot(em: unknown): Context | undefined {
 const watchMikroOrm: Watch = async (tx, monitor) => {
   const root = getRoot(tx);
   if (!root) return tx;
+  monitor.refuseManualEnd(root);
   await (hasMethods(root, 'getExecutor') ? watchKysely : watchKnex)(root, monitor);
   refuseManualControl(tx as Manager, root, monitor);
   // A hook that throws would fail a call that has committed. The transaction has its own copy of the event manager.
@@ -68,10 +69,16 @@ const watchMikroOrm: Watch = async (tx, monitor) => {
  * The injected manager runs them on the connection object of the current one, which is `em` or a fork for a savepoint.
  */
 function refuseManualControl(em: Manager, root: Context, monitor: StatementMonitor): object {
-  const [getConnection, fork] = [em.getConnection.bind(em), em.fork.bind(em)];
+  const [begin, getConnection, fork] = [em.begin.bind(em), em.getConnection.bind(em), em.fork.bind(em)];
   const refuse = () => Promise.reject(monitor.refuse());
+  // A fork without a transaction may begin and end a savepoint by hand.
+  let hasBegun = false;
+  em.begin = (...args) => {
+    hasBegun ||= em.getTransactionContext() === undefined;
+    return begin(...args);
+  };
   em.getConnection = (...args) =>
-    getRoot(em) === root && isInMikroOrmTransaction(em)
+    !hasBegun && getRoot(em) === root && isInMikroOrmTransaction(em)
       ? createView(getConnection(...args), (name) => (MANUAL_METHODS.has(name) ? refuse : undefined))
       : getConnection(...args);
   em.fork = (...args) => refuseManualControl(fork(...args) as Manager, root, monitor);

@@ -1,13 +1,13 @@
 /*
  * One attempt of a fenced transaction on a registered client.
  *
- * COMMIT also succeeds in a transaction that the server has already rolled back, so its reply proves nothing. The open
+ * COMMIT also succeeds in a transaction that the server has already rolled back, and most clients do not report that. The open
  * check runs before it, but a query that the callback did not await can still fail between the two. The attempt
- * therefore counts as committed in only two cases:
+ * therefore counts as committed only if one of these holds:
  *
  * - The monitor has seen every statement, and none has followed the last open check.
- * - The server confirms it after COMMIT. This is needed for Prisma, for custom clients, and if a commit hook has sent
- *   a statement.
+ * - The monitor has seen PostgreSQL's reply to COMMIT, which names the outcome.
+ * - The server confirms it when asked. Prisma and custom clients always need this.
  */
 
 import { LockBackendError, LockUsageError } from '../../core/contract/errors.js';
@@ -25,39 +25,43 @@ import { queryOutside, runInTransaction, type TransactionClient } from './transa
 /** The errors of the open check: the transaction is aborted, or there is none. */
 const ENDED_CODES = new Set<unknown>(['25P02', '25P01', 'ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION']);
 
+interface Outcome<T> {
+  readonly result: T;
+  readonly fences: RaisedFences;
+  readonly monitor: StatementMonitor;
+}
+
 export class SqlTransaction<Tx, T> {
   hasPassedCheck = false;
-  readonly #monitor: StatementMonitor;
+  /** One for each call of the client's callback. An application's own `transaction` method may retry it. */
+  #monitor: StatementMonitor | undefined;
   /** Set on MySQL and MariaDB once the library's own COMMIT has succeeded. */
-  #sentCommit: { readonly result: T; readonly fences: RaisedFences } | undefined;
-  #isConfirmed = false;
+  #ownCommit: Outcome<T> | undefined;
 
   constructor(
     private readonly client: TransactionClient<Tx>,
-    engine: SqlEngine,
+    private readonly engine: SqlEngine,
     private readonly statements: Statements,
     private readonly lease: Lease | LeaseSet,
     private readonly work: (tx: Tx) => Promise<T>,
-  ) {
-    this.#monitor = new StatementMonitor(client, engine);
-  }
+  ) {}
 
   /** Returns the result of the callback only if the transaction has committed under the lease. */
   async execute(): Promise<T> {
-    let hasCommitted = false;
     try {
-      const { result, fences } = await runInTransaction(this.client, (tx) => this.#runInside(tx)).catch(
+      const { result, fences, monitor } = await runInTransaction(this.client, (tx) => this.#runInside(tx)).catch(
         (error: unknown) => {
-          if (!this.#sentCommit) throw error;
+          if (!this.#ownCommit) throw error;
           warnAfterCommit(error);
-          return this.#sentCommit;
+          return this.#ownCommit;
         },
       );
-      if (!this.#isConfirmed && !this.#monitor.isChecked) await this.#confirm(fences);
-      hasCommitted = true;
+      const isChecked = !this.#ownCommit && monitor.hasUncheckedStatement === false;
+      monitor.settle(monitor.hasCommitted ?? (isChecked || (await this.#confirm(fences))));
+      if (!monitor.hasCommitted) throw createEndedError();
       return result;
     } finally {
-      this.#monitor.finish(hasCommitted);
+      this.#monitor?.finish();
     }
   }
 
@@ -65,7 +69,9 @@ export class SqlTransaction<Tx, T> {
    * On MySQL and MariaDB, this also ends the transaction. The client releases the connection right after its own COMMIT
    * or ROLLBACK, too early to restore the session, and the timeouts must stay in force until the transaction has ended.
    */
-  async #runInside(tx: Tx): Promise<{ readonly result: T; readonly fences: RaisedFences }> {
+  async #runInside(tx: Tx): Promise<Outcome<T>> {
+    this.#monitor?.finish();
+    const monitor = (this.#monitor = new StatementMonitor(this.client, this.engine));
     const query: Query = (sql) => this.client.query(tx, sql);
     const { session } = this.statements;
     const restore = async (): Promise<void> => {
@@ -73,38 +79,40 @@ export class SqlTransaction<Tx, T> {
     };
     if (session) await query(session.apply);
     try {
+      monitor.refuseManualEnd(tx);
       const fences = await this.statements.raise(query);
       this.hasPassedCheck = true;
-      const outcome = { result: await this.#workAndCheck(tx, query, fences), fences };
+      const outcome = { result: await this.#workAndCheck(tx, query, fences, monitor), fences, monitor };
       if (!session) return outcome;
+      monitor.advance('closing');
       await query('COMMIT');
-      this.#sentCommit = outcome;
-      // After an error or a negative answer, `#confirm` asks again and reports the result.
-      this.#isConfirmed = this.#monitor.isChecked || (await fences.hasCommitted(query)) === true;
+      this.#ownCommit = outcome;
+      // After an error or any other answer, `#confirm` asks again.
+      if (monitor.hasUncheckedStatement === false || (await fences.hasCommitted(query))) monitor.settle(true);
       await restore();
       return outcome;
     } catch (error) {
+      monitor.advance('closing');
+      if (!this.#ownCommit) monitor.settle(false);
       // ROLLBACK fails on a closed connection. Restoring autocommit without it would commit an open transaction.
       if (session) await Promise.allSettled([query('ROLLBACK').then(restore)]);
       throw error;
     } finally {
-      this.#monitor.handBack();
+      monitor.advance('handed back');
     }
   }
 
-  async #workAndCheck(tx: Tx, query: Query, fences: RaisedFences): Promise<T> {
-    const monitor = this.#monitor;
+  async #workAndCheck(tx: Tx, query: Query, fences: RaisedFences, monitor: StatementMonitor): Promise<T> {
     try {
       const result = await this.work(await monitor.watch(tx));
       await this.client.flush?.(tx);
+      monitor.expectCheck(fences.openCheck);
       await this.#assertOpen(query, fences);
-      monitor.seal();
-      // Queries that the callback has left running may have followed the check. No more can follow now.
-      if (monitor.seesAll && !monitor.isChecked) await this.#assertOpen(query, fences);
+      // If a query that was not awaited has aborted the transaction, the client should not run its commit hooks.
+      if (monitor.hasUncheckedStatement) await this.#assertOpen(query, fences);
       if (monitor.refusal) throw monitor.refusal;
       return result;
     } catch (error) {
-      monitor.seal();
       // Some clients wrap the error of a refused statement in their own.
       if (monitor.refusal && findDriverError(error, { trustsCause: false }) instanceof LockUsageError)
         throw monitor.refusal;
@@ -113,7 +121,6 @@ export class SqlTransaction<Tx, T> {
   }
 
   async #assertOpen(query: Query, fences: RaisedFences): Promise<void> {
-    this.#monitor.expectCheck(fences.openCheck);
     let isOpen = false;
     try {
       isOpen = fences.isOpen(await query(fences.openCheck));
@@ -142,16 +149,20 @@ export class SqlTransaction<Tx, T> {
     return probe.status === 'rejected' && isClosedConnection(findDriverError(probe.reason)) ? lost : undefined;
   }
 
-  /** @throws unless the server confirms the commit. Asks for up to one lease length, because the outcome is settled. */
-  async #confirm(fences: RaisedFences): Promise<void> {
-    const deadline = performance.now() + getTimeoutMs(this.lease);
-    for (let attempt = 1; ; attempt++) {
+  /**
+   * Asks the server whether the transaction has committed. After a failure, it keeps asking for one lease length.
+   *
+   * @throws LockBackendError if there is no answer
+   */
+  async #confirm(fences: RaisedFences): Promise<boolean> {
+    for (let attempt = 1, deadline = Infinity; ; attempt++) {
       const [answer] = await Promise.allSettled([fences.hasCommitted((sql) => queryOutside(this.client, sql))]);
       if (answer.status === 'fulfilled') {
-        if (answer.value === true) return;
-        throw answer.value === false ? createEndedError() : this.#toUnconfirmedError(undefined);
+        if (answer.value === undefined) throw this.#toUnconfirmedError(undefined);
+        return answer.value;
       }
-      if (performance.now() > deadline) throw this.#toUnconfirmedError(answer.reason);
+      deadline = Math.min(deadline, performance.now() + getTimeoutMs(this.lease));
+      if (performance.now() >= deadline) throw this.#toUnconfirmedError(answer.reason);
       await backOff(attempt);
     }
   }

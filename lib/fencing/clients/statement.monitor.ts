@@ -1,38 +1,41 @@
+import { isPromise } from 'node:util/types';
 import type { LockUsageError } from '../../core/contract/errors.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
-import { commitsImplicitly, controlsTransaction } from '../transaction-control.js';
+import { intercept } from '../intercept.js';
+import { commitsImplicitly, controlsTransaction, getSql } from '../transaction-control.js';
 import { createEndedError, createLateQueryError } from '../transaction.errors.js';
 import { clientScopes } from './current-transaction.js';
-import { intercept } from '../intercept.js';
 import { hasMethods, type TransactionClient } from './transaction-client.js';
 
-/** The member of a built-in client that reports its statements to a monitor. Spreading the client keeps it. */
+/** The member of a built-in client that connects its transactions to a monitor. Spreading the client keeps it. */
 export const WATCH = Symbol('watch');
 
 /** Connects the monitor to a transaction, and returns the object that the callback receives in place of `tx`. */
 export type Watch = (tx: object, monitor: StatementMonitor) => object | Promise<object>;
 
 /**
- * - `open`: the callback runs, and then the first open check. Nobody may end the transaction.
- * - `sealed`: the callback's statements are late. The library may end the transaction.
+ * - `open`: the callback and the open checks run. Nobody may end the transaction.
+ * - `closing`: the library ends the transaction, which it does only on MySQL and MariaDB.
  * - `handed back`: the client runs its hooks, and then its own COMMIT or ROLLBACK.
  * - `ended`: the client has sent that statement, so the connection may belong to another call at any moment.
  */
-type Phase = 'open' | 'sealed' | 'handed back' | 'ended';
+type Phase = 'open' | 'closing' | 'handed back' | 'ended';
 
-/** Decides which statements may run on the connection of one fenced transaction. */
+/** Watches the statements on the connection of one fenced transaction, and stops the callback from ending it. */
 export class StatementMonitor {
-  /** Whether every statement on the connection passes {@link admit}. */
-  seesAll = false;
   /** Set once the callback has tried to end the transaction, which must then roll back. */
   refusal: LockUsageError | undefined;
-  /** Resolves to whether the transaction has committed. */
+  /** Whether the transaction has committed, once that is known. */
+  hasCommitted: boolean | undefined;
+  /** Resolves to {@link hasCommitted}. */
   readonly outcome: Promise<boolean>;
-  #settle!: (hasCommitted: boolean) => void;
+  #resolveOutcome!: (hasCommitted: boolean) => void;
   #phase: Phase = 'open';
   #callbackTx: unknown;
+  #seesStatements = false;
+  #hasSentEnd = false;
   #openCheck: string | undefined;
-  #isChecked = false;
+  #isLastStatementCheck = false;
   readonly #undoAtEnd: (() => void)[] = [];
   readonly #undoAtFinish: (() => void)[] = [];
 
@@ -40,12 +43,12 @@ export class StatementMonitor {
     readonly client: TransactionClient & { readonly [WATCH]?: Watch },
     readonly engine: SqlEngine,
   ) {
-    this.outcome = new Promise((resolve) => (this.#settle = resolve));
+    this.outcome = new Promise((resolve) => (this.#resolveOutcome = resolve));
   }
 
-  /** Whether it is certain that no statement has followed the last open check. */
-  get isChecked(): boolean {
-    return this.seesAll && this.#isChecked;
+  /** Whether a statement has followed the last open check, or `undefined` if the client's statements cannot be seen. */
+  get hasUncheckedStatement(): boolean | undefined {
+    return this.#seesStatements ? !this.#isLastStatementCheck : undefined;
   }
 
   get isOpen(): boolean {
@@ -57,46 +60,29 @@ export class StatementMonitor {
     return this.isOpen || clientScopes.find(({ tx }) => tx === this.#callbackTx) !== undefined;
   }
 
+  /** Whether a statement of the calling code would come after the end of the transaction. */
+  get isLate(): boolean {
+    return this.#phase === 'ended' || (this.#hasSentEnd && this.isCallback);
+  }
+
   /** Returns the object that the callback receives. */
   async watch<Tx>(tx: Tx): Promise<Tx> {
-    const watch = this.client[WATCH];
-    if (!watch) this.refuseManualEnd(tx);
-    return (this.#callbackTx = watch ? await watch(tx as object, this) : tx) as Tx;
+    return (this.#callbackTx = (await this.client[WATCH]?.(tx as object, this)) ?? tx) as Tx;
   }
 
   /**
-   * Decides on a statement that is about to be sent on the connection.
-   *
-   * @returns `undefined` if it may run, and otherwise the error for its caller
+   * Watches the methods through which every statement reaches a connection, until the client ends the transaction.
+   * Does nothing if the connection lacks the first of them.
    */
-  admit(sql: string, isCallback = this.isCallback): LockUsageError | undefined {
-    if (!this.isOpen && isCallback) return this.refuse();
-    const isControl = controlsTransaction(sql, this.engine);
-    if (this.isOpen && (isControl || commitsImplicitly(sql, this.engine))) return this.refuse();
-    if (isControl) {
-      if (this.#phase === 'handed back') this.#end();
-      return undefined;
+  watchConnection(connection: unknown, ...names: [string, ...string[]]): void {
+    if (!hasMethods(connection, names[0])) return;
+    this.#seesStatements = true;
+    for (const name of names) {
+      const undo = intercept(connection as object, name, (args, send) =>
+        this.#send(getSql(args[0]), () => send(...args)),
+      );
+      this.#undoAtEnd.push(undo);
     }
-    if (this.#phase === 'ended') return this.refuse();
-    // A client may add a comment to the open check.
-    this.#isChecked = this.#openCheck !== undefined && sql.includes(this.#openCheck);
-    return undefined;
-  }
-
-  /** Returns the error for a late statement, or for an attempt to end the transaction. */
-  refuse(cause?: unknown): LockUsageError {
-    if (this.isOpen) this.refusal = createEndedError(cause);
-    // Some clients add their SQL to the message of the error that they receive.
-    return this.isOpen ? createEndedError(cause) : createLateQueryError();
-  }
-
-  /** Passes these methods of a connection through {@link admit}, until the client ends the transaction. */
-  watchMethods(connection: object, ...names: string[]): void {
-    const undo = intercept(connection, names, ([statement]) => {
-      const refusal = this.admit(getSql(statement));
-      if (refusal) throw refusal;
-    });
-    this.#undoAtEnd.push(undo);
   }
 
   /**
@@ -105,41 +91,76 @@ export class StatementMonitor {
    */
   refuseManualEnd(tx: unknown): void {
     if (!hasMethods(tx, 'commit', 'rollback')) return;
-    const undo = intercept(tx as object, ['commit', 'rollback'], ([cause]) => {
-      if (this.isCallback) throw this.refuse(cause);
-    });
-    this.#undoAtFinish.push(undo);
+    for (const name of ['commit', 'rollback']) {
+      const undo = intercept(tx as object, name, (args, proceed) => {
+        if (this.isCallback || this.#phase === 'closing') throw this.refuse(args[0]);
+        return proceed(...args);
+      });
+      this.#undoAtFinish.push(undo);
+    }
   }
 
-  /** Call this right before sending the open check. */
+  /** Returns the error for a statement of the callback, if that statement would end the transaction. */
+  refuseControl(sql: string): LockUsageError | undefined {
+    return controlsTransaction(sql, this.engine) || commitsImplicitly(sql, this.engine) ? this.refuse() : undefined;
+  }
+
+  /** Returns the error for an attempt of the callback to end the transaction. */
+  refuse(cause?: unknown): LockUsageError {
+    if (!this.isOpen) return createLateQueryError();
+    this.refusal = createEndedError(cause);
+    // A second error, because some clients add their SQL to the message.
+    return createEndedError(cause);
+  }
+
+  /** Names the statement that checks whether the transaction is still open. */
   expectCheck(sql: string): void {
     this.#openCheck = sql;
-    this.#isChecked = true;
   }
 
-  seal(): void {
-    this.#phase = 'sealed';
+  advance(phase: 'closing' | 'handed back'): void {
+    this.#phase = phase;
   }
 
-  handBack(): void {
-    this.#phase = 'handed back';
+  /** Records the outcome, unless it is already known. */
+  settle(hasCommitted: boolean): void {
+    this.#resolveOutcome((this.hasCommitted ??= hasCommitted));
   }
 
-  finish(hasCommitted: boolean): void {
+  /** Undoes all changes to the client's objects. An outcome that is still unknown counts as a rollback. */
+  finish(): void {
     this.#end();
     for (const undo of this.#undoAtFinish.splice(0)) undo();
-    this.#settle(hasCommitted);
+    this.settle(false);
+  }
+
+  #send(sql: string, send: () => unknown): unknown {
+    const { isCallback } = this;
+    const refusal = isCallback && this.refuseControl(sql);
+    if (refusal) throw refusal;
+    if (isCallback || !controlsTransaction(sql, this.engine)) {
+      // A client may add a comment to the open check.
+      this.#isLastStatementCheck = this.#openCheck !== undefined && sql.includes(this.#openCheck);
+      return send();
+    }
+    this.#hasSentEnd = true;
+    if (this.#phase === 'handed back') this.#end();
+    const reply = send();
+    if (this.engine === 'postgres' && isPromise(reply)) void this.#readCommandTag(reply);
+    return reply;
+  }
+
+  /** The reply of pg to a COMMIT says `ROLLBACK` if the transaction was aborted. */
+  async #readCommandTag(reply: Promise<unknown>): Promise<void> {
+    const [result] = await Promise.allSettled([reply]);
+    const { command } = (result.status === 'fulfilled' ? Object(result.value) : { command: 'failed' }) as {
+      command?: unknown;
+    };
+    if (command !== undefined) this.settle(command === 'COMMIT');
   }
 
   #end(): void {
     this.#phase = 'ended';
     for (const undo of this.#undoAtEnd.splice(0)) undo();
   }
-}
-
-/** Returns the SQL of a driver's first argument: a string, a query object, a cursor or a template. */
-export function getSql(statement: unknown): string {
-  if (Array.isArray(statement)) return statement.join('?');
-  const { text, sql } = Object(statement) as { text?: unknown; sql?: unknown };
-  return [statement, text, sql].find((value) => typeof value === 'string') ?? '';
 }

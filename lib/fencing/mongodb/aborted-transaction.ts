@@ -18,8 +18,10 @@ export function createAbortCheck(): <T>(session: ClientSession, work: () => Prom
     const abort = session.abortTransaction.bind(session);
     abortedSessions.delete(session);
     session.abortTransaction = async (options) => {
+      // This throws immediately if a task of an earlier run calls it.
+      const aborting = abort(options);
       abortedSessions.add(session);
-      await abort(options);
+      await aborting;
       // Outside a transaction, the callback's later writes would commit.
       session.startTransaction();
     };

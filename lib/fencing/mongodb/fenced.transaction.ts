@@ -85,9 +85,12 @@ export async function fencedTransaction<T>(
       throw await conflicts.handle(error);
     }
     conflicts.reset();
-    const result = await runInScope(() => runWork(session, () => runCallback(() => work(session))));
-    lease.assertHeld();
-    return result;
+    const workAndCheck = async (): Promise<T> => {
+      const result = await work(session);
+      lease.assertHeld();
+      return result;
+    };
+    return await runInScope(() => runWork(session, () => runCallback(workAndCheck)));
   });
 }
 

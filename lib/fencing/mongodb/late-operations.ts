@@ -10,7 +10,7 @@ import { warnAtCallSite } from '../warn-at-call-site.js';
 /** One run of a transaction's callback. */
 interface Run {
   readonly session: ClientSession;
-  hasEnded: boolean;
+  state: 'running' | 'succeeded' | 'failed';
 }
 
 const runs = new AsyncLocalStorage<readonly Run[]>();
@@ -23,35 +23,47 @@ const latestRuns = new WeakMap<ClientSession, Run>();
  */
 export function startRun(session: ClientSession): <T>(work: () => Promise<T>) => Promise<T> {
   if (!latestRuns.has(session)) refuseLateUse(session);
-  const run = { session, hasEnded: false };
+  const run: Run = { session, state: 'running' };
   latestRuns.set(session, run);
   return async (work) => {
-    const enclosing = (runs.getStore() ?? []).filter(({ hasEnded }) => !hasEnded);
+    const enclosing = (runs.getStore() ?? []).filter(({ state }) => state === 'running');
     try {
-      return await runs.run([...enclosing, run], work);
-    } finally {
-      run.hasEnded = true;
+      const result = await runs.run([...enclosing, run], work);
+      run.state = 'succeeded';
+      return result;
+    } catch (error) {
+      run.state = 'failed';
+      throw error;
     }
   };
 }
 
 function refuseLateUse(session: ClientSession): void {
   const findRun = (): Run | undefined => runs.getStore()?.find((run) => run.session === session);
-  intercept(session, ['startTransaction', 'commitTransaction', 'abortTransaction', 'endSession'], (_, method) => {
-    const run = findRun();
-    if (run?.hasEnded) throw createLateQueryError();
-    if (run && method === 'commitTransaction') {
-      warnAtCallSite(
-        'commitTransaction() has committed a fenced transaction early, so its writes are neither atomic nor fenced. Remove the call.',
-      );
-    }
-  });
-  // The driver reads this property before it sends an operation.
+  for (const name of ['startTransaction', 'commitTransaction', 'abortTransaction', 'endSession']) {
+    intercept(session, name, (args, proceed) => {
+      const run = findRun();
+      if (run && run.state !== 'running') throw createLateQueryError();
+      if (run && name === 'commitTransaction') {
+        warnAtCallSite(
+          'commitTransaction() has committed a fenced transaction early, so its writes are neither atomic nor fenced. Remove the call.',
+        );
+      }
+      return proceed(...args);
+    });
+  }
+  // The driver reads this property before it sends an operation. Returning `true` would not refuse all of them, because
+  // Mongoose saves a document without its session once that has ended.
   let { hasEnded } = session;
+  const isLate = (run: Run): boolean =>
+    run.state === 'failed' ||
+    run !== latestRuns.get(session) ||
+    (run.state === 'succeeded' && !hasEnded && !session.inTransaction());
   Object.defineProperty(session, 'hasEnded', {
     get() {
       const run = findRun();
-      return hasEnded || (run?.hasEnded === true && (run !== latestRuns.get(session) || !session.inTransaction()));
+      if (run && isLate(run)) throw createLateQueryError();
+      return hasEnded;
     },
     set: (value: boolean) => (hasEnded = value),
   });

@@ -45,6 +45,11 @@ export function findCurrentTransaction(): EntityManager | undefined {
   return scopes.findOpen()?.tx;
 }
 
+/** Whether the calling code was started inside a transaction that is still open, even one of another caller. */
+export function hasEnclosingTransaction(): boolean {
+  return scopes.listOpen().length > 0;
+}
+
 /** Whether the calling code is the transaction callback for `runner`, or a task that it has started. */
 export function isInCallback(runner: QueryRunner): boolean {
   return scopes.find(({ tx }) => tx.queryRunner === runner) !== undefined;
@@ -56,9 +61,9 @@ export function assertNoOpenTransaction(dataSource: DataSource, lease?: Lease | 
   const { queryRunner } = dataSource.manager;
   const unwrapped = unwrapDataSource(dataSource);
   // On SQLite, the transaction's manager belongs to the dedicated DataSource, so compare both.
-  const open = scopes.findOpen(({ client, tx }) => client === unwrapped || getDataSource(tx) === unwrapped);
+  const open = scopes.listOpen().filter(({ client, tx }) => client === unwrapped || getDataSource(tx) === unwrapped);
   // SQLite runs one transaction at a time, so two callers could wait for each other forever.
-  const isIndependent = !open || (!encloses(open, lease) && unwrapped.options.type !== 'better-sqlite3');
+  const isIndependent = open.every((scope) => !encloses(scope, lease) && unwrapped.options.type !== 'better-sqlite3');
   if (isIndependent && queryRunner?.isTransactionActive !== true) return;
   throw new LockUsageError(
     'A transaction is already open on this DataSource. The lock would be released before the outer transaction commits, so the next ' +

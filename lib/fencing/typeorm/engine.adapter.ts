@@ -2,7 +2,8 @@ import type { DataSource, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
 import { getSqliteTransactionQueue } from './sqlite.transaction-queue.js';
-import { commitWith } from './transaction.js';
+
+type Send = (sql: string) => Promise<unknown>;
 
 /** The engine-specific steps of running a transaction on a DataSource. */
 export interface EngineAdapter {
@@ -19,7 +20,8 @@ export interface EngineAdapter {
    * Acquires the database-wide write lock on SQLite. Must be the first step of a transaction. No-op on other engines.
    */
   acquireWriteLock(mayWait: () => boolean): Promise<void>;
-  commit(runner: QueryRunner, mayWait: () => boolean): Promise<void>;
+  /** Sends COMMIT with `send`. */
+  commit(send: Send, mayWait: () => boolean): Promise<unknown>;
 }
 
 type Connect = (runner: QueryRunner) => Promise<unknown>;
@@ -40,18 +42,18 @@ export async function createEngineAdapter(
       schema: undefined,
       run: (mayWait, work) => queue.run(mayWait, work),
       acquireWriteLock: (mayWait) => queue.acquireWriteLock(mayWait),
-      commit: (runner, mayWait) => queue.commit(runner, mayWait),
+      commit: (send, mayWait) => queue.commit(() => send('COMMIT'), mayWait),
     };
   }
   const pooled = {
     run: <T>(_mayWait: () => boolean, work: (source: DataSource) => Promise<T>) => work(dataSource),
     acquireWriteLock: () => Promise.resolve(),
-    commit: (runner: QueryRunner) => runner.commitTransaction(),
+    commit: (send: Send) => send('COMMIT'),
   };
   if (type === 'postgres') {
     // In an aborted transaction, PostgreSQL silently turns COMMIT into ROLLBACK. The SELECT fails instead, so the
     // caller gets an error.
-    const commit = (runner: QueryRunner) => commitWith(runner, (send) => send('SELECT 1; COMMIT'));
+    const commit = (send: Send) => send('SELECT 1; COMMIT');
     return { engine: 'postgres', schema: dataSource.options.schema, ...pooled, commit };
   }
   if (type === 'mysql' || type === 'mariadb') {

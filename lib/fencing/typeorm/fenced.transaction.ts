@@ -12,6 +12,7 @@ import { unwrapDataSource } from './data-source.js';
 import { createEngineAdapter } from './engine.adapter.js';
 import { explainIdleTimeout, isRunnerReleasedError } from './idle-timeout.js';
 import { connectFromPool } from './pool.js';
+import type { SendCommit } from './query.monitor.js';
 import { runAndCommit, type FencedTransactionOptions } from './transaction.js';
 
 type Work<T> = (manager: EntityManager) => Promise<T>;
@@ -71,10 +72,12 @@ export async function fencedTransaction<T>(
   });
   const mayWait = (): boolean => hasTimeLeft(lease);
   const progress = { hasBegun: false, isCommitting: false };
-  const commit = async (runner: QueryRunner): Promise<void> => {
+  const assertHeld = (): void => lease.assertHeld();
+  const sendCommit: SendCommit = (send) => {
+    // The subscribers may have taken a long time.
     lease.assertHeld();
     progress.isCommitting = true;
-    await adapter.commit(runner, mayWait);
+    return adapter.commit(send, mayWait);
   };
   const explainLoss = (error: unknown): unknown =>
     progress.isCommitting || !isClosedRunner(error) ? undefined : toLostError(lease, error);
@@ -84,9 +87,11 @@ export async function fencedTransaction<T>(
       progress.hasBegun = true;
       const runWork = (manager: EntityManager): Promise<T> => runInTransactionScope(dataSource, manager, work, lease);
       const run = (): Promise<T> =>
-        runAndCommit(transaction, runWork, commit, adapter.engine).catch((error: unknown) => {
-          throw explainLoss(error) ?? error;
-        });
+        runAndCommit(transaction, runWork, { engine: adapter.engine, sendCommit, assertHeld }).catch(
+          (error: unknown) => {
+            throw explainLoss(error) ?? error;
+          },
+        );
       return await (adapter.engine === 'postgres' ? explainIdleTimeout(transaction, context, run) : run());
     });
   } catch (error) {

@@ -1,8 +1,9 @@
-import type { DataSource, EntityManager } from 'typeorm';
+import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { systemClock } from '../../core/util/clock.js';
-import { assertNoOpenTransaction, runInTransactionScope } from './current-transaction.js';
+import { assertNoOpenTransaction, hasEnclosingTransaction, runInTransactionScope } from './current-transaction.js';
 import { unwrapDataSource } from './data-source.js';
 import { createEngineAdapter } from './engine.adapter.js';
+import { connectFromPool } from './pool.js';
 import { beginTransaction, runAndCommit } from './transaction.js';
 
 /** How long a transaction waits for SQLite's write lock, which another process may hold. */
@@ -26,11 +27,14 @@ export async function plainTransaction<T>(given: DataSource, work: (manager: Ent
   const adapter = await createEngineAdapter(dataSource);
   const deadline = systemClock.mono() + WRITE_LOCK_TIMEOUT_MS;
   const mayWait = (): boolean => systemClock.mono() < deadline;
+  // The enclosing transactions may hold all connections, and wait for this one.
+  const needsTimeout = adapter.engine !== 'sqlite' && hasEnclosingTransaction();
+  const connect = needsTimeout ? (runner: QueryRunner) => connectFromPool(runner, () => true, {}) : undefined;
   return await adapter.run(mayWait, async (source) =>
     runAndCommit(
-      await beginTransaction(source, { afterBegin: () => adapter.acquireWriteLock(mayWait) }),
+      await beginTransaction(source, { connect, afterBegin: () => adapter.acquireWriteLock(mayWait) }),
       (manager) => runInTransactionScope(dataSource, manager, work),
-      (runner) => adapter.commit(runner, mayWait),
+      { engine: adapter.engine, sendCommit: (send) => adapter.commit(send, mayWait) },
     ),
   );
 }

@@ -6,32 +6,29 @@ import { commitsImplicitly, controlsTransaction } from '../transaction-control.j
 import { createEndedError, createLateQueryError } from '../transaction.errors.js';
 import { warnAtCallSite } from '../warn-at-call-site.js';
 import { isInCallback } from './current-transaction.js';
+import { endsMysqlTransaction } from './deadlock.guard.js';
 
 type Query = (...args: unknown[]) => Promise<unknown>;
 
-/**
- * MySQL and MariaDB error numbers after which the server has rolled back the whole transaction and runs further
- * statements in autocommit mode: deadlock (1213), row changed since it was read (1020), and too many row locks (1206).
- */
-const TRANSACTION_ENDING_ERRNOS = new Set<unknown>([1213, 1020, 1206]);
+/** Sends COMMIT with `send`, in the form that the engine needs. */
+export type SendCommit = (send: (sql: string) => Promise<unknown>) => Promise<unknown>;
 
-/** The query whose subscribers are running. It waits for their queries, so those cannot wait for it. */
-const runningQuery = new AsyncLocalStorage<{ readonly monitor: QueryMonitor; hasEnded: boolean }>();
+/** The runner whose transaction the current async context is ending. This includes TypeORM's subscribers. */
+const ending = new AsyncLocalStorage<QueryRunner>();
 
 /**
  * Intercepts the queries of a transaction callback so that none runs outside the transaction. That could happen if the
  * callback catches an error that ended the transaction, or does not await a query.
- *
- * Queries, including COMMIT, are sent one at a time. In the driver's queue, they would still run after a deadlock.
  */
 export class QueryMonitor {
-  /** How the transaction has ended, as far as the statements show. */
+  /** How the transaction has ended, as far as its statements show. */
   outcome: 'committed' | 'rolled back' | undefined;
-  #phase: 'callback' | 'commit' | 'rollback' = 'callback';
+  #phase: 'callback' | 'before commit' | 'commit' | 'rollback' = 'callback';
   #lastFailure: { readonly error: unknown } | undefined;
   /** The error after which the transaction must not commit. */
   #abortedBy: { readonly error: unknown } | undefined;
-  #previous: Promise<void> = Promise.resolve();
+  #sendCommit: SendCommit | undefined;
+  readonly #runningQueries = new Set<Promise<void>>();
   readonly #send: Query;
 
   /** @param fencedOn The engine of a fenced transaction. The callback of a plain one may end it by hand. */
@@ -40,17 +37,18 @@ export class QueryMonitor {
     private readonly fencedOn: SqlEngine | undefined,
   ) {
     this.#send = runner.query.bind(runner) as Query;
+    Object.assign(runner, { query: (...args: unknown[]) => this.#query(args) });
+    // On SQLite, TypeORM itself releases the one runner, which has no effect.
+    if (fencedOn === undefined || fencedOn === 'sqlite') return;
     const release = runner.release.bind(runner);
-    Object.assign(runner, {
-      query: (...args: unknown[]) => this.#query(args),
-      // The pool would get a connection with an open transaction.
-      release: () => (isInCallback(runner) && !runner.isReleased ? Promise.reject(createReleaseError()) : release()),
-    });
+    runner.release = () =>
+      isInCallback(runner) && !runner.isReleased ? Promise.reject(createReleaseError()) : release();
   }
 
-  /** Rejects all further queries from the callback. */
-  end(phase: 'commit' | 'rollback'): void {
-    this.#phase = phase;
+  /** Rejects all further queries from the callback, and waits for those that are running. */
+  async endCallback(next: 'before commit' | 'rollback'): Promise<void> {
+    this.#phase = next;
+    if (this.#runningQueries.size > 0) await Promise.all(this.#runningQueries);
   }
 
   /** @throws the error that already ended the transaction, because COMMIT would succeed without reporting it */
@@ -58,28 +56,49 @@ export class QueryMonitor {
     if (this.#abortedBy) throw this.#abortedBy.error;
   }
 
-  async #query(args: unknown[]): Promise<unknown> {
-    const isCallback = this.#phase === 'callback';
-    const outer = runningQuery.getStore();
-    const isSubscriber = outer?.monitor === this && !outer.hasEnded;
-    // This query comes from a task that the callback did not await. It would run outside the transaction.
-    if (!isCallback && !isSubscriber && isInCallback(this.runner)) throw createLateQueryError();
-    if (isCallback) this.#checkStatement(String(args[0]));
-    if (isSubscriber) return await this.#sendAndRecord(args, isCallback);
+  /** Commits through TypeORM. Its subscribers are notified once, even if `sendCommit` retries. */
+  commit(sendCommit: SendCommit): Promise<void> {
+    this.#sendCommit = sendCommit;
+    return this.end(() => this.runner.commitTransaction());
+  }
 
-    const [previous, query] = [this.#previous, { monitor: this, hasEnded: false }];
+  /** Runs a step that ends the transaction. Its queries are accepted although the callback has ended. */
+  end(step: () => Promise<void>): Promise<void> {
+    return ending.run(this.runner, step);
+  }
+
+  async #query(args: unknown[]): Promise<unknown> {
+    const sql = String(args[0]);
+    const isEnding = ending.getStore() === this.runner;
+    if (!isEnding) this.#admit(sql);
+    if (this.#phase !== 'rollback' && !/^ROLLBACK\b/i.test(sql) && this.outcome !== 'committed') this.assertOpen();
     let finish!: () => void;
-    this.#previous = new Promise((resolve) => (finish = resolve));
+    const running = new Promise<void>((resolve) => (finish = resolve));
+    if (!isEnding) this.#runningQueries.add(running);
     try {
-      await previous;
-      return await runningQuery.run(query, () => this.#sendAndRecord(args, isCallback));
+      if (isEnding && sql === 'COMMIT' && this.#sendCommit && !this.outcome)
+        return await this.#commit(this.#sendCommit, args);
+      const result = await this.#send(...args);
+      if (/^ROLLBACK$/i.test(sql)) {
+        this.outcome ??= 'rolled back';
+        this.#abortedBy ??= this.#lastFailure ?? { error: createManualRollbackError() };
+      }
+      return result;
+    } catch (error) {
+      this.#lastFailure = { error };
+      if (endsMysqlTransaction(error)) this.#abortedBy = this.#lastFailure;
+      throw error;
     } finally {
-      query.hasEnded = true;
+      this.#runningQueries.delete(running);
       finish();
     }
   }
 
-  #checkStatement(sql: string): void {
+  /** @throws LockUsageError if the application's query is late, or would end a fenced transaction */
+  #admit(sql: string): void {
+    // Until COMMIT, a subscriber may also send its queries from another async context.
+    const isInTime = this.#phase === 'callback' || (this.#phase === 'before commit' && !isInCallback(this.runner));
+    if (!isInTime) throw createLateQueryError();
     // TypeORM itself sends this ROLLBACK if an earlier error prevents a nested transaction from starting.
     if (!this.fencedOn || sql === 'ROLLBACK') return;
     if (controlsTransaction(sql, this.fencedOn)) {
@@ -94,24 +113,11 @@ export class QueryMonitor {
     }
   }
 
-  async #sendAndRecord(args: unknown[], isCallback: boolean): Promise<unknown> {
-    const sql = String(args[0]);
-    // TypeORM subscribers may still use the connection during and after a rollback.
-    if (!/^ROLLBACK\b/i.test(sql) && (isCallback || this.#phase !== 'rollback')) this.assertOpen();
-    try {
-      const result = await this.#send(...args);
-      if (!isCallback && /^(SELECT 1; )?COMMIT$/.test(sql)) this.outcome ??= 'committed';
-      if (/^ROLLBACK$/i.test(sql)) {
-        this.outcome ??= 'rolled back';
-        if (isCallback) this.#abortedBy ??= this.#lastFailure ?? { error: createManualRollbackError() };
-      }
-      return result;
-    } catch (error) {
-      this.#lastFailure = { error };
-      const { errno } = Object(error) as { readonly errno?: unknown };
-      if (!this.outcome && TRANSACTION_ENDING_ERRNOS.has(errno)) this.#abortedBy = this.#lastFailure;
-      throw error;
-    }
+  async #commit(sendCommit: SendCommit, [, ...rest]: unknown[]): Promise<unknown> {
+    this.#phase = 'commit';
+    const result = await sendCommit((sql) => this.#send(sql, ...rest));
+    this.outcome = 'committed';
+    return result;
   }
 }
 

@@ -2,7 +2,6 @@ import type { DataSource, QueryRunner } from 'typeorm';
 import { type ClockTimer, systemClock } from '../../core/util/clock.js';
 import { backOff } from '../../sql-common/back-off.js';
 import { diagnoseSqlite } from '../../sql-common/sqlite.diagnosis.js';
-import { commitWith } from './transaction.js';
 import { closeConnection, openDedicatedConnection, type SqliteConnection } from './sqlite.connection.js';
 
 /**
@@ -62,8 +61,8 @@ class SqliteTransactionQueue {
    * Commits, and retries while the file is busy. Outside WAL mode, COMMIT must wait for readers. The transaction stays
    * open between retries and blocks new readers.
    */
-  async commit(runner: QueryRunner, mayWait: () => boolean): Promise<void> {
-    await commitWith(runner, (send) => retryWhileBusy(mayWait, () => send('COMMIT')));
+  commit(send: () => Promise<unknown>, mayWait: () => boolean): Promise<unknown> {
+    return retryWhileBusy(mayWait, send);
   }
 
   async #runExclusive<T>(mayWait: () => boolean, work: (source: DataSource) => Promise<T>): Promise<T> {

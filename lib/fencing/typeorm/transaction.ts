@@ -2,7 +2,8 @@ import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
 import { warnAfterCommit } from '../transaction.errors.js';
-import { QueryMonitor } from './query.monitor.js';
+import { guardAgainstDeadlock } from './deadlock.guard.js';
+import { QueryMonitor, type SendCommit } from './query.monitor.js';
 
 /** A transaction isolation level. Ignored on SQLite, where transactions are always serializable. */
 export type Isolation = 'READ COMMITTED' | 'REPEATABLE READ' | 'SERIALIZABLE';
@@ -68,51 +69,50 @@ export async function beginTransaction(
   }
 }
 
+/** How to end a transaction. */
+interface CommitOptions {
+  readonly engine: SqlEngine;
+  readonly sendCommit: SendCommit;
+  /** Set for a fenced transaction. It runs before TypeORM's subscribers, and throws if the lease has ended. */
+  readonly assertHeld?: () => void;
+}
+
 /**
- * Runs `work` in the transaction, then calls `commit`. Any error before the commit causes a rollback and is rethrown
- * unchanged.
- *
- * @param fencedOn The engine of a fenced transaction, which must not report a failure once it has committed.
+ * Runs `work` in the transaction, and commits. Any error before the commit causes a rollback and is rethrown unchanged.
+ * A fenced transaction does not report a failure once it has committed.
  */
 export async function runAndCommit<T>(
   { runner, close }: OpenTransaction,
   work: (manager: EntityManager) => Promise<T>,
-  commit: (runner: QueryRunner) => Promise<void>,
-  fencedOn?: SqlEngine,
+  { engine, sendCommit, assertHeld }: CommitOptions,
 ): Promise<T> {
-  const monitor = new QueryMonitor(runner, fencedOn);
+  const monitor = new QueryMonitor(runner, assertHeld && engine);
+  let removeGuard: (() => void) | undefined;
   try {
+    if (engine === 'mysql' || engine === 'mariadb')
+      removeGuard = guardAgainstDeadlock((await runner.connect()) as object);
     const result = await work(runner.manager);
-    monitor.end('commit');
+    await monitor.endCallback('before commit');
     monitor.assertOpen();
-    await commit(runner).catch((error: unknown) => {
-      if (!fencedOn || monitor.outcome !== 'committed') throw error;
+    assertHeld?.();
+    await monitor.commit(sendCommit).catch((error: unknown) => {
+      if (!assertHeld || monitor.outcome !== 'committed') throw error;
       warnAfterCommit(error);
     });
     if (runner.isTransactionActive && monitor.outcome !== 'committed') throw createNestedTransactionError();
     return result;
-  } catch (error) {
-    monitor.end('rollback');
-    await rollBack(runner);
-    // If a subscriber prevents a nested transaction from starting, TypeORM forgets the outer one.
-    if (!monitor.outcome && !runner.isReleased) await forceRollBack(runner);
-    throw error;
   } finally {
+    await monitor.endCallback('rollback');
+    removeGuard?.();
+    await monitor.end(async () => {
+      // A subscriber may have begun another transaction after the commit. If one prevents a nested transaction from
+      // starting, TypeORM forgets the outer one.
+      const isForgotten = !monitor.outcome && !runner.isTransactionActive;
+      await rollBack(runner);
+      if (isForgotten && !runner.isReleased) await forceRollBack(runner);
+    });
     await close();
   }
-}
-
-type Send = (sql: string) => Promise<unknown>;
-
-/**
- * Commits through TypeORM, but lets `commit` send the COMMIT statement. Subscribers are notified once, even if `commit`
- * retries.
- */
-export async function commitWith(runner: QueryRunner, commit: (send: Send) => Promise<unknown>): Promise<void> {
-  const query = runner.query.bind(runner) as (...args: unknown[]) => Promise<unknown>;
-  const interceptCommit = (sql: unknown, ...rest: unknown[]): Promise<unknown> =>
-    sql === 'COMMIT' ? commit((text) => query(text, ...rest)) : query(sql, ...rest);
-  await Object.assign(runner, { query: interceptCommit }).commitTransaction();
 }
 
 /** Rolls back and ignores failures, so that the caller can report the error that caused the rollback. */

@@ -9,7 +9,7 @@ import type { TransactionRunner } from '../../nest/module/lock.transactions.js';
  */
 export class FakeTransactionRunner implements TransactionRunner {
   async run(dataSource: string, held: LeaseOrSet, callback: () => unknown): Promise<unknown> {
-    if (fakeScopes.find((scope) => scope.client === dataSource && encloses(scope, held))) {
+    if (fakeScopes.listOpen().some((scope) => scope.client === dataSource && encloses(scope, held))) {
       throw new LockUsageError(
         'A transaction is already open on this DataSource, and a locked transaction cannot be nested in it. ' +
           'Use currentTransaction() in the inner method.',

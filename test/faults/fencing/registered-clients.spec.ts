@@ -196,6 +196,26 @@ describe.each(ENGINES)('fenced transactions on %s', (engine) => {
         expect(await bank.balances()).toEqual(UNCHANGED);
       });
     } else {
+      it('retries a check that is the victim of a deadlock, and keeps the connection until its session is restored', async () => {
+        const leases = await createLocker().acquire(['account:1', 'account:2']);
+        await fencedTransaction(client.transactions, leases, () => client.read(1));
+        const lockFence = (key: string) => `SELECT 1 FROM nestjs_locked_fences WHERE resource = '${key}' FOR UPDATE`;
+        await withSql(bank.adminUrl, async (send) => {
+          await send('BEGIN');
+          await send(`INSERT INTO accounts VALUES ${Array.from({ length: 50 }, (_, i) => `(${i + 10}, 0)`).join()}`);
+          await send(lockFence('account:2'));
+          const writing = fencedTransaction(client.transactions, leases, () => client.write(1, 70));
+          const waiting = `SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_current_waits'`;
+          await until(async () => Number((await send(waiting))[0]?.['Value']) > 0);
+          const nextUser = getPooledSettings();
+          await send(lockFence('account:1'));
+          await send('ROLLBACK');
+          await writing;
+          expect(await nextUser).toBe(initialSettings);
+        });
+        expect(await bank.balances()).toEqual([70, 100, 100]);
+      });
+
       it.each([0, 1, 2])(
         'commits nothing if the callback catches a deadlock and writes %i more times',
         async (writes) => {

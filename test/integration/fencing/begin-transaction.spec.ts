@@ -9,6 +9,9 @@ function createStub(failing: Partial<QueryRunner> = {}): { source: DataSource; c
     isReleased: false,
     isTransactionActive: false,
     startTransaction: record('begin'),
+    commitTransaction(this: QueryRunner) {
+      return this.query('COMMIT');
+    },
     release: record('release'),
     query: record('query'),
     ...failing,
@@ -43,7 +46,7 @@ describe('beginTransaction()', () => {
       afterBegin: () => Promise.resolve(),
       restore: failWith('not restored'),
     });
-    const commit = (): Promise<void> => Promise.resolve(void calls.push('commit'));
+    const commit = { engine: 'postgres', sendCommit: () => Promise.resolve(void calls.push('commit')) } as const;
     expect(await runAndCommit(transaction, () => Promise.resolve('done'), commit)).toBe('done');
     expect(calls).toEqual(['begin', 'commit', 'release']);
   });

@@ -6,7 +6,7 @@ import {
   findCurrentTransaction,
   plainTransaction,
 } from '../../../lib/backends/typeorm/index.js';
-import { type Lease, LockUsageError } from '../../../lib/core/index.js';
+import { detached, type Lease, LockUsageError } from '../../../lib/core/index.js';
 import { FencingFixture, createLocker, sell, readSold, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
 
 describe.each(FIXTURE_ENGINES)('nested transactions on %s', (engine) => {
@@ -59,6 +59,19 @@ describe.each(FIXTURE_ENGINES)('nested transactions on %s', (engine) => {
     });
     await other.stop();
   });
+
+  if (engine === 'sqlite') {
+    it('rejects a detached transaction, also behind one on another DataSource, because it would wait forever', async () => {
+      const other = await FencingFixture.start('sqlite');
+      const otherDataSource = await other.open();
+      const inner = () => outer.plainTransaction(() => Promise.resolve());
+      await outer.fencedTransaction(async () => {
+        await expect(detached(inner)).rejects.toThrow(LockUsageError);
+        await expect(detached(() => plainTransaction(otherDataSource, inner))).rejects.toThrow(LockUsageError);
+      });
+      await other.stop();
+    });
+  }
 
   it('joins the outer transaction through currentTransaction()', async () => {
     const { id, key } = await createStock(dataSource);

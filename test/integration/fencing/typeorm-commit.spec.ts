@@ -1,6 +1,9 @@
+import { text } from 'node:stream/consumers';
 import type { DataSource, EntityManager, EntitySubscriberInterface } from 'typeorm';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
+import { currentLease } from '../../../lib/core/index.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
+import { Gate } from '../nest/gate.js';
 import { createLocker, createStock, FencingFixture, FIXTURE_ENGINES, readSold, sell } from './fencing.fixture.js';
 
 const warnings = captureWarnings();
@@ -38,9 +41,59 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
     expect(await readSold(dataSource, id)).toBe(0);
   });
 
-  it('is a failure that stores nothing if the callback releases its query runner', async () => {
-    await expect(run((manager) => manager.queryRunner!.release())).rejects.toThrow(/tried to release/);
+  if (engine === 'sqlite') {
+    it('is a success if TypeORM releases the shared query runner during the callback', async () => {
+      await run((manager) => manager.dataSource.query('SELECT 1'));
+      expect(await readSold(dataSource, id)).toBe(1);
+    });
+  } else {
+    it('is a failure that stores nothing if the callback releases its query runner', async () => {
+      await expect(run((manager) => manager.queryRunner!.release())).rejects.toThrow(/tried to release/);
+      expect(await readSold(dataSource, id)).toBe(0);
+    });
+
+    it('leaves no transaction open if a subscriber begins one after the commit', async () => {
+      subscribe({ afterTransactionCommit: ({ queryRunner }) => queryRunner.startTransaction() });
+      await run(() => Promise.resolve());
+      await sell(id)(dataSource.manager);
+      expect(await readSold(await fixture.open(), id)).toBe(2);
+    });
+  }
+
+  it('is a failure that stores nothing if another async context uses the manager during the rollback', async () => {
+    const gate = new Gate();
+    let kept = dataSource.manager;
+    const writing = gate.entered
+      .then(() => sell(id)(kept))
+      .catch(String)
+      .finally(() => gate.open());
+    subscribe({ afterTransactionRollback: () => gate.pass() });
+    const declining = run((manager) => {
+      kept = manager;
+      return Promise.reject(new Error('declined'));
+    });
+    await expect(declining).rejects.toThrow('declined');
+    expect([await writing, await readSold(dataSource, id)]).toEqual([expect.stringContaining('had ended'), 0]);
+  });
+
+  it('is a failure that stores nothing if the lease ends in a subscriber before the commit', async () => {
+    subscribe({
+      beforeTransactionCommit: () =>
+        currentLease()
+          .release()
+          .then(() => undefined),
+    });
+    await expect(run(() => Promise.resolve())).rejects.toThrow(/released/);
     expect(await readSold(dataSource, id)).toBe(0);
+  });
+
+  it('includes a write that a subscriber waits for in another async context', async () => {
+    const gate = new Gate();
+    let kept = dataSource.manager;
+    const worker = gate.entered.then(() => sell(id)(kept)).finally(() => gate.open());
+    subscribe({ afterQuery: ({ query }) => (query === 'SELECT 7' ? gate.pass() : undefined) });
+    await Promise.all([worker, run((manager) => (kept = manager).query('SELECT 7'))]);
+    expect(await readSold(dataSource, id)).toBe(2);
   });
 
   it('is a success with a warning if a subscriber throws after the commit', async () => {
@@ -73,19 +126,22 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
       expect(warnings).toEqual([expect.stringContaining('committed a fenced transaction early')]);
     });
 
-    it.each(['is queued behind it', 'is not awaited'])(
-      'is a failure that stores nothing after a deadlock whose successor %s',
-      async (how) => {
+    it.each(['a query with another behind it', 'a query that is not awaited', 'a stream'])(
+      'is a failure that stores nothing after a deadlock in %s',
+      async (where) => {
         const [theirs, later] = [await createStock(dataSource), await createStock(dataSource)];
         const rival = (await fixture.open()).createQueryRunner();
         await rival.startTransaction();
         // The server aborts the transaction that has written less.
         for (let i = 0; i < 20; i++) await sell(theirs.id)(rival.manager);
+        const lockTheirs = `SELECT 1 FROM stock WHERE id = ${theirs.id} FOR UPDATE`;
         let blocked: Promise<unknown> | undefined;
         const deadlocking = run(async (manager) => {
           blocked = sell(id)(rival.manager);
-          const queries = Promise.allSettled([sell(theirs.id)(manager), sell(later.id)(manager)]);
-          if (how === 'is queued behind it') await queries;
+          const victim =
+            where === 'a stream' ? text(await manager.queryRunner!.stream(lockTheirs)) : manager.query(lockTheirs);
+          const queries = Promise.allSettled([victim, sell(later.id)(manager)]);
+          if (!where.includes('not awaited')) await queries;
         });
         await expect(deadlocking).rejects.toMatchObject({ errno: 1213 });
         await blocked;

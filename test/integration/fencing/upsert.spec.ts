@@ -1,5 +1,5 @@
 import { createPool } from 'mysql2/promise';
-import { DataSource, type DataSourceOptions } from 'typeorm';
+import { DataSource } from 'typeorm';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { type Lease, StaleTokenError } from '../../../lib/core/index.js';
 import * as fencing from '../../../lib/fencing/index.js';
@@ -20,7 +20,7 @@ describe.each(ENGINES)('the fencing check of TypeORM on %s', (engine) => {
       url: bank.url,
       extra,
       ...options,
-    } as DataSourceOptions).initialize();
+    }).initialize();
   }
 
   afterEach(() => dataSource.destroy());
@@ -77,7 +77,8 @@ describe.each(ENGINES)('the fencing check of TypeORM on %s', (engine) => {
         await open({ charset });
         const { older, newer } = await acquireOlderAndNewer(key);
         const pool = createPool(bank.url.replace(/\?.*/, ''));
-        await fencing.fencedTransaction(fencing.mysql2Transactions(pool), newer, idle).finally(() => pool.end());
+        await fencing.fencedTransaction(fencing.mysql2Transactions(pool), newer, idle);
+        await pool.end();
         await expect(check(older)).rejects.toThrow(StaleTokenError);
       });
 

@@ -30,6 +30,7 @@ describe('controlsTransaction()', () => {
     ['postgres', 'SELECT CASE WHEN a THEN 1 END'],
     ['mysql', "SELECT 'a\\'; COMMIT', `; COMMIT`"],
     ['mariadb', 'BEGIN NOT ATOMIC DECLARE a int; BEGIN SELECT 1; END; END'],
+    ['mariadb', 'IF 1 THEN SELECT 1; BEGIN SELECT 2; END; END IF'],
     ['sqlite', 'CREATE TRIGGER t AFTER INSERT ON a BEGIN DELETE FROM b; END'],
   ] as const)('on %s, accepts %j', (engine, sql) => {
     expect(controlsTransaction(sql, engine)).toBe(false);
@@ -79,6 +80,8 @@ it.each([
   ['SET SESSION autocommit=1', true],
   ['CREATE TEMPORARY TABLE t (a int)', false],
   ['DROP TEMPORARY TABLE t', false],
+  ['SET @@autocommit = ON', true],
+  ['SET @autocommit = 1', false],
   ['ANALYZE SELECT 1', false],
   ['SET @a = @@autocommit', false],
 ])('on MySQL, %j commits implicitly: %s', (sql, expected) => {

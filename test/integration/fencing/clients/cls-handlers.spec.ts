@@ -1,6 +1,6 @@
 import { type INestApplicationContext, Injectable } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
-import { detached, Locked, memory } from 'nestjs-locked';
+import { detached, Locked, LockService, memory } from 'nestjs-locked';
 import { allowWarnings } from '../../../support/allow-warnings.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { Gate } from '../../nest/gate.js';
@@ -43,7 +43,7 @@ describe.each(listClients('postgres').filter((name) => name.includes('cls')))('a
   let app: INestApplicationContext;
   let service: Service;
   const nest = (propagation: `${(typeof Propagation)[keyof typeof Propagation]}`, work: () => unknown) =>
-    TransactionHost.getInstance().withTransaction(propagation as never, async () => void (await work()));
+    TransactionHost.getInstance().withTransaction(propagation as never, async () => await work());
   const debitAndThrow = () => client.write(2, 0).then(() => Promise.reject(new Error('declined')));
 
   function emit(handler: Work): Promise<unknown> {
@@ -107,6 +107,28 @@ describe.each(listClients('postgres').filter((name) => name.includes('cls')))('a
   it('differs from an awaited call on another key, which joins the transaction', async () => {
     const publishing = service.fenced(async () => {
       await service.unfenced(2, () => client.write(2, 0));
+      throw new Error('declined');
+    });
+    await expect(publishing).rejects.toThrow('declined');
+    expect(await bank.balances()).toEqual([100, 100, 100]);
+  });
+
+  it('differs from the slower branch of a method that has failed, whose write is refused', async () => {
+    const gate = new Gate();
+    let slower: Promise<unknown> | undefined;
+    const publishing = service.fenced(async () => {
+      slower = service.unfenced(2, () => gate.pass().then(() => client.write(2, 0)));
+      await Promise.all([slower, gate.entered.then(() => Promise.reject(new Error('declined')))]);
+    });
+    await expect(publishing).rejects.toThrow('declined');
+    gate.open();
+    await expect(slower).rejects.toThrow();
+    expect(await bank.balances()).toEqual([100, 100, 100]);
+  });
+
+  it('differs from a detached call without @Transactional(), which still uses the open transaction', async () => {
+    const publishing = service.fenced(async () => {
+      await detached(() => app.get(LockService).using('other', () => client.write(2, 0)));
       throw new Error('declined');
     });
     await expect(publishing).rejects.toThrow('declined');

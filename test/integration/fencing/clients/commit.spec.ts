@@ -54,7 +54,7 @@ describe('the commit on PostgreSQL', () => {
     }
 
     it('includes what the hook writes', async () => {
-      await runWithHook((tx) => ({ beforeTransactionCommit: async () => void (await query(tx, WITHDRAW)) }));
+      await runWithHook((tx) => ({ beforeTransactionCommit: () => query(tx, WITHDRAW).then(() => undefined) }));
       expect(await bank.balances()).toEqual([80, 100, 100]);
     });
 
@@ -66,7 +66,7 @@ describe('the commit on PostgreSQL', () => {
 
     it('fails if the hook catches an error that aborts the transaction', async () => {
       const running = runWithHook((tx) => ({
-        beforeTransactionCommit: async () => void (await Promise.allSettled([query(tx, DUPLICATE)])),
+        beforeTransactionCommit: () => Promise.allSettled([query(tx, DUPLICATE)]).then(() => undefined),
       }));
       await expect(running).rejects.toMatchObject(CANNOT_COMMIT);
     });

@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import type { Connection } from 'mysql2';
 import type { PoolConnection } from 'mysql2/promise';
 import { type PoolClient, Query } from 'pg';
 import { fencedTransaction } from '../../../../lib/fencing/index.js';
@@ -11,7 +12,7 @@ import { type OpenClient, openClient } from './open-client.mjs';
 const LATE = /after its transaction had ended/;
 const setBalance = (id: number, balance: string | number) =>
   `UPDATE accounts SET balance = ${balance} WHERE id = ${id}`;
-const explain = (error: Error): string => String(error.cause ?? error);
+const explain = (error: Error): string => ((error.cause as Error | undefined) ?? error).message;
 
 const warnings = captureWarnings();
 
@@ -41,7 +42,9 @@ describe.each(ENGINES)('a query that is not awaited, on %s', (engine) => {
       client = await openClient(name, bank.url, 1);
       let listening: Promise<unknown> | undefined;
       const events = new EventEmitter().on('ordered', (tx: object) => {
-        listening = Promise.allSettled([query(tx, 'SELECT 1 AS one').then(() => query(tx, insert))]);
+        // Prisma would send a raw read in one batch with the check.
+        const reading = name.includes('Prisma') ? client.read(2) : query(tx, 'SELECT 1 AS one');
+        listening = Promise.allSettled([reading.then(() => query(tx, insert))]);
       });
       const publishing = run(async (tx) => {
         await query(tx, setBalance(1, 70));
@@ -59,7 +62,8 @@ describe.each(ENGINES)('a query that is not awaited, on %s', (engine) => {
 
     if (engine === 'postgres') {
       it('fails the call if it aborts the transaction', async () => {
-        expect(await publish('INSERT INTO accounts VALUES (1, 1)')).toMatch(/cannot commit/);
+        // Postgres.js reads the reply to COMMIT itself.
+        expect(await publish('INSERT INTO accounts VALUES (1, 1)')).toMatch(/cannot commit|TRANSACTION_ROLLED_BACK/);
         expect(await bank.balances()).toEqual([100, 100, 100]);
       });
     }
@@ -132,6 +136,12 @@ describe.each(ENGINES)('a query that is not awaited, on %s', (engine) => {
       expect(await bank.balances()).toEqual([100, 70, 100]);
     });
 
+    it("keeps the method's changes to the connection object from its next user", async () => {
+      await run((tx) => Promise.resolve(Object.assign(tx, { query: () => Promise.reject(new Error('patched')) })));
+      await client.transactions.transaction((tx) => query(tx, setBalance(1, 70)));
+      expect(await bank.balances()).toEqual([70, 100, 100]);
+    });
+
     if (engine === 'postgres') {
       it('reports a late query to its callback, and warns', async () => {
         const tx = (await keepTx('commit')) as PoolClient;
@@ -170,6 +180,15 @@ describe.each(ENGINES)('a query that is not awaited, on %s', (engine) => {
         await expect(declining).rejects.toThrow('declined');
         for (const use of uses) await expect(Promise.resolve().then(use)).rejects.toThrow(LATE);
         expect(await bank.balances()).toEqual([100, 100, 100]);
+      });
+
+      it.each([
+        ['commit', null, 5],
+        ['rollback', expect.objectContaining({ code: 'LOCK_USAGE' }), 100],
+      ] as const)('reports a late query to its callback after a %s', async (outcome, error, balance) => {
+        const { connection } = (await keepTx(outcome)) as { connection: Connection };
+        expect(await new Promise((resolve) => connection.query(setBalance(1, 5), resolve))).toEqual(error);
+        expect(await bank.balances()).toEqual([balance, 100, 100]);
       });
 
       it("does not let a late destroy() close the next call's connection", async () => {

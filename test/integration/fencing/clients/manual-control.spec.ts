@@ -35,6 +35,18 @@ describe.each(ENGINES)('a callback that ends its fenced transaction on %s', (eng
     });
   });
 
+  if (listClients(engine).includes('Prisma')) {
+    it('is refused if it sends COMMIT in a nested transaction of Prisma', async () => {
+      client = await openClient('Prisma', bank.url, 1);
+      await expectRefusal(async (tx) => {
+        await query(tx, EMPTY);
+        await (tx as { $transaction(work: unknown): Promise<unknown> }).$transaction((inner: object) =>
+          query(inner, 'COMMIT'),
+        );
+      });
+    });
+  }
+
   describe.each(['injected', 'current'])('with the %s EntityManager of MikroORM', (kind) => {
     const getManager = (tx: object) => (kind === 'injected' ? client.transactions.client : tx) as EntityManager;
 
@@ -60,10 +72,10 @@ describe.each(ENGINES)('a callback that ends its fenced transaction on %s', (eng
 
     it('is refused if it calls rollback()', () => expectRefusal((tx) => getManager(tx).rollback()));
 
-    it('may begin and commit an independent transaction on a fork', async () => {
+    it.each(['an independent transaction', 'a savepoint'])('may begin and commit %s on a fork', async (what) => {
       await fencedTransaction(client.transactions, await createLocker().acquire('account:1'), async (tx) => {
         const fork = getManager(tx).fork();
-        await fork.begin();
+        await fork.begin(what === 'a savepoint' ? { ctx: getManager(tx).getTransactionContext<object>() } : {});
         await query(fork, EMPTY);
         await fork.commit();
       });

@@ -5,6 +5,7 @@ import { type ClientSession, type Connection, Schema } from 'mongoose';
 import { Locked, memory } from 'nestjs-locked';
 import { clsTransactions, currentTransaction, fencedTransaction, mongooseTransactions } from 'nestjs-locked/fencing';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
+import { Gate } from '../../nest/gate.js';
 import { boot } from '../../nest/support.js';
 import { useFencing } from '../mongodb/fencing.fixture.js';
 import { allowRequireOfNest } from './bank.fixture.js';
@@ -78,6 +79,23 @@ describe('Mongoose', () => {
     });
     await expect(publishing).rejects.toThrow('declined');
     expect(await fixture.remaining()).toBe(9);
+  });
+
+  it('refuses to save a document of the transaction after its rollback', async () => {
+    const connection = fixture.connectMongoose();
+    const Stock = connection.model('Stock', new Schema({ _id: String, remaining: Number }), 'stock');
+    const gate = new Gate();
+    let saving: Promise<unknown> | undefined;
+    const lease = await fixture.createLocker().acquire('sku:lamp');
+    const declining = fencedTransaction(mongooseTransactions(connection), lease, async (session) => {
+      const stock = await Stock.findById('lamp').session(session).orFail();
+      saving = gate.pass().then(() => stock.set({ remaining: 0 }).save());
+      throw new Error('declined');
+    });
+    await expect(declining).rejects.toThrow('declined');
+    gate.open();
+    await expect(saving).rejects.toThrow(/after its transaction had ended/);
+    expect(await fixture.remaining()).toBe(10);
   });
 
   it('rejects a stale holder and a repeated tick', async () => {
