@@ -67,6 +67,7 @@ function findClosing(sql: string, start: number, opening: string, engine: SqlEng
   const nests = opening === '/*' && engine === 'postgres';
   for (let i = start, depth = 1; i < sql.length; i++) {
     if ((hasEscapes && sql[i] === '\\') || (isEscapeString && sql.startsWith("''", i))) i++;
+    else if (opening === '--' && engine === 'postgres' && sql[i] === '\r') return i;
     else if (nests && sql.startsWith(opening, i)) [depth, i] = [depth + 1, i + 1];
     else if (sql.startsWith(closing, i)) {
       if (--depth === 0) return i + closing.length;

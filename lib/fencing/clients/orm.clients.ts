@@ -1,4 +1,4 @@
-import { LockOptionsError } from '../../core/contract/errors.js';
+import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
 import { markCallUntraceable } from '../../core/diagnostics/unawaited-join.js';
 import { warnAfterCommit } from '../transaction.errors.js';
 import { watchDrizzle, watchKnex, watchKysely, watchPrisma, watchSequelize } from './orm.watchers.js';
@@ -13,6 +13,8 @@ import type { TransactionClient, TransactionOf, WithMethods } from './transactio
  */
 export const PRISMA_OPTIONS = { timeout: 2 ** 31 - 1, maxWait: 30_000 };
 
+const MAX_SKIPPED_STATEMENTS = 1_000;
+
 /** Connects fenced transactions to a `PrismaClient`. They ignore its `timeout` and `maxWait` options. */
 export function prismaTransactions<Client extends WithMethods<'$transaction' | '$queryRawUnsafe'>>(
   prisma: Client,
@@ -23,9 +25,23 @@ export function prismaTransactions<Client extends WithMethods<'$transaction' | '
   return {
     client,
     transaction,
-    query: (tx, sql) => (tx as Methods<'$queryRawUnsafe'>).$queryRawUnsafe(sql),
+    query: queryPrisma,
     ...{ [WATCH]: watchPrisma },
   };
+}
+
+/**
+ * Prisma sends the queries of one tick as a batch. If one fails, it skips the rest and resolves them to `undefined`. A
+ * query that the callback has left running could so suppress a COMMIT or ROLLBACK, which is therefore sent again.
+ */
+async function queryPrisma(tx: unknown, sql: string): Promise<unknown> {
+  for (let attempt = 0; attempt < MAX_SKIPPED_STATEMENTS; attempt++) {
+    const rows = await (tx as Methods<'$queryRawUnsafe'>).$queryRawUnsafe(sql);
+    if (rows !== undefined) return rows;
+  }
+  throw new LockUsageError(
+    'Prisma keeps skipping a statement, because queries that were not awaited keep failing. Await every query.',
+  );
 }
 
 /** Connects fenced transactions to a Drizzle database that uses a pool. */

@@ -1,7 +1,7 @@
 // Finds the connection behind each client's transaction. This relies on the clients' internals. If one is missing, the
 // monitor does not see the statements, and the server confirms each commit.
 
-import type { Method } from '../intercept.js';
+import { intercept, type Method } from '../intercept.js';
 import { getSql } from '../transaction-control.js';
 import { createConnectionView } from './connection.view.js';
 import type { StatementMonitor, Watch } from './statement.monitor.js';
@@ -9,20 +9,22 @@ import { hasMethods, type Methods } from './transaction-client.js';
 
 const PRISMA_RAW_METHODS = new Set<unknown>(['$queryRaw', '$queryRawUnsafe', '$executeRaw', '$executeRawUnsafe']);
 
-/** Prisma does not expose its connection. Only raw SQL can end the transaction, so the view checks only that. */
+/** Prisma does not expose its connection. Only raw SQL and nested transactions can end the transaction. */
 export function watchPrisma(tx: object, monitor: StatementMonitor): object {
-  const watchNested =
-    (work: Method): Method =>
-    (inner) =>
-      work(watchPrisma(inner as object, monitor));
+  const nest = (begin: Method, work: Method, options: unknown): Promise<unknown> =>
+    // Prisma commits by nesting depth, so a nested transaction that outlived the callback could commit the outer one.
+    monitor.runNested((stopped) =>
+      begin((inner: object) => Promise.race([work(watchPrisma(inner, monitor)), stopped]), options),
+    );
   return new Proxy(tx, {
     get(_, name, receiver) {
       const member: unknown = Reflect.get(tx, name, receiver);
       if (typeof member !== 'function' || (name !== '$transaction' && !PRISMA_RAW_METHODS.has(name))) return member;
+      const method: Method = (...args) => Reflect.apply(member, tx, args);
       return (first: unknown, ...rest: unknown[]): unknown => {
+        if (typeof first === 'function') return nest(method, first as Method, rest[0]);
         const refusal = name !== '$transaction' && monitor.refuseControl(getSql(first));
-        if (refusal) return Promise.reject(refusal);
-        return Reflect.apply(member, tx, [typeof first === 'function' ? watchNested(first as Method) : first, ...rest]);
+        return refusal ? Promise.reject(refusal) : method(first, ...rest);
       };
     },
   });
@@ -70,7 +72,29 @@ export const watchKnex: Watch = async (tx, monitor) => {
   return tx;
 };
 
-export const watchSequelize: Watch = (tx, monitor) => {
-  monitor.watchConnection((tx as { connection?: unknown }).connection, 'query', 'execute');
+interface SequelizeTransaction {
+  readonly connection?: unknown;
+  readonly savepoints?: SequelizeTransaction[];
+  readonly finished?: unknown;
+}
+
+export const watchSequelize: Watch = (tx: SequelizeTransaction, monitor) => {
+  monitor.watchConnection(tx.connection, 'query', 'execute');
+  finishSavepointsWith(tx);
   return tx;
 };
+
+/** Sequelize accepts the queries of a savepoint until that savepoint has finished, even if its transaction has. */
+function finishSavepointsWith(parent: SequelizeTransaction): void {
+  if (!parent.savepoints) return;
+  intercept(parent.savepoints, 'push', (args, push) => {
+    const savepoint = args[0] as SequelizeTransaction;
+    let own: unknown;
+    Object.defineProperty(savepoint, 'finished', {
+      get: () => own ?? parent.finished,
+      set: (value: unknown) => (own = value),
+    });
+    finishSavepointsWith(savepoint);
+    return push(savepoint);
+  });
+}

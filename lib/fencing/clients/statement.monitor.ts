@@ -33,9 +33,10 @@ export class StatementMonitor {
   #phase: Phase = 'open';
   #callbackTx: unknown;
   #seesStatements = false;
-  #hasSentEnd = false;
   #openCheck: string | undefined;
   #isLastStatementCheck = false;
+  /** The function that stops each running nested transaction. `undefined` once the callback has ended. */
+  #nested: Map<Promise<unknown>, (error: Error) => void> | undefined = new Map();
   readonly #undoAtEnd: (() => void)[] = [];
   readonly #undoAtFinish: (() => void)[] = [];
 
@@ -60,9 +61,9 @@ export class StatementMonitor {
     return this.isOpen || clientScopes.find(({ tx }) => tx === this.#callbackTx) !== undefined;
   }
 
-  /** Whether a statement of the calling code would come after the end of the transaction. */
+  /** Whether the connection may already belong to another call. */
   get isLate(): boolean {
-    return this.#phase === 'ended' || (this.#hasSentEnd && this.isCallback);
+    return this.#phase === 'ended';
   }
 
   /** Returns the object that the callback receives. */
@@ -113,6 +114,26 @@ export class StatementMonitor {
     return createEndedError(cause);
   }
 
+  /** Runs a nested transaction that must end before the callback does. `stopped` rejects if it has not. */
+  async runNested(begin: (stopped: Promise<never>) => unknown): Promise<unknown> {
+    if (!this.#nested) throw createLateQueryError();
+    let stop!: (error: Error) => void;
+    const stopped = new Promise<never>((_, reject) => (stop = reject));
+    stopped.catch(() => undefined); // It may reject before the nested callback has started.
+    const running = Promise.resolve(begin(stopped));
+    this.#nested.set(running, stop);
+    return await running.finally(() => this.#nested?.delete(running));
+  }
+
+  /** Rolls back the nested transactions that the callback has left running. The transaction must then roll back too. */
+  async stopNested(): Promise<void> {
+    const nested = this.#nested;
+    this.#nested = undefined;
+    if (!nested?.size) return;
+    for (const stop of nested.values()) stop(this.refuse());
+    await Promise.allSettled(nested.keys());
+  }
+
   /** Names the statement that checks whether the transaction is still open. */
   expectCheck(sql: string): void {
     this.#openCheck = sql;
@@ -143,7 +164,6 @@ export class StatementMonitor {
       this.#isLastStatementCheck = this.#openCheck !== undefined && sql.includes(this.#openCheck);
       return send();
     }
-    this.#hasSentEnd = true;
     if (this.#phase === 'handed back') this.#end();
     const reply = send();
     if (this.engine === 'postgres' && isPromise(reply)) void this.#readCommandTag(reply);
@@ -153,10 +173,10 @@ export class StatementMonitor {
   /** The reply of pg to a COMMIT says `ROLLBACK` if the transaction was aborted. */
   async #readCommandTag(reply: Promise<unknown>): Promise<void> {
     const [result] = await Promise.allSettled([reply]);
-    const { command } = (result.status === 'fulfilled' ? Object(result.value) : { command: 'failed' }) as {
-      command?: unknown;
-    };
-    if (command !== undefined) this.settle(command === 'COMMIT');
+    const command: unknown =
+      result.status === 'fulfilled' ? Reflect.get(Object(result.value) as object, 'command') : 'ROLLBACK';
+    // A test may replace COMMIT with RELEASE SAVEPOINT.
+    if (command === 'COMMIT' || command === 'ROLLBACK') this.settle(command === 'COMMIT');
   }
 
   #end(): void {

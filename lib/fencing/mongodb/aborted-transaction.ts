@@ -1,5 +1,6 @@
 import type { ClientSession } from 'mongodb';
 import { LockUsageError } from '../../core/contract/errors.js';
+import { isLateTask } from './late-operations.js';
 
 const NO_SUCH_TRANSACTION = 251;
 /** A failover also aborts a transaction, but not this often. The driver's own limit is two minutes. */
@@ -18,10 +19,9 @@ export function createAbortCheck(): <T>(session: ClientSession, work: () => Prom
     const abort = session.abortTransaction.bind(session);
     abortedSessions.delete(session);
     session.abortTransaction = async (options) => {
-      // This throws immediately if a task of an earlier run calls it.
-      const aborting = abort(options);
-      abortedSessions.add(session);
-      await aborting;
+      // For a task of an earlier run, `abort` rejects.
+      if (!isLateTask(session)) abortedSessions.add(session);
+      await abort(options);
       // Outside a transaction, the callback's later writes would commit.
       session.startTransaction();
     };

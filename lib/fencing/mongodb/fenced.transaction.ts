@@ -85,12 +85,9 @@ export async function fencedTransaction<T>(
       throw await conflicts.handle(error);
     }
     conflicts.reset();
-    const workAndCheck = async (): Promise<T> => {
-      const result = await work(session);
-      lease.assertHeld();
-      return result;
-    };
-    return await runInScope(() => runWork(session, () => runCallback(workAndCheck)));
+    const result = await runInScope(() => runWork(session, () => runCallback(() => work(session))));
+    lease.assertHeld();
+    return result;
   });
 }
 

@@ -10,7 +10,7 @@ import { warnAtCallSite } from '../warn-at-call-site.js';
 /** One run of a transaction's callback. */
 interface Run {
   readonly session: ClientSession;
-  state: 'running' | 'succeeded' | 'failed';
+  hasEnded: boolean;
 }
 
 const runs = new AsyncLocalStorage<readonly Run[]>();
@@ -23,28 +23,42 @@ const latestRuns = new WeakMap<ClientSession, Run>();
  */
 export function startRun(session: ClientSession): <T>(work: () => Promise<T>) => Promise<T> {
   if (!latestRuns.has(session)) refuseLateUse(session);
-  const run: Run = { session, state: 'running' };
+  const run: Run = { session, hasEnded: false };
   latestRuns.set(session, run);
   return async (work) => {
-    const enclosing = (runs.getStore() ?? []).filter(({ state }) => state === 'running');
+    const enclosing = (runs.getStore() ?? []).filter(({ hasEnded }) => !hasEnded);
     try {
-      const result = await runs.run([...enclosing, run], work);
-      run.state = 'succeeded';
-      return result;
-    } catch (error) {
-      run.state = 'failed';
-      throw error;
+      return await runs.run([...enclosing, run], work);
+    } finally {
+      run.hasEnded = true;
     }
   };
 }
 
+/** Whether the calling code was started by a run of the session's callback that has ended. */
+export function isLateTask(session: ClientSession): boolean {
+  return findRun(session)?.hasEnded === true;
+}
+
+function findRun(session: ClientSession): Run | undefined {
+  return runs.getStore()?.find((run) => run.session === session);
+}
+
 function refuseLateUse(session: ClientSession): void {
-  const findRun = (): Run | undefined => runs.getStore()?.find((run) => run.session === session);
-  for (const name of ['startTransaction', 'commitTransaction', 'abortTransaction', 'endSession']) {
+  const refuse = (): never => {
+    throw createLateQueryError();
+  };
+  const reject = (): Promise<never> => Promise.reject(createLateQueryError());
+  const lateMethods = {
+    startTransaction: refuse,
+    commitTransaction: reject,
+    abortTransaction: reject,
+    endSession: () => Promise.resolve(),
+  };
+  for (const [name, whenLate] of Object.entries(lateMethods)) {
     intercept(session, name, (args, proceed) => {
-      const run = findRun();
-      if (run && run.state !== 'running') throw createLateQueryError();
-      if (run && name === 'commitTransaction') {
+      if (isLateTask(session)) return whenLate();
+      if (name === 'commitTransaction' && findRun(session)) {
         warnAtCallSite(
           'commitTransaction() has committed a fenced transaction early, so its writes are neither atomic nor fenced. Remove the call.',
         );
@@ -52,19 +66,13 @@ function refuseLateUse(session: ClientSession): void {
       return proceed(...args);
     });
   }
-  // The driver reads this property before it sends an operation. Returning `true` would not refuse all of them, because
-  // Mongoose saves a document without its session once that has ended.
-  let { hasEnded } = session;
-  const isLate = (run: Run): boolean =>
-    run.state === 'failed' ||
-    run !== latestRuns.get(session) ||
-    (run.state === 'succeeded' && !hasEnded && !session.inTransaction());
-  Object.defineProperty(session, 'hasEnded', {
-    get() {
-      const run = findRun();
-      if (run && isLate(run)) throw createLateQueryError();
-      return hasEnded;
+  // Without a server session, the driver fails an operation instead of sending it. `hasEnded` would not work, because
+  // Mongoose then saves a document without its session.
+  Object.defineProperty(session, 'serverSession', {
+    get(): unknown {
+      const run = findRun(session);
+      const isOutside = run?.hasEnded === true && (run !== latestRuns.get(session) || !session.inTransaction());
+      return isOutside ? null : Reflect.get(Object.getPrototypeOf(session) as object, 'serverSession', session);
     },
-    set: (value: boolean) => (hasEnded = value),
   });
 }

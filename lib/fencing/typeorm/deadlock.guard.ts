@@ -30,8 +30,8 @@ export function guardAgainstDeadlock(connection: object): () => void {
       // The caller needs the driver's stream of rows immediately.
       const stream = send(...args);
       if (!(stream instanceof EventEmitter)) return stream;
-      const ended = new Promise((resolve) => stream.on('error', record).once('error', resolve).once('end', resolve));
-      previous = Promise.all([previous, ended]);
+      stream.on('error', record);
+      previous = Promise.all([previous, waitForEnd([stream, connection])]);
       return stream;
     }
     const sendInTurn = (): Promise<unknown[]> =>
@@ -47,5 +47,17 @@ export function guardAgainstDeadlock(connection: object): () => void {
         callback(...reply);
       });
     return undefined;
+  });
+}
+
+/** If the connection is lost, mysql2 reports that only on the connection, and not on its stream. */
+function waitForEnd(sources: readonly object[]): Promise<void> {
+  const emitters = sources.filter((source) => source instanceof EventEmitter);
+  return new Promise((resolve) => {
+    const finish = (): void => {
+      for (const emitter of emitters) emitter.off('error', finish).off('end', finish);
+      resolve();
+    };
+    for (const emitter of emitters) emitter.on('error', finish).on('end', finish);
   });
 }

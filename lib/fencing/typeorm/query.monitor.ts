@@ -14,7 +14,7 @@ type Query = (...args: unknown[]) => Promise<unknown>;
 export type SendCommit = (send: (sql: string) => Promise<unknown>) => Promise<unknown>;
 
 /** The runner whose transaction the current async context is ending. This includes TypeORM's subscribers. */
-const ending = new AsyncLocalStorage<QueryRunner>();
+const ending = new AsyncLocalStorage<{ runner: QueryRunner | undefined }>();
 
 /**
  * Intercepts the queries of a transaction callback so that none runs outside the transaction. That could happen if the
@@ -23,7 +23,7 @@ const ending = new AsyncLocalStorage<QueryRunner>();
 export class QueryMonitor {
   /** How the transaction has ended, as far as its statements show. */
   outcome: 'committed' | 'rolled back' | undefined;
-  #phase: 'callback' | 'before commit' | 'commit' | 'rollback' = 'callback';
+  #phase: 'callback' | 'before commit' | 'commit' | 'after commit' | 'rollback' = 'callback';
   #lastFailure: { readonly error: unknown } | undefined;
   /** The error after which the transaction must not commit. */
   #abortedBy: { readonly error: unknown } | undefined;
@@ -63,26 +63,32 @@ export class QueryMonitor {
   }
 
   /** Runs a step that ends the transaction. Its queries are accepted although the callback has ended. */
-  end(step: () => Promise<void>): Promise<void> {
-    return ending.run(this.runner, step);
+  async end(step: () => Promise<void>): Promise<void> {
+    const context: { runner: QueryRunner | undefined } = { runner: this.runner };
+    try {
+      await ending.run(context, step);
+    } finally {
+      // A task that a subscriber has left running is late from now on.
+      context.runner = undefined;
+    }
   }
 
   async #query(args: unknown[]): Promise<unknown> {
     const sql = String(args[0]);
-    const isEnding = ending.getStore() === this.runner;
+    const isEnding = ending.getStore()?.runner === this.runner;
     if (!isEnding) this.#admit(sql);
     if (this.#phase !== 'rollback' && !/^ROLLBACK\b/i.test(sql) && this.outcome !== 'committed') this.assertOpen();
     let finish!: () => void;
     const running = new Promise<void>((resolve) => (finish = resolve));
-    if (!isEnding) this.#runningQueries.add(running);
+    this.#runningQueries.add(running);
+    // Recorded before it is sent, because COMMIT could otherwise queue up behind it.
+    const isRollback = /^ROLLBACK$/i.test(sql);
+    if (isRollback) this.#abortedBy ??= this.#lastFailure ?? { error: createManualRollbackError() };
     try {
       if (isEnding && sql === 'COMMIT' && this.#sendCommit && !this.outcome)
         return await this.#commit(this.#sendCommit, args);
       const result = await this.#send(...args);
-      if (/^ROLLBACK$/i.test(sql)) {
-        this.outcome ??= 'rolled back';
-        this.#abortedBy ??= this.#lastFailure ?? { error: createManualRollbackError() };
-      }
+      if (isRollback) this.outcome ??= 'rolled back';
       return result;
     } catch (error) {
       this.#lastFailure = { error };
@@ -96,11 +102,12 @@ export class QueryMonitor {
 
   /** @throws LockUsageError if the application's query is late, or would end a fenced transaction */
   #admit(sql: string): void {
-    // Until COMMIT, a subscriber may also send its queries from another async context.
-    const isInTime = this.#phase === 'callback' || (this.#phase === 'before commit' && !isInCallback(this.runner));
+    // A commit subscriber may also send its queries from another async context.
+    const isSubscriberTurn = this.#phase === 'before commit' || this.#phase === 'after commit';
+    const isInTime = this.#phase === 'callback' || (isSubscriberTurn && !isInCallback(this.runner));
     if (!isInTime) throw createLateQueryError();
     // TypeORM itself sends this ROLLBACK if an earlier error prevents a nested transaction from starting.
-    if (!this.fencedOn || sql === 'ROLLBACK') return;
+    if (!this.fencedOn || sql === 'ROLLBACK' || this.#phase === 'after commit') return;
     if (controlsTransaction(sql, this.fencedOn)) {
       this.#abortedBy ??= { error: createEndedError() };
       this.assertOpen();
@@ -117,6 +124,7 @@ export class QueryMonitor {
     this.#phase = 'commit';
     const result = await sendCommit((sql) => this.#send(sql, ...rest));
     this.outcome = 'committed';
+    this.#phase = 'after commit';
     return result;
   }
 }

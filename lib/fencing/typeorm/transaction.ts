@@ -87,10 +87,11 @@ export async function runAndCommit<T>(
   { engine, sendCommit, assertHeld }: CommitOptions,
 ): Promise<T> {
   const monitor = new QueryMonitor(runner, assertHeld && engine);
+  let hasSucceeded = false;
   let removeGuard: (() => void) | undefined;
   try {
     if (engine === 'mysql' || engine === 'mariadb')
-      removeGuard = guardAgainstDeadlock((await runner.connect()) as object);
+      removeGuard = guardAgainstDeadlock(Object(await runner.connect()) as object);
     const result = await work(runner.manager);
     await monitor.endCallback('before commit');
     monitor.assertOpen();
@@ -100,6 +101,7 @@ export async function runAndCommit<T>(
       warnAfterCommit(error);
     });
     if (runner.isTransactionActive && monitor.outcome !== 'committed') throw createNestedTransactionError();
+    hasSucceeded = true;
     return result;
   } finally {
     await monitor.endCallback('rollback');
@@ -107,10 +109,13 @@ export async function runAndCommit<T>(
     await monitor.end(async () => {
       // A subscriber may have begun another transaction after the commit. If one prevents a nested transaction from
       // starting, TypeORM forgets the outer one.
-      const isForgotten = !monitor.outcome && !runner.isTransactionActive;
+      const isForgotten = !hasSucceeded && !monitor.outcome && !runner.isTransactionActive;
       await rollBack(runner);
       if (isForgotten && !runner.isReleased) await forceRollBack(runner);
     });
+    // A rollback subscriber may have left a transaction running too.
+    await monitor.endCallback('rollback');
+    if (runner.isTransactionActive && !runner.isReleased) await monitor.end(() => forceRollBack(runner));
     await close();
   }
 }

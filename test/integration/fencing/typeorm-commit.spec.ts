@@ -76,6 +76,20 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
     expect([await writing, await readSold(dataSource, id)]).toEqual([expect.stringContaining('had ended'), 0]);
   });
 
+  it('is a failure if a subscriber rolls back before the commit, without waiting for that', async () => {
+    subscribe({ beforeTransactionCommit: ({ queryRunner }) => void queryRunner.query('ROLLBACK') });
+    await expect(run(() => Promise.resolve())).rejects.toThrow(/rolled back its own/);
+  });
+
+  it('is followed by a write that a commit subscriber waits for in another async context', async () => {
+    const gate = new Gate();
+    let kept = dataSource.manager;
+    const worker = gate.entered.then(() => sell(id)(kept)).finally(() => gate.open());
+    subscribe({ afterTransactionCommit: () => gate.pass() });
+    await Promise.all([worker, run((manager) => Promise.resolve((kept = manager)))]);
+    expect(await readSold(dataSource, id)).toBe(2);
+  });
+
   it('is a failure that stores nothing if the lease ends in a subscriber before the commit', async () => {
     subscribe({
       beforeTransactionCommit: () =>
@@ -121,6 +135,16 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
   });
 
   if (engine === 'mariadb') {
+    it('is a failure if the connection is lost during a stream', async () => {
+      const streaming = run(async (manager) => {
+        const [connection] = await manager.query<[{ id: number }]>('SELECT connection_id() AS id');
+        (await manager.queryRunner!.stream('SELECT SLEEP(60)')).on('error', () => undefined).resume();
+        await fixture.server!.administer((query) => query(`KILL ${connection.id}`));
+        await sell(id)(manager);
+      });
+      await expect(streaming).rejects.toThrow(/connection/i);
+    });
+
     it('comes with a warning if a statement commits implicitly', async () => {
       await run((manager) => manager.query('ANALYZE TABLE stock'));
       expect(warnings).toEqual([expect.stringContaining('committed a fenced transaction early')]);

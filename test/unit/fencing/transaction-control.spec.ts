@@ -9,6 +9,7 @@ describe('controlsTransaction()', () => {
     ['postgres', 'begin isolation level serializable'],
     ['postgres', ' \n/* a /* nested */ comment */ -- and another\n END;'],
     ['postgres', "UPDATE t SET path = 'C:\\'; commit"],
+    ['postgres', 'SELECT 1 -- note\r; COMMIT'],
     ['postgres', 'ROLLBACK AND CHAIN'],
     ['postgres', "PREPARE TRANSACTION 'x'"],
     ['postgres', 'DO $$ BEGIN NULL; END $$; ABORT'],

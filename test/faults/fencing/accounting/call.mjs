@@ -4,6 +4,8 @@ export class Call {
   outcome = 'running';
   /** Set if the call has done something for which the manual suspends rule 1. */
   isExcused = false;
+  /** Called once the call has ended. */
+  afterwards;
   #error;
   #mistake;
   #choices;
@@ -48,6 +50,7 @@ export class Call {
       this.outcome = 'failed';
       this.#error = error;
     }
+    this.afterwards?.();
   }
 
   async write(tx = this.ledger.db.current(), { isUndone = false } = {}) {

@@ -7,6 +7,11 @@ export const SHORT_LEASE_MS = 1_000;
 
 const ignore = () => undefined;
 
+function createSignal() {
+  let resolve;
+  return { promise: new Promise((done) => (resolve = done)), resolve };
+}
+
 /** Runs a step whose error the method may swallow. */
 async function attempt(call, step) {
   const swallows = call.pick([true, true, false]);
@@ -46,6 +51,27 @@ const MISTAKES = {
   'an error of its own': { make: () => Promise.reject(new Error('out of stock')) },
   'a late write': { weight: 12, make: (call) => leaveChain(call, (tx) => call.write(tx)) },
   'a late failure': { weight: 12, make: (call, db) => leaveChain(call, (tx) => db.fail(tx)) },
+  'a series of late failures': {
+    weight: 8,
+    make: (call, db) =>
+      leaveChain(call, async (tx) => {
+        for (let i = 0; i < 8; i++) await Promise.allSettled([db.fail(tx)]);
+      }),
+  },
+  'a savepoint that outlives it': {
+    needs: 'savepoint',
+    async make(call, db) {
+      const [entered, resumed] = [createSignal(), createSignal()];
+      const inSavepoint = async (tx) => {
+        entered.resolve();
+        await resumed.promise;
+        await call.write(tx);
+      };
+      call.leave(() => db.savepoint(db.current(), inSavepoint).finally(entered.resolve));
+      call.afterwards = resumed.resolve;
+      await entered.promise;
+    },
+  },
   'late transaction control': { make: (call) => leaveChain(call, (tx) => endByHand(call, tx)) },
   'transaction control': { weight: 12, make: (call, db) => endByHand(call, db.current()) },
   'a savepoint': {

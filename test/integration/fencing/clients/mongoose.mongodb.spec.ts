@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
 import { type INestApplicationContext, Injectable, Logger, Module } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
-import { type ClientSession, type Connection, Schema } from 'mongoose';
+import { type ClientSession, type Connection, mongo, Schema } from 'mongoose';
 import { Locked, memory } from 'nestjs-locked';
 import { clsTransactions, currentTransaction, fencedTransaction, mongooseTransactions } from 'nestjs-locked/fencing';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
@@ -81,21 +81,29 @@ describe('Mongoose', () => {
     expect(await fixture.remaining()).toBe(9);
   });
 
-  it('refuses to save a document of the transaction after its rollback', async () => {
+  it('refuses to save a document of an earlier run, and lets its task inspect and end the session', async () => {
     const connection = fixture.connectMongoose();
     const Stock = connection.model('Stock', new Schema({ _id: String, remaining: Number }), 'stock');
     const gate = new Gate();
     let saving: Promise<unknown> | undefined;
     const lease = await fixture.createLocker().acquire('sku:lamp');
-    const declining = fencedTransaction(mongooseTransactions(connection), lease, async (session) => {
+    const result = await fencedTransaction(mongooseTransactions(connection), lease, async (session) => {
+      if (saving) {
+        gate.open();
+        return await saving;
+      }
       const stock = await Stock.findById('lamp').session(session).orFail();
-      saving = gate.pass().then(() => stock.set({ remaining: 0 }).save());
-      throw new Error('declined');
+      saving = gate.pass().then(async () => {
+        const [saved, aborted] = await Promise.allSettled([
+          stock.set({ remaining: 0 }).save(),
+          session.abortTransaction(),
+        ]);
+        await session.endSession();
+        return [saved.status, aborted.status, session.hasEnded];
+      });
+      throw new mongo.MongoServerError({ message: 'conflict', errorLabels: ['TransientTransactionError'] });
     });
-    await expect(declining).rejects.toThrow('declined');
-    gate.open();
-    await expect(saving).rejects.toThrow(/after its transaction had ended/);
-    expect(await fixture.remaining()).toBe(10);
+    expect([result, await fixture.remaining()]).toEqual([['rejected', 'rejected', false], 10]);
   });
 
   it('rejects a stale holder and a repeated tick', async () => {

@@ -1,4 +1,5 @@
 // The manual lets an application replace the `transaction` method of a built-in client.
+import type { Pool } from 'pg';
 import { drizzleTransactions, fencedTransaction, type TransactionClient } from '../../../../lib/fencing/index.js';
 import { allowWarnings } from '../../../support/allow-warnings.js';
 import { createLocker } from '../fencing.fixture.js';
@@ -77,4 +78,15 @@ it('a test may register an open transaction of Drizzle as its database', async (
     throw new Error('end of the test');
   });
   await expect(testing).rejects.toThrow('end of the test');
+});
+
+it('a test may replace the COMMIT of pg with another statement', async () => {
+  client = await openClient('the plain driver', bank.url, 1);
+  const pool = client.transactions.client as Pool;
+  pool.on('connect', (connection) => {
+    const send = connection.query.bind(connection);
+    Object.assign(connection, { query: (sql: string) => send(sql === 'COMMIT' ? 'SAVEPOINT test' : sql) });
+  });
+  const lease = await createLocker().acquire('account:1');
+  expect(await fencedTransaction(client.transactions, lease, () => client.read(1))).toBe(100);
 });

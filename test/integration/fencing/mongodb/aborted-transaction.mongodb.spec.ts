@@ -67,7 +67,7 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
       throw new Error('declined');
     });
     await expect(failing).rejects.toThrow('declined');
-    expect(await late).toMatch(/after its transaction had ended/);
+    expect(await late).toMatch(/Unable to acquire server session/);
     expect(await fixture.remaining()).toBe(10);
   });
 
