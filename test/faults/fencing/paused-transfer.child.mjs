@@ -80,7 +80,7 @@ process.on('message', async ({ method, step }) => {
     await bank[method]().then(
       () => 'committed',
       ({ code, completed, cause }) => ({
-        failed: code === 'LOCK_LOST' ? 'lost' : 'otherwise',
+        failed: { LOCK_LOST: 'lost', LOCK_STALE_TOKEN: 'stale' }[code] ?? 'otherwise',
         completed,
         hasCause: cause !== undefined,
       }),

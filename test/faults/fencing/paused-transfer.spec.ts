@@ -17,7 +17,8 @@ const OTHERWISE = { failed: 'otherwise' };
 
 const CASES = [
   ...[
-    { step: 'at the start', error: LOST },
+    // The timeouts are not set yet, so the connection survives and the check runs.
+    { step: 'at the start', error: { failed: 'stale' } },
     { step: 'after reading', error: LOST },
     { step: 'after writing', error: LOST },
     { step: 'before COMMIT', error: OTHERWISE },
