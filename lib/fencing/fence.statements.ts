@@ -1,8 +1,7 @@
 import { parseEngineName } from '../sql-common/engine.js';
 import { type FenceOptions, quoteFenceTable } from './fence.options.js';
-import { toHex } from './fence.upsert.js';
 import type { FencingToken } from './fencing-token.js';
-import { castToBigInt, type Bind, type Statement, buildStatement } from './statement.js';
+import { castToBigInt, type Bind, type Statement, buildStatement, toHex } from './statement.js';
 
 /** Builds the SQL for the fence table. A row that a statement updates stays locked until the transaction ends. */
 export interface FenceStatements {

@@ -9,6 +9,7 @@ import { StaleTokenError } from '../core/contract/errors.js';
 import { isTickFence } from '../core/recipes/once/tick-fence.js';
 import type { FencingToken } from './fencing-token.js';
 import { createBackendMismatchError } from './raise-fences.js';
+import { toHex } from './statement.js';
 
 /** Keeps a statement below about 250 kB. */
 const MAX_KEYS_PER_STATEMENT = 100;
@@ -102,8 +103,4 @@ export function buildMysqlRead(table: string, fences: readonly FencingToken[], {
     .map((hex) => `SELECT '${hex}' AS id, ${columns} FROM ${table} WHERE resource = X'${hex}'`)
     .map((select) => (locks ? `${select} FOR UPDATE` : select));
   return selects.length === 1 ? selects.join() : `(${selects.join(') UNION ALL (')})`;
-}
-
-export function toHex({ storeKey }: Pick<FencingToken, 'storeKey'>): string {
-  return Buffer.from(storeKey).toString('hex');
 }

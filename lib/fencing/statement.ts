@@ -25,3 +25,8 @@ export function castToBigInt(engine: SqlEngine, placeholder: string): string {
   if (engine === 'postgres') return `CAST(CAST(${placeholder} AS text) AS bigint)`;
   return `CAST(${placeholder} AS ${engine === 'sqlite' ? 'INTEGER' : 'SIGNED'})`;
 }
+
+/** Returns the UTF-8 bytes of a fence's key as hex digits. */
+export function toHex({ storeKey }: { readonly storeKey: string }): string {
+  return Buffer.from(storeKey).toString('hex');
+}

@@ -41,7 +41,10 @@ async function openTypeOrm(url, poolSize) {
     transaction: (work) => dataSource.transaction(work),
     savepoint: (manager, work) => manager.transaction(work),
     controls: ['startTransaction', 'commitTransaction', 'rollbackTransaction', 'release'].map(
-      (method) => (manager) => manager.queryRunner[method](),
+      (method) =>
+        ({ queryRunner }) =>
+          // After `startTransaction()`, a rollback is no mistake: it rightly undoes the writes of that savepoint.
+          method === 'rollbackTransaction' && queryRunner.transactionDepth > 1 ? undefined : queryRunner[method](),
     ),
   };
 }
