@@ -48,8 +48,9 @@ class PrismaTransaction {
 
   /** Answers as PostgreSQL does when the fencing check passes. */
   $queryRawUnsafe(sql: string): Promise<unknown> {
-    const [, backend, token] = /'(\w+)', (\d+), 1 FROM/.exec(sql) ?? [];
-    return Promise.resolve([{ version: 'PostgreSQL', backend, token }]);
+    const fences = [...sql.matchAll(/\(\d+, '(\w+)', '(\w+)', (\d+)\)/g)];
+    const rows = fences.map(([, id, backend, token]) => ({ id, backend, token, txid: '1' }));
+    return Promise.resolve(rows.length > 0 ? rows : [{ version: 'PostgreSQL', status: 'committed' }]);
   }
 }
 
