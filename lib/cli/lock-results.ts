@@ -2,7 +2,7 @@
 
 import type { Locker } from '../core/locker.js';
 import type { Gap, LockList } from '../core/operations/lock-info.js';
-import { quote } from '../core/operations/record-text.js';
+import { quote } from '../core/util/record-text.js';
 import { EXIT } from './exit-codes.js';
 import type { Output } from './output/output.js';
 

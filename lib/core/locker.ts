@@ -1,8 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import { Acquirer, isKeyList } from './acquirer.js';
-import { handleRefusal, releaseAll, createLostError } from './call-outcome.js';
 import { BackendClient } from './backend/backend-client.js';
+import { OutageDetector } from './backend/outage-detector.js';
 import { createWaitStrategy } from './backend/wait-strategy.js';
+import { Acquirer } from './call/acquirer.js';
+import { CallList } from './call/call-list.js';
+import { CallRunner } from './call/call-runner.js';
+import { RecipeCalls } from './call/recipe-calls.js';
 import type { LockBackend } from './contract/backend.js';
 import { type ConfiguredDuration, parseDuration } from './contract/duration.js';
 import { LockBusyError, LockUsageError } from './contract/errors.js';
@@ -22,16 +25,13 @@ import type {
 } from './contract/options.js';
 import { prepare, prepareForReuse } from './contract/prepare.js';
 import { LockOrderChecker } from './diagnostics/lock-order.js';
-import { setProbe } from './diagnostics/locker-probe.js';
+import { setProbe } from './locker-probe.js';
 import { warnAboutMissingValues } from './diagnostics/missing-value.js';
-import { UnawaitedJoinDetector } from './diagnostics/unawaited-join.js';
 import { Telemetry } from './diagnostics/telemetry.js';
 import type { LockerContext } from './lease/context.js';
-import { isSeparateCaller, runWithLeases } from './lease/current-lease.js';
 import type { HeldLease } from './lease/held-lease.js';
 import type { Lease } from './lease/lease.js';
-import { LeaseSet } from './lease/lease-set.js';
-import type { InternalLease } from './lease/internal-lease.js';
+import type { LeaseSet } from './lease/lease-set.js';
 import { validateLockerOptions, type LockerOptions, parseOperationTimeout, parseQuota } from './locker-options.js';
 import type {
   JobInfo,
@@ -58,7 +58,6 @@ import { RecipeRegistry } from './recipes/recipe-registry.js';
 import type { RefreshCache } from './recipes/refresh/refresh.cache.js';
 import { assertRefreshArguments, prepareRefresh, type RefreshOptions } from './recipes/refresh/refresh.options.js';
 import { Refresher } from './recipes/refresh/refresher.js';
-import { hasStaleLease, StaleLeaseRetry } from './stale-lease-retry.js';
 import { TimerQueue } from './util/timer-queue.js';
 import { systemClock } from './util/clock.js';
 
@@ -83,12 +82,14 @@ export class Locker {
   readonly #context: LockerContext;
   readonly #defaults: Settings;
   readonly #queues: KeyQueueRegistry;
+  readonly #calls: CallList;
   readonly #acquirer: Acquirer;
+  readonly #runner: CallRunner;
+  readonly #recipeCalls: RecipeCalls;
   readonly #recipes: RecipeRegistry;
   readonly #refresher: Refresher;
   readonly #claims: Claims;
   readonly #operations: Operations;
-  readonly #unawaitedJoins = new UnawaitedJoinDetector();
   #closing: Promise<void> | undefined;
 
   /** @throws LockOptionsError if an option is unknown or invalid */
@@ -111,6 +112,7 @@ export class Locker {
       client,
       incidents: this.#operations,
       waitStrategy: createWaitStrategy(backend),
+      outages: new OutageDetector(),
       clock,
       telemetry: new Telemetry(clock, { locker: this.id, name, backend: backend.name }),
       quota: parseQuota(quota),
@@ -119,17 +121,22 @@ export class Locker {
           ? new LockOrderChecker(this.id, backend.name)
           : undefined,
       counts: { held: 0, waiting: 0 },
-      multiKeyCalls: new Set(),
+      findWaiters: (storeKeys) => this.#queues.findWaiters(storeKeys),
       maxWaitMs: Infinity,
     };
     this.#queues = new KeyQueueRegistry(this.#context);
+    this.#calls = new CallList(this.#context, this.#queues);
     this.#acquirer = new Acquirer(this.#context, this, this.#queues);
-    this.#recipes = new RecipeRegistry(this.#context, this, this.#queues);
+    this.#runner = new CallRunner(this.#context, this, this.#calls, this.#acquirer, (leases) =>
+      this.#claims.overlap.checkLeases(leases),
+    );
+    this.#recipeCalls = new RecipeCalls(this.#calls, this.#acquirer, this.#queues);
+    this.#recipes = new RecipeRegistry(this.#context, this, this.#recipeCalls);
     this.#refresher = new Refresher(this.#context, this, (key, settings) =>
-      this.#acquirer.joinOrEnqueue(key, settings, true),
+      this.#recipeCalls.acquireForLoad(key, settings),
     );
     this.#claims = new Claims(client, this.#defaults);
-    setProbe(this, { context: this.#context, queues: this.#queues, recipes: this.#recipes });
+    setProbe(this, { context: this.#context, calls: this.#calls, queues: this.#queues, recipes: this.#recipes });
   }
 
   /**
@@ -198,42 +205,8 @@ export class Locker {
    * A variant of `using()` without overloads, for integrations. It takes the result of {@link prepare}, and one key or
    * several.
    */
-  async run(
-    keys: string | readonly string[],
-    settings: Settings,
-    work: Work<Lease | LeaseSet, unknown>,
-  ): Promise<unknown> {
-    const call = this.#context.telemetry.startCall(settings);
-    let leases: InternalLease[];
-    try {
-      const { clock } = this.#context;
-      const acquirer = this.#acquirer;
-      const staleRetry = new StaleLeaseRetry(settings, clock.mono(), clock);
-      for (let attemptSettings = settings; ; attemptSettings = await staleRetry.prepareNextAttempt(leases)) {
-        leases = isKeyList(keys)
-          ? await this.#trackMultiKeyCall(acquirer.acquireAll(keys, attemptSettings, true))
-          : [await acquirer.acquire(keys, attemptSettings, true)];
-        if (!hasStaleLease(leases)) break;
-      }
-    } catch (error) {
-      call?.onRefused(error);
-      return await handleRefusal(error, settings);
-    }
-    call?.onGranted(leases);
-    this.#claims.overlap.checkLeases(leases);
-    let result: unknown;
-    try {
-      const running = runWithLeases(this, leases, () => work(toLeaseOrSet(keys, leases)));
-      // The detector recognises this `await`, and the name of this method, in stack traces.
-      result = await this.#unawaitedJoins.watch(leases, work, running);
-    } catch (error) {
-      // The callback's error takes precedence over a lost lease or a failed release.
-      await releaseAll(leases, settings);
-      throw error;
-    }
-    const lost = await releaseAll(leases, settings);
-    if (lost && settings.onLost === 'throw') throw createLostError(lost, result);
-    return result;
+  run(keys: string | readonly string[], settings: Settings, work: Work<Lease | LeaseSet, unknown>): Promise<unknown> {
+    return this.#runner.run(keys, settings, work);
   }
 
   /**
@@ -377,7 +350,7 @@ export class Locker {
     const { settings, keepMs } = prepareOnce(options as OnceOptions | undefined, this.#defaults);
     const storeKey = toStoreKey(settings.namespace, key);
     const acquire = (): Promise<HeldLease> =>
-      this.#context.telemetry.observeCall(settings, () => this.#acquirer.acquireExclusive(key, storeKey, settings));
+      this.#recipeCalls.acquireExclusive(key, storeKey, settings);
     return await new Once(this.#context, this, storeKey, settings.label, keepMs, acquire).run(work);
   }
 
@@ -514,49 +487,16 @@ export class Locker {
 
   async #close(drainMs: number): Promise<void> {
     this.stepDown();
-    await this.#queues.drain(drainMs);
+    await this.#calls.finishAll(drainMs);
+    await this.#queues.waitUntilEmpty();
     this.#operations.close();
     this.#context.telemetry.close();
     await this.#context.client.close();
     this.#context.clock.close();
   }
 
-  #trackMultiKeyCall(leases: Promise<InternalLease[]>): Promise<InternalLease[]> {
-    const { multiKeyCalls } = this.#context;
-    const call = { leases, isEventHandler: isSeparateCaller() };
-    const remove = (): boolean => multiKeyCalls.delete(call);
-    multiKeyCalls.add(call);
-    leases.then(remove, remove);
-    return leases;
-  }
-
-  async #acquireManually(keys: string | readonly string[], settings: Settings): Promise<Lease | LeaseSet> {
+  #acquireManually(keys: string | readonly string[], settings: Settings): Promise<Lease | LeaseSet> {
     warnAboutMissingValues(keys);
-    const { clock } = this.#context;
-    const acquirer = this.#acquirer;
-    const staleRetry = new StaleLeaseRetry(settings, clock.mono(), clock);
-    const call = this.#context.telemetry.startCall(settings);
-    try {
-      for (let attemptSettings = settings; ;) {
-        const leases = isKeyList(keys)
-          ? await acquirer.acquireAll(keys, attemptSettings, false)
-          : [await acquirer.acquire(keys, attemptSettings, false)];
-        if (!hasStaleLease(leases)) {
-          call?.onGranted(leases);
-          this.#claims.overlap.checkLeases(leases);
-          return toLeaseOrSet(keys, leases);
-        }
-        attemptSettings = await staleRetry.prepareNextAttempt(leases);
-      }
-    } catch (error) {
-      call?.onRefused(error);
-      throw error;
-    }
+    return this.#runner.run(keys, settings) as Promise<Lease | LeaseSet>;
   }
-}
-
-/** Returns a Lease for a single key, and a LeaseSet for an array of keys, even if the array has only one element. */
-function toLeaseOrSet(keys: string | readonly string[], leases: readonly InternalLease[]): Lease | LeaseSet {
-  const [first] = leases;
-  return !isKeyList(keys) && first ? first : new LeaseSet(leases);
 }

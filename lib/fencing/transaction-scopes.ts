@@ -1,15 +1,17 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { toRolledBackError } from '../core/call-outcome.js';
+import { toRolledBackError } from '../core/call/call-outcome.js';
 import {
   getCaller,
   getLeaseScope,
   isInsideReentrantCall,
   type LeaseScope,
+  listLeases,
   listScopes,
   runAsCaller,
 } from '../core/lease/current-lease.js';
 import type { Lease } from '../core/lease/lease.js';
 import type { LeaseSet } from '../core/lease/lease-set.js';
+import { isObject } from '../core/util/is-object.js';
 import { toLeaseArray } from './transaction-leases.js';
 
 /** The code that started a transaction. */
@@ -19,19 +21,52 @@ export interface TransactionOrigin {
   readonly caller: object;
 }
 
-/** A transaction in the current async context, linked to the transactions that enclose it. */
-interface TransactionScope<Client, Tx> extends TransactionOrigin {
-  /** The application's database client, on which the transaction was started. */
-  readonly client: Client;
-  readonly tx: Tx;
-  readonly outer: TransactionScope<Client, Tx> | undefined;
-  /** The transactions that were open at its start, including those of other callers, which `outer` skips. */
-  readonly enclosing: readonly TransactionScope<Client, Tx>[];
-  /** The leases whose fences the transaction has locked. */
-  readonly fenced: readonly Lease[];
+/**
+ * A transaction in the current async context, linked to the transactions that enclose it. Tasks that its callback did
+ * not await keep the scope, so an ended scope must keep neither its own transaction nor earlier ones alive.
+ */
+class TransactionScope<Client, Tx> implements TransactionOrigin {
+  readonly leases = getLeaseScope();
   /** Whether the callback has ended, and whether it threw. */
-  hasEnded: boolean;
-  hasFailed: boolean;
+  hasEnded = false;
+  hasFailed = false;
+  #tx: { deref(): Tx | undefined };
+
+  constructor(
+    /** The application's database client, on which the transaction was started. */
+    readonly client: Client,
+    tx: Tx,
+    readonly caller: object,
+    public outer: TransactionScope<Client, Tx> | undefined,
+    /** The transactions that were open at its start, including those of other callers, which `outer` skips. */
+    public enclosing: readonly TransactionScope<Client, Tx>[],
+    /** The leases whose fences the transaction has locked, while it is open. */
+    public fenced: readonly Lease[],
+  ) {
+    this.#tx = { deref: () => tx };
+  }
+
+  /** `undefined` once the transaction has ended and nothing else refers to it. */
+  get tx(): Tx | undefined {
+    return this.#tx.deref();
+  }
+
+  end(): void {
+    const { tx } = this;
+    this.hasEnded = true;
+    if (isObject(tx)) this.#tx = new WeakRef(tx);
+    this.enclosing = this.enclosing.filter(({ hasEnded }) => !hasEnded);
+    this.fenced = [];
+  }
+}
+
+/** Of the ended transactions in a list, keeps only the latest on each client, which that client may still report. */
+function dropEnded<Client, Tx>(head: TransactionScope<Client, Tx>): void {
+  const endedOn = new Set<Client>();
+  for (let scope: typeof head | undefined = head; scope; scope = scope.outer) {
+    if (scope.hasEnded) endedOn.add(scope.client);
+    while (scope.outer?.hasEnded && endedOn.has(scope.outer.client)) scope.outer = scope.outer.outer;
+  }
 }
 
 /**
@@ -42,8 +77,7 @@ interface TransactionScope<Client, Tx> extends TransactionOrigin {
 export function isInherited({ leases, caller }: TransactionOrigin): boolean {
   if (caller !== getCaller()) return true;
   if (!leases || !getLeaseScope()) return false;
-  for (let scope: LeaseScope | undefined = leases; scope; scope = scope.outer)
-    if (isInsideReentrantCall(scope.lease)) return false;
+  if (listLeases(leases).some(isInsideReentrantCall)) return false;
   for (let held = getLeaseScope(); held; held = held.outer) if (held === leases) return false;
   return listScopes().includes(leases);
 }
@@ -65,17 +99,17 @@ export class TransactionScopes<Client, Tx> {
   run<T>(client: Client, tx: Tx, work: () => Promise<T>, lease?: Lease | LeaseSet): Promise<T> {
     // Tasks that outlive an event handler's own transaction must not find the publisher's.
     const outer = this.find((candidate) => !isInherited(candidate));
-    const links = { outer, enclosing: this.listOpen(), fenced: lease ? toLeaseArray(lease) : [] };
+    if (outer) dropEnded(outer);
+    const enclosing = this.listOpen();
     return runAsCaller(async (caller) => {
-      const scope = { client, tx, ...links, caller, leases: getLeaseScope(), hasEnded: false, hasFailed: false };
+      const scope = new TransactionScope(client, tx, caller, outer, enclosing, lease ? toLeaseArray(lease) : []);
       try {
         return await this.#storage.run(scope, work);
       } catch (error) {
         scope.hasFailed = true;
         throw toRolledBackError(error);
       } finally {
-        // Tasks that the callback did not await keep this async context. They must not see the ended transaction.
-        scope.hasEnded = true;
+        scope.end();
       }
     });
   }

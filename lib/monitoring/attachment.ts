@@ -1,4 +1,4 @@
-import { getProbe } from '../core/diagnostics/locker-probe.js';
+import { getProbe } from '../core/locker-probe.js';
 import type { LockerObserver } from '../core/diagnostics/observed-call.js';
 import type { Locker } from '../core/locker.js';
 

@@ -1,4 +1,4 @@
-import { getProbe, type LockerProbe } from '../core/diagnostics/locker-probe.js';
+import { getProbe, type LockerProbe } from '../core/locker-probe.js';
 import type { Locker } from '../core/locker.js';
 import { JobRecordRepository } from '../core/recipes/once/job-record.repository.js';
 import { toJobStatus } from '../core/recipes/once/job.status.js';

@@ -1,4 +1,4 @@
-import { quote } from '../../core/operations/record-text.js';
+import { quote } from '../../core/util/record-text.js';
 import { JSON_FLAG } from '../arguments.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';

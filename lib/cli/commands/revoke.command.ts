@@ -1,6 +1,6 @@
 import { formatDuration } from '../../core/operations/describe-lock.js';
 import type { LockInspection, RevokeResult } from '../../core/operations/lock-info.js';
-import { quote } from '../../core/operations/record-text.js';
+import { quote } from '../../core/util/record-text.js';
 import { JSON_FLAG } from '../arguments.js';
 import type { Command } from '../command.js';
 import { CliError } from '../errors.js';

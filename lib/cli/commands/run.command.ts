@@ -4,7 +4,7 @@ import { LockAbortedError, LockBusyError, LockTimeoutError } from '../../core/co
 import type { CallOptions } from '../../core/contract/options.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { Locker } from '../../core/locker.js';
-import { quote } from '../../core/operations/record-text.js';
+import { quote } from '../../core/util/record-text.js';
 import type { Command } from '../command.js';
 import { CliError, describeError } from '../errors.js';
 import { EXIT } from '../exit-codes.js';

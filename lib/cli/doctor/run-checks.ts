@@ -5,7 +5,7 @@ import { LockBackendError } from '../../core/contract/errors.js';
 import type { MarkStore } from '../../core/contract/marks.js';
 import type { Locker } from '../../core/locker.js';
 import { formatDuration } from '../../core/operations/describe-lock.js';
-import { quote } from '../../core/operations/record-text.js';
+import { quote } from '../../core/util/record-text.js';
 import { CliError, describeError } from '../errors.js';
 import { EXIT } from '../exit-codes.js';
 import type { Target } from '../target.js';

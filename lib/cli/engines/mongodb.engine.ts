@@ -1,7 +1,7 @@
 import { importMongoClient } from '../../backends/backend.loader.js';
 import { toBackendError } from '../../backends/mongodb/mongodb.errors.js';
 import { createClient } from '../../backends/mongodb/mongodb.url.js';
-import { quote } from '../../core/operations/record-text.js';
+import { quote } from '../../core/util/record-text.js';
 import { createFinding } from '../doctor/finding.js';
 import { CliError } from '../errors.js';
 import { EXIT } from '../exit-codes.js';

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { detectEngine } from '../../backends/sql/sqlite/sqlite.dialect.js';
 import { parseSqliteUrl } from '../../backends/sql/sqlite/sqlite.url.js';
-import { quote } from '../../core/operations/record-text.js';
+import { quote } from '../../core/util/record-text.js';
 import { validateTableName } from '../../sql-common/table-name.js';
 import { createFinding } from '../doctor/finding.js';
 import { CliError } from '../errors.js';

@@ -2,7 +2,7 @@
 
 import { formatDuration } from '../../core/operations/describe-lock.js';
 import type { BlockingChain, Gap, HolderInfo, LockInfo, WaiterInfo } from '../../core/operations/lock-info.js';
-import { quote } from '../../core/operations/record-text.js';
+import { quote } from '../../core/util/record-text.js';
 import type { Claim } from '../../core/recipes/claims/claim.js';
 import { type Output, styled, type Text } from './output.js';
 import { printFields, printTable } from './table.js';

@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import { escapeInvisible } from '../../core/operations/record-text.js';
+import { escapeInvisible } from '../../core/util/record-text.js';
 import { wrapText } from './text-width.js';
 
 export type Style = 'bold' | 'dim' | 'red' | 'yellow' | 'green';

@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { isatty } from 'node:tty';
 import type { HolderInfo } from '../../core/operations/lock-info.js';
-import { escapeInvisible, quote } from '../../core/operations/record-text.js';
+import { escapeInvisible, quote } from '../../core/util/record-text.js';
 import { CliError } from '../errors.js';
 import { describeProcess } from '../output/lock-views.js';
 

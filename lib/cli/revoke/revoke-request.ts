@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import type { HolderInfo, LockInfo } from '../../core/operations/lock-info.js';
-import { quote } from '../../core/operations/record-text.js';
+import { quote } from '../../core/util/record-text.js';
 import { MAX_REASON_LENGTH } from '../../core/operations/operations.options.js';
 import type { Arguments } from '../arguments.js';
 import { CliError } from '../errors.js';

@@ -8,7 +8,7 @@
 
 import type { LockLostError } from '../../core/contract/errors.js';
 import type { Lease } from '../../core/lease/lease.js';
-import { quote } from '../../core/operations/record-text.js';
+import { quote } from '../../core/util/record-text.js';
 import { CliError } from '../errors.js';
 import { EXIT } from '../exit-codes.js';
 import { ProcessGroup } from './process-group.js';

@@ -38,3 +38,8 @@ export interface MarkStore {
 export const MAX_MARK_LENGTH = 1_000;
 /** The `maxLength` of the built-in backends. It also limits the size of a heartbeat on every backend. */
 export const LONG_MARK_LENGTH = 16_000;
+
+/** The length limit of a heartbeat or a catalogue page in this backend. */
+export function getMaxRecordLength({ marks }: { readonly marks?: MarkStore }): number {
+  return Math.min(marks?.maxLength ?? MAX_MARK_LENGTH, LONG_MARK_LENGTH);
+}

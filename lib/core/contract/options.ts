@@ -194,23 +194,20 @@ export interface Settings {
    * long to wait for the backend's reply, as a monotonic deadline in ms.
    */
   readonly trialUntil?: number;
-  /** @internal Whether earlier keys of the call have used up most of its wait, so a missing reply is only a timeout. */
+  /** @internal Has no effect. It stays so that programs of earlier releases compile. */
   readonly isLate?: boolean;
   /**
    * How long the caller has already waited outside the Locker. Metrics and spans count it as part of the wait. If it is
    * set, `quiesce()` does not shorten the wait.
    */
   readonly queuedMs?: number;
-  /** @internal The locks that the caller holds while it waits. */
+  /** @internal Has no effect, like `isLate`. */
   readonly held?: HeldLocks | undefined;
-  /** @internal The lease of the caller's own async context that it waits for, instead of joining it. */
+  /** @internal Has no effect, like `isLate`. */
   readonly awaitedLease?: HeldLocks['lease'];
 }
 
-/**
- * The locks held in the current async context, innermost first. `Order` is the lock-order checker of the Locker that
- * granted each lock.
- */
+/** The type of `Settings.held`. */
 export interface HeldLocks<Order = unknown> {
   readonly lease: {
     readonly storeKey: string;

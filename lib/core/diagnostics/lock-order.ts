@@ -1,5 +1,4 @@
 import type { LockMode } from '../contract/backend.js';
-import type { HeldLocks } from '../contract/options.js';
 import { CallSite } from './call-site.js';
 import { createLockOrderError } from '../contract/usage-errors.js';
 import { warnOnce } from '../util/warn.js';
@@ -7,11 +6,12 @@ import { warnOnce } from '../util/warn.js';
 /** The maximum total number of keys in the recorded calls. The oldest calls are evicted first. */
 const MAX_RECORDED_KEYS = 4_000;
 
-/** Returns the full keys of the leases in `held` that are still live. */
-export function getHeldKeys(held: HeldLocks | undefined): string[] {
-  const keys = new Set<string>();
-  for (let scope = held; scope; scope = scope.outer) if (scope.lease.isLive) keys.add(scope.lease.storeKey);
-  return [...keys];
+/** A lease of the calling code. `order` is the checker of the Locker that granted it. */
+interface HeldLock {
+  readonly storeKey: string;
+  readonly mode: LockMode;
+  readonly isLive: boolean;
+  readonly context: { readonly order: LockOrderChecker | undefined };
 }
 
 /** One lock that a call holds or requests. */
@@ -61,7 +61,7 @@ export class LockOrderChecker {
    */
   check(
     keys: readonly string[],
-    heldLocks: HeldLocks<LockOrderChecker> | undefined,
+    heldLocks: readonly HeldLock[],
     { mode, label }: { readonly mode: LockMode; readonly label: string },
     onlyWarns = false,
   ): void {
@@ -90,7 +90,7 @@ export class LockOrderChecker {
 
   #createSteps(
     keys: readonly string[],
-    heldLocks: HeldLocks<LockOrderChecker> | undefined,
+    heldLocks: readonly HeldLock[],
     mode: LockMode,
   ): Map<string, Step> {
     const steps = new Map<string, Step>();
@@ -99,8 +99,7 @@ export class LockOrderChecker {
       // A lock that is already held is re-entered without waiting, so only its first occurrence counts.
       if (!steps.has(id)) steps.set(id, { ...step, id });
     };
-    for (let scope = heldLocks; scope; scope = scope.outer) {
-      const { storeKey: key, isLive, context, mode: heldMode } = scope.lease;
+    for (const { storeKey: key, isLive, context, mode: heldMode } of heldLocks) {
       if (isLive && context.order) add({ key, position: 0, mode: heldMode, checker: context.order });
     }
     for (const [i, key] of keys.entries()) add({ key, position: i + 1, mode, checker: this });

@@ -1,5 +1,5 @@
 import { MAX_KEY_BYTES } from '../contract/key.js';
-import { quote } from '../operations/record-text.js';
+import { quote } from '../util/record-text.js';
 import { warnOnce } from '../util/warn.js';
 
 /** `null` must be a whole `:`-separated part, because it also appears in real names, such as `file:/dev/null`. */

@@ -2,7 +2,7 @@ import { lockChannels, type LockEvent, type TickEvent } from './channel.js';
 import type { Clock } from '../util/clock.js';
 import { isLockError, type LostReason } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
-import { type LockerObserver, type ObservableLease, ObservedCall } from './observed-call.js';
+import { type LockerObserver, ObservedCall } from './observed-call.js';
 
 /**
  * Publishes the events of one Locker. An event is built only if its channel has a subscriber. Each event is a single
@@ -31,12 +31,6 @@ export class Telemetry {
     return new ObservedCall(this.clock, { locker, name, backend, label: settings.label }, settings, this.#observers);
   }
 
-  /** Reports the acquisition of one lease as a call. */
-  observeCall<L extends ObservableLease>(settings: Settings, acquire: () => Promise<L>): Promise<L> {
-    const call = this.startCall(settings);
-    return call ? reportOutcome(call, acquire) : acquire();
-  }
-
   close(): void {
     const observers = this.#observers;
     this.#observers = [];
@@ -56,8 +50,8 @@ export class Telemetry {
     lockChannels.released.publish({ locker, name, backend, label, token, heldMs: this.#elapsed(since) });
   }
 
-  refused({ label, trialUntil }: Settings, error: unknown, since: number): void {
-    if (!lockChannels.refused.hasSubscribers || trialUntil !== undefined) return;
+  refused(label: string, error: unknown, since: number): void {
+    if (!lockChannels.refused.hasSubscribers) return;
     const { locker, name, backend } = this.source;
     const code = isLockError(error) ? error.code : 'UNKNOWN';
     lockChannels.refused.publish({ locker, name, backend, label, code, waitedMs: this.#elapsed(since) });
@@ -99,13 +93,3 @@ export class Telemetry {
   }
 }
 
-async function reportOutcome<L extends ObservableLease>(call: ObservedCall, acquire: () => Promise<L>): Promise<L> {
-  try {
-    const lease = await acquire();
-    call.onGranted([lease]);
-    return lease;
-  } catch (error) {
-    call.onRefused(error);
-    throw error;
-  }
-}

@@ -1,4 +1,5 @@
 import type { LockMode } from '../contract/backend.js';
+import type { Caller } from './caller.js';
 import type { LockerContext } from './context.js';
 import { isInsideReentrantCall } from './current-lease.js';
 import { LockUsageError, type LostReason } from '../contract/errors.js';
@@ -23,6 +24,7 @@ export abstract class BaseLease implements InternalLease {
   abstract readonly isStale: boolean;
   abstract readonly isSafe: boolean;
   abstract readonly lostReason: LostReason | undefined;
+  readonly settings: Settings;
   protected ended = false;
   protected isUnused = false;
   #isEnding = false;
@@ -31,13 +33,20 @@ export abstract class BaseLease implements InternalLease {
 
   // A `#private` field is hidden at run time too, so logging a lease cannot expose the backend's configuration.
   readonly #context: LockerContext;
+  readonly #call: Caller;
 
   constructor(
     context: LockerContext,
     readonly key: string,
-    readonly settings: Settings,
+    call: Caller,
   ) {
     this.#context = context;
+    this.#call = call;
+    this.settings = call.settings;
+  }
+
+  get call(): Caller {
+    return this.#call;
   }
 
   get context(): LockerContext {
@@ -52,6 +61,10 @@ export abstract class BaseLease implements InternalLease {
 
   get isLive(): boolean {
     return !this.ended && this.state !== 'lost';
+  }
+
+  get isFinished(): boolean {
+    return this.#isEnding && this.ended;
   }
 
   get isJoinable(): boolean {

@@ -3,7 +3,8 @@ import type { LockOrderChecker } from '../diagnostics/lock-order.js';
 import type { BackendClient } from '../backend/backend-client.js';
 import type { WaitStrategy } from '../backend/wait-strategy.js';
 import type { LostReason } from '../contract/errors.js';
-import type { Settings } from '../contract/options.js';
+import type { OutageDetector } from '../backend/outage-detector.js';
+import type { Caller, WaitingCall } from './caller.js';
 import type { Telemetry } from '../diagnostics/telemetry.js';
 
 /**
@@ -27,7 +28,7 @@ export const DEFAULT_QUOTA: Quota = { held: 10_000, waiting: 10_000, waitingPerK
 export interface IncidentListener<Lease = object> {
   /** A key that had no holder or waiter in this Locker has one now. */
   onKeyUsed(): void;
-  onTimeout(storeKey: string, settings: Settings, waitedMs: number): void;
+  onTimeout(storeKey: string, call: Caller, waitedMs: number): void;
   onLost(lease: Lease, reason: LostReason): void;
 }
 
@@ -36,6 +37,7 @@ export interface LockerContext {
   readonly backend: { readonly name: string };
   readonly client: BackendClient;
   readonly waitStrategy: WaitStrategy;
+  readonly outages: OutageDetector;
   readonly clock: TimerQueue;
   readonly telemetry: Telemetry;
   readonly incidents: IncidentListener;
@@ -43,8 +45,8 @@ export interface LockerContext {
   /** `undefined` if `checkOrder` is off, which is the default in production. */
   readonly order: LockOrderChecker | undefined;
   readonly counts: { held: number; waiting: number };
-  /** The `using()` calls that are acquiring several keys. Between two attempts, no queue knows about such a call. */
-  readonly multiKeyCalls: Set<{ readonly leases: Promise<readonly object[]>; readonly isEventHandler: boolean }>;
+  /** Returns the calls in the local queues of these keys. */
+  findWaiters(storeKeys: ReadonlySet<string>): WaitingCall[];
   /** The upper limit on waits, except those of events. Infinite until the application begins to shut down. */
   maxWaitMs: number;
 }

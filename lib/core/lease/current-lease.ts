@@ -1,17 +1,19 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { createMissingLeaseError } from '../contract/usage-errors.js';
 import type { ObservedCall } from '../diagnostics/observed-call.js';
+import type { HeldScope } from './caller.js';
 import type { Lease } from './lease.js';
 import type { InternalLease } from './internal-lease.js';
-import { LeaseSet, representAll } from './lease-set.js';
+import { findByKey, LeaseSet, representAll } from './lease-set.js';
 
-/** A node in the linked list of leases that an async context holds, innermost first. */
-export interface LeaseScope {
+/** The leases of one call, in the linked list of the calls that enclose an async context, innermost first. */
+export interface LeaseScope extends HeldScope {
   readonly locker: object;
-  readonly lease: InternalLease;
-  /** All leases of the call that acquired `lease`. The array also identifies that call. */
-  readonly callLeases: readonly InternalLease[];
-  readonly outer: LeaseScope | undefined;
+  /** In lock order. Emptied when the scope is dropped. */
+  leases: readonly InternalLease[];
+  /** The tick of the enclosing job, in ms since the Unix epoch. */
+  readonly tick: number | undefined;
+  outer: LeaseScope | undefined;
 }
 
 const scopes = new AsyncLocalStorage<LeaseScope | undefined>();
@@ -20,19 +22,18 @@ const inheritedScopes = new AsyncLocalStorage<readonly LeaseScope[] | undefined>
 /** Set only by {@link runAsCaller}, so that other applications do not pay for it. */
 const callers = new AsyncLocalStorage<object | undefined>();
 
-/** Runs `work` in an async context that holds `leases`, in addition to the leases of the current context. */
+/** Runs `work` in an async context that holds the leases of one call, in addition to those of the current context. */
 export function runWithLeases<T>(
   locker: object,
   leases: readonly InternalLease[],
   work: () => T,
+  tick?: number,
 ): T | Promise<Awaited<T>> {
-  let scope = scopes.getStore();
-  let call: ObservedCall | undefined;
-  for (const lease of leases) {
-    scope = { locker, lease, callLeases: leases, outer: scope };
-    call ??= lease.observedCall;
-  }
-  return call ? scopes.run(scope, runObserved<T>, call, work) : scopes.run(scope, work);
+  const current = scopes.getStore();
+  const scope = { locker, leases, tick: tick ?? current?.tick, outer: current && dropFinished(current) };
+  let observed: ObservedCall | undefined;
+  for (const lease of leases) observed ??= lease.observedCall;
+  return observed ? scopes.run(scope, runObserved<T>, observed, work) : scopes.run(scope, work);
 }
 
 /** A separate function, because a closure in `runWithLeases` would cost an allocation on every call. */
@@ -41,13 +42,40 @@ function runObserved<T>(call: ObservedCall, work: () => T): Promise<Awaited<T>> 
 }
 
 /**
+ * Removes the scopes of finished calls from a list, and returns its new head. A call that starts the next one from a
+ * timer would otherwise make the list grow for ever.
+ */
+function dropFinished(head: LeaseScope): LeaseScope | undefined {
+  const skip = (from: LeaseScope | undefined): LeaseScope | undefined => {
+    let scope = from;
+    while (scope && dropIfFinished(scope)) scope = scope.outer;
+    return scope;
+  };
+  const first = skip(head);
+  for (let scope = first; scope; scope = scope.outer) scope.outer = skip(scope.outer);
+  return first;
+}
+
+/**
+ * A dropped scope is emptied, because on Node 20 and 22 the promises of the next call still refer to it. Lost leases
+ * stay, so that a task of that call still fails its fencing check.
+ */
+function dropIfFinished(scope: LeaseScope): boolean {
+  if (!scope.leases.every(({ isFinished }) => isFinished)) return false;
+  if (!scope.leases.some(isUnreleased)) scope.leases = [];
+  return true;
+}
+
+/**
  * Starts work that the current holder does not wait for, such as an event listener. The work does not hold the current
  * leases, so it waits for their keys. Unlike with {@link detached}, it inherits them: `currentLease()` still finds them.
  */
 export function runAsSeparateCaller<T>(work: () => T): T {
   if (!scopes.getStore()) return work();
-  // Without the filter, the list would grow with every event of a listener that emits its own event.
-  const inherited = listScopes().filter(isUnreleased);
+  const all = listScopes();
+  // A task that has outlived its lost lease passes that lease on, so that the work fails its fencing check.
+  const innermost = all.find(hasLease);
+  const inherited = all.filter((scope) => !dropIfFinished(scope) || scope === innermost);
   return inheritedScopes.run(inherited, () => scopes.run(undefined, work));
 }
 
@@ -82,17 +110,21 @@ export function getLeaseScope(): LeaseScope | undefined {
 
 /** Finds a live lease on this key and Locker that the current async context holds and a reentrant call may join. */
 export function findJoinableLease(locker: object, storeKey: string): InternalLease | undefined {
-  return findHeldScope((scope) => isJoinable(scope, locker, storeKey))?.lease;
+  return searchHeld((scope) => getJoinable(scope, locker, storeKey));
 }
 
 /** Like {@link findJoinableLease}, for the leases that the current async context has inherited. */
 export function findInheritedLease(locker: object, storeKey: string): InternalLease | undefined {
-  return inheritedScopes.getStore()?.find((scope) => isJoinable(scope, locker, storeKey))?.lease;
+  return searchInherited((scope) => getJoinable(scope, locker, storeKey));
 }
 
 /** Whether the current async context is a reentrant call on `lease`, at any depth. */
 export function isInsideReentrantCall(lease: InternalLease): boolean {
-  return findHeldScope((scope) => scope.lease.isNestedIn(lease)) !== undefined;
+  return searchHeld((scope) => (hasJoined(scope, lease) ? scope : undefined)) !== undefined;
+}
+
+function hasJoined({ leases }: LeaseScope, lease: InternalLease): boolean {
+  return findByKey(leases, 'storeKey', lease.storeKey)?.isNestedIn(lease) === true;
 }
 
 /**
@@ -106,11 +138,11 @@ export function isInsideReentrantCall(lease: InternalLease): boolean {
 export function currentLease(key?: string): Lease {
   const lease = findCurrentLease(key);
   if (lease) return lease;
-  const held = listScopes().filter(isUnreleased);
+  const held = listScopes().flatMap(({ leases }) => leases.filter(isUnreleased).reverse());
   throw createMissingLeaseError(
     'currentLease()',
     key,
-    held.map((scope) => scope.lease.storeKey),
+    held.map(({ storeKey }) => storeKey),
   );
 }
 
@@ -120,9 +152,9 @@ export function currentLease(key?: string): Lease {
  * @throws LockUsageError if the current async context holds no lease
  */
 export function currentLeases(): LeaseSet {
-  const scope = findScope(isUnreleased);
-  if (!scope) throw createMissingLeaseError('currentLeases()', undefined, []);
-  return new LeaseSet(scope.callLeases);
+  const leases = searchScopes((scope) => (hasLease(scope) ? scope.leases : undefined));
+  if (!leases) throw createMissingLeaseError('currentLeases()', undefined, []);
+  return new LeaseSet(leases);
 }
 
 /**
@@ -130,40 +162,56 @@ export function currentLeases(): LeaseSet {
  * `state`.
  */
 export function findCurrentLease(key?: string): Lease | undefined {
-  if (key !== undefined)
-    return findScope((scope) => isUnreleased(scope) && [scope.lease.key, scope.lease.storeKey].includes(key))?.lease;
-  const scope = findScope(isUnreleased);
-  return scope && representAll(scope.lease, scope.callLeases);
+  return searchScopes(({ leases }) => {
+    if (key !== undefined) {
+      const matches = [findByKey(leases, 'key', key), findByKey(leases, 'storeKey', key)];
+      return matches.find((lease) => lease && isUnreleased(lease));
+    }
+    const last = leases.findLast(isUnreleased);
+    return last && representAll(last, leases);
+  });
 }
 
-/**
- * Applies `select` to the leases of the current async context, innermost first, and returns the first defined result.
- */
-export function findInLeaseScope<T>(select: (lease: Lease) => T | undefined): T | undefined {
-  const scope = findScope(({ lease }) => select(lease) !== undefined);
-  return scope && select(scope.lease);
+/** Applies `select` to the held scopes and then the inherited ones, and returns the first defined result. */
+export function searchScopes<T>(select: (scope: LeaseScope) => T | undefined): T | undefined {
+  return searchHeld(select) ?? searchInherited(select);
 }
 
-/** Returns the held leases and then the inherited ones, innermost first. */
+/** Returns the held scopes and then the inherited ones, innermost first. */
 export function listScopes(): LeaseScope[] {
   const held: LeaseScope[] = [];
   for (let scope = scopes.getStore(); scope; scope = scope.outer) held.push(scope);
   return [...held, ...(inheritedScopes.getStore() ?? [])];
 }
 
-function findScope(predicate: (scope: LeaseScope) => boolean): LeaseScope | undefined {
-  return findHeldScope(predicate) ?? inheritedScopes.getStore()?.find(predicate);
+/** Returns the leases of a scope and of those that enclose it, innermost first. */
+export function listLeases(innermost: LeaseScope | undefined): InternalLease[] {
+  const lists: InternalLease[][] = [];
+  for (let scope = innermost; scope; scope = scope.outer) lists.push(scope.leases.toReversed());
+  return lists.flat();
 }
 
-function findHeldScope(predicate: (scope: LeaseScope) => boolean): LeaseScope | undefined {
-  for (let scope = scopes.getStore(); scope; scope = scope.outer) if (predicate(scope)) return scope;
-  return undefined;
+function searchHeld<T>(select: (scope: LeaseScope) => T | undefined): T | undefined {
+  let result: T | undefined;
+  for (let scope = scopes.getStore(); scope && result === undefined; scope = scope.outer) result = select(scope);
+  return result;
 }
 
-function isJoinable(scope: LeaseScope, locker: object, storeKey: string): boolean {
-  return scope.locker === locker && scope.lease.storeKey === storeKey && scope.lease.isJoinable;
+function searchInherited<T>(select: (scope: LeaseScope) => T | undefined): T | undefined {
+  let result: T | undefined;
+  for (const scope of inheritedScopes.getStore() ?? []) result ??= select(scope);
+  return result;
 }
 
-function isUnreleased({ lease }: LeaseScope): boolean {
-  return lease.state !== 'released';
+function getJoinable(scope: LeaseScope, locker: object, storeKey: string): InternalLease | undefined {
+  const lease = scope.locker === locker ? findByKey(scope.leases, 'storeKey', storeKey) : undefined;
+  return lease?.isJoinable ? lease : undefined;
+}
+
+function hasLease({ leases }: LeaseScope): boolean {
+  return leases.some(isUnreleased);
+}
+
+function isUnreleased({ state }: Lease): boolean {
+  return state !== 'released';
 }

@@ -28,7 +28,6 @@ export class HeldLease extends BaseLease {
   readonly grantedAt: number;
   readonly #monitor: HoldMonitor;
   readonly #issuer: LeaseIssuer;
-  readonly #isManual: boolean;
   readonly #maxHoldTimer: ClockTimer | undefined;
   lostReason: LostReason | undefined;
   observedCall: ObservedCall | undefined = undefined;
@@ -36,17 +35,19 @@ export class HeldLease extends BaseLease {
   onRevoked: ((error: LockLostError) => void) | undefined;
   #controller: AbortController | undefined;
   #isSignalUsed = false;
-  /** Set by {@link revokeGracefully}. `blocksKey` is true until the lease's turn on the hold has ended. */
-  #revocation: { readonly reason: string; blocksKey: boolean } | undefined;
+  /** Set by {@link revokeGracefully}. */
+  revocationReason: string | undefined;
+  /** True until the lease's turn on the hold has ended. After {@link revokeGracefully}, the turn outlasts the lease. */
+  #blocksKey = true;
 
   constructor(context: LockerContext, waiter: Waiter<HeldLease>, monitor: HoldMonitor, issuer: LeaseIssuer) {
-    super(context, waiter.key, waiter.settings);
+    super(context, waiter.key, waiter.call);
     this.#monitor = monitor;
     this.#issuer = issuer;
-    this.#isManual = waiter.isManual;
     this.token = monitor.nextToken();
     this.grantedAt = context.clock.mono();
     context.counts.held++;
+    waiter.call.addLease(this);
     if (this.settings.maxHoldMs < Infinity) {
       this.#maxHoldTimer = context.clock.at(this.grantedAt + this.settings.maxHoldMs, () => this.revoke('maxHold'));
     }
@@ -77,10 +78,6 @@ export class HeldLease extends BaseLease {
   /** The monotonic time at which the key is released or expires, unless the hold is renewed. */
   get heldUntil(): number {
     return this.#monitor.heldUntil;
-  }
-
-  get revocationReason(): string | undefined {
-    return this.#revocation?.reason;
   }
 
   get state(): LeaseState {
@@ -128,32 +125,20 @@ export class HeldLease extends BaseLease {
    */
   describeIfHeldSince(since: number): HolderHere | undefined {
     if (this.grantedAt > since) return undefined;
-    return { heldMs: this.context.clock.mono() - this.grantedAt, byHand: this.#isManual };
+    return { heldMs: this.context.clock.mono() - this.grantedAt, byHand: this.call.kind === 'manual' };
   }
 
-  /** Marks the lease as lost and aborts its signal. Does not release the hold or notify the issuer. */
-  markLost(reason: LostReason): void {
-    if (this.ended) return;
-    this.#markEnded();
-    this.lostReason = reason;
-    this.context.telemetry.lost(this.settings.label, this.token, reason);
-    this.context.incidents.onLost(this, reason);
-    this.observedCall?.onLeaseLost(reason);
-    const error = this.#createLostError(reason);
-    this.rejectReentrantWaiters(error);
-    // The current async context may belong to another caller. The abort listeners must not inherit that caller's
-    // leases.
-    detached(() => this.#controller?.abort(error));
+  /** Called by the issuer when the hold is lost. */
+  onHoldLost(reason: LostReason): void {
+    const blockedKey = this.#stopBlocking();
+    this.#markLost(reason);
+    if (blockedKey) this.call.endWork();
   }
 
   /** Ends the lease as lost although the hold is still valid, for example after `maxHold`. */
   revoke(reason: LostReason): void {
-    if (this.ended) {
-      void this.#endRevokedTurn();
-      return;
-    }
-    this.markLost(reason);
-    this.#issuer.endTurn(0, this).catch((error: unknown) => this.reportError(error));
+    this.#markLost(reason);
+    void this.#endLostTurn();
   }
 
   /**
@@ -162,9 +147,9 @@ export class HeldLease extends BaseLease {
    */
   revokeGracefully(reason: string): void {
     if (this.ended) return;
-    this.#revocation = { reason, blocksKey: true };
+    this.revocationReason = reason;
     this.#monitor.retire();
-    this.markLost('forced');
+    this.#markLost('forced');
     this.onRevoked?.(this.#createLostError('forced'));
   }
 
@@ -195,31 +180,55 @@ export class HeldLease extends BaseLease {
 
   protected end(): Promise<ReleaseResult> {
     const reason = this.lostReason;
-    if (reason) return this.#endRevokedTurn().then(() => ({ released: false, reason }));
+    if (reason) return this.#endLostTurn().then(() => ({ released: false, reason }));
     this.#markEnded();
+    this.#stopBlocking();
     this.context.telemetry.released(this.settings.label, this.token, this.grantedAt);
     const { minHoldMs } = this.settings;
     const appliesMinHold = minHoldMs > 0 && !this.isUnused;
     const keepMs = appliesMinHold ? this.grantedAt + minHoldMs - this.context.clock.mono() : 0;
     const release = this.#issuer.endTurn(keepMs, this);
     this.observedCall?.onLeaseReleased(release, this.isUnused);
+    this.call.endWork();
     return release;
   }
 
   #markEnded(): void {
     this.ended = true;
     this.context.counts.held--;
-    // `maxHold` also limits how long a revoked lease blocks the key.
-    if (!this.#revocation) this.#maxHoldTimer?.cancel();
   }
 
-  /** Releases the key if {@link revokeGracefully} has kept it locked. */
-  async #endRevokedTurn(): Promise<void> {
-    if (!this.#revocation?.blocksKey) return;
-    this.#revocation.blocksKey = false;
+  /** Marks the lease as lost and aborts its signal. Does not release the hold or notify the issuer. */
+  #markLost(reason: LostReason): void {
+    if (this.ended) return;
+    this.#markEnded();
+    this.lostReason = reason;
+    this.context.telemetry.lost(this.settings.label, this.token, reason);
+    this.context.incidents.onLost(this, reason);
+    this.observedCall?.onLeaseLost(reason);
+    const error = this.#createLostError(reason);
+    this.rejectReentrantWaiters(error);
+    // The current async context may belong to another caller. The abort listeners must not inherit that caller's
+    // leases.
+    detached(() => this.#controller?.abort(error));
+  }
+
+  /** @returns whether the lease still blocked its key */
+  #stopBlocking(): boolean {
+    const blockedKey = this.#blocksKey;
+    this.#blocksKey = false;
+    // Until now, `maxHold` has also limited how long a revoked lease blocks the key.
     this.#maxHoldTimer?.cancel();
+    return blockedKey;
+  }
+
+  /** Releases the key if this lost lease still blocks it. Never rejects. */
+  async #endLostTurn(): Promise<void> {
+    if (!this.#stopBlocking()) return;
     // If the hold has run out, the issuer may already be serving another caller.
-    if (!this.#monitor.isFinal) await this.#issuer.endTurn(0, this).catch((error: unknown) => this.reportError(error));
+    const release = this.#monitor.isFinal ? undefined : this.#issuer.endTurn(0, this);
+    this.call.endWork();
+    await release?.catch((error: unknown) => this.reportError(error));
   }
 
   #createLostError(reason: LostReason): LockLostError {

@@ -1,4 +1,5 @@
 import type { LockMode } from '../contract/backend.js';
+import type { Caller } from './caller.js';
 import type { LockerContext } from './context.js';
 import type { LostReason } from '../contract/errors.js';
 import type { ObservableLease } from '../diagnostics/observed-call.js';
@@ -9,6 +10,7 @@ import type { ReentrantCalls } from './reentrant-calls.js';
 /** A lease with the internal members that core needs for reentrancy and loss detection. */
 export interface InternalLease extends Lease, ObservableLease {
   readonly context: LockerContext;
+  readonly call: Caller;
   /** The mode in which the key is held, which can differ from the mode that a reentrant call requested. */
   readonly mode: LockMode;
   /** Whether this is a shared lock without `permits`. Reentrant calls on such a lease run concurrently. */
@@ -26,6 +28,8 @@ export interface InternalLease extends Lease, ObservableLease {
   readonly lostReason: LostReason | undefined;
   /** Whether the lease is neither released nor lost. */
   readonly isLive: boolean;
+  /** Whether the lease has ended and its holder has released it. The holder of a lost lease may still be running. */
+  readonly isFinished: boolean;
   /** Whether reentrant calls may still join the lease. */
   readonly isJoinable: boolean;
   /** Whether any reentrant call on this lease is running or waiting. */

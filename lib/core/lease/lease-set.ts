@@ -1,13 +1,24 @@
 import { createMissingLeaseError } from '../contract/usage-errors.js';
+import { forwardAbort } from '../util/forward-abort.js';
 import type { Lease, ReleaseResult } from './lease.js';
+
+type KeyName = 'key' | 'storeKey';
+
+/** Shorter lists are searched directly. */
+const MIN_INDEXED_LEASES = 16;
+
+/** By the array of a call's leases, because `currentLeases()` returns a new set each time. */
+const signals = new WeakMap<readonly Lease[], AbortSignal>();
+const indexes: Record<KeyName, WeakMap<readonly Lease[], Map<string, Lease>>> = {
+  key: new WeakMap(),
+  storeKey: new WeakMap(),
+};
 
 /**
  * Leases on several keys that are acquired and released together. Each lease has its own fencing token, and the set has
  * none.
  */
 export class LeaseSet implements AsyncDisposable {
-  #signal: AbortSignal | undefined;
-
   /** @internal */
   constructor(
     /** The leases, in the order in which their keys are locked. */
@@ -20,7 +31,7 @@ export class LeaseSet implements AsyncDisposable {
    * @throws LockUsageError if the key is not in this set
    */
   of(key: string): Lease {
-    const lease = this.leases.find((candidate) => candidate.key === key);
+    const lease = findByKey(this.leases, 'key', key);
     if (lease) return lease;
     const held = this.leases.map(({ storeKey }) => storeKey);
     throw createMissingLeaseError('LeaseSet.of()', key, held);
@@ -28,7 +39,9 @@ export class LeaseSet implements AsyncDisposable {
 
   /** Aborts with the LockLostError of the first lease that is lost. */
   get signal(): AbortSignal {
-    return (this.#signal ??= AbortSignal.any(this.leases.map((lease) => lease.signal)));
+    const signal = signals.get(this.leases) ?? combineSignals(this.leases);
+    signals.set(this.leases, signal);
+    return signal;
   }
 
   /**
@@ -58,6 +71,23 @@ export class LeaseSet implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.leases.toReversed().map((lease) => lease[Symbol.asyncDispose]()));
   }
+}
+
+function combineSignals(leases: readonly (Lease & { forwardAbort?(target: AbortController): void })[]): AbortSignal {
+  const controller = new AbortController();
+  for (const lease of leases) {
+    if (lease.forwardAbort) lease.forwardAbort(controller);
+    else forwardAbort(lease.signal, controller);
+  }
+  return controller.signal;
+}
+
+/** Finds one of a call's leases in constant time, so that a loop over all its keys stays linear. */
+export function findByKey<L extends Lease>(leases: readonly L[], name: KeyName, key: string): L | undefined {
+  if (leases.length < MIN_INDEXED_LEASES) return leases.find((lease) => lease[name] === key);
+  const index = indexes[name].get(leases) ?? new Map(leases.map((lease) => [lease[name], lease]));
+  indexes[name].set(leases, index);
+  return index.get(key) as L | undefined;
 }
 
 /** Shared by all copies of this package, because the fencing check may come from another one. */

@@ -1,5 +1,5 @@
 import type { LockerContext } from './context.js';
-import type { Settings } from '../contract/options.js';
+import type { Caller } from './caller.js';
 import { WaiterList } from './waiter-list.js';
 
 interface RunningCall {
@@ -33,10 +33,10 @@ export class ReentrantCalls {
   }
 
   /** Resolves when the call is admitted. The caller must then call `markRunning` or `leave`. */
-  async enter(key: string, settings: Settings): Promise<void> {
-    if (settings.waitMs === 0 && !this.allowsConcurrency && !this.isIdle)
-      throw this.#waiters.createBusyError(settings, 0, { busy: true });
-    const waiter = this.#waiters.enqueue(key, settings);
+  async enter(key: string, call: Caller): Promise<void> {
+    if (call.triesOnce && !this.allowsConcurrency && !this.isIdle)
+      throw this.#waiters.createBusyError(call, call.since);
+    const waiter = this.#waiters.enqueue(key, call);
     this.#admitNext();
     await waiter.promise;
   }
@@ -57,6 +57,7 @@ export class ReentrantCalls {
   leave(lease?: RunningCall): void {
     if (lease) this.#running.delete(lease);
     else this.#admittedCount--;
+    this.#waiters.rejectOverdue();
     this.#admitNext();
   }
 

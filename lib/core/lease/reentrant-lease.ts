@@ -3,22 +3,23 @@ import type { LostReason } from '../contract/errors.js';
 import type { LeaseState, ReleaseResult } from './lease.js';
 import { BaseLease } from './base-lease.js';
 import type { InternalLease } from './internal-lease.js';
-import type { Settings } from '../contract/options.js';
+import type { Caller } from './caller.js';
+import { forwardAbort } from '../util/forward-abort.js';
 
 /**
  * Joins `outer` as a reentrant call, with the same fencing token. Waits for earlier reentrant calls unless `outer` is a
  * read lock.
  */
-export async function joinLease(outer: InternalLease, key: string, settings: Settings): Promise<InternalLease> {
+export async function joinLease(outer: InternalLease, key: string, call: Caller): Promise<InternalLease> {
   const { reentrantCalls } = outer;
-  await reentrantCalls.enter(key, settings);
+  await reentrantCalls.enter(key, call);
   const verifying = outer.verify();
   if (verifying) await verifying;
   if (!outer.isLive) {
     reentrantCalls.leave();
     outer.assertHeld();
   }
-  const lease = new ReentrantLease(outer, key, settings);
+  const lease = new ReentrantLease(outer, key, call);
   reentrantCalls.markRunning(lease);
   return lease;
 }
@@ -32,9 +33,10 @@ class ReentrantLease extends BaseLease {
    * The outer lease's loss reason at the time this lease ended. A later loss does not change the state of this lease.
    */
   #finalLostReason: LostReason | undefined;
+  #stopForwarding: (() => void)[] | undefined;
 
-  constructor(outer: InternalLease, key: string, settings: Settings) {
-    super(outer.context, key, settings);
+  constructor(outer: InternalLease, key: string, call: Caller) {
+    super(outer.context, key, call);
     this.#outer = outer;
   }
 
@@ -76,6 +78,11 @@ class ReentrantLease extends BaseLease {
     return this.#outer.signal;
   }
 
+  /** The outer lease may live much longer than this one, so the link ends with this lease. */
+  forwardAbort(target: AbortController): void {
+    if (!this.ended || this.signal.aborted) (this.#stopForwarding ??= []).push(forwardAbort(this.signal, target));
+  }
+
   get remainingMs(): number {
     return this.ended ? 0 : this.#outer.remainingMs;
   }
@@ -108,6 +115,7 @@ class ReentrantLease extends BaseLease {
   protected end(): Promise<ReleaseResult> {
     const reason = (this.#finalLostReason = this.detectLoss());
     this.ended = true;
+    for (const stop of this.#stopForwarding ?? []) stop();
     this.#outer.reentrantCalls.leave(this);
     return Promise.resolve(reason === undefined ? { released: true } : { released: false, reason });
   }

@@ -4,14 +4,16 @@ import type { ClockTimer } from '../util/clock.js';
 import type { LockerContext } from './context.js';
 import {
   type HolderHere,
+  isOutage,
   LockAbortedError,
   LockBackendError,
   LockBusyError,
   LockQuotaError,
+  LockShutdownError,
   LockTimeoutError,
 } from '../contract/errors.js';
 import { Fifo, type FifoEntry } from '../util/fifo.js';
-import { getHeldKeys } from '../diagnostics/lock-order.js';
+import type { Caller, WaitingCall } from './caller.js';
 import type { Settings } from '../contract/options.js';
 
 /** How long after a waiter's deadline the reply to its last attempt may still arrive. */
@@ -19,8 +21,8 @@ const GRACE_MS = 50;
 
 const BUSY: Busy = { busy: true };
 
-/** One caller that is waiting for a key. */
-export class Waiter<Granted> implements FifoEntry<Waiter<Granted>> {
+/** One call that is waiting for a key. */
+export class Waiter<Granted> implements WaitingCall, FifoEntry<Waiter<Granted>> {
   previous: Waiter<Granted> | undefined = undefined;
   next: Waiter<Granted> | undefined = undefined;
   isWaiting = true;
@@ -30,43 +32,34 @@ export class Waiter<Granted> implements FifoEntry<Waiter<Granted>> {
   removeAbortListener: (() => void) | undefined = undefined;
   /** The monotonic time at which the wait times out. */
   deadline: number;
+  readonly settings: Settings;
+  /** See {@link Caller.triesOnce}. */
+  readonly triesOnce: boolean;
 
   constructor(
     /** The key as the caller passed it, without the namespace. */
     readonly key: string,
-    readonly settings: Settings,
+    readonly call: Caller,
     readonly since: number,
-    /** Whether the caller must release the lease itself, as with `acquire()` and `tryAcquire()`. */
-    readonly isManual: boolean,
   ) {
-    this.deadline = since + settings.waitMs;
+    this.settings = call.settings;
+    this.triesOnce = call.triesOnce;
+    // A call whose earlier keys have used up its wait still gets one attempt.
+    this.deadline = this.triesOnce ? since : Math.max(call.deadline, since + 1);
     this.promise = new Promise<Granted>((resolve, reject) => {
       this.resolve = resolve;
       this.reject = reject;
     });
   }
 
-  /**
-   * Whether the caller has `wait: 0`. It gets the result of one attempt, limited by the request timeout instead of
-   * `deadline`.
-   */
-  get triesOnce(): boolean {
-    return this.settings.waitMs === 0;
-  }
-
-  /**
-   * Shortens the wait for a shutdown. A caller that has queued outside the Locker is exempt: it is an event that must
-   * keep its place in the backend's queue, and its backlog ends the wait. So is an event handler that waits for its
-   * publisher, because it finishes the publisher's work.
-   */
+  /** Shortens the wait for a shutdown. */
   capDeadline(until: number): void {
-    const { queuedMs, awaitedLease } = this.settings;
-    if (queuedMs === undefined && !awaitedLease) this.deadline = Math.min(this.deadline, until);
+    if (this.call.isWaitCapped) this.deadline = Math.min(this.deadline, until);
   }
 
   /** The monotonic time at which the waiter is rejected even if an attempt is still in flight. */
   get hardDeadline(): number {
-    const { trialUntil = Infinity } = this.settings;
+    const { trialUntil = Infinity } = this.call;
     return (this.triesOnce ? trialUntil : this.deadline) + GRACE_MS;
   }
 }
@@ -78,7 +71,8 @@ export class Waiter<Granted> implements FifoEntry<Waiter<Granted>> {
 export class WaiterList<Granted> {
   /** When the oldest request without a reply was sent, or `Infinity` if there is none. */
   #unansweredSince = Infinity;
-  #lastReplyAt = -Infinity;
+  /** When the backend last replied, or this process last held the key. */
+  #lastSeenAt = -Infinity;
   readonly #waiters = new Fifo<Waiter<Granted>>();
   #timer: ClockTimer | undefined;
   #timerAt = Infinity;
@@ -107,17 +101,14 @@ export class WaiterList<Granted> {
   /**
    * Adds a waiter. Later failures reject the waiter's promise.
    *
-   * @throws LockQuotaError or LockAbortedError, synchronously
+   * @throws LockQuotaError, LockAbortedError or LockShutdownError, synchronously
    */
-  enqueue(key: string, settings: Settings, isManual = false): Waiter<Granted> {
-    const { clock, counts, telemetry } = this.context;
-    const { signal } = settings;
-    const error = this.#getAdmissionError(signal);
-    if (error) {
-      telemetry.refused(settings, error, clock.mono());
-      throw error;
-    }
-    const waiter = new Waiter<Granted>(key, settings, clock.mono(), isManual);
+  enqueue(key: string, call: Caller): Waiter<Granted> {
+    const { clock, counts } = this.context;
+    const { signal } = call.settings;
+    const error = this.#getAdmissionError(call);
+    if (error) throw this.reportRefusal(call, error);
+    const waiter = new Waiter<Granted>(key, call, clock.mono());
     waiter.capDeadline(waiter.since + this.context.maxWaitMs);
     if (signal) {
       const onAbort = (): void => {
@@ -138,18 +129,29 @@ export class WaiterList<Granted> {
     return waiter;
   }
 
-  /** Records that an acquire request was sent to the backend. */
+  /** Records that a request for the key was sent to the backend. */
   recordRequest(at: number): void {
     this.#unansweredSince = Math.min(this.#unansweredSince, at);
+    this.context.outages.onRequest(at);
   }
 
-  /**
-   * Records that the backend has replied or has queued the request. A later timeout then means a busy key, not an
-   * unreachable backend.
-   */
+  /** Records that this process has held the key until now, and has sent its release. */
+  recordRelease(at: number): void {
+    this.#lastSeenAt = at;
+    this.recordRequest(at);
+  }
+
+  /** Records that the backend has replied or has queued the request. */
   recordReply(at: number): void {
+    this.context.outages.onReply(this.storeKey, this.#unansweredSince, at);
     this.#unansweredSince = Infinity;
-    this.#lastReplyAt = at;
+    this.#lastSeenAt = at;
+  }
+
+  recordFailure(error: unknown): void {
+    const { outages, clock } = this.context;
+    if (isOutage(error)) outages.onFailure(this.storeKey, error, clock.mono());
+    else this.recordReply(clock.mono());
   }
 
   /** Removes and returns the first waiter. The code that calls this method must settle the waiter's promise. */
@@ -166,7 +168,18 @@ export class WaiterList<Granted> {
   rejectExpired(triedAt: number, reply: Busy | LockBackendError): void {
     for (const waiter of [...this.#waiters]) {
       if (waiter.deadline > triedAt) continue;
-      this.#reject(waiter, isBusy(reply) ? this.createBusyError(waiter.settings, waiter.since, reply) : reply);
+      this.#reject(waiter, isBusy(reply) ? this.createBusyError(waiter.call, waiter.since, reply) : reply);
+    }
+  }
+
+  /**
+   * Call this when a holder in this process lets go of the key. It rejects the first waiters if their wait has ended,
+   * because the grace period is only for a reply that is in flight.
+   */
+  rejectOverdue(): void {
+    for (let { head } = this; head && !head.triesOnce && head.deadline < this.context.clock.mono(); { head } = this) {
+      this.#reject(head, this.createBusyError(head.call, head.since));
+      this.onWaiterLeft();
     }
   }
 
@@ -178,12 +191,12 @@ export class WaiterList<Granted> {
   rejectTryOnce(includeHead = false): void {
     for (const waiter of [...this.#waiters]) {
       if (waiter.triesOnce && (includeHead || waiter !== this.head))
-        this.#reject(waiter, this.createBusyError(waiter.settings, waiter.since, BUSY));
+        this.#reject(waiter, this.createBusyError(waiter.call, waiter.since));
     }
   }
 
-  rejectAll(error: unknown): void {
-    for (const waiter of [...this.#waiters]) this.#reject(waiter, error);
+  rejectAll(error: unknown, filter: (call: Caller) => boolean = () => true): void {
+    for (const waiter of [...this.#waiters]) if (filter(waiter.call)) this.#reject(waiter, error);
   }
 
   /** Shortens the waiters' deadlines to the monotonic time `until` at the latest. */
@@ -194,19 +207,27 @@ export class WaiterList<Granted> {
     }
   }
 
-  createBusyError(settings: Settings, since: number, busy: Busy): LockBusyError | LockTimeoutError {
-    return settings.waitMs === 0
-      ? new LockBusyError({ ...busy, ...this.#errorContext(undefined) })
-      : new LockTimeoutError(this.context.clock.mono() - since, {
-          ...this.#errorContext(undefined),
-          holderHere: this.describeLocalHolder(since),
-          isOwnContext: settings.reentrant === false && settings.awaitedLease?.isLive,
-          held: getHeldKeys(settings.held).filter((key) => key !== this.storeKey),
-        });
+  /** @param since when the call began to wait for this key */
+  createBusyError(call: Caller, since: number, busy = BUSY): LockBusyError | LockTimeoutError {
+    if (call.triesOnce) return new LockBusyError({ ...busy, ...this.#errorContext(undefined) });
+    const { settings, awaitedLease } = call;
+    return new LockTimeoutError(this.context.clock.mono() - call.since, {
+      ...this.#errorContext(undefined),
+      holderHere: this.describeLocalHolder(since),
+      isOwnContext: settings.reentrant === false && awaitedLease?.storeKey === this.storeKey && awaitedLease.isLive,
+      held: call.getHeldKeys().filter((key) => key !== this.storeKey),
+    });
+  }
+
+  /** Publishes the `refused` event, unless the call will try again. */
+  reportRefusal<E>({ settings, since, trialUntil }: Caller, error: E): E {
+    if (trialUntil === undefined) this.context.telemetry.refused(settings.label, error, since);
+    return error;
   }
 
   /** Returns the error that prevents a new caller from waiting, if any. */
-  #getAdmissionError(signal: AbortSignal | undefined): LockQuotaError | LockAbortedError | undefined {
+  #getAdmissionError({ isStopped, settings: { signal } }: Caller): Error | undefined {
+    if (isStopped) return new LockShutdownError(this.#errorContext(undefined));
     const { counts, quota } = this.context;
     if (this.size >= quota.waitingPerKey)
       return this.#createQuotaError('callers waiting for this key', quota.waitingPerKey);
@@ -218,9 +239,9 @@ export class WaiterList<Granted> {
     // A telemetry subscriber may have aborted this waiter while handling the rejection of an earlier one.
     if (!waiter.isWaiting) return;
     this.#remove(waiter);
-    this.context.telemetry.refused(waiter.settings, error, waiter.since);
+    this.reportRefusal(waiter.call, error);
     if (error instanceof LockTimeoutError)
-      this.context.incidents.onTimeout(this.storeKey, waiter.settings, error.waitedMs);
+      this.context.incidents.onTimeout(this.storeKey, waiter.call, error.waitedMs);
     waiter.reject(error);
   }
 
@@ -254,29 +275,19 @@ export class WaiterList<Granted> {
     for (const waiter of [...this.#waiters]) {
       if (waiter.hardDeadline > now) this.#scheduleTimer(waiter.hardDeadline);
       else {
-        this.#reject(
-          waiter,
-          this.#isUnanswered(waiter)
-            ? this.#createNoReplyError()
-            : this.createBusyError(waiter.settings, waiter.since, BUSY),
-        );
+        this.#reject(waiter, this.#findOutage(waiter, now) ?? this.createBusyError(waiter.call, waiter.since));
         hasRejected = true;
       }
     }
     if (hasRejected) this.onWaiterLeft();
   }
 
-  /**
-   * Whether a request was sent but the backend did not reply during the entire wait. It is then unknown whether the key
-   * was busy.
-   */
-  #isUnanswered({ since, deadline, settings }: Waiter<Granted>): boolean {
-    return !settings.isLate && this.#unansweredSince <= deadline && this.#lastReplyAt < since;
-  }
-
-  #createNoReplyError(): LockBackendError {
+  #findOutage({ since }: Waiter<Granted>, now: number): LockBackendError | undefined {
+    if (this.#unansweredSince === Infinity) return undefined;
+    const outage = this.context.outages.findOutage(this.storeKey, this.#unansweredSince, this.#lastSeenAt >= since, now);
+    if (!outage) return undefined;
     const message = 'The lock backend did not respond before the `wait` timeout. Check that the backend is reachable.';
-    return new LockBackendError(message, { ...this.#errorContext(undefined), outcome: 'unknown' });
+    return new LockBackendError(message, { ...this.#errorContext(outage.cause), outcome: 'unknown' });
   }
 
   #createQuotaError(subject: string, limit: number): LockQuotaError {

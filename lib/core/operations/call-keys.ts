@@ -5,20 +5,22 @@ import type { ReportedHolder } from './heartbeat/heartbeat-record.js';
 
 const MAX_OTHER_KEYS = 8;
 
-/** Gives the leases of one call, and of the calls nested in it, the same number. A call with one lease gets none. */
+/**
+ * Gives the leases of one call, and of the calls nested in it, the same number. A call with one lease gets none.
+ *
+ * @param leases oldest first
+ */
 export function numberCalls(leases: readonly HeldLease[]): Map<HeldLease, number> {
-  // The calls that a leader starts are unrelated to each other.
-  const enclosing = new Set<object>(leases.filter(({ settings }) => settings.role !== 'leader'));
-  const calls = new Map<object, HeldLease[]>();
+  const groupsByCall = new Map<object | undefined, HeldLease[]>();
   for (const lease of leases) {
-    let outermost = lease;
-    for (let scope = lease.settings.held; scope; scope = scope.outer)
-      if (enclosing.has(scope.lease)) outermost = scope.lease as HeldLease;
-    // Keys that are acquired concurrently do not enclose each other, but share the settings of that attempt.
-    const call = outermost.settings.trialUntil === undefined ? outermost : outermost.settings;
-    if (!calls.get(call)?.push(lease)) calls.set(call, [lease]);
+    // The calls that a leader starts are unrelated to each other.
+    if (lease.settings.role === 'leader') continue;
+    let group = groupsByCall.get(lease.call);
+    for (let scope = lease.call.held; scope && !group; scope = scope.outer) group = groupsByCall.get(scope.leases[0]?.call);
+    (group ??= []).push(lease);
+    groupsByCall.set(lease.call, group);
   }
-  const groups = [...calls.values()].filter((group) => group.length > 1);
+  const groups = [...new Set(groupsByCall.values())].filter((group) => group.length > 1);
   return new Map(groups.flatMap((group, number) => group.map((lease) => [lease, number] as const)));
 }
 

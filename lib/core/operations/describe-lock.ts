@@ -1,7 +1,7 @@
 /* The wording of locks and holders in log lines. All text that comes from users or other processes is escaped. */
 
 import type { HolderInfo } from './lock-info.js';
-import { escapeInvisible, quote } from './record-text.js';
+import { escapeInvisible, quote } from '../util/record-text.js';
 
 /** Returns a short duration, such as `850 ms`, `12.5 s`, `4 min` or `3.2 h`. */
 export function formatDuration(ms: number): string {

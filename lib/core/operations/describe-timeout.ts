@@ -3,7 +3,7 @@ import { describeCaller, formatDuration } from './describe-lock.js';
 import type { Snapshot } from './inspector.js';
 import { toHolderInfo } from './key-reports.js';
 import type { HolderInfo, LockInspection } from './lock-info.js';
-import { escapeInvisible, quote } from './record-text.js';
+import { escapeInvisible, quote } from '../util/record-text.js';
 
 const MAX_NAMED_HOLDERS = 3;
 

@@ -1,13 +1,12 @@
 import type { LostReason } from '../contract/errors.js';
-import type { Settings } from '../contract/options.js';
-import { getHeldKeys } from '../diagnostics/lock-order.js';
+import type { Caller } from '../lease/caller.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { Clock, ClockTimer } from '../util/clock.js';
 import { warn } from '../util/warn.js';
 import { describeCaller, formatDuration } from './describe-lock.js';
 import { explainTimeout } from './describe-timeout.js';
 import type { Inspector, Snapshot } from './inspector.js';
-import { escapeInvisible, quote } from './record-text.js';
+import { escapeInvisible, quote } from '../util/record-text.js';
 
 /** Receives the warnings of a Locker. They contain keys, so never send them to clients. */
 export interface LockLogger {
@@ -48,12 +47,12 @@ export class IncidentLog {
   ) {}
 
   /** Looks up the holder in the background, so that the caller gets its error without delay. */
-  async logTimeout(key: string, settings: Settings, waitedMs: number): Promise<void> {
+  async logTimeout(key: string, call: Caller, waitedMs: number): Promise<void> {
     if (!this.#admit('timeouts', key)) return;
-    const heldKeys = getHeldKeys(settings.held);
+    const heldKeys = call.getHeldKeys();
     const snapshot = await this.#getSnapshot();
     const explanation = explainTimeout(await this.inspector.inspect(key, snapshot), snapshot, heldKeys);
-    const caller = describeCaller(settings);
+    const caller = describeCaller(call.settings);
     this.#warn(
       `The wait of ${caller} for the lock ${quote(key)} timed out after ${formatDuration(waitedMs)}. ${explanation}`,
     );

@@ -8,7 +8,7 @@ import { type HeartbeatSlots, READ_CONCURRENCY, type StoredHeartbeat } from './h
 import { groupByKey, type KeyReports, mayStillHold, toLockInfo } from './key-reports.js';
 import type { LocalActivity } from './local-activity.js';
 import type { Gap, LockInfo, LockInspection, LockList } from './lock-info.js';
-import { quote } from './record-text.js';
+import { quote } from '../util/record-text.js';
 
 /** The heartbeats of the other Lockers and the current activity of this one. */
 export interface Snapshot {

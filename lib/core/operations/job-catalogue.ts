@@ -8,7 +8,8 @@ import { isObject } from '../util/is-object.js';
 import type { BackendClient } from '../backend/backend-client.js';
 import { LockBackendError } from '../contract/errors.js';
 import { getCatalogueKey } from './record-keys.js';
-import { getMaxRecordLength, parseVersionedJson, toAsciiJson } from './record-text.js';
+import { getMaxRecordLength } from '../contract/marks.js';
+import { parseVersionedJson, toAsciiJson } from '../util/record-text.js';
 
 const MAX_PAGES = 256;
 

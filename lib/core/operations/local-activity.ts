@@ -118,7 +118,7 @@ export class LocalActivity {
   #describeGrant(grant: Grant, awaitedKeys: AwaitedKeys, toBackendTime: (mono: number) => number): ReportedHolder {
     const [lease] = grant;
     const { settings, hold, revocationReason } = lease;
-    const waitsFor = [...new Set(grant.flatMap((member) => awaitedKeys.get(member) ?? []))];
+    const waitsFor = [...new Set(grant.flatMap((member) => [...(awaitedKeys.get(member.call) ?? [])]))];
     return {
       key: lease.storeKey,
       ...describeCall(settings),
@@ -143,18 +143,20 @@ export class LocalActivity {
   }
 }
 
-/** For each lease, the keys that code running under that lease waits for. */
-type AwaitedKeys = ReadonlyMap<object, readonly string[]>;
+/** For each call, the keys that it or the code that runs under its leases waits for. */
+type AwaitedKeys = ReadonlyMap<object | undefined, ReadonlySet<string>>;
 
 function findAwaitedKeys(waits: readonly Wait[]): AwaitedKeys {
-  const awaitedKeys = new Map<object, string[]>();
+  const awaitedKeys = new Map<object | undefined, Set<string>>();
+  const add = (call: object | undefined, key: string): void => {
+    const keys = awaitedKeys.get(call) ?? new Set();
+    if (keys.size < MAX_AWAITED_KEYS) awaitedKeys.set(call, keys.add(key));
+  };
   for (const { key, waiters } of waits) {
-    for (const { settings } of waiters) {
-      for (let scope = settings.held; scope; scope = scope.outer) {
-        const keys = awaitedKeys.get(scope.lease) ?? [];
-        if (keys.at(-1) !== key) keys.push(key);
-        awaitedKeys.set(scope.lease, keys);
-      }
+    for (const { call } of waiters) {
+      // A trial gives up its leases instead of waiting with them.
+      if (call.trialUntil === undefined) add(call, key);
+      for (let scope = call.held; scope; scope = scope.outer) add(scope.leases[0]?.call, key);
     }
   }
   return awaitedKeys;

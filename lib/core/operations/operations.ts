@@ -8,7 +8,8 @@
 
 import type { BackendClient } from '../backend/backend-client.js';
 import { LockBackendError, type LostReason } from '../contract/errors.js';
-import type { Settings } from '../contract/options.js';
+import { getMaxRecordLength } from '../contract/marks.js';
+import type { Caller } from '../lease/caller.js';
 import type { IncidentListener } from '../lease/context.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { KeyQueue } from '../queue/key-queue.js';
@@ -21,7 +22,6 @@ import { IncidentLog, type LockLogger } from './incident-log.js';
 import { Inspector } from './inspector.js';
 import { JobDirectory } from './job-directory.js';
 import { LocalActivity } from './local-activity.js';
-import { getMaxRecordLength } from './record-text.js';
 import { Revoker } from './revoker.js';
 
 /** More entries than this never fit into a heartbeat. */
@@ -86,10 +86,10 @@ export class Operations implements IncidentListener<HeldLease> {
     this.#timer = this.clock.setTimer(() => this.#sample(), HEARTBEAT_INTERVAL_MS);
   }
 
-  onTimeout(storeKey: string, settings: Settings, waitedMs: number): void {
+  onTimeout(storeKey: string, call: Caller, waitedMs: number): void {
     // Leaders, jobs and caches handle their own timeouts.
-    if (!this.#log || settings.role !== undefined) return;
-    const logging = this.#log.logTimeout(storeKey, settings, waitedMs).catch((error: unknown) => {
+    if (!this.#log || call.settings.role !== undefined) return;
+    const logging = this.#log.logTimeout(storeKey, call, waitedMs).catch((error: unknown) => {
       this.#log?.logReportingFailure('The holder of a lock could not be looked up after a timeout.', error);
     });
     void this.client.background.track(logging);

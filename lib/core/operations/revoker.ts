@@ -23,7 +23,8 @@ import type { Inspector } from './inspector.js';
 import { matchHolds, type Report, toHolderInfo } from './key-reports.js';
 import type { LocalActivity } from './local-activity.js';
 import type { RevokeResult } from './lock-info.js';
-import { getMaxRecordLength, toAsciiJson } from './record-text.js';
+import { getMaxRecordLength } from '../contract/marks.js';
+import { toAsciiJson } from '../util/record-text.js';
 
 /** How long `revoke()` waits for the holder's confirmation. */
 const CONFIRMATION_TIMEOUT_MS = 2.5 * HEARTBEAT_INTERVAL_MS;

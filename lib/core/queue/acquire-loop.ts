@@ -197,6 +197,7 @@ export class AcquireLoop<Granted> {
   /** Retries after a transient error within the retry period. Otherwise fails the loop. */
   #handleError(error: unknown, triedAt: number): void {
     const { client, clock, waitStrategy } = this.context;
+    this.waiters.recordFailure(error);
     this.#failingSince ??= waitStrategy.failingSince(triedAt, clock.mono());
     const mayRetry = error instanceof LockBackendError && error.transient;
     if (mayRetry && clock.mono() - this.#failingSince < client.timeoutMs) this.#scheduleRetry(error, triedAt);

@@ -17,6 +17,7 @@ export class ExclusiveKeyQueue extends KeyQueue implements HoldListener, LeaseIs
   #lease: HeldLease | undefined;
 
   endTurn(keepMs: number, lease: HeldLease): Promise<ReleaseResult> {
+    this.waiters.rejectOverdue();
     this.#lease = undefined;
     const monitor = this.#monitor;
     if (!monitor) return RELEASED;
@@ -32,7 +33,8 @@ export class ExclusiveKeyQueue extends KeyQueue implements HoldListener, LeaseIs
   onLost(reason: LostReason): void {
     const lease = this.#lease;
     this.#lease = this.#monitor = undefined;
-    lease?.markLost(reason);
+    lease?.onHoldLost(reason);
+    this.waiters.rejectOverdue();
     // Serve the next waiter now, without waiting for the callback of the lost lease to finish.
     this.advance();
   }
@@ -43,10 +45,6 @@ export class ExclusiveKeyQueue extends KeyQueue implements HoldListener, LeaseIs
 
   get leases(): HeldLease[] {
     return this.#lease ? [this.#lease] : [];
-  }
-
-  revoke(reason: LostReason): void {
-    this.#lease?.revoke(reason);
   }
 
   protected get localHolder(): HeldLease | undefined {

@@ -1,7 +1,8 @@
-import { LockQuotaError, LockShutdownError } from '../contract/errors.js';
+import { LockQuotaError } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
 import { DEFAULT_SETTINGS } from '../contract/prepare.js';
 import { createSharedUnsupportedError } from '../contract/usage-errors.js';
+import type { WaitingCall } from '../lease/caller.js';
 import type { LockerContext } from '../lease/context.js';
 import { YoungMap } from '../util/young-map.js';
 import { ExclusiveKeyQueue } from './exclusive-key-queue.js';
@@ -51,21 +52,15 @@ export class KeyQueueRegistry {
     for (const queue of this.#queues.values()) queue.capWaits(until);
   }
 
-  /**
-   * Rejects all waiters, and resolves when no key is held any more. Leases that are still held after `drainMs` are
-   * revoked.
-   */
-  async drain(drainMs: number): Promise<void> {
-    for (const queue of this.#queues.values()) queue.rejectWaiters(new LockShutdownError());
-    const empty = new Promise<void>((resolve) => {
+  findWaiters(storeKeys: ReadonlySet<string>): WaitingCall[] {
+    return this.#queues.values().flatMap((queue) => (storeKeys.has(queue.storeKey) ? queue.waitingCallers : []));
+  }
+
+  /** Resolves when no queue is left. A queue outlives its callers while it undoes a request that none of them needs. */
+  waitUntilEmpty(): Promise<void> {
+    return new Promise((resolve) => {
       this.#onEmpty = resolve;
       if (this.#queues.size === 0) resolve();
     });
-    const revokeAll = (): void => {
-      for (const queue of this.#queues.values()) queue.revoke('shutdown');
-    };
-    const timer = this.context.clock.setTimer(revokeAll, drainMs, true);
-    await empty;
-    timer.cancel();
   }
 }

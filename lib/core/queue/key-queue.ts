@@ -2,11 +2,11 @@ import { randomUUID } from 'node:crypto';
 import type { ReleaseRequest } from '../contract/backend.js';
 import { AcquireLoop, type AcquireLoopListener } from './acquire-loop.js';
 import type { LockerContext } from '../lease/context.js';
-import type { LockError, LostReason } from '../contract/errors.js';
+import type { LockError } from '../contract/errors.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { HoldMonitor } from '../lease/hold-monitor.js';
 import type { ReleaseResult } from '../lease/lease.js';
-import type { Settings } from '../contract/options.js';
+import type { Caller } from '../lease/caller.js';
 import { type Waiter, WaiterList } from '../lease/waiter-list.js';
 
 /** A shared result for local handovers. Creating a promise each time would be the most expensive part of a handover. */
@@ -49,20 +49,21 @@ export abstract class KeyQueue implements AcquireLoopListener {
   }
 
   /** @throws LockBusyError, LockTimeoutError, LockAbortedError, LockQuotaError, LockBackendError, LockShutdownError */
-  enqueue(key: string, settings: Settings, isManual: boolean): Promise<HeldLease> {
+  enqueue(key: string, call: Caller): Promise<HeldLease> {
     // If the key is known to be busy, fail `wait: 0` without a request to the backend and without overtaking any
     // waiter.
-    if (settings.waitMs === 0 && this.isKnownBusy) return Promise.reject(this.#reportBusy(settings));
+    if (call.triesOnce && this.isKnownBusy)
+      return Promise.reject(this.waiters.reportRefusal(call, this.waiters.createBusyError(call, call.since)));
     try {
-      return this.waiters.enqueue(key, settings, isManual).promise;
+      return this.waiters.enqueue(key, call).promise;
     } finally {
       // Also runs if the caller was rejected, so that an empty queue is removed from the registry.
       this.advance();
     }
   }
 
-  rejectWaiters(error: LockError): void {
-    this.waiters.rejectAll(error);
+  rejectWaiters(error: LockError, filter?: (call: Caller) => boolean): void {
+    this.waiters.rejectAll(error, filter);
     this.#acquireLoop?.wake();
   }
 
@@ -96,9 +97,6 @@ export abstract class KeyQueue implements AcquireLoopListener {
 
   /** The leases that are using a hold of this queue. */
   abstract get leases(): HeldLease[];
-
-  /** Revokes all live leases of this queue. */
-  abstract revoke(reason: LostReason): void;
 
   /** The lease of this queue that is blocking its waiters, if any. Used in timeout errors. */
   protected abstract get localHolder(): HeldLease | undefined;
@@ -149,7 +147,10 @@ export abstract class KeyQueue implements AcquireLoopListener {
     monitor.markReleased();
     const { client, clock } = this.context;
     const { hold, usedTokens: used } = monitor;
-    const keepUntil = keepMs > 0 ? clock.mono() + keepMs : -Infinity;
+    const now = clock.mono();
+    const keepUntil = now + keepMs;
+    this.waiters.recordRelease(now);
+    lease?.call.startWork();
     if (keepMs <= 0 && monitor.settings.mode === 'exclusive') this.#queuedOwner ??= this.#createNextOwner();
     const request = { used, keepMs, again: this.#queuedOwner };
     return new Promise((resolve, reject) => {
@@ -157,13 +158,15 @@ export abstract class KeyQueue implements AcquireLoopListener {
         resolve: (wasHeld) => {
           // Only the release has revealed this loss, so it has not been logged yet.
           if (!wasHeld && lease && !lease.lostReason) this.context.incidents.onLost(lease, 'taken');
-          this.#onReleaseSettled();
+          this.waiters.recordReply(clock.mono());
+          this.#onReleaseSettled(lease);
           resolve(wasHeld ? { released: true } : { released: false, reason: 'taken' });
         },
         reject: (error) => {
           const createRetryRequest = (): ReleaseRequest => ({ used, keepMs: Math.max(0, keepUntil - clock.mono()) });
           this.reportFailure(client.retryRelease(this.storeKey, hold, createRetryRequest, monitor.mayBeHeldUntil));
-          this.#onReleaseSettled();
+          this.waiters.recordFailure(error);
+          this.#onReleaseSettled(lease);
           reject(error);
         },
       });
@@ -186,20 +189,14 @@ export abstract class KeyQueue implements AcquireLoopListener {
     this.#hasSeenBusy = false;
   }
 
-  #onReleaseSettled(): void {
+  #onReleaseSettled(lease: HeldLease | undefined): void {
     this.#releasesInFlight--;
     this.advance();
+    lease?.call.endWork();
   }
 
   /** Publishes a failure of `work` as a background error, because no caller awaits it. */
   reportFailure(work: Promise<unknown>): void {
     work.catch((error: unknown) => this.context.telemetry.backgroundError('', error));
-  }
-
-  #reportBusy(settings: Settings): LockError {
-    const { telemetry, clock } = this.context;
-    const error = this.waiters.createBusyError(settings, clock.mono(), { busy: true });
-    telemetry.refused(settings, error, clock.mono());
-    return error;
   }
 }

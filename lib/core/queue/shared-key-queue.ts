@@ -27,16 +27,14 @@ export class SharedKeyQueue extends KeyQueue {
     return [...this.#holds].flatMap(({ leases }) => [...leases]);
   }
 
-  revoke(reason: LostReason): void {
-    for (const lease of this.leases) lease.revoke(reason);
-  }
-
   override onBusy(): void {
     super.onBusy();
     this.waiters.rejectTryOnce();
   }
 
   endTurn(hold: SharedHold, lease: HeldLease, keepMs: number): Promise<ReleaseResult> {
+    // Readers do not wait for each other.
+    if (!hold.monitor.isReadLock) this.waiters.rejectOverdue();
     const { monitor, leases } = hold;
     const now = this.context.clock.mono();
     hold.keepUntil = Math.max(hold.keepUntil, now + keepMs);
@@ -54,7 +52,7 @@ export class SharedKeyQueue extends KeyQueue {
 
   onHoldLost(hold: SharedHold, reason: LostReason): void {
     this.#removeHold(hold);
-    for (const lease of [...hold.leases]) lease.markLost(reason);
+    for (const lease of [...hold.leases]) lease.onHoldLost(reason);
     this.advance();
   }
 
@@ -123,15 +121,26 @@ export class SharedKeyQueue extends KeyQueue {
     const next = this.waiters.head;
     if (!next || this.#isCheckingAdmission || hold.isClosed || !monitor.isReusableFor(next.settings)) return;
     this.#isCheckingAdmission = true;
-    const sentAt = this.context.clock.mono();
-    const onReply = (admits: boolean): void => {
+    const { clock, client } = this.context;
+    const sentAt = clock.mono();
+    this.waiters.recordRequest(sentAt);
+    const endCheck = (admits: boolean): void => {
       this.#isCheckingAdmission = false;
       if (admits) hold.confirmAdmission(sentAt);
       else hold.isClosed = true;
       this.advance();
     };
     // If the check fails, close the hold. The acquire loop then reports any persistent backend error to the waiters.
-    this.context.client.admitsReaders(this.storeKey, monitor.hold).then(onReply, () => onReply(false));
+    client.admitsReaders(this.storeKey, monitor.hold).then(
+      (admits) => {
+        this.waiters.recordReply(clock.mono());
+        endCheck(admits);
+      },
+      (error: unknown) => {
+        this.waiters.recordFailure(error);
+        endCheck(false);
+      },
+    );
   }
 
   #grantLease(hold: SharedHold, handedOver: boolean): void {

@@ -1,7 +1,7 @@
 import { LockShutdownError } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
 import type { LockerContext } from '../lease/context.js';
-import type { KeyQueueRegistry } from '../queue/key-queue-registry.js';
+import type { RecipeCalls } from '../call/recipe-calls.js';
 import { LeaderElection, type LeaderWork } from './leader-election.js';
 import type { Candidacy } from './retry-loop.js';
 import { Job } from './once/job.js';
@@ -17,7 +17,7 @@ export class RecipeRegistry {
   constructor(
     private readonly context: LockerContext,
     private readonly locker: object,
-    private readonly queues: KeyQueueRegistry,
+    private readonly calls: RecipeCalls,
   ) {}
 
   async lead(key: string, storeKey: string, settings: Settings, work: LeaderWork): Promise<void> {
@@ -75,8 +75,6 @@ export class RecipeRegistry {
 
   #createCandidacy(key: string, storeKey: string, settings: Settings): Candidacy {
     return (signal, waitMs = settings.waitMs) =>
-      this.context.telemetry.observeCall(settings, () =>
-        this.queues.getOrCreate(storeKey).enqueue(key, { ...settings, signal, waitMs }, false),
-      );
+      this.calls.compete(key, storeKey, { ...settings, signal, waitMs });
   }
 }

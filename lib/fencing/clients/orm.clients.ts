@@ -1,5 +1,5 @@
 import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
-import { markCallUntraceable } from '../../core/diagnostics/unawaited-join.js';
+import { markCallUntraceable } from '../../core/call/unawaited-join.js';
 import { warnAfterCommit } from '../transaction.errors.js';
 import { watchDrizzle, watchKnex, watchKysely, watchPrisma, watchSequelize } from './orm.watchers.js';
 import { ignoreConnectionErrors } from './pool.clients.js';

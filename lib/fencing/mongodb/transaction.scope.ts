@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Db } from 'mongodb';
-import { toRolledBackError } from '../../core/call-outcome.js';
+import { toRolledBackError } from '../../core/call/call-outcome.js';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { FencingToken } from '../fencing-token.js';
 import { warnAtCallSite } from '../warn-at-call-site.js';

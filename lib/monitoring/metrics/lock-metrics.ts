@@ -8,7 +8,7 @@
 
 import type { Settings } from '../../core/contract/options.js';
 import type { LockEvent } from '../../core/diagnostics/channel.js';
-import { getProbe } from '../../core/diagnostics/locker-probe.js';
+import { getProbe } from '../../core/locker-probe.js';
 import type { CallObserver } from '../../core/diagnostics/observed-call.js';
 import type { Locker } from '../../core/locker.js';
 import { getBacklog } from '../../nest/messages/backlog.js';

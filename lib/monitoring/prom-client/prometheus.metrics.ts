@@ -1,7 +1,7 @@
 import { Counter, Gauge, Histogram, register, type Registry, type RegistryContentType } from 'prom-client';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
-import { getProbe } from '../../core/diagnostics/locker-probe.js';
+import { getProbe } from '../../core/locker-probe.js';
 import type { Locker } from '../../core/locker.js';
 import { attach, type LockInstrumentation, toLockerList } from '../attachment.js';
 import type { LockLabels } from '../labels.js';

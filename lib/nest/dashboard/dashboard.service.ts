@@ -1,7 +1,7 @@
 import { BadRequestException, ForbiddenException, Logger, NotFoundException, type OnModuleInit } from '@nestjs/common';
 import type { ModuleRef } from '@nestjs/core';
 import { LockKeyError, LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
-import { quote } from '../../core/operations/record-text.js';
+import { quote } from '../../core/util/record-text.js';
 import { isObject } from '../../core/util/is-object.js';
 import { DEFAULT_BACKEND } from '../module/default-backend.js';
 import type { Lockers } from '../module/lock.service.js';

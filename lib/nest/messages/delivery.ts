@@ -10,11 +10,11 @@
 
 import type { ArgumentsHost, ExecutionContext } from '@nestjs/common';
 import { finalize, type Observable, of, throwError } from 'rxjs';
-import { getFallback, handleRefusal } from '../../core/call-outcome.js';
+import { getFallback, handleRefusal } from '../../core/call/call-outcome.js';
 import { LockAbortedError } from '../../core/contract/errors.js';
 import type { Settings } from '../../core/contract/options.js';
 import { lockChannels } from '../../core/diagnostics/channel.js';
-import { getProbe } from '../../core/diagnostics/locker-probe.js';
+import { getProbe } from '../../core/locker-probe.js';
 import { isEventHandler } from '../decorators/handler.kind.js';
 import { getLockerOptions } from '../module/locker.registry.js';
 import { getBacklog } from './backlog.js';

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { finished, type Readable } from 'node:stream';
 import { from, Observable, Subject, takeUntil } from 'rxjs';
-import { markCallUntraceable } from '../../core/diagnostics/unawaited-join.js';
+import { markCallUntraceable } from '../../core/call/unawaited-join.js';
 import type { LeaseOrSet } from '../invocation/lock.rule.js';
 import { isAsyncGenerator, isObservableResult, isStreamedByNest, getStream } from './result.kind.js';
 

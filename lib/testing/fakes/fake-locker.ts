@@ -4,7 +4,7 @@ import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { Locker } from '../../core/locker.js';
 import type { CallOptions, Settings, Taken } from '../../core/contract/options.js';
-import { handleRefusal } from '../../core/call-outcome.js';
+import { handleRefusal } from '../../core/call/call-outcome.js';
 import { FakeBackend, type FakeKeys } from './fake-backend.js';
 
 type Keys = string | readonly string[];

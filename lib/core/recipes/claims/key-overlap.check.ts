@@ -1,5 +1,5 @@
 import type { BackendClient } from '../../backend/backend-client.js';
-import { quote } from '../../operations/record-text.js';
+import { quote } from '../../util/record-text.js';
 import { warn } from '../../util/warn.js';
 
 const MAX_REMEMBERED_KEYS = 1_000;

@@ -1,4 +1,4 @@
-import { findInLeaseScope } from '../../lease/current-lease.js';
+import { searchScopes } from '../../lease/current-lease.js';
 import { LockUsageError } from '../../contract/errors.js';
 import type { Lease } from '../../lease/lease.js';
 
@@ -21,7 +21,7 @@ export function getTick(lease: object): number | undefined {
  * @throws LockUsageError if called outside a job with `once: 'tick'`
  */
 export function currentTick(): Date {
-  const tick = findInLeaseScope(getTick);
+  const tick = searchScopes((scope) => scope.tick);
   if (tick !== undefined) return new Date(tick);
   throw new LockUsageError(
     "currentTick() was called outside a scheduled job. Call it inside a method with `once: 'tick'`.",

@@ -10,6 +10,7 @@ import { assertKnownOptions } from '../../contract/option-checks.js';
 import type { CallOptions } from '../../contract/options.js';
 import { prepare } from '../../contract/prepare.js';
 import type { HeldLease } from '../../lease/held-lease.js';
+import { forwardAbort } from '../../util/forward-abort.js';
 import { runJobCallback } from './job-callback.js';
 import type { JobRecord } from './job-record.js';
 import type { JobRuntime } from './job-runtime.js';
@@ -33,12 +34,15 @@ async function acquire({ definition, stopSignal }: JobRuntime, options: RunNowOp
   assertKnownOptions(options, ['wait', 'signal']);
   const { waitMs, signal } = prepare(options);
   stopSignal.throwIfAborted();
+  const wait = new AbortController();
+  const links = [stopSignal, signal].map((source) => forwardAbort(source, wait));
   try {
-    const anySignal = signal ? AbortSignal.any([stopSignal, signal]) : stopSignal;
-    return await definition.candidacy(anySignal, options.wait === undefined ? undefined : waitMs);
+    return await definition.candidacy(wait.signal, options.wait === undefined ? undefined : waitMs);
   } catch (error) {
     stopSignal.throwIfAborted();
     throw error;
+  } finally {
+    for (const unlink of links) unlink();
   }
 }
 

@@ -1,7 +1,7 @@
 import { runWithLeases } from '../../lease/current-lease.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import { warn } from '../../util/warn.js';
-import { setTick } from './current-tick.js';
+import { getTick, setTick } from './current-tick.js';
 import type { JobRuntime } from './job-runtime.js';
 import type { JobWork } from './pending-ticks.js';
 import { startStallMeter } from './stall-meter.js';
@@ -43,7 +43,7 @@ export async function runJobCallback(
 /** Runs `work` with the lease as the current lease. Never rejects. */
 export async function runCallback(locker: object, lease: HeldLease, work: JobWork): Promise<CallbackResult> {
   try {
-    return { value: await runWithLeases(locker, [lease], () => work(lease)) };
+    return { value: await runWithLeases(locker, [lease], () => work(lease), getTick(lease)) };
   } catch (error) {
     return { failure: { error } };
   }

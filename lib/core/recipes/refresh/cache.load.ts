@@ -1,18 +1,13 @@
+import type { LoadLock } from '../../call/recipe-calls.js';
 import type { LockerContext } from '../../lease/context.js';
 import { runWithLeases } from '../../lease/current-lease.js';
-import { isLockError, LockBusyError } from '../../contract/errors.js';
+import { isLockError } from '../../contract/errors.js';
 import type { InternalLease } from '../../lease/internal-lease.js';
 import type { Settings } from '../../contract/options.js';
 import type { CacheEntry, CacheSnapshot } from './cache.entry.js';
 
 /** After these lock errors, the value is loaded without the lock. A duplicate load is wasteful but harmless. */
 const LOCK_UNAVAILABLE_CODES = new Set(['LOCK_BACKEND', 'LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_QUOTA']);
-
-interface AcquiredLock {
-  readonly lease: InternalLease;
-  /** Whether the lock was busy on the first attempt. */
-  readonly hasWaited: boolean;
-}
 
 export interface LoadResult {
   readonly value: unknown;
@@ -31,7 +26,7 @@ export class CacheLoad {
     /** The state of the cache when the caller first read it. */
     private readonly initial: CacheSnapshot,
     private readonly settings: Settings,
-    private readonly acquire: (settings: Settings) => Promise<InternalLease>,
+    private readonly acquire: (settings: Settings) => Promise<LoadLock>,
     private readonly work: () => Promise<unknown>,
   ) {}
 
@@ -102,26 +97,13 @@ export class CacheLoad {
     return state === 'fresh' || this.initial.state === 'missing' || metadata.at !== this.initial.metadata.at;
   }
 
-  async #acquireIfAvailable(): Promise<AcquiredLock | undefined> {
-    const call = this.context.telemetry.startCall(this.settings);
+  async #acquireIfAvailable(): Promise<LoadLock | undefined> {
     try {
-      const lock = await this.#acquireLock();
-      call?.onGranted([lock.lease]);
-      return lock;
+      return await this.acquire(this.settings);
     } catch (error) {
-      call?.onRefused(error);
       if (!isLockError(error) || !LOCK_UNAVAILABLE_CODES.has(error.code)) throw error;
       if (error.code === 'LOCK_BACKEND') this.context.telemetry.backgroundError(this.settings.label, error);
       return undefined;
     }
-  }
-
-  async #acquireLock(): Promise<AcquiredLock> {
-    try {
-      return { lease: await this.acquire({ ...this.settings, waitMs: 0, trialUntil: Infinity }), hasWaited: false };
-    } catch (error) {
-      if (!(error instanceof LockBusyError)) throw error;
-    }
-    return { lease: await this.acquire(this.settings), hasWaited: true };
   }
 }

@@ -20,7 +20,7 @@ import { detached } from '../../lease/current-lease.js';
 import { driftMs, marginMs } from '../../contract/deadline.js';
 import { LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import { toStoreKey } from '../../contract/key.js';
-import type { InternalLease } from '../../lease/internal-lease.js';
+import type { LoadLock } from '../../call/recipe-calls.js';
 import type { Settings } from '../../contract/options.js';
 import { warnIfClearDeletesLocks } from './cache-clear.check.js';
 import { type CacheAccess, CacheEntry, isUsable } from './cache.entry.js';
@@ -47,12 +47,17 @@ const COOLDOWN_MS = 1_000;
 /** `#interrupted` is cleared at this size. Forgetting a key delays its new value by two requests. */
 const MAX_INTERRUPTED_KEYS = 1_000;
 
-/** A load in flight. `outer` is the load whose callback requested this value, if any. */
+/** A load in flight. */
 interface RunningLoad {
-  readonly outer: RunningLoad | undefined;
+  /** Stands for the load in async contexts, which may outlive it and must not keep its value alive. */
+  readonly marker: LoadMarker;
   readonly cacheLoad: CacheLoad;
   readonly pauses: PauseDetector;
   result: Promise<LoadResult>;
+}
+
+interface LoadMarker {
+  isRunning: boolean;
 }
 
 /** This process's state for one cache. */
@@ -76,12 +81,13 @@ export class Refresher {
   /** The lock keys whose last load was interrupted by a pause, and cached nothing. */
   readonly #interrupted = new Set<string>();
   readonly #unsharedKeys = new UnsharedKeys();
-  readonly #currentLoad = new AsyncLocalStorage<RunningLoad | undefined>();
+  /** The loads whose callbacks enclose the current async context. */
+  readonly #enclosingLoads = new AsyncLocalStorage<readonly LoadMarker[]>();
 
   constructor(
     private readonly context: LockerContext,
     private readonly locker: { readonly id: string },
-    private readonly acquire: (key: string, settings: Settings) => Promise<InternalLease>,
+    private readonly acquire: (key: string, settings: Settings) => Promise<LoadLock>,
   ) {}
 
   async get(cache: RefreshCache, key: string, request: RefreshRequest, work: () => unknown): Promise<unknown> {
@@ -98,7 +104,7 @@ export class Refresher {
 
     const { running } = state;
     const isInterrupted = this.#interrupted.has(lockKey) || running.get(key)?.pauses.hasPaused() === true;
-    const acquire = (lockSettings: Settings): Promise<InternalLease> => this.acquire(key + LOCK_SUFFIX, lockSettings);
+    const acquire = (lockSettings: Settings): Promise<LoadLock> => this.acquire(key + LOCK_SUFFIX, lockSettings);
     const cacheLoad = new CacheLoad(
       this.context,
       this.locker,
@@ -147,8 +153,7 @@ export class Refresher {
   ): Promise<LoadResult> {
     const existing = loadRequest.running.get(loadRequest.key);
     if (!existing) return await this.#startLoad(loadRequest);
-    for (let enclosing = this.#currentLoad.getStore(); enclosing; enclosing = enclosing.outer) {
-      if (enclosing !== existing) continue;
+    if (this.#enclosingLoads.getStore()?.includes(existing.marker)) {
       throw new LockUsageError(
         'The load function of refresh() called refresh() for the same key, so it would wait for itself. Remove the recursive call.',
         errorContext,
@@ -164,11 +169,14 @@ export class Refresher {
     const { leaseMs } = settings;
     // No lease survives a longer pause.
     const pauses = new PauseDetector(this.context.clock, leaseMs - driftMs(leaseMs) - marginMs(leaseMs));
-    const runningLoad = { outer: this.#currentLoad.getStore(), cacheLoad, pauses } as RunningLoad;
+    const marker = { isRunning: true };
+    const enclosing = this.#enclosingLoads.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
+    const runningLoad = { marker, cacheLoad, pauses } as RunningLoad;
     let result: LoadResult | undefined;
-    runningLoad.result = this.#currentLoad
-      .run(runningLoad, async () => (result = await load()))
+    runningLoad.result = this.#enclosingLoads
+      .run([...enclosing, marker], async () => (result = await load()))
       .finally(() => {
+        marker.isRunning = false;
         pauses.stop();
         if (running.get(key) !== runningLoad) return;
         running.delete(key);
@@ -189,7 +197,7 @@ export class Refresher {
   async #reload(loadRequest: LoadRequest): Promise<LoadResult | undefined> {
     const { lockKey, settings } = loadRequest;
     try {
-      const result = await detached(() => this.#currentLoad.run(undefined, () => this.#startLoad(loadRequest)));
+      const result = await detached(() => this.#enclosingLoads.run([], () => this.#startLoad(loadRequest)));
       if (!result.isCached) this.#startCooldown(lockKey);
       return result;
     } catch (error) {

@@ -6,7 +6,7 @@ import {
   parseHeartbeat,
 } from '../../../../lib/core/operations/heartbeat/heartbeat-record.js';
 import { groupByKey, toLockInfo } from '../../../../lib/core/operations/key-reports.js';
-import { toAsciiJson } from '../../../../lib/core/operations/record-text.js';
+import { toAsciiJson } from '../../../../lib/core/util/record-text.js';
 
 const SEED = { seed: 42, numRuns: 500 };
 

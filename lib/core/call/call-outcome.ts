@@ -1,6 +1,6 @@
-import { isOutage, LockBusyError, LockLostError, LockTimeoutError } from './contract/errors.js';
-import type { InternalLease } from './lease/internal-lease.js';
-import type { Settings } from './contract/options.js';
+import { isOutage, LockBusyError, LockLostError, LockTimeoutError } from '../contract/errors.js';
+import type { InternalLease } from '../lease/internal-lease.js';
+import type { Settings } from '../contract/options.js';
 
 /** Returns the value of `onBusy` or `onUnavailable`, whichever applies to the error of an acquisition. */
 export function getFallback(error: unknown, settings: Settings): 'throw' | 'skip' | ((error: never) => unknown) {

@@ -1,11 +1,13 @@
-import { LockOptionsError } from '../contract/errors.js';
-import type { LockerContext } from '../lease/context.js';
-import type { KeyQueueRegistry } from '../queue/key-queue-registry.js';
-import type { RecipeRegistry } from '../recipes/recipe-registry.js';
+import { LockOptionsError } from './contract/errors.js';
+import type { CallList } from './call/call-list.js';
+import type { LockerContext } from './lease/context.js';
+import type { KeyQueueRegistry } from './queue/key-queue-registry.js';
+import type { RecipeRegistry } from './recipes/recipe-registry.js';
 
-/** The internals of a Locker that metrics, traces and health checks read. They are not part of its public API. */
+/** The internals of a Locker that shutdown, metrics, traces and health checks use. They are not part of its public API. */
 export interface LockerProbe {
   readonly context: LockerContext;
+  readonly calls: Pick<CallList, 'finishRunning'>;
   readonly queues: Pick<KeyQueueRegistry, 'values'>;
   readonly recipes: Pick<RecipeRegistry, 'listJobs' | 'hasSteppedDown'>;
 }

@@ -1,12 +1,5 @@
-import { isObject } from '../util/is-object.js';
-import { ignoreErrors } from '../util/ignore-errors.js';
-import type { LockBackend } from '../contract/backend.js';
-import { LONG_MARK_LENGTH, MAX_MARK_LENGTH } from '../contract/marks.js';
-
-/** The length limit of a heartbeat or a catalogue page in this backend. */
-export function getMaxRecordLength({ marks }: LockBackend): number {
-  return Math.min(marks?.maxLength ?? MAX_MARK_LENGTH, LONG_MARK_LENGTH);
-}
+import { isObject } from './is-object.js';
+import { ignoreErrors } from './ignore-errors.js';
 
 /** Serialises a value as JSON that contains only printable ASCII, as a mark requires. */
 export function toAsciiJson(value: object): string {

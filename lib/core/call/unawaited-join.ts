@@ -2,7 +2,7 @@
  * Warns about a reentrant call whose holder is not waiting for it, so that both run at the same time.
  *
  * V8's async stack trace lists the async functions that wait for the running code. Each locked call waits for its
- * callback at the same `await` in `Locker.run`, so the trace of a reentrant call has that frame once for the call itself
+ * callback at the same `await` in `CallRunner.run`, so the trace of a reentrant call has that frame once for the call itself
  * and once for each enclosing call that waits for it. V8 cannot follow a promise that is settled by a callback or is
  * awaited later. The result is therefore only a hint, and never decides who gets a lock.
  */
@@ -11,7 +11,7 @@ import { setImmediate } from 'node:timers/promises';
 import { getLeaseScope, listScopes } from '../lease/current-lease.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import { describeCaller } from '../operations/describe-lock.js';
-import { quote } from '../operations/record-text.js';
+import { quote } from '../util/record-text.js';
 import { warn } from '../util/warn.js';
 
 /** A stack trace costs up to 0.2 ms, so only the first reentrant calls of a method are checked. */
@@ -24,7 +24,7 @@ const untraceableCalls = new WeakSet<readonly InternalLease[]>();
 /** Exempts the current call from the check, because it waits through callbacks, as for a stream or an Observable. */
 export function markCallUntraceable(): void {
   const scope = getLeaseScope();
-  if (scope) untraceableCalls.add(scope.callLeases);
+  if (scope) untraceableCalls.add(scope.leases);
 }
 
 /** Checks the reentrant calls of one Locker, and warns once per method. */
@@ -36,7 +36,7 @@ export class UnawaitedJoinDetector {
    * Checks a call that has just started: after one turn of the event loop, or at its end if that comes first.
    *
    * @param callback identifies a call that has no `method` option
-   * @returns what `Locker.run` must await in place of `result`
+   * @returns what `CallRunner.run` must await in place of `result`
    */
   watch(leases: readonly InternalLease[], callback: object, result: unknown): unknown {
     // Readers may overlap.
@@ -80,9 +80,9 @@ async function checkAfterTurn(check: () => void): Promise<void> {
 
 function isUnawaited(leases: readonly InternalLease[], joined: InternalLease): boolean {
   const scopes = listScopes();
-  const upToHolder = scopes.slice(0, scopes.findIndex(({ lease }) => joined.isNestedIn(lease)) + 1);
-  const calls = new Set([leases, ...upToHolder.map(({ callLeases }) => callLeases)]);
-  // A call with a role, such as a job, does not go through `Locker.run`.
+  const upToHolder = scopes.slice(0, scopes.findIndex((scope) => scope.leases.some((lease) => joined.isNestedIn(lease))) + 1);
+  const calls = new Set([leases, ...upToHolder.map((scope) => scope.leases)]);
+  // A call with a role, such as a job, does not go through `CallRunner.run`.
   if ([...calls].some((call) => untraceableCalls.has(call) || call[0]?.settings.role !== undefined)) return false;
   return (countWaitingCalls() ?? Infinity) < calls.size;
 }

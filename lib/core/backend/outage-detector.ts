@@ -1,0 +1,82 @@
+/*
+ * Decides what the end of a wait means while a request for its key has no reply. It is an outage if:
+ *
+ * - the latest request for the key has failed;
+ * - the request has been unanswered for `SILENCE_MS`. That time restarts whenever the backend answers an older request,
+ *   because the request may then only be waiting for a connection of this process;
+ * - or the backend has answered no request at all for `SILENCE_MS`, and the caller has not seen the key held. A short
+ *   wait on a new key could not notice an outage otherwise.
+ *
+ * In every other case the backend is only slower than the wait, and the call has timed out. It makes no difference
+ * which call sent a request. Only requests that acquire or release a key count, because a backend whose lock table is
+ * blocked still answers pings and heartbeats.
+ */
+
+const SILENCE_MS = 500;
+/** Replies are recorded in groups of this length, so that a busy process keeps only a few records. */
+const REPLY_GROUP_MS = 50;
+/** How long a failure is remembered for later calls on its key, and for how many keys. */
+const FAILURE_TTL_MS = 10_000;
+const MAX_FAILURES = 1_000;
+
+/** All times are monotonic. */
+interface ReplyGroup {
+  readonly firstAt: number;
+  lastAt: number;
+  /** When the oldest of the answered requests was sent. */
+  oldestSentAt: number;
+}
+
+/** Follows the requests of one Locker. */
+export class OutageDetector {
+  /** When the first request since the latest reply was sent, or `Infinity` if there is none. */
+  #silentSince = Infinity;
+  /** The replies of about the last `SILENCE_MS`, newest first. */
+  readonly #replies: ReplyGroup[] = [];
+  /** By key, oldest first. */
+  readonly #failures = new Map<string, { readonly error: unknown; readonly at: number }>();
+
+  onRequest(now: number): void {
+    this.#silentSince = Math.min(this.#silentSince, now);
+  }
+
+  onReply(key: string, sentAt: number, now: number): void {
+    this.#silentSince = Infinity;
+    if (this.#failures.size > 0) this.#forgetFailures(key, now);
+    const group = this.#replies[0];
+    if (group && now - group.firstAt < REPLY_GROUP_MS) {
+      group.lastAt = now;
+      group.oldestSentAt = Math.min(group.oldestSentAt, sentAt);
+    } else {
+      this.#replies.unshift({ firstAt: now, lastAt: now, oldestSentAt: sentAt });
+      this.#replies.splice(SILENCE_MS / REPLY_GROUP_MS + 1);
+    }
+  }
+
+  onFailure(key: string, error: unknown, now: number): void {
+    this.#forgetFailures(key, now);
+    this.#failures.set(key, { error, at: now });
+  }
+
+  /**
+   * @param sentAt when the oldest unanswered request for the key was sent
+   * @param wasSeenHeld whether the caller has learned during its wait that the key was held
+   * @returns `undefined` if there is no outage. `cause` is the error of a failed request
+   */
+  findOutage(key: string, sentAt: number, wasSeenHeld: boolean, now: number): { cause?: unknown } | undefined {
+    const failure = this.#failures.get(key);
+    if (failure && now - failure.at < FAILURE_TTL_MS) return { cause: failure.error };
+    const since = now - SILENCE_MS;
+    const isQueued = this.#replies.some(({ lastAt, oldestSentAt }) => lastAt > since && oldestSentAt <= sentAt);
+    return (sentAt <= since && !isQueued) || (this.#silentSince <= since && !wasSeenHeld) ? {} : undefined;
+  }
+
+  /** Forgets the failure of `key`, and those that are too old or too many. */
+  #forgetFailures(key: string, now: number): void {
+    this.#failures.delete(key);
+    for (const [oldestKey, { at }] of this.#failures) {
+      if (now - at < FAILURE_TTL_MS && this.#failures.size < MAX_FAILURES) return;
+      this.#failures.delete(oldestKey);
+    }
+  }
+}

@@ -1,0 +1,144 @@
+import { LockQuotaError, LockShutdownError } from '../contract/errors.js';
+import { sortInLockOrder, toStoreKey } from '../contract/key.js';
+import { createLockUpgradeError, createPermitUpgradeError, createSelfDeadlockError } from '../contract/usage-errors.js';
+import type { LockerContext } from '../lease/context.js';
+import { findInheritedLease, findJoinableLease, isSeparateCaller, listLeases } from '../lease/current-lease.js';
+import type { HeldLease } from '../lease/held-lease.js';
+import type { InternalLease } from '../lease/internal-lease.js';
+import { joinLease } from '../lease/reentrant-lease.js';
+import type { KeyQueueRegistry } from '../queue/key-queue-registry.js';
+import type { Call } from './call.js';
+import { PublisherWait } from './publisher-wait.js';
+import { releaseUnused } from './stale-lease-retry.js';
+
+/**
+ * Acquires leases for a call. It checks the lock order first. If the current async context already holds the key, the
+ * call joins that lease as a reentrant call, unless it is manual. Otherwise it enters the key's local queue.
+ */
+export class Acquirer {
+  readonly #publisherWait: PublisherWait;
+
+  constructor(
+    private readonly context: LockerContext,
+    private readonly locker: { readonly isClosed: boolean },
+    private readonly queues: KeyQueueRegistry,
+  ) {
+    this.#publisherWait = new PublisherWait(locker, queues);
+  }
+
+  /**
+   * Neither this method nor its callees are `async`: nearly every acquisition uses them, and extra promises are slow.
+   *
+   * @param callback the call's callback, if it has one. It identifies an event handler in warnings
+   */
+  acquire(call: Call, key: string, callback: object | undefined): Promise<InternalLease> {
+    if (call.held) this.#checkOrder(call, [key]);
+    if (!callback || !isSeparateCaller()) return this.joinOrEnqueue(call, key);
+    return this.#publisherWait.run(call, [key], callback, () => this.joinOrEnqueue(call, key));
+  }
+
+  /** Acquires several keys, or none of them. */
+  acquireAll(call: Call, keys: readonly string[], callback: object | undefined): Promise<InternalLease[]> {
+    const orderedKeys = this.#orderKeys(call, keys);
+    this.#checkOrder(call, orderedKeys);
+    if (!callback || !isSeparateCaller()) return this.#acquireAll(call, orderedKeys);
+    return this.#publisherWait.run(call, orderedKeys, callback, () => this.#acquireAll(call, orderedKeys));
+  }
+
+  /** Acquires a new exclusive lease. Throws instead of joining a lease that the current async context holds. */
+  acquireExclusive(call: Call, key: string, storeKey: string): Promise<HeldLease> {
+    if (findJoinableLease(this.locker, storeKey)) throw createSelfDeadlockError(this.#errorContext(storeKey));
+    this.#checkOrder(call, [key]);
+    this.assertOpen(storeKey);
+    return this.queues.getOrCreate(storeKey).enqueue(key, call);
+  }
+
+  /** Like {@link acquire}, without the lock-order check. */
+  joinOrEnqueue(call: Call, key: string): Promise<InternalLease> {
+    const { settings } = call;
+    const mayJoin = call.kind !== 'manual';
+    const storeKey = toStoreKey(settings.namespace, key);
+    let ownLease = call.held && findJoinableLease(this.locker, storeKey);
+    if (settings.reentrant !== undefined) ownLease ??= findInheritedLease(this.locker, storeKey);
+    if (ownLease && settings.reentrant !== false) {
+      if (ownLease.mode === 'shared' && settings.mode === 'exclusive')
+        throw createLockUpgradeError(this.#errorContext(storeKey));
+      if (mayJoin && ownLease.mode === 'shared' && settings.permits < ownLease.permits)
+        throw createPermitUpgradeError(this.#errorContext(storeKey));
+      if (mayJoin) return joinLease(ownLease, key, call);
+      if (!call.triesOnce) throw createSelfDeadlockError(this.#errorContext(storeKey));
+    }
+    this.assertOpen(storeKey);
+    if (ownLease) call.awaitedLease = ownLease;
+    return this.queues.getOrCreate(storeKey, settings).enqueue(key, call);
+  }
+
+  assertOpen(storeKey: string): void {
+    if (this.locker.isClosed) throw new LockShutdownError(this.#errorContext(storeKey));
+  }
+
+  /** @throws LockKeyError or LockQuotaError, so that a call that cannot succeed acquires nothing */
+  #orderKeys({ settings }: Call, keys: readonly string[]): string[] {
+    const { held: limit } = this.context.quota;
+    const distinctKeys = new Set<string>();
+    for (const key of keys) {
+      const storeKey = toStoreKey(settings.namespace, key);
+      if (distinctKeys.add(key).size > limit)
+        throw new LockQuotaError('keys held or waited for', limit, this.#errorContext(storeKey));
+    }
+    return sortInLockOrder(keys);
+  }
+
+  /**
+   * Usually all keys are free, so they are first requested together without waiting, in one round trip. If any key is
+   * busy, the others are released and all are acquired one by one in byte order, because waiting for them concurrently
+   * could deadlock.
+   */
+  async #acquireAll(call: Call, orderedKeys: readonly string[]): Promise<InternalLease[]> {
+    // Callers with `wait: 0` skip the concurrent attempt: two of them could each get some of the keys, and both fail.
+    if (orderedKeys.length > 1 && !call.triesOnce) {
+      const leases = await call.tryOnce(call.deadline, () => this.#tryAcquireConcurrently(call, orderedKeys));
+      if (leases) return leases;
+    }
+    const leases: InternalLease[] = [];
+    try {
+      for (const key of orderedKeys) leases.push(await this.joinOrEnqueue(call, key));
+      // The first lease may have been lost during the wait for the last one.
+      for (const lease of leases) lease.assertHeld();
+      return leases;
+    } catch (error) {
+      await releaseUnused(leases);
+      throw error;
+    }
+  }
+
+  /**
+   * @returns `undefined` if any key is busy or its request fails. The ordered attempt that follows reports the reason
+   */
+  async #tryAcquireConcurrently(call: Call, keys: readonly string[]): Promise<InternalLease[] | undefined> {
+    const results = await Promise.allSettled(keys.map(async (key) => await this.joinOrEnqueue(call, key)));
+    const leases = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+    if (leases.length === keys.length && leases.every((lease) => lease.isSafe)) return leases;
+    await releaseUnused(leases);
+    return undefined;
+  }
+
+  /** @throws LockUsageError if `checkOrder` is enabled and waiting for these keys could deadlock */
+  #checkOrder({ settings, held, triesOnce }: Call, orderedKeys: readonly string[]): void {
+    const { order } = this.context;
+    // A caller that does not wait cannot deadlock.
+    if (!order || triesOnce) return;
+    const storeKeys = orderedKeys.map((key) => toStoreKey(settings.namespace, key));
+    const ownKeys = storeKeys.filter((key) => !findInheritedLease(this.locker, key));
+    const mayJoinPublisher = settings.reentrant === undefined && ownKeys.length < storeKeys.length;
+    order.check(settings.reentrant ? ownKeys : storeKeys, listLeases(held), settings, mayJoinPublisher);
+  }
+
+  #errorContext(storeKey: string): { readonly key: string; readonly backend: string } {
+    return { key: storeKey, backend: this.context.backend.name };
+  }
+}
+
+export function isKeyList(keys: string | readonly string[]): keys is readonly string[] {
+  return Array.isArray(keys);
+}

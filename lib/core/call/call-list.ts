@@ -1,0 +1,64 @@
+import { LockShutdownError } from '../contract/errors.js';
+import type { Settings } from '../contract/options.js';
+import type { LockerContext } from '../lease/context.js';
+import type { KeyQueueRegistry } from '../queue/key-queue-registry.js';
+import { Fifo } from '../util/fifo.js';
+import { Call } from './call.js';
+
+/** The running calls of one Locker. Shutdown waits for them, and stops those that take too long. */
+export class CallList {
+  readonly #calls = new Fifo<Call>();
+
+  constructor(
+    private readonly context: LockerContext,
+    private readonly queues: KeyQueueRegistry,
+  ) {}
+
+  start(kind: Call['kind'], settings: Settings): Call {
+    return new Call(this.context, this.#calls, kind, settings);
+  }
+
+  /**
+   * Resolves when the calls that are running now have ended, and stops them after `timeoutMs`. It ignores `acquire()`,
+   * whose caller may release only in a later shutdown hook. Of the later calls, it waits only for the event handlers
+   * that wait for a publisher.
+   */
+  finishRunning(timeoutMs: number): Promise<void> {
+    const running = new Set(this.#calls);
+    return this.#finish(
+      (call) => call.kind !== 'manual' && (running.has(call) || call.awaitedLease !== undefined),
+      timeoutMs,
+    );
+  }
+
+  /** Rejects all waiters, resolves when all calls have ended, and stops them after `timeoutMs`. */
+  finishAll(timeoutMs: number): Promise<void> {
+    for (const queue of this.queues.values()) queue.rejectWaiters(new LockShutdownError());
+    return this.#finish(() => true, timeoutMs);
+  }
+
+  async #finish(isAwaited: (call: Call) => boolean, timeoutMs: number): Promise<void> {
+    let hasTimedOut = false;
+    const findAwaited = (): Call[] => [...this.#calls].filter((call) => (hasTimedOut ? call.isStopped : isAwaited(call)));
+    const stop = (): void => {
+      this.#stop(findAwaited());
+      hasTimedOut = true;
+    };
+    const timer = this.context.clock.setTimer(stop, timeoutMs, true);
+    for (let calls = findAwaited(); calls.length > 0; calls = findAwaited())
+      await Promise.all(calls.map((call) => call.waitForEnd()));
+    timer.cancel();
+  }
+
+  /** A revoked callback keeps running, so the callers that wait for its key are rejected before they can start beside it. */
+  #stop(calls: readonly Call[]): void {
+    for (const call of calls) call.isStopped = true;
+    const leases = calls.flatMap((call) => call.leases);
+    const revokedKeys = new Set(leases.filter(({ isLive }) => isLive).map(({ storeKey }) => storeKey));
+    for (const queue of this.queues.values()) {
+      const error = new LockShutdownError({ key: queue.storeKey, backend: this.context.backend.name });
+      queue.rejectWaiters(error, (call) => call.isStopped || revokedKeys.has(queue.storeKey));
+    }
+    for (const lease of leases) lease.revoke('shutdown');
+  }
+}

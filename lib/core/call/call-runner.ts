@@ -1,0 +1,74 @@
+import type { Settings } from '../contract/options.js';
+import type { LockerContext } from '../lease/context.js';
+import { runWithLeases } from '../lease/current-lease.js';
+import type { InternalLease } from '../lease/internal-lease.js';
+import type { Lease } from '../lease/lease.js';
+import { LeaseSet } from '../lease/lease-set.js';
+import { type Acquirer, isKeyList } from './acquirer.js';
+import type { CallList } from './call-list.js';
+import { createLostError, handleRefusal, releaseAll } from './call-outcome.js';
+import { hasStaleLease, prepareRetry } from './stale-lease-retry.js';
+import { UnawaitedJoinDetector } from './unawaited-join.js';
+
+type Work = (held: Lease | LeaseSet) => unknown;
+
+/** Takes a call of `using()`, `@Locked` or `acquire()` from its start to its result. */
+export class CallRunner {
+  readonly #unawaitedJoins = new UnawaitedJoinDetector();
+
+  constructor(
+    private readonly context: LockerContext,
+    private readonly locker: object,
+    private readonly calls: CallList,
+    private readonly acquirer: Acquirer,
+    private readonly onGranted: (leases: readonly InternalLease[]) => void,
+  ) {}
+
+  /**
+   * Acquires the keys, runs `work`, and releases them. Without `work`, it returns the leases, which the caller must
+   * release.
+   *
+   * This is one function, because an `await` between the check for stale leases and the callback would let other code
+   * use up a lease again.
+   */
+  async run(keys: string | readonly string[], settings: Settings, work?: Work): Promise<unknown> {
+    const call = this.calls.start(work ? 'callback' : 'manual', settings);
+    let leases: InternalLease[];
+    try {
+      for (let attempt = 1; ; attempt++) {
+        leases = isKeyList(keys)
+          ? await this.acquirer.acquireAll(call, keys, work)
+          : [await this.acquirer.acquire(call, keys, work)];
+        if (!hasStaleLease(leases)) break;
+        await prepareRetry(call, leases, attempt, this.context.clock);
+      }
+    } catch (error) {
+      call.onRefused(error);
+      if (!work) throw error;
+      return await handleRefusal(error, settings);
+    }
+    call.onGranted(leases);
+    this.onGranted(leases);
+    const held = toLeaseOrSet(keys, leases);
+    if (!work) return held;
+    let result: unknown;
+    try {
+      const running = runWithLeases(this.locker, leases, () => work(held));
+      // The detector recognises this `await`, and the name of this method, in stack traces.
+      result = await this.#unawaitedJoins.watch(leases, work, running);
+    } catch (error) {
+      // The callback's error takes precedence over a lost lease or a failed release.
+      await releaseAll(leases, settings);
+      throw error;
+    }
+    const lost = await releaseAll(leases, settings);
+    if (lost && settings.onLost === 'throw') throw createLostError(lost, result);
+    return result;
+  }
+}
+
+/** Returns a Lease for a single key, and a LeaseSet for an array of keys, even if the array has only one element. */
+function toLeaseOrSet(keys: string | readonly string[], leases: readonly InternalLease[]): Lease | LeaseSet {
+  const [first] = leases;
+  return !isKeyList(keys) && first ? first : new LeaseSet(leases);
+}

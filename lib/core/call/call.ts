@@ -1,0 +1,109 @@
+import type { Settings } from '../contract/options.js';
+import type { ObservedCall } from '../diagnostics/observed-call.js';
+import type { Caller, CallerLease, OwnLease } from '../lease/caller.js';
+import type { LockerContext } from '../lease/context.js';
+import { getLeaseScope, type LeaseScope } from '../lease/current-lease.js';
+import type { InternalLease } from '../lease/internal-lease.js';
+import type { Fifo, FifoEntry } from '../util/fifo.js';
+
+/**
+ * One request for one or several keys. It is in its Locker's list from its start until it has stopped acquiring, none of
+ * its leases blocks a key, and their releases have settled. It then drops its references to other calls, so that a call
+ * that was started by an earlier one does not keep that one alive.
+ */
+export class Call implements Caller, FifoEntry<Call> {
+  previous: Call | undefined = undefined;
+  next: Call | undefined = undefined;
+  readonly since: number;
+  deadline: number;
+  trialUntil: number | undefined;
+  held: LeaseScope | undefined = getLeaseScope();
+  awaitedLease: CallerLease | undefined = undefined;
+  isStopped = false;
+  /** The leases that the call has acquired for itself, including those of earlier attempts. */
+  readonly leases: OwnLease[] = [];
+  /** Counts the acquisition, the leases that block a key, and the releases in flight. */
+  #pendingWork = 1;
+  #ended: Promise<void> | undefined;
+  #resolveEnded: (() => void) | undefined;
+  readonly #observed: ObservedCall | undefined;
+
+  /** Create a call in its caller's async context. Then call either `onGranted` or `onRefused`. */
+  constructor(
+    private readonly context: LockerContext,
+    private readonly list: Fifo<Call>,
+    readonly kind: Caller['kind'],
+    public settings: Settings,
+  ) {
+    this.since = context.clock.mono();
+    this.deadline = this.since + settings.waitMs;
+    this.trialUntil = settings.waitMs === 0 ? settings.trialUntil : undefined;
+    this.#observed = context.telemetry.startCall(settings);
+    list.push(this);
+  }
+
+  get triesOnce(): boolean {
+    return this.settings.waitMs === 0 || this.trialUntil !== undefined;
+  }
+
+  /**
+   * A caller that has queued outside the Locker is an event that must keep its place in the backend's queue, and its
+   * backlog ends the wait. An event handler that waits for its publisher finishes the publisher's work.
+   */
+  get isWaitCapped(): boolean {
+    return this.settings.queuedMs === undefined && !this.awaitedLease;
+  }
+
+  /** Runs `attempt` as a trial, which waits for a reply until the monotonic time `until`. */
+  async tryOnce<T>(until: number, attempt: () => Promise<T>): Promise<T> {
+    this.trialUntil = until;
+    try {
+      return await attempt();
+    } finally {
+      this.trialUntil = undefined;
+    }
+  }
+
+  /** Gives the call a whole new `wait`. */
+  restartWait(): void {
+    this.deadline = this.context.clock.mono() + this.settings.waitMs;
+  }
+
+  onGranted(leases: readonly InternalLease[]): void {
+    this.#observed?.onGranted(leases);
+    this.endWork();
+  }
+
+  onRefused(error: unknown): void {
+    this.#observed?.onRefused(error);
+    this.endWork();
+  }
+
+  getHeldKeys(): string[] {
+    const scopes: (readonly CallerLease[])[] = [this.leases];
+    for (let scope = this.held; scope; scope = scope.outer) scopes.push(scope.leases);
+    const live = scopes.flatMap((leases) => leases.filter(({ isLive }) => isLive).reverse());
+    return [...new Set(live.map(({ storeKey }) => storeKey))];
+  }
+
+  addLease(lease: OwnLease): void {
+    this.leases.push(lease);
+    this.#pendingWork++;
+  }
+
+  startWork(): void {
+    this.#pendingWork++;
+  }
+
+  endWork(): void {
+    if (--this.#pendingWork > 0) return;
+    this.list.remove(this);
+    this.held = this.awaitedLease = undefined;
+    this.#resolveEnded?.();
+  }
+
+  /** Only for a call that is still in the list. The promise is created on demand, because only shutdown needs it. */
+  waitForEnd(): Promise<void> {
+    return (this.#ended ??= new Promise((resolve) => (this.#resolveEnded = resolve)));
+  }
+}

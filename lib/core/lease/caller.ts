@@ -1,0 +1,59 @@
+import type { LostReason } from '../contract/errors.js';
+import type { Settings } from '../contract/options.js';
+
+/** A lease, as its call and the calls nested in it see it. */
+export interface CallerLease {
+  readonly storeKey: string;
+  readonly isLive: boolean;
+  readonly call: object;
+}
+
+/** A lease that a call has acquired for itself, instead of joining it. */
+export interface OwnLease extends CallerLease {
+  revoke(reason: LostReason): void;
+}
+
+/** The leases that an async context holds: those of one call, linked to those of the enclosing calls. */
+export interface HeldScope {
+  readonly leases: readonly CallerLease[];
+  readonly outer: HeldScope | undefined;
+}
+
+/** What queues and leases know about the call that they serve. `Call` implements it. */
+export interface Caller {
+  /** A `manual` caller releases its leases itself. A `recipe` is a job, a leader, `once()` or `refresh()`. */
+  readonly kind: 'callback' | 'manual' | 'recipe';
+  readonly settings: Settings;
+  /** When the call began, and when its wait ends, in monotonic ms. All its keys share that wait. */
+  readonly since: number;
+  readonly deadline: number;
+  /** Whether the call wants the result of one attempt, limited by the request timeout instead of `deadline`. */
+  readonly triesOnce: boolean;
+  /**
+   * Set during a trial: one attempt, after which the call waits in the usual way, so its refusal is not reported. The
+   * value is the monotonic time until which the trial waits for a reply.
+   */
+  readonly trialUntil: number | undefined;
+  /** Whether `quiesce()` shortens the wait. */
+  readonly isWaitCapped: boolean;
+  /** The leases of the async context in which the call was made. */
+  readonly held: HeldScope | undefined;
+  /** The lease of its own async context that the call waits for, instead of joining it. */
+  readonly awaitedLease: CallerLease | undefined;
+  /** Whether shutdown has ended the call. It then gets no further lease. */
+  readonly isStopped: boolean;
+  /** Returns the full keys that the call and its async context hold, innermost first. */
+  getHeldKeys(): string[];
+  /** Adds a lease. Call `endWork` when it no longer blocks its key. */
+  addLease(lease: OwnLease): void;
+  /** Keeps the call running until a matching `endWork`, for example while a release is in flight. */
+  startWork(): void;
+  endWork(): void;
+}
+
+/** A call that is waiting for one key. */
+export interface WaitingCall {
+  readonly call: Caller;
+  /** When the wait for this key began, in monotonic ms. */
+  readonly since: number;
+}
