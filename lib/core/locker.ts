@@ -112,7 +112,7 @@ export class Locker {
       client,
       incidents: this.#operations,
       waitStrategy: createWaitStrategy(backend),
-      outages: new OutageDetector(),
+      outages: new OutageDetector(clock),
       clock,
       telemetry: new Telemetry(clock, { locker: this.id, name, backend: backend.name }),
       quota: parseQuota(quota),
@@ -490,6 +490,7 @@ export class Locker {
     await this.#calls.finishAll(drainMs);
     await this.#queues.waitUntilEmpty();
     this.#operations.close();
+    this.#context.outages.close();
     this.#context.telemetry.close();
     await this.#context.client.close();
     this.#context.clock.close();

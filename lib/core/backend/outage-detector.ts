@@ -9,8 +9,11 @@
  *
  * In every other case the backend is only slower than the wait, and the call has timed out. It makes no difference
  * which call sent a request. Only requests that acquire or release a key count, because a backend whose lock table is
- * blocked still answers pings and heartbeats.
+ * blocked may still answer others. Time in which this process is blocked does not count.
  */
+
+import { ResponsiveClock } from '../util/responsive-clock.js';
+import type { TimerQueue } from '../util/timer-queue.js';
 
 const SILENCE_MS = 500;
 /** Replies are recorded in groups of this length, so that a busy process keeps only a few records. */
@@ -19,7 +22,6 @@ const REPLY_GROUP_MS = 50;
 const FAILURE_TTL_MS = 10_000;
 const MAX_FAILURES = 1_000;
 
-/** All times are monotonic. */
 interface ReplyGroup {
   readonly firstAt: number;
   lastAt: number;
@@ -27,8 +29,9 @@ interface ReplyGroup {
   oldestSentAt: number;
 }
 
-/** Follows the requests of one Locker. */
+/** Follows the requests of one Locker. Each `now` is a monotonic time, and all other times are on a ResponsiveClock. */
 export class OutageDetector {
+  readonly #clock: ResponsiveClock;
   /** When the first request since the latest reply was sent, or `Infinity` if there is none. */
   #silentSince = Infinity;
   /** The replies of about the last `SILENCE_MS`, newest first. */
@@ -36,26 +39,35 @@ export class OutageDetector {
   /** By key, oldest first. */
   readonly #failures = new Map<string, { readonly error: unknown; readonly at: number }>();
 
-  onRequest(now: number): void {
-    this.#silentSince = Math.min(this.#silentSince, now);
+  constructor(clock: TimerQueue) {
+    this.#clock = new ResponsiveClock(clock);
+  }
+
+  /** @returns the `sentAt` of the request */
+  onRequest(now: number): number {
+    const sentAt = this.#clock.start(now, SILENCE_MS);
+    this.#silentSince = Math.min(this.#silentSince, sentAt);
+    return sentAt;
   }
 
   onReply(key: string, sentAt: number, now: number): void {
+    const at = this.#clock.start(now, SILENCE_MS);
     this.#silentSince = Infinity;
-    if (this.#failures.size > 0) this.#forgetFailures(key, now);
+    if (this.#failures.size > 0) this.#forgetFailures(key, at);
     const group = this.#replies[0];
-    if (group && now - group.firstAt < REPLY_GROUP_MS) {
-      group.lastAt = now;
+    if (group && at - group.firstAt < REPLY_GROUP_MS) {
+      group.lastAt = at;
       group.oldestSentAt = Math.min(group.oldestSentAt, sentAt);
     } else {
-      this.#replies.unshift({ firstAt: now, lastAt: now, oldestSentAt: sentAt });
+      this.#replies.unshift({ firstAt: at, lastAt: at, oldestSentAt: sentAt });
       this.#replies.splice(SILENCE_MS / REPLY_GROUP_MS + 1);
     }
   }
 
   onFailure(key: string, error: unknown, now: number): void {
-    this.#forgetFailures(key, now);
-    this.#failures.set(key, { error, at: now });
+    const at = this.#clock.read(now);
+    this.#forgetFailures(key, at);
+    this.#failures.set(key, { error, at });
   }
 
   /**
@@ -64,18 +76,23 @@ export class OutageDetector {
    * @returns `undefined` if there is no outage. `cause` is the error of a failed request
    */
   findOutage(key: string, sentAt: number, wasSeenHeld: boolean, now: number): { cause?: unknown } | undefined {
+    const at = this.#clock.read(now);
     const failure = this.#failures.get(key);
-    if (failure && now - failure.at < FAILURE_TTL_MS) return { cause: failure.error };
-    const since = now - SILENCE_MS;
+    if (failure && at - failure.at < FAILURE_TTL_MS) return { cause: failure.error };
+    const since = at - SILENCE_MS;
     const isQueued = this.#replies.some(({ lastAt, oldestSentAt }) => lastAt > since && oldestSentAt <= sentAt);
     return (sentAt <= since && !isQueued) || (this.#silentSince <= since && !wasSeenHeld) ? {} : undefined;
   }
 
+  close(): void {
+    this.#clock.stop();
+  }
+
   /** Forgets the failure of `key`, and those that are too old or too many. */
-  #forgetFailures(key: string, now: number): void {
+  #forgetFailures(key: string, at: number): void {
     this.#failures.delete(key);
-    for (const [oldestKey, { at }] of this.#failures) {
-      if (now - at < FAILURE_TTL_MS && this.#failures.size < MAX_FAILURES) return;
+    for (const [oldestKey, failure] of this.#failures) {
+      if (at - failure.at < FAILURE_TTL_MS && this.#failures.size < MAX_FAILURES) return;
       this.#failures.delete(oldestKey);
     }
   }

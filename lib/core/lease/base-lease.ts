@@ -56,7 +56,7 @@ export abstract class BaseLease implements InternalLease {
   abstract assertHeld(): void;
   abstract detectLoss(): LostReason | undefined;
   abstract verify(): Promise<void> | undefined;
-  /** Performs the release. Called once. */
+  /** Performs the release. Only a lost lease can get a second call. */
   protected abstract end(): Promise<ReleaseResult>;
 
   get isLive(): boolean {
@@ -101,9 +101,12 @@ export abstract class BaseLease implements InternalLease {
         'release() was called inside a reentrant call on the same lease. This would deadlock, because release() waits for reentrant calls to finish. Release the lease outside the nested using() or @Locked call.';
       return Promise.reject(new LockUsageError(message, { key: this.storeKey, backend: this.backend }));
     }
-    return (this.#releaseResult ??= this.#reentrantCalls
-      ? this.#endAfterReentrantCalls(this.#reentrantCalls)
-      : this.#verifyAndEnd());
+    const result =
+      this.#releaseResult ??
+      (this.#reentrantCalls ? this.#endAfterReentrantCalls(this.#reentrantCalls) : this.#verifyAndEnd());
+    // A lost lease stays in its async context. On Node 20 and 22, its promise would keep the previous context alive.
+    if (!this.lostReason || !this.isFinished) this.#releaseResult = result;
+    return result;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

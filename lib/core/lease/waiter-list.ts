@@ -69,7 +69,7 @@ export class Waiter<Granted> implements WaitingCall, FifoEntry<Waiter<Granted>> 
  * signal. The list uses one timer for all deadlines, because a timer per waiter would cost more than a local handover.
  */
 export class WaiterList<Granted> {
-  /** When the oldest request without a reply was sent, or `Infinity` if there is none. */
+  /** When the oldest request without a reply was sent, on the OutageDetector's clock. `Infinity` if there is none. */
   #unansweredSince = Infinity;
   /** When the backend last replied, or this process last held the key. */
   #lastSeenAt = -Infinity;
@@ -131,8 +131,7 @@ export class WaiterList<Granted> {
 
   /** Records that a request for the key was sent to the backend. */
   recordRequest(at: number): void {
-    this.#unansweredSince = Math.min(this.#unansweredSince, at);
-    this.context.outages.onRequest(at);
+    this.#unansweredSince = Math.min(this.#unansweredSince, this.context.outages.onRequest(at));
   }
 
   /** Records that this process has held the key until now, and has sent its release. */

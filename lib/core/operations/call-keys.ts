@@ -27,6 +27,10 @@ export function numberCalls(leases: readonly HeldLease[]): Map<HeldLease, number
 /** @param holders all holders in the heartbeat of `holder` */
 export function findOtherKeys({ key, call }: ReportedHolder, holders: readonly ReportedHolder[]): string[] | undefined {
   if (call === undefined) return undefined;
-  const others = holders.filter((other) => other.call === call && other.key !== key && other.revoke === undefined);
-  return others.length > 0 ? [...new Set(others.map((other) => other.key))].slice(0, MAX_OTHER_KEYS) : undefined;
+  const keys = new Set<string>();
+  for (const other of holders) {
+    if (other.call === call && other.key !== key && other.revoke === undefined) keys.add(other.key);
+    if (keys.size === MAX_OTHER_KEYS) break;
+  }
+  return keys.size > 0 ? [...keys] : undefined;
 }

@@ -117,7 +117,7 @@ describe.each([
     }
 
     const backend = Object.assign(memory(), { ownsConnections });
-    const app = await boot({ providers: [Database] }, { backend, shutdown });
+    const app = await boot({ imports: [EventEmitterModule.forRoot()], providers: [Database] }, { backend, shutdown });
     return { app, events, locks: app.get(LockService) };
   }
 
@@ -159,5 +159,30 @@ describe.each([
     expect(await call).toBe('LOCK_LOST');
     expect(events).toEqual(['call aborts', 'database closes']);
     expect(await secondDrain).toBe('lost');
+  });
+
+  it.each([
+    ['handler', 'order', {}],
+    ['handler with several keys', ['invoice', 'order'], {}],
+    ['handler with a read lock', 'order', { mode: 'shared' }],
+    ['handler that never joins', 'order', { reentrant: false }],
+  ] as const)('rejects the waiting %s of a revoked publisher, which is still running', async (_, keys, options) => {
+    const { app, locks } = await start({ drain: 200 });
+    const emitter = app.get(EventEmitter2);
+    const handler = new Promise((resolve) =>
+      emitter.on('paid', () => resolve(getResultOrCode(() => locks.using(keys as string, options, () => 'ran')))),
+    );
+    const publisher = getResultOrCode(() => locks.using('order', () => emitter.emit('paid') && handler));
+    await app.close();
+    expect([await handler, await publisher]).toEqual(['LOCK_SHUTDOWN', 'LOCK_LOST']);
+  });
+
+  it('rejects a later call that waits for the key of a revoked call', async () => {
+    const { app, locks } = await start({ wait: '20s', drain: 500 });
+    const early = locks.using('early', () => sleep(50));
+    const later = getResultOrCode(() => early.then(() => locks.using('order', () => 'ran')));
+    const stuck = getResultOrCode(() => locks.using('order', () => later));
+    await app.close();
+    expect([await later, await stuck]).toEqual(['LOCK_SHUTDOWN', 'LOCK_LOST']);
   });
 });

@@ -1,4 +1,3 @@
-import { jest } from '@jest/globals';
 import { blackhole, delayReply, fails, never, type Operation } from './support/faulty-backend.js';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { isBusy, LockBackendError, Locker, type ReleaseRequest } from '../../../lib/core/index.js';
@@ -63,16 +62,6 @@ describe('waiting while the backend fails', () => {
     await theirs.release();
     await fixture.clock.advance(300);
     expect(waiting.error).toMatchObject({ code: 'LOCK_TIMEOUT', key: 'b' });
-  });
-
-  test('reports a backend error for the first key even if a slow process has used up the wait', async () => {
-    const mono = fixture.clock.mono.bind(fixture.clock);
-    let driftMs = 0;
-    jest.spyOn(fixture.clock, 'mono').mockImplementation(() => mono() + (driftMs += 0.6));
-    fixture.backend.always.acquire = blackhole;
-    const waiting = watch(fixture.locker.using(['a', 'b'], { wait: 1 }, () => undefined));
-    await fixture.clock.advance(1_000);
-    expect(waiting.error).toMatchObject({ code: 'LOCK_BACKEND', key: 'a' });
   });
 
   test('reports a backend error if the next key had enough time for a reply', async () => {

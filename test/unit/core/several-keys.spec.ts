@@ -101,9 +101,23 @@ describe('locking several keys', () => {
 
   test('waits no longer than `wait` for an unresponsive backend', async () => {
     fixture.backend.always.acquire = blackhole;
-    const waiting = watch(fixture.locker.acquire(['a', 'b'], { wait: '200ms' }));
-    for (let i = 0; i < 400; i++) await fixture.clock.advance(1);
+    const waiting = watch(fixture.locker.acquire(['a', 'b'], { wait: '600ms' }));
+    for (let i = 0; i < 800; i++) await fixture.clock.advance(1);
     expect(waiting.error).toMatchObject({ code: 'LOCK_BACKEND' });
+  });
+
+  test('refuses more keys than the quota allows before it acquires any', async () => {
+    const keys = Array.from({ length: 10_001 }, (_, index) => `item:${String(index)}`);
+    const call = watch(fixture.locker.using(keys, () => 'ran'));
+    expect(await fixture.locker.using('other', () => 'ran')).toBe('ran');
+    await fixture.settle();
+    expect(call.error).toMatchObject({ code: 'LOCK_QUOTA' });
+    expect(fixture.backend.count('acquire')).toBe(1);
+  });
+
+  test('counts a repeated key once towards the quota', async () => {
+    const { locker } = new Fixture({ quota: { held: 2 } });
+    expect(await locker.using(['a', 'b', 'a'], ({ leases }) => leases.length)).toBe(2);
   });
 
   test('acquires the keys one at a time when the waiter quota is too low for all of them', async () => {

@@ -1,0 +1,45 @@
+import type { ClockTimer } from './clock.js';
+import type { TimerQueue } from './timer-queue.js';
+
+const TICK_MS = 50;
+
+/**
+ * A clock that stands still while the event loop is blocked or the process is paused, because the process can then
+ * neither send a request nor read a reply. It notices that by the delay of a timer, which runs only while it is needed.
+ */
+export class ResponsiveClock {
+  #blockedMs = 0;
+  /** When the timer is due, or `Infinity` if it is not set. */
+  #tickAt = Infinity;
+  #neededUntil = -Infinity;
+  #timer: ClockTimer | undefined;
+
+  constructor(private readonly clock: TimerQueue) {}
+
+  /** Converts the current monotonic time. */
+  read(now: number): number {
+    return Math.min(now, this.#tickAt) - this.#blockedMs;
+  }
+
+  /** Like {@link read}, and keeps watching the event loop for the next `ms` of this clock. */
+  start(now: number, ms: number): number {
+    if (this.#tickAt === Infinity) this.#schedule(now);
+    const time = this.read(now);
+    this.#neededUntil = time + ms;
+    return time;
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#tickAt = Infinity;
+  }
+
+  #schedule(now: number): void {
+    this.#tickAt = now + TICK_MS;
+    this.#timer = this.clock.at(this.#tickAt, (firedAt) => {
+      this.#blockedMs += firedAt - this.#tickAt;
+      this.#tickAt = Infinity;
+      if (this.read(firedAt) < this.#neededUntil) this.#schedule(firedAt);
+    });
+  }
+}

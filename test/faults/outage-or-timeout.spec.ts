@@ -1,0 +1,127 @@
+import { randomUUID } from 'node:crypto';
+import { Locker } from 'nestjs-locked/core';
+import { redis } from 'nestjs-locked/redis';
+import pg from 'pg';
+import { QuorumFixture } from '../support/fixtures/quorum.fixture.js';
+import { SqlFixture } from '../support/fixtures/sql.fixture.js';
+import { RedisCluster } from '../support/servers/redis-cluster.js';
+import { pollUntil } from '../support/timing/poll-until.js';
+import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
+
+const call = (locker: Locker, key: string, wait = 30): Promise<string> =>
+  locker.using(key, { wait, onBusy: () => 'busy', onUnavailable: () => 'unavailable' }, () => 'ran');
+
+/** A healthy server that the machine stalls for the whole threshold of 500 ms is an outage. */
+function expectNoOutage(getResults: () => Promise<string[]>): Promise<void> {
+  return retryOnStall(async () => {
+    const outages = (await getResults()).filter((result) => result === 'unavailable').length;
+    if (outages > 0) throw new TimingFailure(`${String(outages)} calls saw an outage.`, { pauseMs: 400 });
+  });
+}
+
+const untilUnavailable = (attempt: () => Promise<string>): Promise<void> =>
+  pollUntil('a call sees the outage', async () => (await attempt()) === 'unavailable');
+
+async function repeat(times: number, attempt: () => Promise<string>): Promise<string[]> {
+  const results = [];
+  for (let round = 0; round < times; round++) results.push(await attempt());
+  return results;
+}
+
+describe('short waits on PostgreSQL', () => {
+  let fixture: SqlFixture;
+  let locker: Locker;
+  beforeAll(async () => {
+    fixture = await SqlFixture.start('postgres');
+  }, 300_000);
+  beforeEach(async () => {
+    locker = fixture.locker();
+    await call(locker, 'connect', 15_000);
+  });
+  afterEach(() => locker.close());
+  afterAll(() => fixture.stop());
+
+  it.each([500, 5_000])('see no outage when %d calls on free keys start together', async (length) => {
+    await expectNoOutage(() => Promise.all(Array.from({ length }, () => call(locker, randomUUID()))));
+  });
+
+  it('see an outage on every key while the lock table is blocked', async () => {
+    const admin = new pg.Client(fixture.server.adminUrl);
+    await admin.connect();
+    try {
+      await admin.query('BEGIN; LOCK TABLE nestjs_locked');
+      await untilUnavailable(() => call(locker, randomUUID()));
+      expect(new Set(await repeat(10, () => call(locker, randomUUID())))).toEqual(new Set(['unavailable']));
+    } finally {
+      await admin.end();
+    }
+    await pollUntil('a call runs again', async () => (await call(locker, randomUUID())) === 'ran');
+  });
+});
+
+describe('short waits on a Redis Cluster with one dead shard', () => {
+  let cluster: RedisCluster;
+  beforeAll(async () => {
+    cluster = await RedisCluster.start(3, { 'cluster-require-full-coverage': 'no' });
+  }, 300_000);
+  afterAll(() => cluster.stop());
+
+  it('see an outage on the keys of that shard, and the other keys stay busy', async () => {
+    const [locker, holder] = [1, 2].map(() => new Locker(redis({ url: cluster.url }), { heartbeat: false }));
+    const getShard = async (key: string) => cluster.getSlotOwner(await cluster.getSlot(key));
+    const [dead, healthy] = ['{a}', '{b}'];
+    const shard = await getShard(dead);
+    expect(await getShard(healthy)).not.toBe(shard);
+    const lease = await holder!.acquire(healthy);
+    await Promise.all([call(locker!, dead, 15_000), call(locker!, healthy, 0)]);
+    shard.signal('SIGSTOP');
+    try {
+      const isWatching = { value: true };
+      const watching = expectNoOutage(async () => {
+        const results = [];
+        do results.push(await call(locker!, healthy));
+        while (isWatching.value);
+        expect(results).not.toContain('ran');
+        return results;
+      });
+      await untilUnavailable(() => call(locker!, dead));
+      // These calls outlast the timeout of the first request.
+      const results = await repeat(40, () => call(locker!, dead));
+      isWatching.value = false;
+      await watching;
+      expect(new Set(results)).toEqual(new Set(['unavailable']));
+    } finally {
+      shard.signal('SIGCONT');
+      await lease.release();
+      await Promise.all([locker!.close(), holder!.close()]);
+    }
+  }, 60_000);
+});
+
+describe('short waits on a quorum of three Redis servers', () => {
+  let fixture: QuorumFixture;
+  beforeAll(async () => {
+    fixture = await QuorumFixture.open();
+  }, 300_000);
+  afterAll(() => fixture.close());
+
+  it('see a busy key with one dead server, and an outage with two', async () => {
+    const [locker, holder] = [new Locker(fixture.client()), new Locker(fixture.client())];
+    await holder.acquire('k', { lease: '1m' });
+    await call(locker, 'connect', 15_000);
+    fixture.server(3).signal('SIGSTOP');
+    try {
+      await expectNoOutage(async () => {
+        const results = await repeat(40, () => call(locker, 'k'));
+        expect(results).not.toContain('ran');
+        return results;
+      });
+      fixture.server(2).signal('SIGSTOP');
+      await untilUnavailable(() => call(locker, randomUUID()));
+      expect(new Set(await repeat(10, () => call(locker, randomUUID())))).toEqual(new Set(['unavailable']));
+    } finally {
+      for (const number of [2, 3] as const) fixture.server(number).signal('SIGCONT');
+      await Promise.all([locker.close(), holder.close({ drain: 0 })]);
+    }
+  }, 60_000);
+});

@@ -1,0 +1,68 @@
+import { runNode } from '../../support/processes/run-node.js';
+import { startPostgres } from '../../support/servers/sql-server.js';
+
+/** Compiled code would count as growth of the heap. */
+const FLAGS = ['--expose-gc', '--max-opt=0', '--no-flush-bytecode', '--import=./test/integration/growth/meter.mjs'];
+
+async function measure<T>(script: string, ...args: string[]): Promise<Record<string, T>> {
+  const { code, output } = await runNode([...FLAGS, `test/integration/growth/${script}`, ...args]);
+  if (code !== 0 || !output.startsWith('{')) throw new Error(output);
+  return JSON.parse(output) as Record<string, T>;
+}
+
+describe('a chain in which each call starts the next', () => {
+  const CHAINS = [
+    'timer',
+    'timer with a transaction of pg',
+    'timer with a transaction of TypeORM',
+    'timer with several keys and a listener on their signal',
+    'call that overlaps the next one',
+    'event',
+    'event with a transaction',
+    'CQRS',
+    'retry after an error',
+    'retry after a lost lease',
+    'job',
+    'leader',
+    'refresh()',
+  ];
+  let results: Record<string, { operations: number; laterOperations: number; bytesPerCall: number }>;
+
+  beforeAll(async () => {
+    const server = await startPostgres();
+    try {
+      results = await measure('chains.child.mjs', server.adminUrl, ...CHAINS);
+    } finally {
+      await server.stop();
+    }
+  }, 300_000);
+
+  it.each(CHAINS)('needs the same memory and work after 100 and after 1,000 calls: %s', (name) => {
+    const { operations, laterOperations, bytesPerCall } = results[name]!;
+    expect(operations).toBeGreaterThan(0);
+    // A heartbeat can fall into either measurement.
+    expect(laterOperations / operations).toBeLessThan(1.2);
+    // A lease alone takes over 1,000 bytes.
+    expect(bytesPerCall).toBeLessThan(200);
+  });
+});
+
+describe('a call with many keys', () => {
+  let results: Record<string, [number, number]>;
+  beforeAll(async () => {
+    results = await measure('many-keys.child.mjs');
+  }, 300_000);
+
+  it.each([
+    'acquiring the keys one by one',
+    'describing them for a heartbeat',
+    'finding the lease of each key',
+    'joining them all',
+    'releasing them',
+    'acquiring them after one was busy',
+  ])('needs about the same work per key with ten times the keys: %s', (name) => {
+    const [few, many] = results[name]!;
+    // Sorting and the heap of timers add a logarithmic share.
+    expect(many / few).toBeLessThan(1.5);
+  });
+});
