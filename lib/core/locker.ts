@@ -349,8 +349,7 @@ export class Locker {
     warnAboutMissingValues(key);
     const { settings, keepMs } = prepareOnce(options as OnceOptions | undefined, this.#defaults);
     const storeKey = toStoreKey(settings.namespace, key);
-    const acquire = (): Promise<HeldLease> =>
-      this.#recipeCalls.acquireExclusive(key, storeKey, settings);
+    const acquire = (): Promise<HeldLease> => this.#recipeCalls.acquireExclusive(key, storeKey, settings);
     return await new Once(this.#context, this, storeKey, settings.label, keepMs, acquire).run(work);
   }
 

@@ -12,6 +12,7 @@
  * blocked may still answer others. Time in which this process is blocked does not count.
  */
 
+import { LockBackendError } from '../contract/errors.js';
 import { ResponsiveClock } from '../util/responsive-clock.js';
 import type { TimerQueue } from '../util/timer-queue.js';
 
@@ -79,13 +80,28 @@ export class OutageDetector {
     const at = this.#clock.read(now);
     const failure = this.#failures.get(key);
     if (failure && at - failure.at < FAILURE_TTL_MS) return { cause: failure.error };
-    const since = at - SILENCE_MS;
-    const isQueued = this.#replies.some(({ lastAt, oldestSentAt }) => lastAt > since && oldestSentAt <= sentAt);
-    return (sentAt <= since && !isQueued) || (this.#silentSince <= since && !wasSeenHeld) ? {} : undefined;
+    const isSilent = this.#silentSince <= at - SILENCE_MS && !wasSeenHeld;
+    return isSilent || this.#isOverdue(sentAt, at) ? {} : undefined;
+  }
+
+  /**
+   * Whether a request has only run out of time while it waited for a connection of this process.
+   *
+   * @param tookMs the time until its error, in monotonic ms
+   */
+  wasOnlyQueued(error: unknown, sentAt: number, tookMs: number, now: number): boolean {
+    const isUnsent = error instanceof LockBackendError && error.transient && error.outcome === 'not-applied';
+    return isUnsent && tookMs >= SILENCE_MS && !this.#isOverdue(sentAt, this.#clock.read(now));
   }
 
   close(): void {
     this.#clock.stop();
+  }
+
+  #isOverdue(sentAt: number, at: number): boolean {
+    const since = at - SILENCE_MS;
+    const isQueued = this.#replies.some(({ lastAt, oldestSentAt }) => lastAt > since && oldestSentAt <= sentAt);
+    return sentAt <= since && !isQueued;
   }
 
   /** Forgets the failure of `key`, and those that are too old or too many. */

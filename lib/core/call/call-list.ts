@@ -39,7 +39,8 @@ export class CallList {
 
   async #finish(isAwaited: (call: Call) => boolean, timeoutMs: number): Promise<void> {
     let hasTimedOut = false;
-    const findAwaited = (): Call[] => [...this.#calls].filter((call) => (hasTimedOut ? call.isStopped : isAwaited(call)));
+    const findAwaited = (): Call[] =>
+      [...this.#calls].filter((call) => (hasTimedOut ? call.isStopped : isAwaited(call)));
     const stop = (): void => {
       this.#stop(findAwaited());
       hasTimedOut = true;

@@ -90,7 +90,8 @@ async function watchForDeadlock(
   const { signal } = wait;
   while (held && !signal.aborted) {
     await sleep(DEADLOCK_CHECK_MS, { clock: publisher.context.clock, signal });
-    if (publisher.isJoinable && isBlocking(held, publisher)) wait.abort('The handler and its publisher are deadlocked.');
+    if (publisher.isJoinable && isBlocking(held, publisher))
+      wait.abort('The handler and its publisher are deadlocked.');
   }
 }
 

@@ -80,7 +80,10 @@ async function checkAfterTurn(check: () => void): Promise<void> {
 
 function isUnawaited(leases: readonly InternalLease[], joined: InternalLease): boolean {
   const scopes = listScopes();
-  const upToHolder = scopes.slice(0, scopes.findIndex((scope) => scope.leases.some((lease) => joined.isNestedIn(lease))) + 1);
+  const upToHolder = scopes.slice(
+    0,
+    scopes.findIndex((scope) => scope.leases.some((lease) => joined.isNestedIn(lease))) + 1,
+  );
   const calls = new Set([leases, ...upToHolder.map((scope) => scope.leases)]);
   // A call with a role, such as a job, does not go through `CallRunner.run`.
   if ([...calls].some((call) => untraceableCalls.has(call) || call[0]?.settings.role !== undefined)) return false;

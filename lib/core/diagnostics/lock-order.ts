@@ -88,11 +88,7 @@ export class LockOrderChecker {
     if (!onlyWarns) this.#record(signature, call);
   }
 
-  #createSteps(
-    keys: readonly string[],
-    heldLocks: readonly HeldLock[],
-    mode: LockMode,
-  ): Map<string, Step> {
+  #createSteps(keys: readonly string[], heldLocks: readonly HeldLock[], mode: LockMode): Map<string, Step> {
     const steps = new Map<string, Step>();
     const add = (step: Omit<Step, 'id'>): void => {
       const id = `${step.checker.id} ${step.key}`;

@@ -92,4 +92,3 @@ export class Telemetry {
     return this.clock.mono() - since;
   }
 }
-

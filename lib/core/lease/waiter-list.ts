@@ -147,6 +147,20 @@ export class WaiterList<Granted> {
     this.#lastSeenAt = at;
   }
 
+  /**
+   * Forgets a request that began at `triedAt`, if its error only says that it never got a connection of this process.
+   *
+   * @returns whether it did. The request must then be sent again
+   */
+  forgetIfOnlyQueued(error: unknown, triedAt: number): boolean {
+    // A caller with `wait: 0` needs an answer, and the key is not known to be busy.
+    if (this.#unansweredSince === Infinity || this.head?.triesOnce) return false;
+    const now = this.context.clock.mono();
+    if (!this.context.outages.wasOnlyQueued(error, this.#unansweredSince, now - triedAt, now)) return false;
+    this.#unansweredSince = Infinity;
+    return true;
+  }
+
   recordFailure(error: unknown): void {
     const { outages, clock } = this.context;
     if (isOutage(error)) outages.onFailure(this.storeKey, error, clock.mono());
@@ -239,8 +253,7 @@ export class WaiterList<Granted> {
     if (!waiter.isWaiting) return;
     this.#remove(waiter);
     this.reportRefusal(waiter.call, error);
-    if (error instanceof LockTimeoutError)
-      this.context.incidents.onTimeout(this.storeKey, waiter.call, error.waitedMs);
+    if (error instanceof LockTimeoutError) this.context.incidents.onTimeout(this.storeKey, waiter.call, error.waitedMs);
     waiter.reject(error);
   }
 
@@ -283,7 +296,12 @@ export class WaiterList<Granted> {
 
   #findOutage({ since }: Waiter<Granted>, now: number): LockBackendError | undefined {
     if (this.#unansweredSince === Infinity) return undefined;
-    const outage = this.context.outages.findOutage(this.storeKey, this.#unansweredSince, this.#lastSeenAt >= since, now);
+    const outage = this.context.outages.findOutage(
+      this.storeKey,
+      this.#unansweredSince,
+      this.#lastSeenAt >= since,
+      now,
+    );
     if (!outage) return undefined;
     const message = 'The lock backend did not respond before the `wait` timeout. Check that the backend is reachable.';
     return new LockBackendError(message, { ...this.#errorContext(outage.cause), outcome: 'unknown' });

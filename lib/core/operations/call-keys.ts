@@ -16,7 +16,8 @@ export function numberCalls(leases: readonly HeldLease[]): Map<HeldLease, number
     // The calls that a leader starts are unrelated to each other.
     if (lease.settings.role === 'leader') continue;
     let group = groupsByCall.get(lease.call);
-    for (let scope = lease.call.held; scope && !group; scope = scope.outer) group = groupsByCall.get(scope.leases[0]?.call);
+    for (let scope = lease.call.held; scope && !group; scope = scope.outer)
+      group = groupsByCall.get(scope.leases[0]?.call);
     (group ??= []).push(lease);
     groupsByCall.set(lease.call, group);
   }

@@ -197,6 +197,11 @@ export class AcquireLoop<Granted> {
   /** Retries after a transient error within the retry period. Otherwise fails the loop. */
   #handleError(error: unknown, triedAt: number): void {
     const { client, clock, waitStrategy } = this.context;
+    if (this.waiters.forgetIfOnlyQueued(error, triedAt)) {
+      this.#failingSince = clock.mono();
+      this.attempt(this.#failingSince);
+      return;
+    }
     this.waiters.recordFailure(error);
     this.#failingSince ??= waitStrategy.failingSince(triedAt, clock.mono());
     const mayRetry = error instanceof LockBackendError && error.transient;

@@ -61,7 +61,9 @@ export function assertNoOpenTransaction(dataSource: DataSource, lease?: Lease | 
   const { queryRunner } = dataSource.manager;
   const unwrapped = unwrapDataSource(dataSource);
   // On SQLite, the transaction's manager belongs to the dedicated DataSource, so compare both.
-  const open = scopes.listOpen().filter(({ client, tx }) => client === unwrapped || (tx && getDataSource(tx)) === unwrapped);
+  const open = scopes
+    .listOpen()
+    .filter(({ client, tx }) => client === unwrapped || (tx && getDataSource(tx)) === unwrapped);
   // SQLite runs one transaction at a time, so two callers could wait for each other forever.
   const isIndependent = open.every((scope) => !encloses(scope, lease) && unwrapped.options.type !== 'better-sqlite3');
   if (isIndependent && queryRunner?.isTransactionActive !== true) return;

@@ -50,13 +50,31 @@ describe('the end of a wait while a request has no reply', () => {
       expect(waiting.value).toBe('busy');
     });
 
-    it.each([30, 1_000])('is a timeout with a wait of %d ms for a connection that serves older requests', async (wait) => {
-      let connection = Promise.resolve();
-      const inTurn: Fault = (apply, clock) => (connection = connection.then(() => pause(clock, 10))).then(apply);
-      fixture.backend.always.acquire = inTurn;
-      const calls = Array.from({ length: 150 }, (_, id) => start(`order:${id}`, wait));
-      await fixture.clock.advance(2_000);
-      expect(new Set(calls.map(({ value }) => value))).toEqual(new Set(['ran', 'busy']));
+    it.each([30, 1_000])(
+      'is a timeout with a wait of %d ms for a connection that serves older requests',
+      async (wait) => {
+        let connection = Promise.resolve();
+        const inTurn: Fault = (apply, clock) => (connection = connection.then(() => pause(clock, 10))).then(apply);
+        fixture.backend.always.acquire = inTurn;
+        const calls = Array.from({ length: 150 }, (_, id) => start(`order:${id}`, wait));
+        await fixture.clock.advance(2_000);
+        expect(new Set(calls.map(({ value }) => value))).toEqual(new Set(['ran', 'busy']));
+      },
+    );
+
+    it('lets calls run that wait for a connection for longer than the pool allows', async () => {
+      const scheduled = { until: fixture.clock.mono() };
+      // Imitates a pool that serves a request every 10 ms, and refuses those that have waited for 1.7 s.
+      fixture.backend.always.acquire = async (apply, clock) => {
+        const delayMs = Math.max(0, scheduled.until - clock.mono()) + 10;
+        if (delayMs < 1_700) scheduled.until = clock.mono() + delayMs;
+        await pause(clock, Math.min(delayMs, 1_700));
+        if (delayMs < 1_700) return await apply();
+        throw new LockBackendError('All connections stayed busy.', { outcome: 'not-applied', transient: true });
+      };
+      const calls = Array.from({ length: 500 }, (_, id) => start(`order:${id}`, '15s'));
+      await fixture.clock.advance(15_000);
+      expect(new Set(calls.map(({ value }) => value))).toEqual(new Set(['ran']));
     });
   });
 
