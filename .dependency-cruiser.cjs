@@ -19,6 +19,8 @@ const INTEGRATIONS = {
   terminus: '@nestjs/terminus',
 };
 const MONITORING_BASE = ['^lib/monitoring/(metrics/|[^/]+$)', CORE, '^lib/nest/', ...NEST];
+/** The folders in `lib/core/`, lowest first. */
+const CORE_LAYERS = ['util', 'contract', 'diagnostics', 'backend', 'lease', 'queue', 'operations', 'call', 'recipes'];
 const npm = (...names) => names.map((name) => `(^|/)node_modules/(@types/)?${name}/`);
 
 /**
@@ -34,6 +36,13 @@ const allowOnly = (name, from, to, { pure = false } = {}) => ({
 module.exports = {
   forbidden: [
     allowOnly('core-needs-only-ms', CORE, [CORE, ...npm('ms')]),
+    ...CORE_LAYERS.map((layer, index) =>
+      allowOnly(`core-${layer}-imports-only-lower-layers`, `${CORE}${layer}/`, [
+        `${CORE}(${CORE_LAYERS.slice(0, index + 1).join('|')})/`,
+        ...(layer === 'operations' ? [`${CORE}recipes/once/job[-.](record|status)\\.ts$`] : []),
+        ...npm('ms'),
+      ]),
+    ),
     allowOnly('keys-are-pure', '^lib/keys/', ['^lib/keys/', '^lib/core/(contract/errors|util/edit-distance)\\.ts$'], {
       pure: true,
     }),
