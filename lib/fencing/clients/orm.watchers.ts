@@ -12,8 +12,7 @@ const PRISMA_RAW_METHODS = new Set<unknown>(['$queryRaw', '$queryRawUnsafe', '$e
 /** Prisma does not expose its connection. Only raw SQL and nested transactions can end the transaction. */
 export function watchPrisma(tx: object, monitor: StatementMonitor): object {
   const nest = (begin: Method, work: Method, options: unknown): Promise<unknown> =>
-    // Prisma commits by nesting depth, so a nested transaction that outlived the callback could commit the outer one.
-    monitor.runNested((stopped) =>
+    monitor.nested.run((stopped) =>
       begin((inner: object) => Promise.race([work(watchPrisma(inner, monitor)), stopped]), options),
     );
   return new Proxy(tx, {

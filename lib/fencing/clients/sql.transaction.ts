@@ -105,7 +105,7 @@ export class SqlTransaction<Tx, T> {
   async #workAndCheck(tx: Tx, query: Query, fences: RaisedFences, monitor: StatementMonitor): Promise<T> {
     try {
       const result = await this.work(await monitor.watch(tx));
-      await monitor.stopNested();
+      await monitor.nested.stop();
       await this.client.flush?.(tx);
       monitor.expectCheck(fences.openCheck);
       await this.#assertOpen(query, fences);
@@ -114,7 +114,7 @@ export class SqlTransaction<Tx, T> {
       if (monitor.refusal) throw monitor.refusal;
       return result;
     } catch (error) {
-      await monitor.stopNested();
+      await monitor.nested.stop();
       // Some clients wrap the error of a refused statement in their own.
       if (monitor.refusal && findDriverError(error, { trustsCause: false }) instanceof LockUsageError)
         throw monitor.refusal;

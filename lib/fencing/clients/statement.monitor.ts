@@ -5,6 +5,7 @@ import { intercept } from '../intercept.js';
 import { commitsImplicitly, controlsTransaction, getSql } from '../transaction-control.js';
 import { createEndedError, createLateQueryError } from '../transaction.errors.js';
 import { clientScopes } from './current-transaction.js';
+import { NestedTransactions } from './nested.transactions.js';
 import { hasMethods, type TransactionClient } from './transaction-client.js';
 
 /** The member of a built-in client that connects its transactions to a monitor. Spreading the client keeps it. */
@@ -29,14 +30,13 @@ export class StatementMonitor {
   hasCommitted: boolean | undefined;
   /** Resolves to {@link hasCommitted}. */
   readonly outcome: Promise<boolean>;
+  readonly nested = new NestedTransactions(() => this.refuse());
   #resolveOutcome!: (hasCommitted: boolean) => void;
   #phase: Phase = 'open';
   #callbackTx: unknown;
   #seesStatements = false;
   #openCheck: string | undefined;
   #isLastStatementCheck = false;
-  /** The function that stops each running nested transaction. `undefined` once the callback has ended. */
-  #nested: Map<Promise<unknown>, (error: Error) => void> | undefined = new Map();
   readonly #undoAtEnd: (() => void)[] = [];
   readonly #undoAtFinish: (() => void)[] = [];
 
@@ -112,26 +112,6 @@ export class StatementMonitor {
     this.refusal = createEndedError(cause);
     // A second error, because some clients add their SQL to the message.
     return createEndedError(cause);
-  }
-
-  /** Runs a nested transaction that must end before the callback does. `stopped` rejects if it has not. */
-  async runNested(begin: (stopped: Promise<never>) => unknown): Promise<unknown> {
-    if (!this.#nested) throw createLateQueryError();
-    let stop!: (error: Error) => void;
-    const stopped = new Promise<never>((_, reject) => (stop = reject));
-    stopped.catch(() => undefined); // It may reject before the nested callback has started.
-    const running = Promise.resolve(begin(stopped));
-    this.#nested.set(running, stop);
-    return await running.finally(() => this.#nested?.delete(running));
-  }
-
-  /** Rolls back the nested transactions that the callback has left running. The transaction must then roll back too. */
-  async stopNested(): Promise<void> {
-    const nested = this.#nested;
-    this.#nested = undefined;
-    if (!nested?.size) return;
-    for (const stop of nested.values()) stop(this.refuse());
-    await Promise.allSettled(nested.keys());
   }
 
   /** Names the statement that checks whether the transaction is still open. */
