@@ -1,23 +1,32 @@
+import type { Method } from '../intercept.js';
 import { createLateQueryError } from '../transaction.errors.js';
 
 /**
- * The nested transactions of one fenced transaction on Prisma. Prisma commits by nesting depth, so one that outlived the
- * callback could commit the outer transaction.
+ * The nested transactions that one callback has started on Prisma. Prisma commits and rolls back by nesting depth, so
+ * they must end before that callback does. Otherwise it could end the fenced transaction in their place.
  */
 export class NestedTransactions {
   /** The function that stops each running transaction. `undefined` once the callback has ended. */
   #running: Map<Promise<unknown>, (error: Error) => void> | undefined = new Map();
 
-  /** @param refuse Makes the outer transaction roll back, and returns the error for a nested one. */
+  /** @param refuse Makes the fenced transaction roll back, and returns the error for a nested one. */
   constructor(private readonly refuse: () => Error) {}
 
-  /** Runs a nested transaction that must end before the callback does. `stopped` rejects if it has not. */
-  async run(begin: (stopped: Promise<never>) => unknown): Promise<unknown> {
+  /** Runs `work` in a transaction that `begin` starts. `work` also receives the tracker of the next level. */
+  async run(begin: Method, work: (tx: object, nested: NestedTransactions) => unknown): Promise<unknown> {
     if (!this.#running) throw createLateQueryError();
     let stop!: (error: Error) => void;
     const stopped = new Promise<never>((_, reject) => (stop = reject));
     stopped.catch(() => undefined); // It may reject before the nested callback has started.
-    const transaction = Promise.resolve(begin(stopped));
+    const nested = new NestedTransactions(this.refuse);
+    const callback = async (tx: object): Promise<unknown> => {
+      try {
+        return await Promise.race([work(tx, nested), stopped]);
+      } finally {
+        await nested.stop();
+      }
+    };
+    const transaction = Promise.resolve(begin(callback));
     this.#running.set(transaction, stop);
     return await transaction.finally(() => this.#running?.delete(transaction));
   }

@@ -10,10 +10,11 @@ import { hasMethods, type Methods } from './transaction-client.js';
 const PRISMA_RAW_METHODS = new Set<unknown>(['$queryRaw', '$queryRawUnsafe', '$executeRaw', '$executeRawUnsafe']);
 
 /** Prisma does not expose its connection. Only raw SQL and nested transactions can end the transaction. */
-export function watchPrisma(tx: object, monitor: StatementMonitor): object {
+export function watchPrisma(tx: object, monitor: StatementMonitor, nested = monitor.nested): object {
   const nest = (begin: Method, work: Method, options: unknown): Promise<unknown> =>
-    monitor.nested.run((stopped) =>
-      begin((inner: object) => Promise.race([work(watchPrisma(inner, monitor)), stopped]), options),
+    nested.run(
+      (callback) => begin(callback, options),
+      (inner, nextLevel) => work(watchPrisma(inner, monitor, nextLevel)),
     );
   return new Proxy(tx, {
     get(_, name, receiver) {
