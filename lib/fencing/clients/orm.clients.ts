@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
 import { markCallUntraceable } from '../../core/diagnostics/unawaited-join.js';
 import { warnAfterCommit } from '../transaction.errors.js';
@@ -31,11 +32,14 @@ export function prismaTransactions<Client extends WithMethods<'$transaction' | '
 }
 
 /**
- * Prisma sends the queries of one tick as a batch. If one fails, it skips the rest and resolves them to `undefined`. A
- * query that the callback has left running could so suppress a COMMIT or ROLLBACK, which is therefore sent again.
+ * Prisma sends the queries of one tick as a batch. An invalid query fails the whole batch, and one that the server rejects
+ * makes Prisma skip the rest and resolve them to `undefined`. A query that the callback has left running could so suppress
+ * a COMMIT or ROLLBACK. Each statement therefore gets a tick of its own, and is sent again if it is still skipped, which an
+ * asynchronous client extension can cause.
  */
 async function queryPrisma(tx: unknown, sql: string): Promise<unknown> {
   for (let attempt = 0; attempt < MAX_SKIPPED_STATEMENTS; attempt++) {
+    await setImmediate();
     const rows = await (tx as Methods<'$queryRawUnsafe'>).$queryRawUnsafe(sql);
     if (rows !== undefined) return rows;
   }

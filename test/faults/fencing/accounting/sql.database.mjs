@@ -62,8 +62,11 @@ async function openRegistered(name, url, poolSize) {
     transactions,
     current: () => txHost?.tx ?? currentTransaction(client),
     isOutside: (tx) => tx === client,
-    // The adapter's own method would clear the state by which Sequelize refuses late queries.
-    query: async (tx, sql) => await (name === 'Sequelize' ? client.query(sql, { transaction: tx }) : query(tx, sql)),
+    async query(tx, sql) {
+      // The adapter's own method would clear the state by which Sequelize refuses late queries, and avoid Prisma's batches.
+      if (name === 'Sequelize') return await client.query(sql, { transaction: tx });
+      return await (name.includes('Prisma') ? tx.$queryRawUnsafe(sql) : query(tx, sql));
+    },
     transaction,
     async savepoint(tx, work) {
       if (name === 'Sequelize') return await client.transaction({ transaction: tx }, work);

@@ -86,5 +86,18 @@ if (IS_FULL_RUN) {
       );
       await expectBalances(0, 100);
     });
+
+    it.each([0, 1, 2])('ends although an invalid query follows %i that were not awaited', async (count) => {
+      let left: Promise<unknown> | undefined;
+      await run(async (tx) => {
+        await write(tx, 1, 0);
+        left = (async () => {
+          for (let i = 0; i < count; i++) await Promise.allSettled([tx.account.findMany()]);
+          await Promise.allSettled([write(tx, 'not a number', 0)]);
+        })();
+      });
+      await left;
+      await expectBalances(0, 100);
+    });
   });
 }
