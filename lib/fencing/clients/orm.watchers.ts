@@ -23,11 +23,23 @@ export function watchPrisma(tx: object, monitor: StatementMonitor, nested = moni
       const method: Method = (...args) => Reflect.apply(member, tx, args);
       return (first: unknown, ...rest: unknown[]): unknown => {
         if (typeof first === 'function') return nest(method, first as Method, rest[0]);
-        const refusal = name !== '$transaction' && monitor.refuseControl(getSql(first));
-        return refusal ? Promise.reject(refusal) : method(first, ...rest);
+        // Prisma would run an array of queries in a separate transaction, on another connection.
+        if (name === '$transaction') return nest(method, () => runInOrder(first as Iterable<unknown>), rest[0]);
+        const refusal = monitor.refuseControl(getSql(first));
+        if (!refusal) return method(first, ...rest);
+        const rejected = Promise.reject(refusal);
+        rejected.catch(() => undefined); // In such an array, it is awaited only in its turn.
+        return rejected;
       };
     },
   });
+}
+
+/** A query of Prisma starts when it is awaited. */
+async function runInOrder(queries: Iterable<unknown>): Promise<unknown[]> {
+  const results: unknown[] = [];
+  for (const query of queries) results.push(await query);
+  return results;
 }
 
 const getSession = (tx: unknown) => Object((tx as { session?: unknown }).session) as { client?: object };

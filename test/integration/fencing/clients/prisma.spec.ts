@@ -7,6 +7,7 @@ import { type OpenClient, openClient } from './open-client.mjs';
 
 interface Tx {
   readonly account: { findMany(): Promise<unknown>; updateMany(args: object): Promise<unknown> };
+  $executeRawUnsafe(sql: string): Promise<unknown>;
   $transaction(work: ((tx: Tx) => Promise<unknown>) | Promise<unknown>[]): Promise<unknown>;
 }
 
@@ -98,6 +99,29 @@ if (IS_FULL_RUN) {
       });
       await left;
       await expectBalances(0, 100);
+    });
+
+    it('refuses COMMIT in an array of queries', async () => {
+      const committing = run((tx) => tx.$transaction([write(tx, 1, 0), tx.$executeRawUnsafe('COMMIT')]));
+      await expect(committing).rejects.toMatchObject(CANNOT_COMMIT);
+      await expectBalances(100, 100);
+    });
+
+    it.each(['commits', 'rolls back'])('%s the queries that are passed to $transaction() as an array', async (end) => {
+      await client.close();
+      client = await openClient('Prisma', bank.url, 2);
+      let results: unknown;
+      const [outcome] = await Promise.allSettled([
+        run(async (tx) => {
+          results = await tx.$transaction([write(tx, 1, 0), write(tx, 2, 0)]);
+          if (end === 'rolls back') throw new Error('declined');
+        }),
+      ]);
+      expect([outcome.status, results]).toEqual([
+        end === 'commits' ? 'fulfilled' : 'rejected',
+        [{ count: 1 }, { count: 1 }],
+      ]);
+      await (end === 'commits' ? expectBalances(0, 0) : expectBalances(100, 100));
     });
   });
 }
