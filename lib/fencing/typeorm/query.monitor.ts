@@ -31,7 +31,7 @@ export class QueryMonitor {
   readonly #runningQueries = new Set<Promise<void>>();
   readonly #send: Query;
 
-  /** @param fencedOn The engine of a fenced transaction. The callback of a plain one may end it by hand. */
+  /** @param fencedOn The engine of a fenced transaction. The callback of a plain one may end it manually. */
   constructor(
     private readonly runner: QueryRunner,
     private readonly fencedOn: SqlEngine | undefined,
@@ -76,7 +76,9 @@ export class QueryMonitor {
   async #query(args: unknown[]): Promise<unknown> {
     const sql = String(args[0]);
     const isEnding = ending.getStore()?.runner === this.runner;
-    if (!isEnding) this.#admit(sql);
+    if (!isEnding) this.#assertInTime();
+    if (this.#phase === 'callback' || (this.#phase === 'before commit' && !(isEnding && sql === 'COMMIT')))
+      this.#refuseControl(sql);
     if (this.#phase !== 'rollback' && !/^ROLLBACK\b/i.test(sql) && this.outcome !== 'committed') this.assertOpen();
     let finish!: () => void;
     const running = new Promise<void>((resolve) => (finish = resolve));
@@ -100,14 +102,18 @@ export class QueryMonitor {
     }
   }
 
-  /** @throws LockUsageError if the application's query is late, or would end a fenced transaction */
-  #admit(sql: string): void {
+  /** @throws LockUsageError if the application's query is late */
+  #assertInTime(): void {
     // A commit subscriber may also send its queries from another async context.
     const isSubscriberTurn = this.#phase === 'before commit' || this.#phase === 'after commit';
     const isInTime = this.#phase === 'callback' || (isSubscriberTurn && !isInCallback(this.runner));
     if (!isInTime) throw createLateQueryError();
+  }
+
+  /** @throws LockUsageError if a query of the callback or of a subscriber would end a fenced transaction */
+  #refuseControl(sql: string): void {
     // TypeORM itself sends this ROLLBACK if an earlier error prevents a nested transaction from starting.
-    if (!this.fencedOn || sql === 'ROLLBACK' || this.#phase === 'after commit') return;
+    if (!this.fencedOn || sql === 'ROLLBACK') return;
     if (controlsTransaction(sql, this.fencedOn)) {
       this.#abortedBy ??= { error: createEndedError() };
       this.assertOpen();

@@ -81,6 +81,15 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
     await expect(run(() => Promise.resolve())).rejects.toThrow(/rolled back its own/);
   });
 
+  it.each(['ROLLBACK;', '/* veto */ ROLLBACK'])(
+    'is a failure if a subscriber sends %j before the commit',
+    async (sql) => {
+      subscribe({ beforeTransactionCommit: ({ queryRunner }) => Promise.allSettled([queryRunner.query(sql)]) });
+      await expect(run(() => Promise.resolve())).rejects.toThrow(/cannot commit/);
+      expect(await readSold(dataSource, id)).toBe(0);
+    },
+  );
+
   it('is followed by a write that a commit subscriber waits for in another async context', async () => {
     const gate = new Gate();
     let kept = dataSource.manager;
