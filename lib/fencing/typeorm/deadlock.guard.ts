@@ -16,24 +16,32 @@ export function endsMysqlTransaction(error: unknown): boolean {
  * Hands the statements of a MySQL or MariaDB connection to its driver one at a time, and fails those that follow a
  * deadlock, except ROLLBACK. In the driver's own queue, they would run and commit.
  *
- * @returns a function that removes the guard
+ * @returns a function that removes the guard, and waits for the statements that it has accepted
  */
-export function guardAgainstDeadlock(connection: object): () => void {
+export function guardAgainstDeadlock(connection: object): () => Promise<unknown> {
   let previous: Promise<unknown> = Promise.resolve();
   let deadlock: unknown;
   const record = (error: unknown): void => {
     if (endsMysqlTransaction(error)) deadlock ??= error;
   };
-  return intercept(connection, 'query', (args, send) => {
+  const streamInTurn = (args: unknown[], send: Method): unknown => {
+    // The caller needs the stream of rows immediately.
+    const unsent = createStream(connection, args);
+    const stream = unsent ?? send(...args);
+    if (!(stream instanceof EventEmitter)) return stream;
+    const ended = waitForEnd(stream.on('error', record), connection);
+    previous = previous
+      .then(() => {
+        if (deadlock) stream.emit('error', deadlock);
+        else if (unsent) send(unsent);
+      })
+      .catch((error: unknown) => stream.emit('error', error))
+      .then(() => ended);
+    return stream;
+  };
+  const remove = intercept(connection, 'query', (args, send) => {
     const callback = args.at(-1) as Method;
-    if (typeof callback !== 'function') {
-      // The caller needs the driver's stream of rows immediately.
-      const stream = send(...args);
-      if (!(stream instanceof EventEmitter)) return stream;
-      stream.on('error', record);
-      previous = Promise.all([previous, waitForEnd([stream, connection])]);
-      return stream;
-    }
+    if (typeof callback !== 'function') return streamInTurn(args, send);
     const sendInTurn = (): Promise<unknown[]> =>
       new Promise((resolve) => {
         if (deadlock && !/^ROLLBACK\b/i.test(getSql(args[0]))) resolve([deadlock]);
@@ -48,16 +56,29 @@ export function guardAgainstDeadlock(connection: object): () => void {
       });
     return undefined;
   });
+  return () => {
+    remove();
+    return previous;
+  };
 }
 
-/** If the connection is lost, mysql2 reports that only on the connection, and not on its stream. */
-function waitForEnd(sources: readonly object[]): Promise<void> {
-  const emitters = sources.filter((source) => source instanceof EventEmitter);
+/** Creates a statement without sending it, as the pool of mysql2 does. The older `mysql` driver does not offer that. */
+function createStream(connection: object, [sql, values]: unknown[]): unknown {
+  if (sql instanceof EventEmitter) return sql;
+  const { createQuery } = connection.constructor as { createQuery?: Method };
+  return createQuery?.(sql, values, undefined, Reflect.get(connection, 'config'));
+}
+
+/** If the connection is lost, mysql2 reports that only on the connection. The stream's reader would wait forever. */
+function waitForEnd(stream: EventEmitter, connection: object): Promise<void> {
+  const source = connection instanceof EventEmitter ? connection : undefined;
   return new Promise((resolve) => {
+    const fail = (error: unknown): unknown => stream.emit('error', error);
     const finish = (): void => {
-      for (const emitter of emitters) emitter.off('error', finish).off('end', finish);
+      source?.off('error', fail).off('end', resolve);
       resolve();
     };
-    for (const emitter of emitters) emitter.on('error', finish).on('end', finish);
+    source?.on('error', fail).on('end', resolve);
+    stream.once('error', finish).once('end', finish);
   });
 }

@@ -88,7 +88,7 @@ export async function runAndCommit<T>(
 ): Promise<T> {
   const monitor = new QueryMonitor(runner, assertHeld && engine);
   let hasSucceeded = false;
-  let removeGuard: (() => void) | undefined;
+  let removeGuard: (() => Promise<unknown>) | undefined;
   try {
     if (engine === 'mysql' || engine === 'mariadb')
       removeGuard = guardAgainstDeadlock(Object(await runner.connect()) as object);
@@ -105,7 +105,7 @@ export async function runAndCommit<T>(
     return result;
   } finally {
     await monitor.endCallback('rollback');
-    removeGuard?.();
+    await removeGuard?.();
     await monitor.end(async () => {
       // A subscriber may have begun another transaction after the commit. If one prevents a nested transaction from
       // starting, TypeORM forgets the outer one.

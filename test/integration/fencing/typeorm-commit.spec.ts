@@ -1,4 +1,5 @@
 import { text } from 'node:stream/consumers';
+import { setImmediate } from 'node:timers/promises';
 import type { DataSource, EntityManager, EntitySubscriberInterface } from 'typeorm';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { currentLease } from '../../../lib/core/index.js';
@@ -154,34 +155,62 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
       await expect(streaming).rejects.toThrow(/connection/i);
     });
 
+    it.each(['before', 'during'])('is a failure if the connection is lost %s a stream that it reads', async (when) => {
+      const streaming = run(async (manager) => {
+        const [connection] = await manager.query<[{ id: number }]>('SELECT connection_id() AS id');
+        const kill = () => fixture.server!.administer((query) => query(`KILL ${connection.id}`));
+        if (when === 'before') await Promise.allSettled([kill(), manager.query('SELECT SLEEP(60)')]);
+        const reading = text(await manager.queryRunner!.stream('SELECT SLEEP(60)'));
+        await Promise.all([reading, when === 'during' && kill()]);
+      });
+      await expect(streaming).rejects.toThrow(/connection/i);
+    });
+
+    it('includes earlier queries in a stream, even if they were not awaited', async () => {
+      const rows = await run(async (manager) => {
+        const selling = Promise.all([manager.query('SELECT SLEEP(0.05)'), sell(id)(manager)]);
+        await setImmediate();
+        const stream = await manager.queryRunner!.stream(`SELECT sold FROM stock WHERE id = ?`, [id]);
+        return (await Promise.all([stream.toArray(), selling]))[0];
+      });
+      expect(rows).toEqual([{ sold: 2 }]);
+    });
+
     it('comes with a warning if a statement commits implicitly', async () => {
       await run((manager) => manager.query('ANALYZE TABLE stock'));
       expect(warnings).toEqual([expect.stringContaining('committed a fenced transaction early')]);
     });
 
-    it.each(['a query with another behind it', 'a query that is not awaited', 'a stream'])(
-      'is a failure that stores nothing after a deadlock in %s',
-      async (where) => {
-        const [theirs, later] = [await createStock(dataSource), await createStock(dataSource)];
-        const rival = (await fixture.open()).createQueryRunner();
-        await rival.startTransaction();
-        // The server aborts the transaction that has written less.
-        for (let i = 0; i < 20; i++) await sell(theirs.id)(rival.manager);
-        const lockTheirs = `SELECT 1 FROM stock WHERE id = ${theirs.id} FOR UPDATE`;
-        let blocked: Promise<unknown> | undefined;
-        const deadlocking = run(async (manager) => {
-          blocked = sell(id)(rival.manager);
-          const victim =
-            where === 'a stream' ? text(await manager.queryRunner!.stream(lockTheirs)) : manager.query(lockTheirs);
-          const queries = Promise.allSettled([victim, sell(later.id)(manager)]);
-          if (!where.includes('not awaited')) await queries;
-        });
-        await expect(deadlocking).rejects.toMatchObject({ errno: 1213 });
-        await blocked;
-        await rival.rollbackTransaction();
-        await rival.release();
-        expect([await readSold(dataSource, id), await readSold(dataSource, later.id)]).toEqual([0, 0]);
-      },
-    );
+    it.each([
+      'a query with another behind it',
+      'a query that is not awaited',
+      'a stream',
+      'a query with a stream behind it',
+    ])('is a failure that stores nothing after a deadlock in %s', async (where) => {
+      const [theirs, later] = [await createStock(dataSource), await createStock(dataSource)];
+      const rival = (await fixture.open()).createQueryRunner();
+      await rival.startTransaction();
+      // The server aborts the transaction that has written less.
+      for (let i = 0; i < 20; i++) await sell(theirs.id)(rival.manager);
+      const lockTheirs = `SELECT 1 FROM stock WHERE id = ${theirs.id} FOR UPDATE`;
+      let blocked: Promise<unknown> | undefined;
+      const deadlocking = run(async (manager) => {
+        blocked = sell(id)(rival.manager);
+        const victim =
+          where === 'a stream' ? text(await manager.queryRunner!.stream(lockTheirs)) : manager.query(lockTheirs);
+        const sellInStream = async () => {
+          await setImmediate();
+          await (await manager.queryRunner!.stream(`UPDATE stock SET sold = 1 WHERE id = ${later.id}`)).toArray();
+        };
+        const next = where.includes('stream behind') ? sellInStream() : sell(later.id)(manager);
+        const queries = Promise.allSettled([victim, next]);
+        if (!where.includes('not awaited')) await queries;
+      });
+      await expect(deadlocking).rejects.toMatchObject({ errno: 1213 });
+      await blocked;
+      await rival.rollbackTransaction();
+      await rival.release();
+      expect([await readSold(dataSource, id), await readSold(dataSource, later.id)]).toEqual([0, 0]);
+    });
   }
 });
