@@ -11,6 +11,7 @@ import { warnAtCallSite } from '../warn-at-call-site.js';
 interface Run {
   readonly session: ClientSession;
   hasEnded: boolean;
+  hasCommitted: boolean;
 }
 
 const runs = new AsyncLocalStorage<readonly Run[]>();
@@ -23,7 +24,7 @@ const latestRuns = new WeakMap<ClientSession, Run>();
  */
 export function startRun(session: ClientSession): <T>(work: () => Promise<T>) => Promise<T> {
   if (!latestRuns.has(session)) refuseLateUse(session);
-  const run: Run = { session, hasEnded: false };
+  const run: Run = { session, hasEnded: false, hasCommitted: false };
   latestRuns.set(session, run);
   return async (work) => {
     const enclosing = (runs.getStore() ?? []).filter(({ hasEnded }) => !hasEnded);
@@ -58,16 +59,16 @@ function refuseLateUse(session: ClientSession): void {
   for (const [name, whenLate] of Object.entries(lateMethods)) {
     intercept(session, name, (args, proceed) => {
       if (isLateTask(session)) return whenLate();
-      if (name === 'commitTransaction' && findRun(session)) {
-        warnAtCallSite(
-          'commitTransaction() has committed a fenced transaction early, so its writes are neither atomic nor fenced. Remove the call.',
-        );
-      }
-      return proceed(...args);
+      return name === 'commitTransaction' ? commit(session, () => proceed(...args)) : proceed(...args);
     });
   }
-  // Without a server session, the driver fails an operation instead of sending it. `hasEnded` would not work, because
-  // Mongoose then saves a document without its session.
+  // Once a session has ended, Mongoose saves its documents without it. That must not follow a rollback.
+  let { hasEnded } = session;
+  Object.defineProperty(session, 'hasEnded', {
+    get: () => hasEnded && !(isLateTask(session) && !findRun(session)?.hasCommitted),
+    set: (value: boolean) => (hasEnded = value),
+  });
+  // Without a server session, the driver fails an operation instead of sending it.
   Object.defineProperty(session, 'serverSession', {
     get(): unknown {
       const run = findRun(session);
@@ -75,4 +76,16 @@ function refuseLateUse(session: ClientSession): void {
       return isOutside ? null : Reflect.get(Object.getPrototypeOf(session) as object, 'serverSession', session);
     },
   });
+}
+
+async function commit(session: ClientSession, send: () => unknown): Promise<unknown> {
+  if (findRun(session)) {
+    warnAtCallSite(
+      'commitTransaction() has committed a fenced transaction early, so its writes are neither atomic nor fenced. Remove the call.',
+    );
+  }
+  const result = await send();
+  const run = latestRuns.get(session);
+  if (run) run.hasCommitted = true;
+  return result;
 }

@@ -81,6 +81,29 @@ describe('Mongoose', () => {
     expect(await fixture.remaining()).toBe(9);
   });
 
+  it.each([
+    ['throws', 'rejected', 10],
+    ['releases its lease', 'rejected', 10],
+    ['commits', 'fulfilled', 0],
+  ])('treats a late save() after a callback that %s as %s', async (end, status, remaining) => {
+    const connection = fixture.connectMongoose();
+    const Stock = connection.model('Stock', new Schema({ _id: String, remaining: Number }), 'stock');
+    const gate = new Gate();
+    let saving: Promise<unknown> | undefined;
+    const lease = await fixture.createLocker().acquire('sku:lamp');
+    const [call] = await Promise.allSettled([
+      fencedTransaction(mongooseTransactions(connection), lease, async (session) => {
+        const stock = await Stock.findById('lamp').session(session).orFail();
+        saving = gate.pass().then(() => stock.set({ remaining: 0 }).save());
+        if (end === 'throws') throw new Error('declined');
+        if (end === 'releases its lease') await lease.release();
+      }),
+    ]);
+    gate.open();
+    const [saved] = await Promise.allSettled([saving]);
+    expect([call.status, saved.status, await fixture.remaining()]).toEqual([status, status, remaining]);
+  });
+
   it('refuses to save a document of an earlier run, and lets its task inspect and end the session', async () => {
     const connection = fixture.connectMongoose();
     const Stock = connection.model('Stock', new Schema({ _id: String, remaining: Number }), 'stock');
