@@ -55,6 +55,8 @@ function refuseLateUse(session: ClientSession): void {
     commitTransaction: reject,
     abortTransaction: reject,
     endSession: () => Promise.resolve(),
+    // The driver calls this before a write. A repeated commit would then miss its transaction, and the callback would run again.
+    incrementTransactionNumber: () => undefined,
   };
   for (const [name, whenLate] of Object.entries(lateMethods)) {
     intercept(session, name, (args, proceed) => {

@@ -3,6 +3,7 @@ import * as fencing from '../../../../lib/fencing/index.js';
 import { fencedTransaction } from '../../../../lib/fencing/mongodb/fenced.transaction.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
+import { Gate } from '../../nest/gate.js';
 import { type Stock, useFencing } from './fencing.fixture.js';
 
 const CANNOT_COMMIT = { code: 'LOCK_USAGE', message: expect.stringContaining('cannot commit') };
@@ -69,6 +70,22 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
     await expect(failing).rejects.toThrow('declined');
     expect(await late).toMatch(/Unable to acquire server session/);
     expect(await fixture.remaining()).toBe(10);
+  });
+
+  it('commits once if a late write comes before the driver repeats an unconfirmed commit', async () => {
+    const writeConcernError = { code: 64, errmsg: 'waiting for replication timed out', errInfo: { wtimeout: true } };
+    const data = { failCommands: ['commitTransaction'], writeConcernError };
+    await fixture.db.admin().command({ configureFailPoint: 'failCommand', mode: { times: 1 }, data });
+    const gate = new Gate();
+    let late: Promise<unknown> | undefined;
+    await run(async (session) => {
+      await sell(session);
+      if (late) return;
+      late = gate.pass().then(() => sell(session).catch(String));
+      const commit = session.commitTransaction.bind(session);
+      session.commitTransaction = () => commit().finally(() => (gate.open(), late));
+    });
+    expect([await late, await fixture.remaining()]).toEqual([expect.stringContaining('Unable to acquire'), 9]);
   });
 
   it.each([0, 1])('stops running a callback that catches a duplicate key and writes %i more times', async (writes) => {
