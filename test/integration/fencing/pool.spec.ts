@@ -1,5 +1,8 @@
+import { setImmediate } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import type { DataSource } from 'typeorm';
-import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
+import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeorm/index.js';
+import { detached } from '../../../lib/core/index.js';
 import { Gate } from '../nest/gate.js';
 import { FencingFixture, createLocker, createStock } from './fencing.fixture.js';
 
@@ -32,6 +35,25 @@ describe.each(POOLS)('a fenced transaction on an exhausted %s pool', (engine, ex
       await expect(work).rejects.toThrow(/No connection became available in the DataSource's pool/);
     gate.open();
     await other;
+    expect(await dataSource.query('SELECT 1')).toHaveLength(1);
+  });
+
+  it('does not wait forever for a plain transaction that needs its connection', async () => {
+    const work = jest.fn(() => Promise.resolve());
+    const now = performance.now.bind(performance);
+    await createLocker().using('outer', { lease: '5m' }, (lease) =>
+      fencedTransaction(dataSource, lease, async () => {
+        const inner = detached(() => plainTransaction(dataSource, work));
+        await setImmediate();
+        // The wait has begun. This skips to its end, without ending the lease.
+        const clock = jest.spyOn(performance, 'now').mockImplementation(() => now() + 30_000);
+        await expect(inner.finally(() => clock.mockRestore())).rejects.toMatchObject({
+          code: 'LOCK_BACKEND',
+          message: expect.stringContaining('No connection became available'),
+        });
+      }),
+    );
+    expect(work).not.toHaveBeenCalled();
     expect(await dataSource.query('SELECT 1')).toHaveLength(1);
   });
 });
