@@ -58,7 +58,7 @@ export function guardAgainstDeadlock(connection: object): () => Promise<unknown>
   });
   return () => {
     remove();
-    return previous;
+    return Promise.allSettled([previous]);
   };
 }
 
@@ -70,7 +70,7 @@ function createStream(connection: object, [sql, values]: unknown[]): unknown {
 }
 
 /** If the connection is lost, mysql2 reports that only on the connection. The stream's reader would wait forever. */
-function waitForEnd(stream: EventEmitter, connection: object): Promise<void> {
+function waitForEnd(stream: NodeJS.EventEmitter, connection: object): Promise<void> {
   const source = connection instanceof EventEmitter ? connection : undefined;
   return new Promise((resolve) => {
     const fail = (error: unknown): unknown => stream.emit('error', error);

@@ -171,7 +171,7 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
         const selling = Promise.all([manager.query('SELECT SLEEP(0.05)'), sell(id)(manager)]);
         await setImmediate();
         const stream = await manager.queryRunner!.stream(`SELECT sold FROM stock WHERE id = ?`, [id]);
-        return (await Promise.all([stream.toArray(), selling]))[0];
+        return (await Promise.all([stream.toArray() as Promise<unknown>, selling]))[0];
       });
       expect(rows).toEqual([{ sold: 2 }]);
     });

@@ -22,7 +22,7 @@ describe('a statement that an imitation of Prisma skips', () => {
       $transaction: () => undefined,
       $queryRawUnsafe: (sql: string) => Promise.resolve(sent.push(sql) > times ? [] : undefined),
     };
-    return { sent, rows: prismaTransactions(prisma).query(prisma as never, 'ROLLBACK') };
+    return { sent, rows: prismaTransactions(prisma).query(prisma, 'ROLLBACK') };
   }
 
   it('is sent again', async () => {

@@ -83,7 +83,14 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
       if (late) return;
       late = gate.pass().then(() => sell(session).catch(String));
       const commit = session.commitTransaction.bind(session);
-      session.commitTransaction = () => commit().finally(() => (gate.open(), late));
+      session.commitTransaction = async () => {
+        try {
+          await commit();
+        } finally {
+          gate.open();
+          await late;
+        }
+      };
     });
     expect([await late, await fixture.remaining()]).toEqual([expect.stringContaining('Unable to acquire'), 9]);
   });
