@@ -1,9 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
-import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
 import { markCallUntraceable } from '../../core/diagnostics/unawaited-join.js';
 import { warnAfterCommit } from '../transaction.errors.js';
 import { watchDrizzle, watchKnex, watchKysely, watchPrisma, watchSequelize } from './orm.watchers.js';
 import { ignoreConnectionErrors } from './pool.clients.js';
+import { sendUntilRun } from './prisma.batches.js';
 import { WATCH } from './statement.monitor.js';
 import { asClient, directlyQueried, hasMethods, type Methods } from './transaction-client.js';
 import type { TransactionClient, TransactionOf, WithMethods } from './transaction-client.js';
@@ -13,8 +14,6 @@ import type { TransactionClient, TransactionOf, WithMethods } from './transactio
  * limit a fenced transaction instead. A larger `timeout` would overflow Prisma's timer and expire immediately.
  */
 export const PRISMA_OPTIONS = { timeout: 2 ** 31 - 1, maxWait: 30_000 };
-
-const MAX_SKIPPED_STATEMENTS = 1_000;
 
 /** Connects fenced transactions to a `PrismaClient`. They ignore its `timeout` and `maxWait` options. */
 export function prismaTransactions<Client extends WithMethods<'$transaction' | '$queryRawUnsafe'>>(
@@ -31,21 +30,12 @@ export function prismaTransactions<Client extends WithMethods<'$transaction' | '
   };
 }
 
-/**
- * Prisma sends the queries of one tick as a batch. An invalid query fails the whole batch, and one that the server rejects
- * makes Prisma skip the rest and resolve them to `undefined`. A query that the callback has left running could so suppress
- * a COMMIT or ROLLBACK. Each statement therefore gets a tick of its own, and is sent again if it is still skipped, which an
- * asynchronous client extension can cause.
- */
-async function queryPrisma(tx: unknown, sql: string): Promise<unknown> {
-  for (let attempt = 0; attempt < MAX_SKIPPED_STATEMENTS; attempt++) {
+/** Each statement gets a tick of its own, because an invalid query that was not awaited would fail their whole batch. */
+function queryPrisma(tx: unknown, sql: string): Promise<unknown> {
+  return sendUntilRun(async () => {
     await setImmediate();
-    const rows = await (tx as Methods<'$queryRawUnsafe'>).$queryRawUnsafe(sql);
-    if (rows !== undefined) return rows;
-  }
-  throw new LockUsageError(
-    'Prisma keeps skipping a statement, because queries that were not awaited keep failing. Await every query.',
-  );
+    return await (tx as Methods<'$queryRawUnsafe'>).$queryRawUnsafe(sql);
+  });
 }
 
 /** Connects fenced transactions to a Drizzle database that uses a pool. */

@@ -4,6 +4,7 @@
 import { intercept, type Method } from '../intercept.js';
 import { getSql } from '../transaction-control.js';
 import { createConnectionView } from './connection.view.js';
+import { resendSkippedQueries } from './prisma.batches.js';
 import type { StatementMonitor, Watch } from './statement.monitor.js';
 import { hasMethods, type Methods } from './transaction-client.js';
 
@@ -11,6 +12,7 @@ const PRISMA_RAW_METHODS = new Set<unknown>(['$queryRaw', '$queryRawUnsafe', '$e
 
 /** Prisma does not expose its connection. Only raw SQL and nested transactions can end the transaction. */
 export function watchPrisma(tx: object, monitor: StatementMonitor, nested = monitor.nested): object {
+  resendSkippedQueries(tx);
   const nest = (begin: Method, work: Method, options: unknown): Promise<unknown> =>
     nested.run(
       (callback) => begin(callback, options),

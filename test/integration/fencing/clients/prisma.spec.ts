@@ -101,6 +101,18 @@ if (IS_FULL_RUN) {
       await expectBalances(0, 100);
     });
 
+    it('does not skip a write that follows a failing query in the same tick', async () => {
+      const [outcome] = await Promise.allSettled([
+        run(async (tx) => {
+          const failing = tx.account.updateMany({ where: { id: 1 }, data: { id: 2 } }).catch(() => undefined);
+          return (await Promise.all([write(tx, 2, 0), failing]))[0];
+        }),
+      ]);
+      // On PostgreSQL, the failure aborts the transaction.
+      expect(outcome).toMatchObject(engine === 'postgres' ? { status: 'rejected' } : { value: { count: 1 } });
+      await expectBalances(100, engine === 'postgres' ? 100 : 0);
+    });
+
     it('refuses COMMIT in an array of queries', async () => {
       const committing = run((tx) => tx.$transaction([write(tx, 1, 0), tx.$executeRawUnsafe('COMMIT')]));
       await expect(committing).rejects.toMatchObject(CANNOT_COMMIT);
