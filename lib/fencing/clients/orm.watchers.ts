@@ -4,17 +4,19 @@
 import { intercept, type Method } from '../intercept.js';
 import { getSql } from '../transaction-control.js';
 import { createConnectionView } from './connection.view.js';
+import { resendSkippedQueries } from './prisma.batches.js';
 import type { StatementMonitor, Watch } from './statement.monitor.js';
 import { hasMethods, type Methods } from './transaction-client.js';
 
 const PRISMA_RAW_METHODS = new Set<unknown>(['$queryRaw', '$queryRawUnsafe', '$executeRaw', '$executeRawUnsafe']);
 
 /** Prisma does not expose its connection. Only raw SQL and nested transactions can end the transaction. */
-export function watchPrisma(tx: object, monitor: StatementMonitor): object {
+export function watchPrisma(tx: object, monitor: StatementMonitor, nested = monitor.nested): object {
+  resendSkippedQueries(tx);
   const nest = (begin: Method, work: Method, options: unknown): Promise<unknown> =>
-    // Prisma commits by nesting depth, so a nested transaction that outlived the callback could commit the outer one.
-    monitor.runNested((stopped) =>
-      begin((inner: object) => Promise.race([work(watchPrisma(inner, monitor)), stopped]), options),
+    nested.run(
+      (callback) => begin(callback, options),
+      (inner, nextLevel) => work(watchPrisma(inner, monitor, nextLevel)),
     );
   return new Proxy(tx, {
     get(_, name, receiver) {
@@ -23,11 +25,23 @@ export function watchPrisma(tx: object, monitor: StatementMonitor): object {
       const method: Method = (...args) => Reflect.apply(member, tx, args);
       return (first: unknown, ...rest: unknown[]): unknown => {
         if (typeof first === 'function') return nest(method, first as Method, rest[0]);
-        const refusal = name !== '$transaction' && monitor.refuseControl(getSql(first));
-        return refusal ? Promise.reject(refusal) : method(first, ...rest);
+        // Prisma would run an array of queries in a separate transaction, on another connection.
+        if (name === '$transaction') return nest(method, () => runInOrder(first as Iterable<unknown>), rest[0]);
+        const refusal = monitor.refuseControl(getSql(first));
+        if (!refusal) return method(first, ...rest);
+        const rejected = Promise.reject(refusal);
+        rejected.catch(() => undefined); // In such an array, it is awaited only in its turn.
+        return rejected;
       };
     },
   });
+}
+
+/** A query of Prisma starts when it is awaited. */
+async function runInOrder(queries: Iterable<unknown>): Promise<unknown[]> {
+  const results: unknown[] = [];
+  for (const query of queries) results.push(await query);
+  return results;
 }
 
 const getSession = (tx: unknown) => Object((tx as { session?: unknown }).session) as { client?: object };
