@@ -15,6 +15,8 @@ import { LockerRegistry } from '../module/locker.registry.js';
 @Injectable()
 export class ApplicationLocks implements OnApplicationShutdown {
   readonly lockers = new LockerRegistry();
+  /** `shutdown.wait` in ms, for each Locker. */
+  readonly shutdownWaits = new Map<Locker, number>();
   /** `shutdown.drain` in ms, for each Locker. The wait for running calls deducts the time that it has taken. */
   readonly drainTimeouts = new Map<Locker, number>();
   /** The Lockers that are draining. `at` is when their holders' time ends, in monotonic ms. */

@@ -1,13 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
 import { Injectable } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
-import type { Observable } from 'rxjs';
 import { getBacklog } from '../messages/backlog.js';
 import { trackKafkaServer } from '../messages/kafka.offsets.js';
 import { getMessageLog } from '../messages/message.log.js';
 import { trackRabbitServer } from '../messages/rabbitmq.js';
 import { trackTcpServer } from '../messages/tcp.js';
 import { ApplicationLocks } from './application-locks.module.js';
+import { onRpcServer } from './rpc-servers.js';
 
 /** Starts tracking the application's Kafka, RabbitMQ and TCP messages, and finishes its waiting events at shutdown. */
 @Injectable()
@@ -16,12 +16,10 @@ export class ApplicationMessages {
     private readonly locks: ApplicationLocks,
     modules: ModulesContainer,
   ) {
-    // NestJS lists its servers from 11.1.4 on, including those that are added later.
-    const registry = modules as { getRpcTargetRegistry?(): Observable<unknown> };
-    registry.getRpcTargetRegistry?.().subscribe((server) => {
-      trackKafkaServer(Object(server) as object);
-      trackRabbitServer(Object(server) as object);
-      trackTcpServer(Object(server) as object);
+    onRpcServer(modules, (server) => {
+      trackKafkaServer(server);
+      trackRabbitServer(server);
+      trackTcpServer(server);
     });
   }
 

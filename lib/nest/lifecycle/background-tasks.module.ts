@@ -1,16 +1,21 @@
 import { Injectable, Module, type OnApplicationShutdown, type OnModuleDestroy } from '@nestjs/common';
 import { DiscoveryModule, DiscoveryService, ModulesContainer } from '@nestjs/core';
+import { withTimeout } from '../../core/util/watchdog.js';
 import { ApplicationJobs } from './application-jobs.js';
 import { ApplicationLeaders } from './application-leaders.js';
 import { ApplicationLocks, ApplicationLocksModule } from './application-locks.module.js';
 import { ApplicationMessages } from './application-messages.js';
-import { pauseBullWorkers } from './bullmq-workers.js';
+import { closeBullWorkers } from './bullmq-workers.js';
+import { keepCqrsSubscriptions } from './cqrs-subscriptions.js';
+import { MicroserviceShutdown } from './microservice.shutdown.js';
 import { NEAREST, setModuleDistance } from './module-order.js';
 import { finishRunningCalls } from './running-calls.js';
 
 /** Ends the work under locks before other modules shut down, because that work may depend on those modules. */
 @Injectable()
 class BackgroundTasksShutdown implements OnModuleDestroy, OnApplicationShutdown {
+  #unsubscribeCqrs: (() => Promise<void>) | undefined;
+
   constructor(
     private readonly locks: ApplicationLocks,
     private readonly messages: ApplicationMessages,
@@ -21,6 +26,7 @@ class BackgroundTasksShutdown implements OnModuleDestroy, OnApplicationShutdown 
   }
 
   async onModuleDestroy(): Promise<void> {
+    this.#unsubscribeCqrs = keepCqrsSubscriptions(this.discovery);
     for (const locker of await this.locks.lockers.all()) locker.stepDown();
   }
 
@@ -30,18 +36,21 @@ class BackgroundTasksShutdown implements OnModuleDestroy, OnApplicationShutdown 
    */
   async onApplicationShutdown(): Promise<void> {
     await this.messages.drain();
-    await pauseBullWorkers(this.discovery);
+    const jobs = closeBullWorkers(this.discovery);
     const { drainTimeouts } = this.locks;
     const finishing = [...drainTimeouts].map(async ([locker, ms]) => {
-      drainTimeouts.set(locker, await finishRunningCalls(locker, ms));
+      const deadline = performance.now() + ms;
+      await Promise.all([finishRunningCalls(locker, ms), withTimeout(jobs, ms, { keepAlive: true })]);
+      drainTimeouts.set(locker, Math.max(0, deadline - performance.now()));
     });
     await Promise.all(finishing);
+    await this.#unsubscribeCqrs?.();
   }
 }
 
 /** Runs the leaders, job catch-ups and waiting events. It starts after all other modules and stops before them. */
 @Module({
   imports: [DiscoveryModule, ApplicationLocksModule],
-  providers: [BackgroundTasksShutdown, ApplicationLeaders, ApplicationJobs, ApplicationMessages],
+  providers: [BackgroundTasksShutdown, ApplicationLeaders, ApplicationJobs, ApplicationMessages, MicroserviceShutdown],
 })
 export class BackgroundTasksModule {}

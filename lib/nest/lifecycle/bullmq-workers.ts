@@ -1,19 +1,35 @@
 import type { DiscoveryService } from '@nestjs/core';
 import { discoverInstances } from './instances.js';
 
+/** The part of a BullMQ worker that is used here. */
+interface Worker {
+  pause(doNotWaitActive: true): Promise<void>;
+  close(): Promise<void>;
+}
+
 /** The part of a WorkerHost of `@nestjs/bullmq` that is used here. Its `worker` getter throws if there is no worker. */
 interface WorkerHost {
-  readonly _worker?: { pause(doNotWaitActive: true): Promise<void> };
+  readonly _worker?: Worker;
 }
 
 /**
- * Stops the application's BullMQ workers from taking further jobs. NestJS closes them only after the wait for running
- * calls, and a job that started during that wait could lose its connections or its lock halfway.
+ * Stops the application's BullMQ workers from taking further jobs, and resolves when their active jobs have ended.
+ * NestJS closes them only after other modules, so a job could lose its connections or its lock halfway.
  */
-export async function pauseBullWorkers(discovery: DiscoveryService): Promise<void> {
+export async function closeBullWorkers(discovery: DiscoveryService): Promise<void> {
+  const closing: Promise<void>[] = [];
   for (const { instance } of discoverInstances(discovery)) {
     const type = Reflect.getPrototypeOf(instance)?.constructor;
     const isProcessor = type && Reflect.hasMetadata('bullmq:processor_metadata', type);
-    if (isProcessor) await (instance as WorkerHost)._worker?.pause(true);
+    const worker = isProcessor ? (instance as WorkerHost)._worker : undefined;
+    if (worker) closing.push(closeWorker(worker));
   }
+  await Promise.all(closing);
+}
+
+async function closeWorker(worker: Worker): Promise<void> {
+  // If the application paused the worker only after it had closed, BullMQ would reconnect it.
+  await worker.pause(true);
+  // A pause is not enough, because it does not cancel the request with which an idle worker waits for its next job.
+  await worker.close();
 }

@@ -19,11 +19,17 @@ export function separateEventHandlers(discovery: DiscoveryService): void {
       wrapMethod(instance, 'emit', callSeparately);
       // All methods that add a listener call `_on`.
       wrapMethod(instance, '_on', addListener);
-    } else if ('registerSagas' in members && 'subject$' in members) {
-      // The EventBus of @nestjs/cqrs. Its subject feeds all event handlers and sagas.
+    } else if (isCqrsEventBus(instance)) {
+      // Its subject feeds all event handlers and sagas.
       wrapMethod(Object(Reflect.get(instance, 'subject$')) as object, 'next', callSeparately);
     }
   }
+}
+
+/** Whether the provider is the EventBus of `@nestjs/cqrs`. */
+export function isCqrsEventBus(instance: object): boolean {
+  const members = Object(Object.getPrototypeOf(instance)) as object;
+  return 'registerSagas' in members && 'subject$' in members;
 }
 
 /** A Proxy keeps the properties of the method, which may be a spy. */

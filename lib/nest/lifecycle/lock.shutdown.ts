@@ -18,14 +18,17 @@ export class LockShutdown implements BeforeApplicationShutdown, OnApplicationShu
 
   constructor(
     private readonly lockers: Lockers,
-    private readonly application: Pick<ApplicationLocks, 'drain' | 'drainTimeouts'>,
+    private readonly application: Pick<ApplicationLocks, 'drain' | 'drainTimeouts' | 'shutdownWaits'>,
     modules: ModulesContainer,
     { wait = 1_000, drain = 10_000, ...unknown }: ShutdownOptions = {},
   ) {
     assertKnownOptions(unknown, ['wait', 'drain'], 'shutdown');
     this.#waitMs = parseDuration('shutdown.wait', wait);
     this.#drainMs = parseDuration('shutdown.drain', drain);
-    for (const locker of lockers.values()) application.drainTimeouts.set(locker, this.#drainMs);
+    for (const locker of lockers.values()) {
+      application.shutdownWaits.set(locker, this.#waitMs);
+      application.drainTimeouts.set(locker, this.#drainMs);
+    }
     // The module that provides a borrowed connection must not close it before the locks are released.
     if (this.#borrowingLockers.length > 0) closeSiblingImportsLast(modules, ApplicationLocksModule);
   }

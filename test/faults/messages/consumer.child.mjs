@@ -113,6 +113,7 @@ const app = await NestFactory.createMicroservice(ConsumerModule, {
   logger: { log: () => undefined, warn: log, error: log },
 });
 app.enableShutdownHooks(['SIGTERM']);
+process.once('message', () => app.close().then(() => report('closed')));
 await app.listen();
 report('ready');
 if (config.transport === 'KAFKA') {

@@ -44,6 +44,8 @@ export interface ConsumerConfig {
 
 interface Events {
   ready: object;
+  /** `app.close()` has resolved. A consumer calls it when it receives any message from the test. */
+  closed: object;
   /** A Kafka consumer has finished its first fetch, so it has chosen its starting offsets. */
   fetched: object;
   received: { id: number };

@@ -128,6 +128,24 @@ describe('Kafka', () => {
     expect(fleet.get('refused')).toContainEqual({ code: 'LOCK_ABORTED' });
   });
 
+  it.each([{}, { onBusy: 'skip' }])(
+    'limits a wait to shutdown.wait at app.close(), and keeps the message: %j',
+    async (lock) => {
+      const { fleet } = current;
+      await start({ lock: { wait: '10m', ...lock } }, 1);
+      await fleet.locks.using('order:busy', async () => {
+        await send(busy);
+        await fleet.waitFor('received', 1);
+        fleet.running[0]!.send('close');
+        await fleet.waitFor('closed', 1);
+        expect(await getCommitted()).toBe(0);
+      });
+      await fleet.stop('SIGKILL');
+      await start({}, 1);
+      expect(await finish(20)).toEqual(allProcessed(20));
+    },
+  );
+
   it('drops a message with an invalid key, so that it does not block its partition', async () => {
     await start();
     await send([{ id: 100 }, ...busy]);

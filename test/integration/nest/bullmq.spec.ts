@@ -1,12 +1,16 @@
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BullModule, Processor, WorkerHost } from '@nestjs/bullmq';
-import { type DynamicModule, Injectable } from '@nestjs/common';
+import { type DynamicModule, Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { Queue } from 'bullmq';
-import { Locked, LockModule, LockService } from 'nestjs-locked';
+import { Locked, LockModule, LockService, type ShutdownOptions } from 'nestjs-locked';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { Gate } from './gate.js';
+import { boot } from './support.js';
 
 const JOBS = 491;
 const QUEUE = 'settlements';
@@ -32,13 +36,13 @@ class SettlementWorker extends WorkerHost {
   }
 }
 
-describe('a BullMQ worker that shuts down while jobs are still queued', () => {
-  let server: Server;
-  beforeAll(async () => {
-    server = await startServer('redis');
-  }, 120_000);
-  afterAll(() => server.stop());
+let server: Server;
+beforeAll(async () => {
+  server = await startServer('redis');
+}, 120_000);
+afterAll(() => server.stop());
 
+describe('a BullMQ worker that shuts down while jobs are still queued', () => {
   const createModules = (): Record<'bull' | 'queue' | 'locks', DynamicModule> => ({
     bull: BullModule.forRoot({ connection: { url: server.url } }),
     queue: BullModule.registerQueue({ name: QUEUE }),
@@ -92,5 +96,76 @@ describe('a BullMQ worker that shuts down while jobs are still queued', () => {
     await queue.obliterate({ force: true });
     await queue.close();
     expect(counts).toMatchObject({ completed: 1, waiting: 2 });
+  });
+});
+
+describe('a BullMQ worker during the wait for running calls', () => {
+  let queue: Queue;
+  beforeEach(() => {
+    queue = new Queue(randomUUID(), { connection: { url: server.url } });
+  });
+  afterEach(async () => {
+    await queue.obliterate({ force: true });
+    await queue.close();
+  });
+
+  async function start(shutdown: ShutdownOptions = {}) {
+    const events: string[] = [];
+    const gate = new Gate();
+
+    @Processor(queue.name, { drainDelay: 600 })
+    class Reports extends WorkerHost implements OnApplicationShutdown {
+      async process(): Promise<void> {
+        await gate.pass();
+        await app.get(LockService).using('report', () => events.push('job ends'));
+      }
+
+      onApplicationShutdown(): void {
+        events.push('database closes');
+        gate.open();
+      }
+    }
+
+    const imports = [
+      BullModule.forRoot({ connection: { url: server.url } }),
+      BullModule.registerQueue({ name: queue.name }),
+    ];
+    const app = await boot({ imports, providers: [Reports] }, { backend: server.url, shutdown });
+    const { worker } = app.get(Reports);
+    return { app, events, gate, worker };
+  }
+
+  it('leaves a job in the queue if it arrives while the worker is idle', async () => {
+    const { app, events, worker } = await start();
+    await pollUntil('the worker waits for a job', async () =>
+      (await queue.getWorkers()).some(({ cmd }) => cmd === 'bzpopmin'),
+    );
+    const paused = once(worker, 'paused');
+    const call = app.get(LockService).using('slow', async () => {
+      await paused;
+      await queue.add('late', {});
+      await pollUntil('the worker has stopped or taken the job', async () => {
+        return !worker.isRunning() || (await queue.getActiveCount()) > 0;
+      });
+    });
+    await Promise.all([call, app.close()]);
+    expect(events).toEqual(['database closes']);
+    expect(await queue.getWaitingCount()).toBe(1);
+  });
+
+  it('finishes a job that has not requested its lock yet, before other modules shut down', async () => {
+    const { app, events, gate } = await start();
+    await queue.add('early', {});
+    await gate.entered;
+    await Promise.all([app.close(), sleep(100).then(() => gate.open())]);
+    expect(events).toEqual(['job ends', 'database closes']);
+  });
+
+  it('lets other modules shut down if a job outlasts shutdown.drain', async () => {
+    const { app, events, gate } = await start({ drain: 100 });
+    await queue.add('endless', {});
+    await gate.entered;
+    await app.close();
+    expect(events[0]).toBe('database closes');
   });
 });

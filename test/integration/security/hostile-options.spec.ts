@@ -102,7 +102,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly [names: readonly string[], 
       (options) =>
         new LockShutdown(
           new Map(),
-          { drain: () => undefined, drainTimeouts: new Map() },
+          { drain: () => undefined, drainTimeouts: new Map(), shutdownWaits: new Map() },
           new ModulesContainer(),
           Object(options) as never,
         ),

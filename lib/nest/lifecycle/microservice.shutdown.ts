@@ -1,0 +1,51 @@
+import { Injectable, type OnModuleDestroy } from '@nestjs/common';
+import { HttpAdapterHost, ModulesContainer } from '@nestjs/core';
+import { ApplicationLocks } from './application-locks.module.js';
+import { onRpcServer } from './rpc-servers.js';
+
+const UNLIMITED_MS = Number.MAX_SAFE_INTEGER;
+
+/**
+ * Applies `shutdown.wait` while a standalone microservice closes its transport. Its `app.close()` does that before it
+ * calls any hook, and a transport such as Kafka stays open for as long as one of its handlers waits for a lock.
+ */
+@Injectable()
+export class MicroserviceShutdown implements OnModuleDestroy {
+  #isShuttingDown = false;
+
+  constructor(
+    private readonly locks: ApplicationLocks,
+    private readonly http: HttpAdapterHost,
+    modules: ModulesContainer,
+  ) {
+    onRpcServer(modules, (server) => {
+      if (!isClosable(server)) return;
+      const close = server.close.bind(server);
+      server.close = (...args) => this.#limitWaitsDuring(() => close(...args));
+    });
+  }
+
+  onModuleDestroy(): void {
+    this.#isShuttingDown = true;
+  }
+
+  async #limitWaitsDuring(close: () => unknown): Promise<unknown> {
+    // A signal, and `app.close()` of an HTTP application, call the hooks first.
+    if (this.#isShuttingDown || this.http.httpAdapter) return await close();
+    for (const [locker, waitMs] of this.locks.shutdownWaits) locker.quiesce(waitMs);
+    try {
+      return await close();
+    } finally {
+      this.#liftLimit();
+    }
+  }
+
+  /** The application may have closed only its transport, and keep running. If not, LockShutdown sets the limit again. */
+  #liftLimit(): void {
+    if (!this.#isShuttingDown) for (const locker of this.locks.shutdownWaits.keys()) locker.quiesce(UNLIMITED_MS);
+  }
+}
+
+function isClosable(server: object): server is { close(...args: unknown[]): unknown } {
+  return 'close' in server && typeof server.close === 'function';
+}
