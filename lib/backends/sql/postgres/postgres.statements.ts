@@ -181,15 +181,6 @@ ${orTakeUncontended}
 RETURNING ${{ first: 'first_token' }}`,
 
     /**
-     * Fast path of `acquire` for a waiter that a release has handed the key to. It extends the provisional grant to the
-     * full lease, and waits for the disk. It matches only the holder's unexpired row.
-     */
-    confirm: sql('key', 'owner', 'leaseMs')`
-UPDATE ${table} SET expires_at = greatest(expires_at, ${NOW} + :leaseMs::bigint)
-WHERE name = :key AND ${holderSql('owner')} = :owner AND expires_at > ${NOW}
-RETURNING ${{ first: 'first_token', last: 'last_token' }}`,
-
-    /**
      * Fast path of `release`. It matches only the holder's unexpired row with no queue and no wait marker, so it cannot
      * drop a waiter that arrives concurrently.
      */

@@ -1,4 +1,3 @@
-import { ExpiringMap } from '../../../core/util/expiring-map.js';
 import { Batcher } from '../pool/batcher.js';
 import { ContendedKeys } from '../pool/contended-keys.js';
 import type { Priority, ConnectionScheduler } from '../pool/connection-scheduler.js';
@@ -35,9 +34,6 @@ import type { WakeChannel } from './wake-channel.js';
  */
 const HANDOFF_PAYLOAD = /^(\S+) \d+ \d+$/;
 
-/** How long the reply to `acquire` can replace a poll. A waiter starts its wait right after that reply. */
-const JUST_JOINED_MS = 100;
-
 type TakeResult = TimedRow<'first'>;
 
 /** The lock table on PostgreSQL. Every statement is its own transaction. */
@@ -45,10 +41,6 @@ export class PostgresTable implements LockTable {
   readonly #contendedKeys = new ContendedKeys();
   readonly #takeBatcher: Batcher<TakeResult>;
   readonly #freeBatcher: Batcher<unknown>;
-  /** The row that `acquire` returned when it appended an owner to the queue, by owner. */
-  readonly #justJoined = new ExpiringMap<RowSnapshot>();
-  /** The owner that the latest notification named. This is only a hint for the choice of a statement. */
-  #grantee: string | undefined;
 
   constructor(
     private readonly pool: PostgresPool,
@@ -76,17 +68,11 @@ export class PostgresTable implements LockTable {
     joinsQueue = false,
   ): Promise<Grant | RowSnapshot | undefined> {
     const params = { key, owner, turns, leaseMs: Math.ceil(leaseMs), joinsQueue };
-    const confirmed = owner === this.#grantee ? await this.#confirm(key, owner, params.leaseMs) : undefined;
-    if (confirmed) return confirmed;
     const taking = this.#take(key, owner, turns, params.leaseMs);
     const taken = taking && (await taking);
     if (taken) return createGrant(parseToken(taken.row.first), taken.sent, turns, leaseMs);
-    const reply = await this.#run('acquirer', this.sql.acquire, params, taking !== undefined);
-    const result = parseAcquireResult(reply);
-    if (isGrant(result)) return result;
-    this.#contendedKeys.add(key);
-    // `owner` is NULL only in a row that the statement has written.
-    if (result && reply.rows[0]?.owner === null) this.#justJoined.set(owner, result, result.sent + JUST_JOINED_MS);
+    const result = parseAcquireResult(await this.#run('acquirer', this.sql.acquire, params, taking !== undefined));
+    if (!isGrant(result)) this.#contendedKeys.add(key);
     return result;
   }
 
@@ -116,9 +102,6 @@ export class PostgresTable implements LockTable {
 
   async waitExclusive(key: string, { ttlMs, refreshBelowMs }: WaitMarker, owner = ''): Promise<RowStatus | undefined> {
     this.#contendedKeys.add(key);
-    // A release notifies the queue. If nothing was notified since the owner joined it, the row need not be read again.
-    const joined = this.#justJoined.take(owner);
-    if (joined && this.wakeChannel.isQuietSince(joined.sent)) return joined;
     const params = { key, ttlMs: Math.ceil(ttlMs), refreshBelowMs: Math.ceil(refreshBelowMs), owner };
     const [columns] = (await this.#run('acquirer', this.sql.waitExclusive, params)).rows;
     if (columns?.isRegistered !== true) return undefined;
@@ -173,8 +156,7 @@ export class PostgresTable implements LockTable {
   listen(key: string, wake: WakeCallback): Listener {
     return this.wakeChannel.listen(keyHash(key), (detail = '') => {
       this.#contendedKeys.add(key);
-      this.#grantee = HANDOFF_PAYLOAD.exec(detail)?.[1];
-      wake(this.#grantee);
+      wake(HANDOFF_PAYLOAD.exec(detail)?.[1]);
     });
   }
 
@@ -191,13 +173,6 @@ export class PostgresTable implements LockTable {
   async close(): Promise<void> {
     this.wakeChannel.close();
     await this.pool.close();
-  }
-
-  /** Confirms a provisional grant. Returns `undefined` if the owner does not hold the key. */
-  async #confirm(key: string, owner: string, leaseMs: number): Promise<Grant | undefined> {
-    this.#grantee = undefined;
-    const { rows, sent } = await this.#run('acquirer', this.sql.confirm, { key, owner, leaseMs });
-    return rows[0] && { sent, first: parseToken(rows[0].first), last: parseToken(rows[0].last), remainingMs: leaseMs };
   }
 
   /** Tries the fast path, in a batch or with `take`. Returns `undefined` synchronously if it sends no statement. */

@@ -46,8 +46,6 @@ export class WakeChannel {
   #isListening = false;
   /** When the last probe was received, in monotonic ms. */
   #verifiedAt = -Infinity;
-  /** When the last notification was received, including probes, in monotonic ms. */
-  #notifiedAt = -Infinity;
   /** The earliest time for the next connection attempt, in monotonic ms. */
   #retryAt = -Infinity;
   #failures = 0;
@@ -80,12 +78,6 @@ export class WakeChannel {
         }, LINGER_MS);
       },
     };
-  }
-
-  /** Whether the channel has been listening since the monotonic `time`, and has received no notification. */
-  isQuietSince(time: number): boolean {
-    // Listening starts with a probe, so a later start counts as a notification.
-    return this.#isListening && this.#notifiedAt < time;
   }
 
   /** Stops listening and wakes all waiters. */
@@ -139,7 +131,6 @@ export class WakeChannel {
     client.on('end', onLost);
     client.on('notification', ({ payload = '' }) => {
       if (this.#client !== client) return;
-      this.#notifiedAt = systemClock.mono();
       if (payload === this.#probe?.payload) {
         this.#probe.onReceived();
         return;
