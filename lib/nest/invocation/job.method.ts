@@ -37,10 +37,9 @@ export async function callJob(
   { name, property, rule: { backendName } }: LockedMethod,
   rule: JobRule,
   self: unknown,
-  isInConstructor: boolean,
   body: LockCallback,
 ): Promise<void> {
-  const locker = getBoundLocker(self, backendName, name, isInConstructor);
+  const locker = getBoundLocker(self, backendName, name);
   const timer = getDeclaredTimer((self as Readonly<Record<string | symbol, Method>>)[property] as Method);
   if (!timer) throw missingScheduleError(name);
   const job = getMethodJob(locker, rule.getKey(self), rule, timer);

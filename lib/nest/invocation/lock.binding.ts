@@ -31,35 +31,15 @@ export function getBoundLockService(instance: object): unknown {
 }
 
 /**
- * Whether the instance has no LockService yet because its constructor is still running. This inspects the stack trace,
- * so it misses calls that are nested more deeply than the stack trace limit.
- */
-export function isUnderConstruction(instance: unknown): boolean {
-  if (instance === undefined || instance === null || getBoundLockService(instance) !== undefined) return false;
-  const { constructor } = instance as { readonly constructor?: { readonly name: string } };
-  return constructor !== undefined && String(new Error().stack).includes(` new ${constructor.name} (`);
-}
-
-/**
  * Returns the Locker for a `@Locked` method of this instance.
  *
- * @param isInConstructor whether the instance's constructor called the method
  * @throws LockNotBoundError if the instance has no usable LockService. The method must never run without its lock.
  */
-export function getBoundLocker(
-  instance: unknown,
-  backendName: string,
-  method: string,
-  isInConstructor: boolean,
-): Locker {
+export function getBoundLocker(instance: unknown, backendName: string, method: string): Locker {
   const locks = instance === undefined || instance === null ? undefined : getBoundLockService(instance);
   const locker = getLocker(locks, backendName, method);
   if (locker) return locker;
-  if (!isInConstructor) throw notBoundError(locks, method);
-  throw new LockNotBoundError(
-    `${method} is @Locked and cannot be called from the constructor, because NestJS injects the LockService afterwards. ` +
-      'Call it in onModuleInit() instead.',
-  );
+  throw notBoundError(locks, method);
 }
 
 /** Warns if the method is called inside an open transaction. The instance must already have a LockService. */
@@ -82,8 +62,8 @@ export function getBoundTransactionRunner(instance: unknown, method: string): Tr
 function notBoundError(locks: unknown, method: string): LockNotBoundError {
   return new LockNotBoundError(
     locks === undefined
-      ? `${method} is @Locked, but its instance was not created by a NestJS application that imports LockModule.forRoot(). ` +
-          "Inject the instance, or in a test call bindLocks(instance) from 'nestjs-locked/testing'."
+      ? `${method} is @Locked, but its instance was not created by a NestJS application that imports LockModule.forRoot(), or its constructor is still running. ` +
+          "Inject the instance, and move calls from its constructor to onModuleInit(). In a test, call bindLocks(instance) from 'nestjs-locked/testing'."
       : `${method} is @Locked, but LockService was replaced by ${describeReplacement(locks)}`,
   );
 }

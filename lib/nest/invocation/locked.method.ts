@@ -1,7 +1,7 @@
 import { callJob } from './job.method.js';
 import { getHandlerContext, runWithoutHandlerContext } from './handler-context.js';
 import { lockPromise, lockObservable, type RunUnderLock, type StreamingOptions } from '../results/locked-result.js';
-import { getBoundLocker, getBoundTransactionRunner, isUnderConstruction, warnIfInTransaction } from './lock.binding.js';
+import { getBoundLocker, getBoundTransactionRunner, warnIfInTransaction } from './lock.binding.js';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { LockCallback, LockedMethod, Method } from '../decorators/method.description.js';
 import { isAsyncGenerator, isObservableResult, getStream } from '../results/result.kind.js';
@@ -12,14 +12,13 @@ export function callLocked(locked: LockedMethod, method: Method, self: unknown, 
   const { rule, name } = locked;
   const context = getHandlerContext(locked);
   const disconnectSignal = context?.disconnectSignal;
-  const isInConstructor = isUnderConstruction(self);
   const call = context
     ? () => runWithoutHandlerContext(() => Reflect.apply(method, self, args))
     : () => Reflect.apply(method, self, args);
   const invoke = rule.dataSource === undefined ? call : async () => requireCompleteResult(name, await call());
-  if (rule.job) return callJob(locked, rule.job, self, isInConstructor, withTransaction(locked, self, invoke));
+  if (rule.job) return callJob(locked, rule.job, self, withTransaction(locked, self, invoke));
   const runUnderLock: RunUnderLock = (body, unsubscribeSignal) => {
-    const locker = getBoundLocker(self, rule.backendName, name, isInConstructor);
+    const locker = getBoundLocker(self, rule.backendName, name);
     const signal =
       unsubscribeSignal && disconnectSignal
         ? AbortSignal.any([unsubscribeSignal, disconnectSignal])

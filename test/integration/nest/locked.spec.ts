@@ -169,7 +169,7 @@ describe('@Locked', () => {
     await expect(new Orders().pay('7')).rejects.toThrow(LockNotBoundError);
     const { pay } = new Orders();
     await expect(pay('7')).rejects.toThrow(
-      /Orders.pay is @Locked, but its instance was not created by a NestJS application/,
+      /Orders.pay is @Locked, but its instance was not created by a NestJS application.* bindLocks/,
     );
 
     const mocks = [
@@ -205,7 +205,7 @@ describe('@Locked', () => {
         }
       }
       const app = await Test.createTestingModule({ imports: [lockModule()], providers: [Eager] }).compile();
-      const message = /^Eager\.\w+ is @Locked and cannot be called from the constructor, .* onModuleInit/;
+      const message = /^Eager\.\w+ is @Locked, but .* its constructor is still running\..* onModuleInit/;
       expect(await app.get(Eager).early).toMatchObject({
         code: 'LOCK_NOT_BOUND',
         message: expect.stringMatching(message),
