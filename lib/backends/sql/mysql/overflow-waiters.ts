@@ -38,43 +38,65 @@ interface OverflowPoll {
   readonly afterMs: number;
 }
 
+/** What a waiter remembers between its polls. Times are in monotonic ms. */
+interface WaiterState {
+  /** Whether the latest poll has allowed the waiter to join, and it has not tried yet. */
+  isAdmitted: boolean;
+  /** Since when every poll has found the reserved entry empty. */
+  unclaimedSince: number | undefined;
+  /** Since when every poll has found the waiter's own marker. */
+  reservedSince: number | undefined;
+  /** How many polls have found no marker, since the waiter last found an older one. */
+  missingMarkers: number;
+  /** When `missingMarkers` was last updated. The count expires if a wait marker occupies the column for long. */
+  countedAt: number;
+}
+
 /** The state of this process's waiters that are outside a queue. */
 export class OverflowWaiters {
-  readonly #missingMarkers = new ExpiringMap<number>();
-  /** When each waiter first found the reserved entry empty, since it last found the queue full. */
-  readonly #unclaimedSince = new ExpiringMap<number>();
-  /** Since when each waiter has found its own marker in every poll. */
-  readonly #reservedSince = new ExpiringMap<number>();
-  readonly #admitted = new ExpiringMap<true>();
+  readonly #states = new ExpiringMap<WaiterState>();
 
   nextStep(owner: string, { ownerLength, wantedMs, overflowMs, beforeMs, afterMs }: OverflowPoll): OverflowStep {
     const now = systemClock.mono();
-    const expiresAt = now + STATE_TTL_MS;
+    const {
+      unclaimedSince = now,
+      reservedSince = now,
+      missingMarkers = 0,
+      countedAt = now,
+    } = this.#states.get(owner) ?? {};
+    const state: WaiterState = {
+      isAdmitted: false,
+      unclaimedSince: undefined,
+      reservedSince: undefined,
+      missingMarkers: now - countedAt < STATE_TTL_MS ? missingMarkers : 0,
+      countedAt,
+    };
+    this.#states.set(owner, state, now + STATE_TTL_MS);
+
     const isOldest = overflowMs <= afterMs + TOLERANCE_MS;
-    const unclaimedSince = this.#unclaimedSince.take(owner) ?? now;
-    const reservedSince = this.#reservedSince.take(owner) ?? now;
     const mayTakeLastEntry = isOldest || now - unclaimedSince > MAX_UNCLAIMED_MS;
     // If there is room for two, the marker's waiter has missed its entry, and may be dead.
-    if (ownerLength <= (mayTakeLastEntry ? MAX_LENGTH_TO_JOIN : MAX_LENGTH_IF_RESERVED)) {
-      this.#admitted.set(owner, true, expiresAt);
-      return 'join';
-    }
-    if (ownerLength <= MAX_LENGTH_TO_JOIN) this.#unclaimedSince.set(owner, unclaimedSince, expiresAt);
+    state.isAdmitted = ownerLength <= (mayTakeLastEntry ? MAX_LENGTH_TO_JOIN : MAX_LENGTH_IF_RESERVED);
+    if (state.isAdmitted) return 'join';
+    if (ownerLength <= MAX_LENGTH_TO_JOIN) state.unclaimedSince = unclaimedSince;
     // A live wait marker occupies the column, and the next release will erase the queue anyway.
     if (wantedMs > MARKER_GRACE_MS) return 'writeWaitMarker';
-    let missing = this.#missingMarkers.get(owner) ?? 0;
-    if (overflowMs < 0) missing = now - reservedSince > LONG_RESERVATION_MS ? Infinity : missing + 1;
-    else if (isOldest) this.#reservedSince.set(owner, reservedSince, expiresAt);
+
+    if (overflowMs < 0) state.missingMarkers += now - reservedSince > LONG_RESERVATION_MS ? Infinity : 1;
+    else if (isOldest) state.reservedSince = reservedSince;
     // Only the oldest waiter counts, because the others find the marker missing whenever an older waiter joins.
-    else missing = 0;
-    this.#missingMarkers.set(owner, missing, expiresAt);
-    if (missing > MAX_MISSING_MARKERS) return 'writeWaitMarker';
+    else state.missingMarkers = 0;
+    state.countedAt = now;
+    if (state.missingMarkers > MAX_MISSING_MARKERS) return 'writeWaitMarker';
     if (overflowMs < Math.max(0, beforeMs - TOLERANCE_MS)) return 'writeOverflowMarker';
     return isOldest ? 'waitAsOldest' : 'waitBehind';
   }
 
-  /** Whether this attempt may take the reserved entry. Returns `true` once for each `join` step. */
+  /** Whether this attempt may take the reserved entry. Returns `true` once after a `join` step. */
   takeAdmission(owner: string): boolean {
-    return this.#admitted.take(owner) === true;
+    const state = this.#states.get(owner);
+    if (!state?.isAdmitted) return false;
+    state.isAdmitted = false;
+    return true;
   }
 }
