@@ -8,6 +8,8 @@
  *   ticks in both passes of a repeated period.
  * - Any other job runs once. Its matches in a skipped period become one tick at the end of that period, and a repeated
  *   period has ticks only in its first pass.
+ *
+ * Times are in ms since the epoch. A local time is such a time plus the zone's offset, and has `local` in its name.
  */
 
 import type { Schedule } from '../../core/recipes/once/schedule.js';
@@ -20,6 +22,17 @@ const MAX_SHIFT_MS = 3 * HOUR_MS;
 /** A period of this length contains at most one offset change. */
 const SEARCH_STEP_MS = 2 * DAY_MS;
 
+/** A parsed expression in its time zone. */
+interface Cron {
+  readonly fields: CronFields;
+  readonly offsetAt: OffsetAt;
+  /** Whether the expression lists times of day, instead of repeating at an interval. */
+  readonly hasFixedTimes: boolean;
+}
+
+/** A step of the search either ends it, or rules out all times before a later one. */
+type SearchResult = { readonly tick: number | undefined } | { readonly noTickBefore: number };
+
 /** @throws LockOptionsError if the expression or the time zone is invalid */
 export function createCronSchedule(expression: string, zone: CronZone): Schedule {
   return createFieldSchedule(expression, parseCronExpression(expression), parseZone(zone));
@@ -27,59 +40,84 @@ export function createCronSchedule(expression: string, zone: CronZone): Schedule
 
 /** Creates the schedule of an expression that is already parsed. */
 export function createFieldSchedule(expression: string, fields: CronFields, offsetAt: OffsetAt): Schedule {
-  const hasFixedTimes = listsTimesOfDay(expression);
-  const hasMatch = (localTime: number, lengthMs: number): boolean =>
-    (findMatch(fields, localTime) ?? Infinity) < localTime + lengthMs;
-  /**
-   * A job runs continuously if it is also due in the hour after the skipped or repeated period, and does not have fixed
-   * times. A job that lists all 24 hours is an hourly job, so it also runs in the repeated hour.
-   */
-  const isContinuous = ({ at, before, after }: OffsetChange): boolean =>
-    (!hasFixedTimes || (after < before && fields.hour.size === 24)) && hasMatch(at + Math.max(before, after), HOUR_MS);
-
-  const nextDue = (time: number): number | undefined => {
-    for (let from = (Math.floor(time / SECOND_MS) + 1) * SECOND_MS; ;) {
-      const offset = offsetAt(from);
-      const match = findMatch(fields, from + offset);
-      if (match === undefined) return undefined;
-      // The next tick, unless the offset changes first.
-      const tick = match - offset;
-      const change = findOffsetChange(offsetAt, from - MAX_SHIFT_MS, Math.min(tick, from + SEARCH_STEP_MS));
-      if (change && change.at > from) {
-        from = change.at;
-        continue;
-      }
-      if (change && !isContinuous(change)) {
-        const { at, before, after } = change;
-        if (from === at && after > before && hasMatch(at + before, after - before)) return at;
-        const secondPassEnd = at + before - after;
-        if (tick < secondPassEnd) {
-          from = secondPassEnd;
-          continue;
-        }
-      }
-      if (tick <= from + SEARCH_STEP_MS) return tick;
-      from = tick - DAY_MS;
-    }
-  };
-  return { nextDue, lastDue: (at) => findLastTick(nextDue, at), offsetAt };
+  const cron: Cron = { fields, offsetAt, hasFixedTimes: listsTimesOfDay(expression) };
+  return { nextDue: (after) => findNextTick(cron, after), lastDue: (at) => findLastTick(cron, at), offsetAt };
 }
 
-/** Derives the latest tick at or before `at` from `nextDue` by binary search, so that the two always agree. */
-function findLastTick(nextDue: Schedule['nextDue'], at: number): number | undefined {
-  let tick = Infinity;
-  for (let rangeMs = SECOND_MS; tick > at; rangeMs *= 4) {
-    if (rangeMs > 4 * MAX_SEARCH_MS) return undefined;
-    tick = nextDue(at - rangeMs) ?? Infinity;
+function findNextTick(cron: Cron, after: number): number | undefined {
+  const nextSecond = (Math.floor(after / SECOND_MS) + 1) * SECOND_MS;
+  let result = searchFrom(cron, nextSecond);
+  while ('noTickBefore' in result) result = searchFrom(cron, result.noTickBefore);
+  return result.tick;
+}
+
+/** Looks for the first tick at or after `from`, for as long as the offset at `from` is known to apply. */
+function searchFrom(cron: Cron, from: number): SearchResult {
+  const offset = cron.offsetAt(from);
+  const localMatch = findMatch(cron.fields, from + offset);
+  if (localMatch === undefined) return { tick: undefined };
+  const candidate = localMatch - offset;
+  const checkedUntil = Math.min(candidate, from + SEARCH_STEP_MS);
+  const change = findOffsetChange(cron.offsetAt, from - MAX_SHIFT_MS, checkedUntil);
+
+  // The offset changes on the way to the candidate, which was therefore computed with the wrong one.
+  if (change && change.at > from) return { noTickBefore: change.at };
+
+  // The offset has just changed, and the job must run once for the period that was skipped or is being repeated.
+  if (change && !runsContinuously(cron, change)) {
+    if (from === change.at && skipsMatch(cron, change)) return { tick: change.at };
+    // If the clocks went forward, this time is in the past.
+    const secondPassEnd = change.at + change.oldOffset - change.newOffset;
+    if (candidate < secondPassEnd) return { noTickBefore: secondPassEnd };
   }
-  // There is no tick after `end` and up to `at`.
-  for (let end = at; end - tick >= SECOND_MS;) {
-    const middle = (tick + end) / 2;
-    const later = nextDue(middle) ?? Infinity;
+
+  // A distant candidate may have another offset. That moves it by less than a day.
+  return candidate > checkedUntil ? { noTickBefore: candidate - DAY_MS } : { tick: candidate };
+}
+
+/**
+ * A job runs continuously if it is also due in the hour after the skipped or repeated period, and does not have fixed
+ * times. A job that lists all 24 hours is an hourly job, so it also runs in the repeated hour.
+ */
+function runsContinuously({ fields, hasFixedTimes }: Cron, { at, oldOffset, newOffset }: OffsetChange): boolean {
+  const isHourlyInRepeatedPeriod = newOffset < oldOffset && fields.hour.size === 24;
+  if (hasFixedTimes && !isHourlyInRepeatedPeriod) return false;
+  const localPeriodEnd = at + Math.max(oldOffset, newOffset);
+  return hasMatch(fields, localPeriodEnd, localPeriodEnd + HOUR_MS);
+}
+
+/** Whether the clocks jump over a local time that matches. */
+function skipsMatch({ fields }: Cron, { at, oldOffset, newOffset }: OffsetChange): boolean {
+  return newOffset > oldOffset && hasMatch(fields, at + oldOffset, at + newOffset);
+}
+
+/** Whether a local time matches, from `localStart` up to but not including `localEnd`. */
+function hasMatch(fields: CronFields, localStart: number, localEnd: number): boolean {
+  return (findMatch(fields, localStart) ?? Infinity) < localEnd;
+}
+
+/** Derives the latest tick at or before `at` from {@link findNextTick}, so that the two always agree. */
+function findLastTick(cron: Cron, at: number): number | undefined {
+  let tick = findRecentTick(cron, at);
+  if (tick === undefined) return undefined;
+  // A binary search: the latest tick is always between `tick` and `end`.
+  let end = at;
+  while (end - tick >= SECOND_MS) {
+    const middle: number = (tick + end) / 2;
+    const later = findNextTick(cron, middle) ?? Infinity;
     if (later <= at) tick = later;
     else end = middle;
   }
   return tick;
+}
+
+/** Finds some tick at or before `at`, by looking further and further back. */
+function findRecentTick(cron: Cron, at: number): number | undefined {
+  for (let rangeMs = SECOND_MS; rangeMs <= 4 * MAX_SEARCH_MS; rangeMs *= 4) {
+    const tick = findNextTick(cron, at - rangeMs) ?? Infinity;
+    if (tick <= at) return tick;
+  }
+  return undefined;
 }
 
 /** Creates a schedule with a single tick. */

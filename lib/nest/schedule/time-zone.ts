@@ -16,8 +16,10 @@ export interface CronZone {
 export interface OffsetChange {
   /** The first second with the new offset. */
   readonly at: number;
-  readonly before: number;
-  readonly after: number;
+  /** How far the zone is ahead of UTC until then, in ms. */
+  readonly oldOffset: number;
+  /** How far the zone is ahead of UTC from then on, in ms. */
+  readonly newOffset: number;
 }
 
 /** The names that `cron` accepts for the machine's time zone. */
@@ -54,13 +56,13 @@ function parseOffset(text: string): number {
 
 /** Finds the change after `from` and up to `to`. Both are whole seconds, with at most one change between them. */
 export function findOffsetChange(offsetAt: OffsetAt, from: number, to: number): OffsetChange | undefined {
-  const [before, after] = [offsetAt(from), offsetAt(to)];
-  if (before === after) return undefined;
+  const [oldOffset, newOffset] = [offsetAt(from), offsetAt(to)];
+  if (oldOffset === newOffset) return undefined;
   let [low, high] = [from, to];
   while (high - low > SECOND_MS) {
     const middle = low + Math.floor((high - low) / 2 / SECOND_MS) * SECOND_MS;
-    if (offsetAt(middle) === before) low = middle;
+    if (offsetAt(middle) === oldOffset) low = middle;
     else high = middle;
   }
-  return { at: high, before, after };
+  return { at: high, oldOffset, newOffset };
 }
