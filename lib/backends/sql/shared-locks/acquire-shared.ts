@@ -5,6 +5,9 @@
  * row with one statement, like an exclusive holder. Every later join, renewal and release reads the row, edits the list
  * in this process, and writes it back with a compare-and-swap (see SharedRowUpdater).
  *
+ * An attempt ends with a grant or a busy result, unless another process changes the row in the meantime. It then throws
+ * RowChangedError, and `run` repeats it from the start. Waiting for a busy key is left to the core.
+ *
  * Invariants:
  * - `expires_at` is the latest expiry in the list, so an exclusive caller sees the key as held until the last holder is
  *   gone.
@@ -19,13 +22,13 @@ import type { AcquireRequest, Busy, Hold } from '../../../core/contract/backend.
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { systemClock } from '../../../core/util/clock.js';
 import { RowChangedError } from '../../../sql-common/diagnosis.js';
-import { isGrant, type RunOperation } from '../table/lock-table.js';
+import { isGrant, type LockTable, type RunOperation } from '../table/lock-table.js';
 import type { FairnessDelay } from '../waiting/fairness-delay.js';
 import { type SharedGrant, SharedHold } from './shared.hold.js';
 import { RowChange, type RowDraft, type SharedRowUpdater } from './shared-row-updater.js';
 import { blockedForMs, encodeFirstHolder, remainingYieldMs } from './shared-holder-list.js';
 
-/** Makes one attempt to acquire a read lock or a permit. */
+/** Acquires a read lock or a permit, without waiting for a busy key. */
 export async function acquireShared(
   request: AcquireRequest,
   run: RunOperation,
@@ -33,47 +36,70 @@ export async function acquireShared(
   fairnessDelay: FairnessDelay,
   operationTimeoutMs: number,
 ): Promise<Hold | Busy> {
-  const { key, owner, turns, leaseMs, permits, mayWait, since } = request;
-  // A caller whose compare-and-swap keeps failing until then gets a busy result instead of an error, and can try again.
-  const deadline = systemClock.mono() + TIMEOUT_SHARES.sqlSharedJoin * operationTimeoutMs;
-  // A caller that will not wait does not yield a free key to the next writer.
-  const yieldMs = (): number => (mayWait ? remainingYieldMs(since) : 0);
-  const joinChange: RowChange<SharedGrant | Busy> = new RowChange('acquirer', (draft) =>
-    addHolder(draft, request, yieldMs(), joinChange.conflicts > 0 && systemClock.mono() > deadline),
-  );
-  const result = await run(async (table): Promise<SharedGrant | Busy> => {
-    const attempt = await table.acquireShared(key, encodeFirstHolder(owner, permits), turns, leaseMs, yieldMs() > 0);
-    if (attempt && isGrant(attempt)) return { ...attempt, count: Number(attempt.last - attempt.first) + 1 };
-    return await updater.update(table, key, joinChange, attempt);
-  });
+  const { key, owner, turns, leaseMs, permits } = request;
+  const join = createJoinChange(request, systemClock.mono() + TIMEOUT_SHARES.sqlSharedJoin * operationTimeoutMs);
+
+  const attempt = async (table: LockTable): Promise<SharedGrant | Busy> => {
+    const yieldsToWriters = getYieldMs(request) > 0;
+    const row = await table.acquireShared(key, encodeFirstHolder(owner, permits), turns, leaseMs, yieldsToWriters);
+    // The key was free, so the caller is its first holder.
+    if (isGrant(row)) return { ...row, count: Number(row.last - row.first) + 1 };
+    return await updater.update(table, key, join, row);
+  };
+
+  const result = await run(attempt);
   return 'busy' in result ? result : new SharedHold(request, result, run, updater, fairnessDelay);
 }
 
-function addHolder(
-  draft: RowDraft,
-  request: AcquireRequest,
-  yieldMs: number,
-  hasTimedOut: boolean,
-): SharedGrant | Busy {
+/**
+ * Creates the change that adds the caller to the holders of a row, if there is room.
+ *
+ * @param giveUpAt the monotonic time from which conflicts count as a busy key. They are not a backend failure: when many
+ * processes join concurrently, some have to wait
+ */
+function createJoinChange(request: AcquireRequest, giveUpAt: number): RowChange<SharedGrant | Busy> {
+  const { owner, permits = Infinity } = request;
+  const change: RowChange<SharedGrant | Busy> = new RowChange('acquirer', (draft) => {
+    const { snapshot, holders } = draft;
+    const isAlreadyHolder = holders.remainingMs(owner) !== undefined;
+    if (isAlreadyHolder) return repeatGrant(draft, request);
+
+    const blockedMs = blockedForMs(snapshot, holders, permits, getYieldMs(request));
+    if (blockedMs > 0) return { busy: true, remainingMs: blockedMs };
+    if (change.conflicts > 0 && systemClock.mono() > giveUpAt) return { busy: true, remainingMs: 0 };
+    // The last holder has just left, so the next attempt can take the row as the first holder.
+    if (snapshot.remainingMs <= 0) throw new RowChangedError();
+    return addHolder(draft, request);
+  });
+  return change;
+}
+
+function addHolder(draft: RowDraft, request: AcquireRequest): SharedGrant {
   const { owner, turns, leaseMs, permits = Infinity } = request;
-  const { snapshot, holders } = draft;
-  const limit = holders.limit(permits);
-  const grant = { sent: snapshot.sent, first: snapshot.firstToken, permits: limit < permits ? limit : undefined };
-  const existingLeaseMs = holders.remainingMs(owner);
-  // An earlier attempt was granted, but its reply was lost. Write the entry again, because a server crash could still
-  // undo it.
-  if (existingLeaseMs !== undefined) {
-    draft.holders = holders.withRenewal(owner, leaseMs);
-    draft.isDurable = true;
-    return { ...grant, count: Math.min(turns, Number(snapshot.last - snapshot.firstToken) + 1), remainingMs: leaseMs };
-  }
-  const remainingMs = blockedForMs(snapshot, holders, permits, yieldMs);
-  // Repeated conflicts are not a backend failure: when many processes join concurrently, some have to wait.
-  if (remainingMs > 0 || hasTimedOut) return { busy: true, remainingMs: Math.max(remainingMs, 0) };
-  // The last holder has just left. Retry, so that this caller takes the row as the first holder.
-  if (snapshot.remainingMs <= 0) throw new RowChangedError();
-  draft.holders = holders.withHolder(owner, permits, leaseMs);
+  draft.holders = draft.holders.withHolder(owner, permits, leaseMs);
   draft.turns = Math.max(draft.turns, turns);
   draft.isDurable = true;
-  return { ...grant, count: turns, remainingMs: leaseMs };
+  return createGrant(draft, request, turns);
+}
+
+/** An earlier attempt was granted, but its reply was lost. Its entry is written again, because a crash could undo it. */
+function repeatGrant(draft: RowDraft, request: AcquireRequest): SharedGrant {
+  const { owner, turns, leaseMs } = request;
+  draft.holders = draft.holders.withRenewal(owner, leaseMs);
+  draft.isDurable = true;
+  const reservedTokens = Number(draft.snapshot.last - draft.snapshot.firstToken) + 1;
+  return createGrant(draft, request, Math.min(turns, reservedTokens));
+}
+
+/** @param count the number of fencing tokens */
+function createGrant({ snapshot, holders }: RowDraft, request: AcquireRequest, count: number): SharedGrant {
+  const { leaseMs, permits = Infinity } = request;
+  const limit = holders.limit(permits);
+  const lowerLimit = limit < permits ? limit : undefined;
+  return { sent: snapshot.sent, first: snapshot.firstToken, count, remainingMs: leaseMs, permits: lowerLimit };
+}
+
+/** For how many more ms the caller leaves a free key to a waiting writer. A caller that will not wait never does. */
+function getYieldMs({ mayWait, since }: AcquireRequest): number {
+  return mayWait ? remainingYieldMs(since) : 0;
 }
