@@ -4,7 +4,7 @@ import { discoverInstances } from './instances.js';
 /** The part of a BullMQ worker that is used here. */
 interface Worker {
   pause(doNotWaitActive: true): Promise<void>;
-  close(): Promise<void>;
+  close(force?: boolean): Promise<void>;
 }
 
 /** The part of a WorkerHost of `@nestjs/bullmq` that is used here. Its `worker` getter throws if there is no worker. */
@@ -31,5 +31,12 @@ async function closeWorker(worker: Worker): Promise<void> {
   // If the application paused the worker only after it had closed, BullMQ would reconnect it.
   await worker.pause(true);
   // A pause is not enough, because it does not cancel the request with which an idle worker waits for its next job.
-  await worker.close();
+  const closed = worker.close();
+  // BullMQ ignores `force` once a worker is closing, but the application may rely on it to abandon a long job.
+  let isForced = false;
+  worker.close = async (force = false) => {
+    isForced ||= force;
+    if (!isForced) await closed;
+  };
+  await closed;
 }

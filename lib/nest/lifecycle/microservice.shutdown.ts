@@ -30,8 +30,9 @@ export class MicroserviceShutdown implements OnModuleDestroy {
   }
 
   async #limitWaitsDuring(close: () => unknown): Promise<unknown> {
+    const isHttpApplication = Boolean(this.http.httpAdapter);
     // A signal, and `app.close()` of an HTTP application, call the hooks first.
-    if (this.#isShuttingDown || this.http.httpAdapter) return await close();
+    if (this.#isShuttingDown || isHttpApplication) return await close();
     for (const [locker, waitMs] of this.locks.shutdownWaits) locker.quiesce(waitMs);
     try {
       return await close();

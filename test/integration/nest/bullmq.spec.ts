@@ -109,7 +109,7 @@ describe('a BullMQ worker during the wait for running calls', () => {
     await queue.close();
   });
 
-  async function start(shutdown: ShutdownOptions = {}) {
+  async function start(shutdown: ShutdownOptions = {}, { forcesClose = false } = {}) {
     const events: string[] = [];
     const gate = new Gate();
 
@@ -120,9 +120,10 @@ describe('a BullMQ worker during the wait for running calls', () => {
         await app.get(LockService).using('report', () => events.push('job ends'));
       }
 
-      onApplicationShutdown(): void {
+      async onApplicationShutdown(): Promise<void> {
         events.push('database closes');
-        gate.open();
+        if (forcesClose) await this.worker.close(true);
+        else gate.open();
       }
     }
 
@@ -167,5 +168,16 @@ describe('a BullMQ worker during the wait for running calls', () => {
     await gate.entered;
     await app.close();
     expect(events[0]).toBe('database closes');
+  });
+
+  it('lets the application abandon such a job with close(true)', async () => {
+    const { app, events, gate, worker } = await start({ drain: 100 }, { forcesClose: true });
+    const closed = once(worker, 'closed');
+    await queue.add('endless', {});
+    await gate.entered;
+    await app.close();
+    expect(events).toEqual(['database closes']);
+    gate.open();
+    await closed;
   });
 });

@@ -5,8 +5,13 @@ import { Locked, LockService } from 'nestjs-locked';
 import { map, type Observable } from 'rxjs';
 import { boot } from './support.js';
 
-class OrderPaid {}
-class ShipOrder {}
+class OrderPaid {
+  readonly orderId = 7;
+}
+
+class ShipOrder {
+  readonly orderId = 7;
+}
 
 describe.each([
   ['CqrsModule.forRoot()', () => CqrsModule.forRoot()],
