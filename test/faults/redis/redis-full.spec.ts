@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Lease, Locker } from '../../../lib/core/index.js';
-import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
+import { MarkLocks } from '../../../lib/nest/nestjs-locks/mark-locks.js';
 import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
 const LEASE_MS = 2_000;
@@ -37,6 +37,36 @@ describe('redis: maxmemory is reached', () => {
     held!.assertHeld();
   });
 
+  it('still renews and releases claims, but rejects a claim on a new key', async () => {
+    await holder.claim('seat', { owner: 'ann', ttl: '1m' });
+    await exhaustMemory();
+    expect(await holder.claim('seat', { owner: 'ann', ttl: '1h' })).toMatchObject({ claimed: true });
+    expect((await holder.getClaim('seat'))!.expiresAt.getTime()).toBeGreaterThan(Date.now() + 30 * 60_000);
+    expect(await holder.releaseClaim('seat', 'ann')).toBe(true);
+    await expect(holder.claim('new seat', { owner: 'ann', ttl: '1m' })).rejects.toThrow('maxmemory');
+  });
+
+  it('still renews and releases the locks of LockedStore', async () => {
+    const locks = new MarkLocks(holder.marks!, '');
+    await locks.acquire('job', 'a', 60_000);
+    await exhaustMemory();
+    expect([await locks.renew('job', 'a', 60_000), await locks.release('job', 'a')]).toEqual([true, true]);
+  });
+
+  it.each([
+    ['with an expiry', 60_000, expect.closeTo(60_000, -5)],
+    ['without an expiry', undefined, -1],
+  ])('still replaces a mark %s, and accepts a retry of that write', async (_, keepMs, remainingMs) => {
+    const marks = holder.marks!;
+    await marks.replace('job', undefined, 'old', 3_600_000);
+    const [name = ''] = await fixture.admin.keys('nestjs-locked:mark{lock:job}');
+    await exhaustMemory();
+    expect(await marks.replace('job', 'old', 'new', keepMs)).toBe(true);
+    expect(await fixture.admin.pttl(name)).toEqual(remainingMs);
+    expect(await marks.replace('job', 'old', 'new', 3_600_000)).toBe(true);
+    expect(await fixture.admin.pttl(name)).toEqual(remainingMs);
+  });
+
   it('keeps queued waiters and serves them in order, but rejects new ones', async () => {
     const lease = await holder.acquire('order', OPTIONS);
     const served: number[] = [];
@@ -56,22 +86,16 @@ describe('redis: maxmemory is reached', () => {
     expect(await fixture.leftoverKeys()).toEqual([]);
   });
 
-  it('rejects a new caller immediately, whether the key is free or held, and serves it once memory is available', async () => {
+  it('rejects a new caller, whether the key is free or held, and serves it once memory is available', async () => {
     await holder.acquire('held', OPTIONS);
     const newcomer = fixture.locker();
     await newcomer.using('free', OPTIONS, () => undefined);
     await exhaustMemory();
-    const errors: unknown[] = [];
-    const { delayMs, result: tookMs } = await withSchedulerDelay(async () => {
-      const since = performance.now();
-      for (const key of ['held', 'free']) {
-        errors.push(await newcomer.acquire(key, OPTIONS).catch((error: unknown) => error));
-      }
-      return performance.now() - since;
-    });
-    const expected = { code: 'LOCK_BACKEND', outcome: 'not-applied', message: expect.stringContaining('maxmemory') };
+    const errors = await Promise.all(
+      ['held', 'free'].map((key) => newcomer.acquire(key, OPTIONS).catch((error: unknown) => error)),
+    );
+    const expected = { transient: true, outcome: 'not-applied', message: expect.stringContaining('maxmemory') };
     expect(errors).toMatchObject([expected, expected]);
-    expect(tookMs).toBeLessThan(50 + 5 * delayMs);
     expect(await newcomer.tryAcquire('held')).toBeUndefined();
     await restoreMemory();
     const lease: Lease = await newcomer.acquire('free', OPTIONS);

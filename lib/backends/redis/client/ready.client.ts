@@ -52,6 +52,7 @@ export class ReadyClient implements ScriptClient {
 
   #waitUntilReady(): Promise<void> {
     const { client } = this;
+    if (typeof client.status !== 'string') return Promise.reject(new Error('Not a real client: it has no status.'));
     // The user created this client with `lazyConnect` and has not used it yet.
     if (client.status === 'wait') client.connect().catch(() => undefined);
     return new Promise<void>((resolve, reject) => {
@@ -62,7 +63,9 @@ export class ReadyClient implements ScriptClient {
       };
       const fail = (): void => {
         cleanUp();
-        reject(this.getConnectionError() ?? new Error('Connection is closed.'));
+        const error = this.getConnectionError() ?? new Error('Connection is closed.');
+        // A server without TLS does not answer the handshake, so the driver's error gives no hint of the cause.
+        reject(client.options.tls && !isErrorReply(error) ? new Error(`No TLS connection: ${error.message}`) : error);
       };
       const listeners = {
         ready: () => {

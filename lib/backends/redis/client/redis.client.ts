@@ -21,6 +21,7 @@ export interface RedisClient extends ScriptClient {
     readonly host?: string | undefined;
     readonly port?: number | undefined;
     readonly path?: string | undefined;
+    readonly tls?: unknown;
     /** The name of the master, when Sentinel is used. */
     readonly name?: string | undefined;
     readonly sentinels?: unknown;

@@ -2,10 +2,11 @@ import { isNativeError } from 'node:util/types';
 import { LockBackendError } from '../../../core/contract/errors.js';
 
 /**
- * Error replies after which a retry may succeed, for example while the server loads data, fails over or migrates a
- * slot.
+ * Error replies after which a retry may succeed, for example while the server loads data, fails over, migrates a
+ * slot, or has run out of memory, disk space or connections.
  */
-const TRANSIENT_REPLY = /^(LOADING|READONLY|MASTERDOWN|NOREPLICAS|CLUSTERDOWN|TRYAGAIN|MOVED|ASK|BUSY) /;
+const TRANSIENT_REPLY =
+  /^(LOADING|READONLY|MASTERDOWN|NOREPLICAS|CLUSTERDOWN|TRYAGAIN|MOVED|ASK|BUSY|OOM|MISCONF|ERR max number of clients) /;
 
 /** The message for each known error; the first match wins. `$1` is replaced with the pattern's first capture group. */
 const KNOWN_ERRORS: readonly (readonly [RegExp, string])[] = [
@@ -24,6 +25,17 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, string])[] = [
       'Existing locks are not affected. Free some memory or raise maxmemory.',
   ],
   [/^MISCONF/, 'Redis rejects writes because it cannot persist its data. Check the Redis log and the free disk space.'],
+  [/^ERR max number of clients/, 'Redis has reached maxclients. Close unused connections or raise maxclients.'],
+  [
+    /^No TLS connection/,
+    'Redis could not be reached over TLS. Check its address, that it is running, and that its certificate is trusted. ' +
+      'If the server does not use TLS, write redis:// instead of rediss://.',
+  ],
+  [
+    /^Not a real client/,
+    'The Redis client seems to be a mock, such as ioredis-mock, which cannot run the lock scripts. ' +
+      'In tests, use the memory() backend or a real Redis server.',
+  ],
   [
     /^(NOPERM.*|ERR The user executing the script can't access.*|ERR ACL failure.* access the .*) keys?\b/,
     'The Redis user is not allowed to access the keys of this lock. ' +
@@ -88,7 +100,8 @@ export function toBackendError(cause: unknown, key?: string, connectionError?: u
   const message = isRejected
     ? (explainError(text) ?? 'Redis rejected the operation. See the cause of this error for details.')
     : (explainError(text) ??
-      'Redis could not be reached, or the connection was lost. Check its address and that it is running.');
+      'Redis could not be reached, or the connection was lost. Check its address and that it is running. ' +
+        'A server with TLS needs a rediss:// URL, and any other server a redis:// URL.');
   return new LockBackendError(message, {
     ...{ key, backend: 'redis', cause: withoutCommand(isRejected ? cause : (connectionError ?? cause)) },
     outcome: isRejected ? 'not-applied' : 'unknown',

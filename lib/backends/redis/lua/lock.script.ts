@@ -24,8 +24,8 @@ export const MAX_WAITER_TTL_MS = 5_000;
  * Result: an array with one string per operation. It is `- <error>` if the operation failed, and otherwise as
  * documented at the operation. A READONLY error fails the whole call.
  *
- * A server that has reached `maxmemory` rejects a script only if the script's first write may use more memory. Releases
- * and renewals therefore start with DEL or PEXPIRE, so that they also work on a full server.
+ * A server that has reached `maxmemory` rejects a script only if the script's first write may use more memory. Releases,
+ * renewals and changes of an existing mark therefore start with DEL or PEXPIRE, so that they also work on a full server.
  */
 export const SOURCE = `
 local redis, string, tonumber, KEYS = redis, string, tonumber, KEYS
@@ -181,15 +181,14 @@ end
 function operations.mark(k, expected, new_text, ttl_ms)
   local current = redis.call('GET', KEYS[k])
   current = current and '=' .. current or ''
-  if new_text == '' then
-    -- A read changes nothing.
-  elseif current == expected then
+  -- A retry must write too, because WAIT only covers the writes of its own connection.
+  if new_text ~= '' and (current == expected or current == new_text) then
+    local ms = current == expected and (tonumber(ttl_ms) or -1) or redis.call('PTTL', KEYS[k])
+    -- This only makes a full server accept the SET, which removes the TTL again.
+    if current ~= '' then redis.call('PEXPIRE', KEYS[k], format_int(36500 * DAY_MS)) end
     redis.call('SET', KEYS[k], string.sub(new_text, 2))
-    if ttl_ms ~= '' then redis.call('PEXPIRE', KEYS[k], ttl_ms) end
+    if ms >= 0 then redis.call('PEXPIRE', KEYS[k], format_int(ms)) end
     current = new_text
-  elseif current == new_text then
-    -- A retry must write too, because WAIT only covers the writes of its own connection.
-    redis.call('SET', KEYS[k], string.sub(new_text, 2), 'KEEPTTL')
   end
   return '1 ' .. format_int(now_us) .. ' ' .. current
 end

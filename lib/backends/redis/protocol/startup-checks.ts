@@ -46,6 +46,7 @@ export async function runStartupChecks({
   for (const master of masters) {
     const sentAt = Date.now();
     const info = String(await master.call('info').catch(ignoreIfDenied));
+    const receivedAt = Date.now();
     // If ioredis cannot select the database, it silently uses database 0. Selecting it again exposes the error.
     if (master.options.db) await master.call('select', master.options.db);
     if (info === '') continue;
@@ -65,7 +66,9 @@ export async function runStartupChecks({
       onWarning(warning);
     }
     const serverMicros = getInfoField(info, 'server_time_usec');
-    const skewMs = Number(serverMicros) / 1000 - sentAt;
+    const serverMs = Number(serverMicros) / 1000;
+    // The server read its clock at some time between the request and the reply.
+    const skewMs = serverMs - Math.min(Math.max(serverMs, sentAt), receivedAt);
     // Some Redis-compatible servers do not report their time in INFO.
     if (serverMicros !== '' && Math.abs(skewMs) > MAX_CLOCK_SKEW_MS) {
       const seconds = String(Math.round(skewMs / 1000));

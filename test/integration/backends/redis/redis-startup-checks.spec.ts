@@ -1,6 +1,9 @@
+import { EventEmitter } from 'node:events';
 import { readFile } from 'node:fs/promises';
+import { jest } from '@jest/globals';
 import { redis, type RedisLockOptions } from '../../../../lib/backends/redis/index.js';
 import { LockBackendError } from '../../../../lib/core/index.js';
+import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { LEAST_PRIVILEGES } from '../../../support/servers/least-privileges.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 
@@ -100,6 +103,50 @@ describe('redis: startup checks', () => {
       expect.stringContaining('127.0.0.1:1'),
     ]);
     expect(`${message} ${String(cause)}`).not.toContain('canary');
+  });
+
+  it('mention TLS if a rediss:// URL names a server without it', async () => {
+    const { error } = await pingOnce(server.url.replace('redis:', 'rediss:'));
+    expect(error).toMatchObject({ transient: true, message: expect.stringContaining('redis:// instead of rediss://') });
+  }, 30_000);
+
+  it('explain that a mock cannot run the scripts', async () => {
+    // An imitation of ioredis-mock 8, which has neither `status` nor `call`.
+    const client = Object.assign(new EventEmitter(), { options: {}, duplicate: () => client, evalsha: () => null });
+    const backend = redis({ client: client as never });
+    const expected = { transient: true, message: expect.stringMatching(/ioredis-mock.*memory\(\)/) };
+    await expect(backend.ping()).rejects.toMatchObject(expected);
+    await expect(backend.inspect?.('order')).rejects.toMatchObject(expected);
+    await backend.close?.();
+  }, 30_000);
+
+  describe('of the clock', () => {
+    afterEach(() => jest.restoreAllMocks());
+
+    /** Makes this host's clock seem to be off by `offsetMs`, and every INFO request to take `delayMs`. */
+    async function getClockWarnings(offsetMs: number, delayMs: number): Promise<string[]> {
+      const proxy = await TcpProxy.start(server.url);
+      const getTime = Date.now;
+      let requests = 0;
+      // The driver sends the first INFO. The server answers the second at the real time.
+      jest.spyOn(Date, 'now').mockImplementation(() => getTime() + offsetMs - (requests < 2 ? delayMs : 0));
+      proxy.filter((_, chunk) => {
+        if (chunk.includes('$4\r\ninfo\r\n')) requests++;
+        return chunk;
+      });
+      const { warnings } = await pingOnce(proxy.url);
+      await proxy.close();
+      expect(requests).toBe(2);
+      return warnings;
+    }
+
+    it('do not mistake a slow reply for a wrong clock', async () => {
+      expect(await getClockWarnings(0, 8_000)).toEqual([]);
+    });
+
+    it.each([60_000, -60_000])('warn about a difference of %d ms', async (offsetMs) => {
+      expect(await getClockWarnings(offsetMs, 8_000)).toEqual([expect.stringContaining('The Redis clock differs')]);
+    });
   });
 
   it('fail for wrong credentials without echoing them', async () => {
