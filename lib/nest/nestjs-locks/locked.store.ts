@@ -53,7 +53,10 @@ export class LockedStore implements OnApplicationBootstrap {
     }
   }
 
-  /** Acquires the lock for `ttl` ms if it is free. Does not wait, and is not reentrant. */
+  /**
+   * Acquires the lock for `ttl` ms if it is free. Does not wait, and is not reentrant. If it throws during an outage, a
+   * lock that the backend had already granted is released when the backend recovers.
+   */
   async acquire(key: string, owner: string, ttl: number): Promise<Acquired> {
     this.assertOpen();
     return await this.locks.acquire(key, owner, ttl);
@@ -87,7 +90,7 @@ function requireLocker(locks: LockService): Locker {
 function createMarkLocks(locker: Locker): MarkLocks {
   const { marks, backend } = locker;
   const { name } = backend;
-  if (marks) return new MarkLocks(marks, locker.prepare().namespace);
+  if (marks) return new MarkLocks(marks, locker.prepare().namespace, () => locker.isClosed);
   throw new LockOptionsError(
     'backend',
     `is ${name}, which cannot store the locks of @nestjs/locks. Add another backend to \`backends\`, such as ` +

@@ -1,7 +1,14 @@
 import { parseDuration } from '../../core/contract/duration.js';
 import { toStoreKey } from '../../core/contract/key.js';
 import type { MarkStore } from '../../core/contract/marks.js';
-import { getNextToken, GrantStore, hash } from '../../core/recipes/claims/grant-store.js';
+import {
+  type Decision,
+  getNextToken,
+  type GrantSnapshot,
+  GrantStore,
+  hash,
+} from '../../core/recipes/claims/grant-store.js';
+import { updateOrCancel } from './update-or-cancel.js';
 
 /** The result of an acquire attempt, in the format that `@nestjs/locks` expects. */
 export type Acquired =
@@ -20,9 +27,11 @@ export type Acquired =
 export class MarkLocks {
   readonly #grants: GrantStore;
 
+  /** @param isClosed whether the backend must no longer be used in the background */
   constructor(
-    marks: MarkStore,
+    private readonly marks: MarkStore,
     private readonly namespace: string,
+    private readonly isClosed: () => boolean = () => false,
   ) {
     this.#grants = new GrantStore(marks);
   }
@@ -35,11 +44,12 @@ export class MarkLocks {
   /** Acquires the key for `ttl` ms if it is free. Not reentrant: it also fails for the current holder. */
   async acquire(key: string, owner: string, ttl: number): Promise<Acquired> {
     const ttlMs = parseDuration('ttl', ttl, { min: 1 });
-    const acquired = await this.#grants.update<Acquired>(toMarkKey(this.namespace, key), (snapshot) => {
+    const decide = (snapshot: GrantSnapshot): Decision<Acquired> => {
       if (snapshot.active) return { result: { acquired: false } };
       const write = { token: getNextToken(snapshot), endsAt: snapshot.now + ttlMs, owner: hash(owner) };
       return { result: { acquired: true, fencingToken: write.token }, write };
-    });
+    };
+    const acquired = await updateOrCancel(this.marks, toMarkKey(this.namespace, key), decide, this.isClosed);
     return acquired ?? { acquired: false };
   }
 

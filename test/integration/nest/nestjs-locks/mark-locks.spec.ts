@@ -1,4 +1,6 @@
+import { jest } from '@jest/globals';
 import { memory } from 'nestjs-locked';
+import { LockBackendError } from '../../../../lib/core/contract/errors.js';
 import type { MarkStore } from '../../../../lib/core/contract/marks.js';
 import { MAX_MARK_LENGTH } from '../../../../lib/core/contract/marks.js';
 import { MarkLocks } from '../../../../lib/nest/nestjs-locks/mark-locks.js';
@@ -122,6 +124,72 @@ describe('MarkLocks', () => {
     const error = new Error('no route');
     locks = new MarkLocks({ read: () => Promise.reject(error), replace: () => Promise.reject(error) }, '');
     await expect(locks.acquire('key', 'a', HOUR)).rejects.toBe(error);
+  });
+
+  describe('after a write of acquire() with an unknown outcome', () => {
+    const OUTAGE = new LockBackendError('No reply.', { outcome: 'unknown' });
+    let isDown: boolean;
+    let isClosed: boolean;
+    let requests: number;
+
+    beforeEach(() => {
+      jest.useFakeTimers({ doNotFake: ['nextTick', 'queueMicrotask'] });
+      [isDown, isClosed, requests] = [false, false, 0];
+    });
+    afterEach(() => jest.useRealTimers());
+
+    /** Lets an outage begin with the write. Returns a function that delivers that write to the backend. */
+    async function failAcquire(ttl = HOUR): Promise<() => Promise<boolean>> {
+      let deliver: (() => Promise<boolean>) | undefined;
+      const flaky: MarkStore = {
+        read: (key) => (requests++, isDown ? Promise.reject(OUTAGE) : marks.read(key)),
+        replace: (...change) => {
+          if (deliver) return marks.replace(...change);
+          [deliver, isDown] = [() => marks.replace(...change), true];
+          return Promise.reject(OUTAGE);
+        },
+      };
+      await expect(new MarkLocks(flaky, '', () => isClosed).acquire('key', 'a', ttl)).rejects.toBe(OUTAGE);
+      await jest.advanceTimersByTimeAsync(3_000);
+      return deliver!;
+    }
+
+    async function recover(): Promise<void> {
+      isDown = false;
+      await jest.advanceTimersByTimeAsync(3_000);
+    }
+
+    it('frees the key if the write was applied, and does not reuse its token', async () => {
+      await (
+        await failAcquire()
+      )();
+      await recover();
+      expect(await acquireToken()).toBe(clock.wall() * 1000 + 1);
+    });
+
+    it('makes the write fail if it arrives late', async () => {
+      const deliver = await failAcquire();
+      await recover();
+      expect(await deliver()).toBe(false);
+      expect(await acquireToken()).toBeGreaterThan(0);
+    });
+
+    it('keeps the lock that another call has got with the same owner and token', async () => {
+      await failAcquire();
+      expect(await acquireToken()).toBe(clock.wall() * 1000);
+      await recover();
+      expect(await locks.renew('key', 'a', HOUR)).toBe(true);
+    });
+
+    it.each([
+      ['the lock has expired', 2_000, false],
+      ['shutdown', HOUR, true],
+    ])('stops retrying after %s', async (_, ttl, closes) => {
+      await failAcquire(ttl);
+      [isClosed, requests] = [closes, 0];
+      await jest.advanceTimersByTimeAsync(10_000);
+      expect([requests, jest.getTimerCount()]).toEqual([0, 0]);
+    });
   });
 
   it.each([0, -1, NaN, Infinity, '30', null])('rejects a ttl of %p', async (ttl) => {
