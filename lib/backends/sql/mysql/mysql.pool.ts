@@ -33,6 +33,9 @@ interface DriverConnection {
  * unresponsive.
  */
 export class MysqlPool {
+  /** A statement that each connection runs once, before its next statement. */
+  sessionSetup: string | undefined;
+  readonly #setUpConnections = new WeakSet<DriverConnection>();
   readonly #connections = new Set<DriverConnection>();
   readonly #monitor: ConnectionMonitor;
 
@@ -74,8 +77,7 @@ export class MysqlPool {
         connection = acquired;
         this.#track(acquired);
         const sent = this.#monitor.recordSend(acquired);
-        // mysql2 is faster without options, and only a statement that returns rows needs them.
-        acquired.execute(RETURNS_ROWS.test(sql) ? { sql, rowsAsArray: true } : sql, values, (error, result) => {
+        this.#send(acquired, sql, values, (error, result) => {
           if (isTimedOut) return;
           cancelTimeout();
           // After a failover, this connection may point to a read-only replica. Only a new connection reaches the new
@@ -105,6 +107,27 @@ export class MysqlPool {
     });
     timer.cancel();
     destroySockets();
+  }
+
+  #send(
+    connection: DriverConnection,
+    sql: string,
+    values: readonly unknown[],
+    callback: Parameters<DriverConnection['execute']>[2],
+  ): void {
+    if (this.sessionSetup === undefined || this.#setUpConnections.has(connection)) {
+      // mysql2 is faster without options, and only a statement that returns rows needs them.
+      connection.execute(RETURNS_ROWS.test(sql) ? { sql, rowsAsArray: true } : sql, values, callback);
+      return;
+    }
+    connection.execute(this.sessionSetup, [], (error) => {
+      if (error) {
+        callback(error, undefined);
+        return;
+      }
+      this.#setUpConnections.add(connection);
+      this.#send(connection, sql, values, callback);
+    });
   }
 
   /** Gets a connection from the pool. It replaces suspect connections on the way, and pings an idle one. */
