@@ -24,7 +24,8 @@ function getDefaults(timeoutMs: number): MongoClientOptions {
  * @throws LockOptionsError if the URL is invalid. The driver's message can quote the password, so it is not included
  */
 export function createClient(Client: MongoClientClass, text: unknown, timeoutMs = OPERATION_TIMEOUT_MS): MongoClient {
-  const url = typeof text === 'string' ? text.trim() : '';
+  // The driver accepts only a lower-case scheme.
+  const url = typeof text === 'string' ? text.trim().replace(/^[^:]*/, (scheme) => scheme.toLowerCase()) : '';
   if (!/^mongodb(\+srv)?:\/\//.test(url))
     throw new LockOptionsError('url', 'must start with mongodb:// or mongodb+srv://.');
   const query = url.split('?')[1] ?? '';

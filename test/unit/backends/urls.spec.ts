@@ -49,6 +49,27 @@ describe.each([
   });
 });
 
+describe('a URL scheme in upper case', () => {
+  it.each([
+    ['MEMORY:', 'memory'],
+    ['SQLITE:./locks.db', 'sqlite'],
+    ['POSTGRES://127.0.0.1/shop', 'postgres'],
+    ['MARIADB://127.0.0.1/shop', 'mysql'],
+    ['REDISS://127.0.0.1', 'redis'],
+    ['ZOOKEEPER://127.0.0.1/shop', 'zookeeper'],
+    ['CASSANDRA://127.0.0.1/shop?localDataCenter=dc1', 'cassandra'],
+    ['MONGODB://127.0.0.1/shop', 'mongodb'],
+    ['MongoDB+SRV://cluster.example.test/shop', 'mongodb'],
+  ])('is accepted: %s', async (url, name) => {
+    expect((await loadBackend(url)).name).toBe(name);
+  });
+
+  it('is accepted in the option `listen`', () => {
+    const url = 'POSTGRES://127.0.0.1/shop';
+    expect(postgres({ url, listen: url }).name).toBe('postgres');
+  });
+});
+
 it.each(['memory://', 'memory://?singleProcess=true'])('accepts %s', async (url) => {
   expect((await loadBackend(url)).name).toBe('memory');
 });

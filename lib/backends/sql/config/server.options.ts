@@ -80,7 +80,7 @@ export function createServerDialect(server: Server, options: ServerOwnOptions): 
 function parseListen(listen: unknown): string | boolean {
   if (typeof listen === 'boolean') return listen;
   const url = String(listen).trim();
-  if (!/^postgres(ql)?:\/\//.test(url) || !URL.canParse(url)) {
+  if (!/^postgres(ql)?:\/\//i.test(url) || !URL.canParse(url)) {
     throw new LockOptionsError(
       'listen',
       'must be true, false or a valid postgres:// URL. Percent-encode special characters in its password.',
