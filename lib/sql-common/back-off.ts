@@ -11,12 +11,16 @@ const MAX_RECONNECT_DELAY_MS = 250;
  * Waits before a retry after a conflict (`conflict`) or a connection failure (`connection`). Keeps the process alive, because a
  * caller awaits the outcome.
  */
-export function backOff(failedAttempts: number, kind: 'conflict' | 'connection' = 'conflict'): Promise<void> {
+export function backOff(
+  failedAttempts: number,
+  kind: 'conflict' | 'connection' = 'conflict',
+  maxMs = Infinity,
+): Promise<void> {
   if (kind === 'conflict' && failedAttempts <= IMMEDIATE_RETRIES)
     return new Promise((resolve) => setImmediate(resolve));
   const delayMs =
     kind === 'connection'
       ? exponentialDelay(failedAttempts - 1, FIRST_RECONNECT_DELAY_MS, MAX_RECONNECT_DELAY_MS)
       : exponentialDelay(failedAttempts - IMMEDIATE_RETRIES - 1, 1, MAX_CONFLICT_DELAY_MS);
-  return sleep(jittered(delayMs), { keepAlive: true });
+  return sleep(Math.min(jittered(delayMs), maxMs), { keepAlive: true });
 }

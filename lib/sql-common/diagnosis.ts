@@ -3,7 +3,7 @@ export interface Diagnosis {
   /**
    * - `conflict`: a conflict with another transaction (busy, deadlock, serialisation failure). An immediate retry may
    *   succeed.
-   * - `connection`: the server or the connection is unavailable, and may recover soon.
+   * - `connection`: the server or the connection is unavailable, or the server is out of time or space. It may recover.
    * - `unprepared`: the table does not exist yet.
    * - `permanent`: a permanent failure that a retry cannot fix.
    */

@@ -49,7 +49,20 @@ const RULES: DiagnosisRules = [
     'not-applied',
     'The database is read-only: it is a replica, or a failover is in progress. Connect to the primary.',
   ],
-  ['ER_RECORD_FILE_FULL ER_DISK_FULL', 'permanent', 'not-applied', "The database's disk is full. Free some space."],
+  ['ER_RECORD_FILE_FULL ER_DISK_FULL', 'connection', 'not-applied', "The database's disk is full. Free some space."],
+  [
+    'ER_OUTOFMEMORY ER_OUT_OF_RESOURCES',
+    'connection',
+    'not-applied',
+    'The database is out of memory. Check its load and its log.',
+  ],
+  // 1969 is MariaDB's statement timeout.
+  [
+    'ER_QUERY_TIMEOUT 1969',
+    'connection',
+    'unknown',
+    "The database cancelled the statement because of `max_statement_time` or `max_execution_time`. Check the server's load, and that no transaction blocks the table.",
+  ],
   [
     'ER_NO_SUCH_TABLE',
     'unprepared',

@@ -30,7 +30,26 @@ const RULES: DiagnosisRules = [
     'not-applied',
     'PostgreSQL is read-only: it is a standby, or a failover is in progress. Connect to the primary.',
   ],
-  ['53100', 'permanent', 'not-applied', "The PostgreSQL server's disk is full. Free some space."],
+  ['53100', 'connection', 'not-applied', "The PostgreSQL server's disk is full. Free some space."],
+  ['53200', 'connection', 'not-applied', 'The PostgreSQL server is out of memory. Check its load and its log.'],
+  [
+    '57014',
+    'connection',
+    'not-applied',
+    "PostgreSQL cancelled the statement, probably because of `statement_timeout`. Check the server's load, and that no transaction blocks the table.",
+  ],
+  [
+    '25P04',
+    'connection',
+    'unknown',
+    "PostgreSQL closed the connection because of `transaction_timeout`. Check the server's load, and that no transaction blocks the table.",
+  ],
+  [
+    'PasswordFunctionError',
+    'connection',
+    'not-applied',
+    "The `password` function of the PostgreSQL connection failed. Check the service that provides the password, and see the error's `cause`.",
+  ],
   [
     '42P01',
     'unprepared',

@@ -16,7 +16,7 @@ const RULES: DiagnosisRules = [
     'unknown',
     'The lock file cannot be read or written because of an I/O error. Check the disk.',
   ],
-  ['SQLITE_FULL', 'permanent', 'not-applied', 'The disk that holds the lock file is full. Free some space.'],
+  ['SQLITE_FULL', 'connection', 'not-applied', 'The disk that holds the lock file is full. Free some space.'],
   [
     'SQLITE_READONLY',
     'permanent',

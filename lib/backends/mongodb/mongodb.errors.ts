@@ -23,6 +23,8 @@ const TRANSIENT_CODES = new Set([
   // A write conflict, and two upserts that race to insert the same document.
   ...[112, 11_000],
 ]);
+/** UserWritesBlocked and OutOfDiskSpace. */
+const WRITES_REJECTED_CODES = new Set([371, 14_031]);
 const RETRYABLE_LABELS = ['RetryableError', 'RetryableWriteError'];
 
 const CLOSED_CLIENT_ERRORS = new Set(['MongoNotConnectedError', 'MongoTopologyClosedError']);
@@ -50,16 +52,24 @@ export function toBackendError(error: unknown, collection: string): LockBackendE
   if (problem !== undefined) return createPermanentError(problem, cause);
 
   const context = { backend: BACKEND_NAME, cause };
+  // A write concern fails after the primary has applied the write.
+  const outcome = cause.name === 'MongoWriteConcernError' ? 'unknown' : 'not-applied';
+  if (rejectsWrites(cause)) {
+    const message = 'MongoDB currently rejects writes. Check its free disk space and its storage quota.';
+    return new LockBackendError(message, { ...context, outcome, transient: true });
+  }
   const isRetryable = RETRYABLE_LABELS.some((label) => (Object(error) as DriverError).hasErrorLabel?.(label));
   if (typeof cause.code === 'number' && !TRANSIENT_CODES.has(cause.code) && !isRetryable) {
-    // A write concern fails after the primary has applied the write.
-    const outcome = cause.name === 'MongoWriteConcernError' ? 'unknown' : 'not-applied';
     const message = `MongoDB rejected an operation on the collection '${collection}' with the error code ${String(cause.code)}. See the error's \`cause\`.`;
     return new LockBackendError(message, { ...context, outcome });
   }
   const message =
     'MongoDB did not confirm the operation. Check that the server is reachable. A replica set needs a primary and a majority of its members.';
   return new LockBackendError(message, { ...context, outcome: 'unknown', transient: true });
+}
+
+function rejectsWrites({ message, code }: Error & DriverError): boolean {
+  return WRITES_REJECTED_CODES.has(code as number) || (code === ATLAS_ERROR && message.includes('space quota'));
 }
 
 function describeSetupProblem({ name, message, code }: Error & DriverError, collection: string): string | undefined {

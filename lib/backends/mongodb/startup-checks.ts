@@ -34,7 +34,8 @@ async function createTtlIndex(collection: LockCollection): Promise<Error | undef
     return undefined;
   } catch (cause) {
     const error = toBackendError(cause, collection.collectionName);
-    if (error.transient) throw error;
+    // A server that is short of disk space refuses to build an index before it refuses other writes.
+    if (error.transient && error.outcome === 'unknown') throw error;
     return error.cause as Error;
   }
 }

@@ -80,7 +80,8 @@ export class SqlConnection {
             ...{ transient, key, backend: this.#dialect.name, cause },
           });
         }
-        await backOff(attempt, kind);
+        // After a later attempt, core's own timeout would replace the error that names the cause.
+        await backOff(attempt, kind, deadline - systemClock.mono());
       }
     }
   }

@@ -1,5 +1,6 @@
 import type { DataSourceOptions } from 'typeorm';
 import type { Mysql2Pool } from '../sql/mysql/mysql.pool.js';
+import { wrapPasswordFunction } from '../sql/postgres/password-function.js';
 import type { PgPool } from '../sql/postgres/postgres.pool.js';
 import type { DriverOptions } from '../sql/pool/server.js';
 import type { Server } from '../sql/config/server.options.js';
@@ -17,8 +18,10 @@ export function createTypeOrmServer(connection: ServerOptions, DataSource: DataS
   if (connection.type === 'postgres') {
     const openPool = async (overrides: DriverOptions): Promise<PgPool> => {
       checkTypeOrmDriver('pg', 'postgres', connection.driver);
+      const lockOptions = wrapPasswordFunction(toLockOptions(connection, overrides));
+      const extra = wrapPasswordFunction(lockOptions.extra as DriverOptions);
       // Ignore errors on idle connections. The next statement opens a new connection.
-      const options = { ...toLockOptions(connection, overrides), poolErrorHandler: () => undefined };
+      const options = { ...lockOptions, extra, poolErrorHandler: () => undefined };
       return ((await initializeDriver(DataSource, options)) as { master: PgPool }).master;
     };
     return { engine: 'postgres', openPool };

@@ -1,5 +1,6 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import type { DriverOptions, OpenPool } from '../pool/server.js';
+import { wrapPasswordFunction } from './password-function.js';
 import type { PgPool } from './postgres.pool.js';
 
 /** The `pg` package. It is passed as a parameter, so that users of other backends do not need to install it. */
@@ -9,7 +10,7 @@ export interface Pg {
 
 export function createPgPoolOpener({ Pool }: Pg, connectionOptions: DriverOptions): OpenPool<PgPool> {
   return (overrides) => {
-    const pool = new Pool({ ...connectionOptions, ...overrides }) as PgPool;
+    const pool = new Pool(wrapPasswordFunction({ ...connectionOptions, ...overrides })) as PgPool;
     // Ignore errors on idle connections. The next statement opens a new connection.
     pool.on('error', () => undefined);
     return Promise.resolve(pool);

@@ -25,6 +25,23 @@ describe.each([
   });
 });
 
+it.each([
+  ['53100', diagnosePostgres, /disk is full/],
+  ['53200', diagnosePostgres, /out of memory/],
+  ['57014', diagnosePostgres, /statement_timeout/],
+  ['25P04', diagnosePostgres, /transaction_timeout/],
+  ['ER_RECORD_FILE_FULL', diagnoseMysql, /disk is full/],
+  ['ER_DISK_FULL', diagnoseMysql, /disk is full/],
+  ['ER_OUT_OF_RESOURCES', diagnoseMysql, /out of memory/],
+  ['ER_QUERY_TIMEOUT', diagnoseMysql, /max_execution_time/],
+  ['1969', diagnoseMysql, /max_statement_time/],
+])('classifies %s as an outage, and names its cause', (code, diagnose, message) => {
+  expect(diagnose(createDriverError(code))).toMatchObject({
+    kind: 'connection',
+    message: expect.stringMatching(message),
+  });
+});
+
 it("postgres: prefers the error code to message text that resembles a pooler's error", () => {
   const missing = Object.assign(new Error('relation "circuitbreaker_locks" does not exist'), { code: '42P01' });
   expect(diagnosePostgres(missing).kind).toBe('unprepared');

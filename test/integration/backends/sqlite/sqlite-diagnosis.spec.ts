@@ -8,7 +8,7 @@ describe.each(SQLITE_DRIVER_NAMES)('sqlite on %s: error diagnosis', (engine) => 
     ['SQLITE_BUSY_SNAPSHOT', 'conflict', 'not-applied', /busy/],
     ['SQLITE_BUSY_RECOVERY', 'conflict', 'not-applied', /busy/],
     ['SQLITE_LOCKED_SHAREDCACHE', 'conflict', 'not-applied', /busy/],
-    ['SQLITE_FULL', 'permanent', 'not-applied', /full/],
+    ['SQLITE_FULL', 'connection', 'not-applied', /full/],
     ['SQLITE_READONLY_DBMOVED', 'permanent', 'not-applied', /cannot be written/],
     ['SQLITE_CANTOPEN', 'permanent', 'not-applied', /opened/],
     ['SQLITE_CORRUPT_VTAB', 'permanent', 'not-applied', /damaged/],

@@ -33,14 +33,22 @@ describe('errors of the MongoDB driver', () => {
     [serverError(8000, 'bad auth : Authentication failed.'), 'rejected the credentials'],
     [serverError(8000, 'Authentication failed.'), 'rejected the credentials'],
     [serverError(8000, 'user is not allowed to do action [update] on [shop.locks]'), 'lacks privileges'],
-    [serverError(8000, 'you are over your space quota'), 'the error code 8000'],
+    [serverError(8000, 'this command is not supported'), 'the error code 8000'],
     [serverError(115), 'Use MongoDB 4.4 or later'],
     [named('MongoServerSelectionError', 'Server reports maximum wire version 7'), 'Use MongoDB 4.4 or later'],
     [named('MongoNotConnectedError'), 'has been closed'],
     [named('MongoMissingDependencyError'), 'connection settings'],
-    [serverError(14_031), 'the error code 14031'],
   ])('treats %s as permanent: %s', (error, message) => {
     const expected = { transient: false, outcome: 'not-applied', message: expect.stringContaining(message) };
+    expect(toBackendError(error, 'locks')).toMatchObject(expected);
+  });
+
+  it.each([
+    ['a full disk', serverError(14_031)],
+    ['blocked writes', serverError(371)],
+    ['an exceeded Atlas quota', serverError(8000, 'you are over your space quota, using 513 MB of 512 MB')],
+  ])('treats %s as an outage', (_, error) => {
+    const expected = { transient: true, outcome: 'not-applied', message: expect.stringContaining('rejects writes') };
     expect(toBackendError(error, 'locks')).toMatchObject(expected);
   });
 
