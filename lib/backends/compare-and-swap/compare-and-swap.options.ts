@@ -11,14 +11,18 @@ export interface CompareAndSwapOptions {
    * key's next fencing token comes from the server's clock, which must not jump by this much.
    */
   readonly idleTtl?: ConfiguredDuration | undefined;
-  /** The longest delay between two reads of a waiter that polls, from 2 ms to 500 ms. Default: 100 ms. */
+  /**
+   * The longest delay between two reads of a waiter that polls, from 2 ms to 500 ms. Default: 100 ms, which grows to
+   * 500 ms while the queue stands still for 10 to 50 s.
+   */
   readonly maxPollInterval?: ConfiguredDuration | undefined;
 }
 
 /** The validated options, and the limit of the adapter. */
 export interface CompareAndSwapSettings {
   readonly idleTtlMs: number;
-  readonly maxPollMs: number;
+  /** `undefined` if the limit depends on how long the queue has stood still. */
+  readonly maxPollMs: number | undefined;
   readonly maxTextLength: number;
   /** The timeout of one request to the adapter. A Locker with the `operationTimeout` option replaces it. */
   operationTimeoutMs: number;
@@ -38,10 +42,13 @@ export function resolveSettings(
   if (typeof maxTextLength !== 'number' || !(maxTextLength >= MIN_TEXT_LENGTH))
     throw new LockOptionsError('adapter.maxTextLength', `must be a number of at least ${String(MIN_TEXT_LENGTH)}.`);
   assertKnownOptions(options, ['idleTtl', 'maxPollInterval']);
-  const { idleTtl = '1d', maxPollInterval = 100 } = options;
+  const { idleTtl = '1d', maxPollInterval } = options;
   return {
     idleTtlMs: idleTtl === Infinity ? Infinity : parseDuration('idleTtl', idleTtl, { min: 10 * 60_000 }),
-    maxPollMs: parseDuration('maxPollInterval', maxPollInterval, { min: 2, max: 500 }),
+    maxPollMs:
+      maxPollInterval === undefined
+        ? undefined
+        : parseDuration('maxPollInterval', maxPollInterval, { min: 2, max: 500 }),
     maxTextLength: Math.min(Math.floor(maxTextLength), MAX_TEXT_LENGTH),
     operationTimeoutMs: OPERATION_TIMEOUT_MS,
   };

@@ -8,6 +8,11 @@ export type Watch = (onChange: () => void, signal: AbortSignal) => Promise<void>
 const MIN_POLL_MS = 2;
 /** The polling interval while a watch is active. It covers lost notifications, and refreshes the queue entry. */
 const WATCHED_POLL_MS = 500;
+/**
+ * The default limit of the polling interval is this fraction of the time since the queue last moved, within these
+ * bounds. It reduces polling for a key that is held for a long time, such as a leader's.
+ */
+const DEFAULT_LIMIT = { ratio: 1 / 100, minMs: 100, maxMs: WATCHED_POLL_MS };
 /** How long the queue must stand still before a watch starts. For a shorter wait, polling is cheaper. */
 const WATCH_AFTER_MS = 100;
 /** The least delay per waiter ahead, so that one change does not make a whole queue read the record at once. */
@@ -28,7 +33,7 @@ export class WaitPacer {
   #isWatching = false;
 
   constructor(
-    private readonly maxPollMs: number,
+    private readonly maxPollMs: number | undefined,
     private readonly watch: Watch | undefined,
   ) {}
 
@@ -46,7 +51,8 @@ export class WaitPacer {
     const stillMs = now - this.#movedAt;
     if (stillMs >= WATCH_AFTER_MS) this.#startWatch();
 
-    const backOffMs = Math.min(Math.max(MIN_POLL_MS, stillMs / 4) * (position + 1), this.maxPollMs);
+    const maxPollMs = this.maxPollMs ?? getDefaultLimitMs(stillMs);
+    const backOffMs = Math.min(Math.max(MIN_POLL_MS, stillMs / 4) * (position + 1), maxPollMs);
     const pollMs = jittered(this.#isWatching ? WATCHED_POLL_MS : backOffMs);
     if (!this.#isWoken) {
       await new Promise<void>((resolve) => {
@@ -57,7 +63,7 @@ export class WaitPacer {
         };
       });
     }
-    const restMs = now + Math.min(position * DELAY_PER_POSITION_MS, this.maxPollMs) - systemClock.mono();
+    const restMs = now + Math.min(position * DELAY_PER_POSITION_MS, maxPollMs) - systemClock.mono();
     if (restMs >= 1 && !this.isStopped) await sleep(restMs, { keepAlive: true });
     const wasWoken = this.#isWoken;
     this.#isWoken = false;
@@ -89,4 +95,9 @@ export class WaitPacer {
       onChange();
     });
   }
+}
+
+function getDefaultLimitMs(stillMs: number): number {
+  const { ratio, minMs, maxMs } = DEFAULT_LIMIT;
+  return Math.min(Math.max(stillMs * ratio, minMs), maxMs);
 }

@@ -12,6 +12,7 @@ import { createSharedWait } from './shared-locks/shared-wait.js';
 import { SqlConnection } from './sql.connection.js';
 import { SqlHold } from './sql.hold.js';
 import { FairnessDelay } from './waiting/fairness-delay.js';
+import { PollSchedules } from './waiting/poll-schedules.js';
 import { withdrawWriterMarker, waitUntilFree, createExclusiveWait } from './waiting/wait-until-free.js';
 
 /**
@@ -30,6 +31,7 @@ export class SqlBackend implements LockBackend {
     replace: (key, ...change) => this.#connection.run((table) => table.marks.replace(key, ...change), key),
   };
   readonly #fairnessDelay = new FairnessDelay();
+  readonly #pollSchedules = new PollSchedules();
   readonly #sharedUpdater = new SharedRowUpdater();
   readonly #connection: SqlConnection;
   readonly #hasQueue: boolean;
@@ -82,7 +84,9 @@ export class SqlBackend implements LockBackend {
       access?.mode === 'shared'
         ? createSharedWait(key, access.permits ?? Infinity, run, since)
         : createExclusiveWait(key, run, owner);
-    await run((table) => waitUntilFree(table, key, signal, since, strategy));
+    await this.#pollSchedules.use(key, since, signal, (schedule) =>
+      run((table) => waitUntilFree(table, key, signal, schedule, strategy)),
+    );
   }
 
   async abandon(key: string, owner: string, access?: Wish): Promise<void> {

@@ -15,11 +15,12 @@ const MAX_INTERVAL_MS = 50;
 const OTHERS_FACTOR = 4;
 const OTHERS_MAX_INTERVAL_MS = 100;
 /**
- * The oldest waiter's maximum interval is this fraction of how long it has seen the current hold, clamped to 50–1,000
- * ms. This reduces polling for a key that is held for a long time, such as a leader's.
+ * The oldest waiter's maximum interval is this fraction of how long it has seen the current hold, clamped to 50–500 ms.
+ * This reduces polling for a key that is held for a long time, such as a leader's. The other waiters' interval is twice
+ * as long, and must not exceed `FALLBACK_POLL_MS`, on which the lengths of markers and provisional grants are based.
  */
 const LONG_HOLD_RATIO = 1 / 100;
-const LONG_HOLD_MAX_INTERVAL_MS = 1_000;
+const LONG_HOLD_MAX_INTERVAL_MS = 500;
 /**
  * For each waiter ahead of it, a queued waiter sleeps for half of the mean hold that it has seen, but at most this long.
  * The limit keeps the key from lying idle when short holds follow a long one.

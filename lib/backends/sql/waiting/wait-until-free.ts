@@ -1,7 +1,7 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { jittered, sleep } from '../../../core/util/retry.js';
 import type { LockTable, RunOperation, RowStatus, WaitMarker } from '../table/lock-table.js';
-import { PollSchedule, MARKER_TTL_MS } from './poll-schedule.js';
+import { type PollSchedule, MARKER_TTL_MS } from './poll-schedule.js';
 
 /**
  * The poll interval of a waiter that receives notifications. It still polls, because a notification can be lost or the
@@ -71,7 +71,7 @@ export async function waitUntilFree(
   table: LockTable,
   key: string,
   signal: AbortSignal,
-  since: number,
+  schedule: PollSchedule,
   strategy: WaitStrategy,
 ): Promise<void> {
   const woken = new AbortController();
@@ -82,7 +82,6 @@ export async function waitUntilFree(
   const listener = table.listen(key, (grantee) => {
     if (grantee === undefined || strategy.owner === undefined || grantee === strategy.owner) wake();
   });
-  const schedule = new PollSchedule(since);
   signal.addEventListener('abort', wake);
   try {
     while (!signal.aborted) {

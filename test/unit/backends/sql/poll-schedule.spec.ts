@@ -1,4 +1,5 @@
 import { PollSchedule } from '../../../../lib/backends/sql/waiting/poll-schedule.js';
+import { FALLBACK_POLL_MS } from '../../../../lib/backends/sql/waiting/wait-until-free.js';
 import { createSeededRandom } from '../../../support/random.js';
 
 const HELD_MS = 30;
@@ -75,7 +76,7 @@ describe('PollSchedule', () => {
     expect([0, 80, 160, 5_000].map((now) => delayAt(now, 0))).toEqual([1, 10, 20, 50]);
     expect([0, 80, 160, 5_000].map((now) => delayAt(now, 60_000))).toEqual([4, 40, 80, 100]);
     // A very long hold, such as a leader's.
-    expect([20_000, 3_600_000].map((now) => delayAt(now, 0))).toEqual([200, 1_000]);
-    expect([20_000, 3_600_000].map((now) => delayAt(now, 1e9))).toEqual([400, 2_000]);
+    expect([20_000, 3_600_000].map((now) => delayAt(now, 0))).toEqual([200, 500]);
+    expect([20_000, 3_600_000].map((now) => delayAt(now, 1e9))).toEqual([400, FALLBACK_POLL_MS]);
   });
 });

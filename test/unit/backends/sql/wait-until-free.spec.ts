@@ -1,4 +1,5 @@
 import type { LockTable, RunOperation } from '../../../../lib/backends/sql/table/lock-table.js';
+import { PollSchedule } from '../../../../lib/backends/sql/waiting/poll-schedule.js';
 import { waitUntilFree, createExclusiveWait } from '../../../../lib/backends/sql/waiting/wait-until-free.js';
 
 const HELD = { last: 1n, remainingMs: 3_600_000, wantedMs: 0 };
@@ -16,7 +17,13 @@ describe('waitUntilFree()', () => {
       waitExclusive: () => (polls++, wake?.(), Promise.resolve(HELD)),
     } as Partial<LockTable> as LockTable;
     const runOperation: RunOperation = async (operation) => await operation(table, false);
-    await waitUntilFree(table, 'k', new AbortController().signal, 0, createExclusiveWait('k', runOperation, undefined));
+    await waitUntilFree(
+      table,
+      'k',
+      new AbortController().signal,
+      new PollSchedule(0),
+      createExclusiveWait('k', runOperation, undefined),
+    );
     expect(polls).toBe(1);
   });
 
@@ -36,7 +43,13 @@ describe('waitUntilFree()', () => {
       },
     } as Partial<LockTable> as LockTable;
     const runOperation: RunOperation = async (operation) => await operation(table, false);
-    await waitUntilFree(table, 'k', caller.signal, 0, createExclusiveWait('k', runOperation, undefined));
+    await waitUntilFree(
+      table,
+      'k',
+      caller.signal,
+      new PollSchedule(0),
+      createExclusiveWait('k', runOperation, undefined),
+    );
     expect(calls).toEqual(['waitExclusive', 'expireWriterMarker']);
   });
 });

@@ -1,0 +1,33 @@
+import { systemClock } from '../../../core/util/clock.js';
+import { ExpiringMap } from '../../../core/util/expiring-map.js';
+import { PollSchedule } from './poll-schedule.js';
+
+/** Long enough for the attempt that lies between two parts of a wait. */
+const KEEP_MS = 10_000;
+
+/**
+ * Carries a waiter's schedule from one part of its wait to the next. Core interrupts a wait several times per lease to
+ * make an attempt, and a new schedule would start again with the shortest interval.
+ */
+export class PollSchedules {
+  readonly #interrupted = new ExpiringMap<PollSchedule>();
+
+  /** Runs one part of the wait that began at `since`. `signal` interrupts that part. */
+  async use(
+    key: string,
+    since: number,
+    signal: AbortSignal,
+    wait: (schedule: PollSchedule) => Promise<void>,
+  ): Promise<void> {
+    const id = `${String(since)} ${key}`;
+    const schedule = this.#interrupted.take(id) ?? new PollSchedule(since);
+    // The next part can begin before this one has finished its last poll.
+    const keep = (): void => this.#interrupted.set(id, schedule, systemClock.mono() + KEEP_MS);
+    signal.addEventListener('abort', keep);
+    try {
+      await wait(schedule);
+    } finally {
+      signal.removeEventListener('abort', keep);
+    }
+  }
+}
