@@ -13,7 +13,7 @@ export interface CompareAndSwapOptions {
   readonly idleTtl?: ConfiguredDuration | undefined;
   /**
    * The longest delay between two reads of a waiter that polls, from 2 ms to 500 ms. Default: 100 ms, which grows to
-   * 500 ms while the queue stands still for 10 to 50 s.
+   * 500 ms while the queue does not move for 10 to 50 s.
    */
   readonly maxPollInterval?: ConfiguredDuration | undefined;
 }
@@ -21,7 +21,7 @@ export interface CompareAndSwapOptions {
 /** The validated options, and the limit of the adapter. */
 export interface CompareAndSwapSettings {
   readonly idleTtlMs: number;
-  /** `undefined` if the limit depends on how long the queue has stood still. */
+  /** `undefined` if the limit depends on how long the queue has not moved. */
   readonly maxPollMs: number | undefined;
   readonly maxTextLength: number;
   /** The timeout of one request to the adapter. A Locker with the `operationTimeout` option replaces it. */

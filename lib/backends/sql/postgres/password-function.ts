@@ -11,7 +11,7 @@ class PasswordFunctionError extends Error {
 }
 
 /**
- * Wraps the `password` of connection options if it is a function, so that its failures can be told apart from wrong
+ * Wraps the `password` of connection options if it is a function, so that its failures can be distinguished from wrong
  * credentials. Such a function usually asks a remote service, which can be down for a moment.
  */
 export function wrapPasswordFunction<Options extends object>(options: Options): Options {
