@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { LockMode } from '../contract/backend.js';
 import type { Caller } from './caller.js';
 import type { LockerContext } from './context.js';
@@ -7,6 +8,8 @@ import type { LeaseState, ReleaseResult } from './lease.js';
 import type { InternalLease } from './internal-lease.js';
 import type { Settings } from '../contract/options.js';
 import { ReentrantCalls } from './reentrant-calls.js';
+
+const runInRootContext = AsyncLocalStorage.snapshot();
 
 /**
  * The release logic shared by HeldLease and ReentrantLease: a lease is released once, after all its reentrant calls
@@ -56,7 +59,7 @@ export abstract class BaseLease implements InternalLease {
   abstract assertHeld(): void;
   abstract detectLoss(): LostReason | undefined;
   abstract verify(): Promise<void> | undefined;
-  /** Performs the release. Only a lost lease can get a second call. */
+  /** Performs the release. Called once. */
   protected abstract end(): Promise<ReleaseResult>;
 
   get isLive(): boolean {
@@ -101,12 +104,8 @@ export abstract class BaseLease implements InternalLease {
         'release() was called inside a reentrant call on the same lease. This would deadlock, because release() waits for reentrant calls to finish. Release the lease outside the nested using() or @Locked call.';
       return Promise.reject(new LockUsageError(message, { key: this.storeKey, backend: this.backend }));
     }
-    const result =
-      this.#releaseResult ??
-      (this.#reentrantCalls ? this.#endAfterReentrantCalls(this.#reentrantCalls) : this.#verifyAndEnd());
     // A lost lease stays in its async context. On Node 20 and 22, its promise would keep the previous context alive.
-    if (!this.lostReason || !this.isFinished) this.#releaseResult = result;
-    return result;
+    return (this.#releaseResult ??= this.lostReason ? runInRootContext(() => this.#release()) : this.#release());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -129,6 +128,10 @@ export abstract class BaseLease implements InternalLease {
 
   get backend(): string {
     return this.context.backend.name;
+  }
+
+  #release(): Promise<ReleaseResult> {
+    return this.#reentrantCalls ? this.#endAfterReentrantCalls(this.#reentrantCalls) : this.#verifyAndEnd();
   }
 
   async #endAfterReentrantCalls(calls: ReentrantCalls): Promise<ReleaseResult> {

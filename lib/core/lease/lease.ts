@@ -56,7 +56,7 @@ export interface Lease extends AsyncDisposable {
   readonly remainingMs: number;
   /**
    * The full length of the lease in ms: the `lease` option, or on ZooKeeper two thirds of the session timeout. Every
-   * lease from the library has it and `mode`. Both are optional so that a `Lease` that a test builds by hand can omit them.
+   * lease from the library has it and `mode`. Both are optional so that a `Lease` that a test builds manually can omit them.
    */
   readonly lengthMs?: number;
   /**

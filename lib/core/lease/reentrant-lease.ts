@@ -114,11 +114,9 @@ class ReentrantLease extends BaseLease {
 
   protected end(): Promise<ReleaseResult> {
     const reason = (this.#finalLostReason = this.detectLoss());
-    if (!this.ended) {
-      this.ended = true;
-      for (const stop of this.#stopForwarding ?? []) stop();
-      this.#outer.reentrantCalls.leave(this);
-    }
+    this.ended = true;
+    for (const stop of this.#stopForwarding ?? []) stop();
+    this.#outer.reentrantCalls.leave(this);
     return Promise.resolve(reason === undefined ? { released: true } : { released: false, reason });
   }
 }

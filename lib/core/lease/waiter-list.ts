@@ -21,6 +21,13 @@ const GRACE_MS = 50;
 
 const BUSY: Busy = { busy: true };
 
+const unansweredTimeouts = new WeakSet<object>();
+
+/** Whether a call timed out before the backend had replied to it, so that its key may have been free. */
+export function isUnansweredTimeout(error: unknown): boolean {
+  return error instanceof LockTimeoutError && unansweredTimeouts.has(error);
+}
+
 /** One call that is waiting for a key. */
 export class Waiter<Granted> implements WaitingCall, FifoEntry<Waiter<Granted>> {
   previous: Waiter<Granted> | undefined = undefined;
@@ -287,22 +294,22 @@ export class WaiterList<Granted> {
     for (const waiter of [...this.#waiters]) {
       if (waiter.hardDeadline > now) this.#scheduleTimer(waiter.hardDeadline);
       else {
-        this.#reject(waiter, this.#findOutage(waiter, now) ?? this.createBusyError(waiter.call, waiter.since));
+        this.#reject(waiter, this.#explainExpiry(waiter, now));
         hasRejected = true;
       }
     }
     if (hasRejected) this.onWaiterLeft();
   }
 
-  #findOutage({ since }: Waiter<Granted>, now: number): LockBackendError | undefined {
-    if (this.#unansweredSince === Infinity) return undefined;
-    const outage = this.context.outages.findOutage(
-      this.storeKey,
-      this.#unansweredSince,
-      this.#lastSeenAt >= since,
-      now,
-    );
-    if (!outage) return undefined;
+  #explainExpiry({ call, since }: Waiter<Granted>, now: number): Error {
+    if (this.#unansweredSince === Infinity) return this.createBusyError(call, since);
+    const wasSeenHeld = this.#lastSeenAt >= since;
+    const outage = this.context.outages.findOutage(this.storeKey, this.#unansweredSince, wasSeenHeld, now);
+    if (!outage) {
+      const timeout = this.createBusyError(call, since);
+      if (!wasSeenHeld) unansweredTimeouts.add(timeout);
+      return timeout;
+    }
     const message = 'The lock backend did not respond before the `wait` timeout. Check that the backend is reachable.';
     return new LockBackendError(message, { ...this.#errorContext(outage.cause), outcome: 'unknown' });
   }

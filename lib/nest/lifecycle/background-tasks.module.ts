@@ -1,5 +1,6 @@
 import { Injectable, Module, type OnApplicationShutdown, type OnModuleDestroy } from '@nestjs/common';
 import { DiscoveryModule, DiscoveryService, ModulesContainer } from '@nestjs/core';
+import { getProbe } from '../../core/locker-probe.js';
 import { withTimeout } from '../../core/util/watchdog.js';
 import { ApplicationJobs } from './application-jobs.js';
 import { ApplicationLeaders } from './application-leaders.js';
@@ -9,7 +10,6 @@ import { closeBullWorkers } from './bullmq-workers.js';
 import { keepCqrsSubscriptions } from './cqrs-subscriptions.js';
 import { MicroserviceShutdown } from './microservice.shutdown.js';
 import { NEAREST, setModuleDistance } from './module-order.js';
-import { finishRunningCalls } from './running-calls.js';
 
 /** Ends the work under locks before other modules shut down, because that work may depend on those modules. */
 @Injectable()
@@ -40,7 +40,7 @@ class BackgroundTasksShutdown implements OnModuleDestroy, OnApplicationShutdown 
     const { drainTimeouts } = this.locks;
     const finishing = [...drainTimeouts].map(async ([locker, ms]) => {
       const deadline = performance.now() + ms;
-      await Promise.all([finishRunningCalls(locker, ms), withTimeout(jobs, ms, { keepAlive: true })]);
+      await Promise.all([getProbe(locker).calls.finishRunning(ms), withTimeout(jobs, ms, { keepAlive: true })]);
       drainTimeouts.set(locker, Math.max(0, deadline - performance.now()));
     });
     await Promise.all(finishing);

@@ -22,6 +22,7 @@ import {
 } from '../../core/contract/errors.js';
 import type { Settings } from '../../core/contract/options.js';
 import { lockChannels } from '../../core/diagnostics/channel.js';
+import { isUnansweredTimeout } from '../../core/lease/waiter-list.js';
 import { getProbe } from '../../core/locker-probe.js';
 import type { Locker } from '../../core/locker.js';
 import { systemClock } from '../../core/util/clock.js';
@@ -193,7 +194,7 @@ class Backlog {
         // An entry leaves the queue when its handler starts, so a later error belongs to the handler.
         if (!entry.isQueued || !this.#canRetry(entry, error)) throw error;
         // An attempt waits for at most a day, so it can time out before the deadline.
-        const isTimeout = error instanceof LockTimeoutError;
+        const isTimeout = error instanceof LockTimeoutError && !isUnansweredTimeout(error);
         if (!isTimeout && retry === 0) getMessageLog(this.locker).add(attempt.handler, 'delayed', error);
         queue.failure = isTimeout ? undefined : error;
         const now = systemClock.mono();

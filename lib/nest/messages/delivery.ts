@@ -14,6 +14,7 @@ import { getFallback, handleRefusal } from '../../core/call/call-outcome.js';
 import { LockAbortedError } from '../../core/contract/errors.js';
 import type { Settings } from '../../core/contract/options.js';
 import { lockChannels } from '../../core/diagnostics/channel.js';
+import { isUnansweredTimeout } from '../../core/lease/waiter-list.js';
 import { getProbe } from '../../core/locker-probe.js';
 import { isEventHandler } from '../decorators/handler.kind.js';
 import { getLockerOptions } from '../module/locker.registry.js';
@@ -129,7 +130,9 @@ export class Delivery {
       if (progress.hasStarted) throw error;
       // Kafka events do not wait in the backlog, so a shutdown can end their wait before the key counts as busy.
       const isCutShort = call.settings.waitMs > getProbe(call.locker).context.maxWaitMs;
-      const keepsEvent = isCutShort && this.isEvent && this.message?.redeliversOnError;
+      // `onBusy` may discard an event only if its key was seen to be busy.
+      const keepsEvent =
+        this.isEvent && (isUnansweredTimeout(error) || (isCutShort && this.message?.redeliversOnError));
       const settings: Settings = keepsEvent ? { ...call.settings, onBusy: 'throw' } : call.settings;
       const fallback = getFallback(error, settings);
       if (typeof fallback !== 'function') {

@@ -136,7 +136,8 @@ describe('the end of a wait while a request has no reply', () => {
     });
 
     it('stays an outage for that key and a timeout for the others', async () => {
-      await Promise.all([start('healthy', 30), call('dead', 600)]);
+      start('healthy', 30);
+      await call('dead', 600);
       for (let round = 0; round < 40; round++) {
         const healthy = start('healthy', 100);
         expect(await call('dead', 100)).toBe('unavailable');

@@ -1,6 +1,6 @@
 import { type ExecutionContext, Logger } from '@nestjs/common';
 import { EventPattern } from '@nestjs/microservices';
-import { LockBackendError, LockBusyError, Locker, LockQuotaError, memory } from 'nestjs-locked';
+import { LockBackendError, LockBusyError, Locker, LockQuotaError, LockTimeoutError, memory } from 'nestjs-locked';
 import { type Delivery, getDelivery } from '../../../lib/nest/messages/delivery.js';
 import type { HandlerCall } from '../../../lib/nest/messages/lock-attempt.js';
 
@@ -90,7 +90,9 @@ describe('an event in the backlog', () => {
     locker = new Locker(backend, { operationTimeout: 500 });
     const call = { settings: locker.prepare({ wait: 20, onBusy: 'skip' }), limitsWait: true };
     const results = await Promise.allSettled([deliver(call), deliver(call), deliver(call)]);
-    expect(results).toEqual([1, 2, 3].map(() => ({ status: 'rejected', reason: expect.any(LockBackendError) })));
+    // The first event has waited too briefly to know of the outage.
+    const errors = [LockTimeoutError, LockBackendError, LockBackendError];
+    expect(results).toEqual(errors.map((type) => ({ status: 'rejected', reason: expect.any(type) })));
   });
 
   it('is refused when 50,000 events are waiting, which leaves the quota of other callers unused', async () => {

@@ -60,6 +60,7 @@ export async function acquireShared(
 function createJoinChange(request: AcquireRequest, giveUpAt: number): RowChange<SharedGrant | Busy> {
   const { owner, permits = Infinity } = request;
   const change: RowChange<SharedGrant | Busy> = new RowChange('acquirer', (draft) => {
+    if (change.conflicts > 0) request.onContended?.();
     const { snapshot, holders } = draft;
     const isAlreadyHolder = holders.remainingMs(owner) !== undefined;
     if (isAlreadyHolder) return repeatGrant(draft, request);
