@@ -34,9 +34,14 @@ const allowOnly = (name, from, to, { pure = false } = {}) => ({
 module.exports = {
   forbidden: [
     allowOnly('core-needs-only-ms', CORE, [CORE, ...npm('ms')]),
-    allowOnly('keys-are-pure', '^lib/keys/', ['^lib/keys/', '^lib/core/(contract/errors|util/edit-distance)\\.ts$'], {
-      pure: true,
-    }),
+    allowOnly(
+      'keys-are-pure',
+      '^lib/keys/',
+      ['^lib/keys/', '^lib/core/(contract/(errors|key)|util/edit-distance)\\.ts$', ...npm('acorn')],
+      {
+        pure: true,
+      },
+    ),
     allowOnly('sql-needs-only-core', '^lib/sql-common/', ['^lib/sql-common/', CORE], { pure: true }),
     allowOnly('fencing-needs-no-driver', `${FENCING}(?!clients/)`, [FENCING, '^lib/sql-common/', CORE]),
     allowOnly('clients-need-no-driver', CLIENTS, [FENCING, '^lib/(sql-common|fencing/mongodb)/', CORE]),

@@ -63,8 +63,8 @@ describe('the packed tarball', () => {
     },
   );
 
-  it('has only ms as a runtime dependency', () => {
-    expect(Object.keys(manifest.dependencies)).toEqual(['ms']);
+  it('has only acorn and ms as runtime dependencies', () => {
+    expect(Object.keys(manifest.dependencies)).toEqual(['acorn', 'ms']);
   });
 
   it('has a CommonJS build without `import()`, which Jest cannot run in CommonJS', async () => {
