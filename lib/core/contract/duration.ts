@@ -1,4 +1,5 @@
 import ms from 'ms';
+import { describeInvalidDuration } from './duration-problems.js';
 import { LockOptionsError } from './errors.js';
 
 // The type from `ms` is not used because it accepts strings without a unit, and every user would have to install it.
@@ -35,14 +36,18 @@ const UNIT_PATTERN = /[a-z]/i;
  * @throws LockOptionsError if the value is not a duration, is a string without a unit, or is out of range
  */
 export function parseDuration(option: string, value: unknown, bounds: DurationBounds = {}): number {
-  const parsed = typeof value === 'string' ? parseText(option, value) : value;
+  const { min = 0, max = Number.MAX_SAFE_INTEGER } = bounds;
+  if (typeof value === 'string' && value.length > 100)
+    throw new LockOptionsError(option, 'is not a valid duration: it has more than 100 characters.');
+  const parsed = typeof value === 'string' ? parseText(value) : value;
   if (typeof parsed !== 'number' || !Number.isFinite(parsed)) {
+    const isAccepted = (text: string): boolean => parseText(text) >= min && parseText(text) <= max;
+    const problem = typeof value === 'string' ? describeInvalidDuration(value, isAccepted) : undefined;
     throw new LockOptionsError(
       option,
-      `must be a number of milliseconds or a string with a unit such as '2s', got ${formatValue(value)}.`,
+      problem ?? `must be a number of milliseconds or a string with a unit such as '2s', got ${formatValue(value)}.`,
     );
   }
-  const { min = 0, max = Number.MAX_SAFE_INTEGER } = bounds;
   if (parsed < min || parsed > max) {
     const range =
       parsed < min && bounds.max === undefined ? `at least ${ms(min)}` : `between ${ms(min)} and ${ms(max)}`;
@@ -60,14 +65,9 @@ function explainMilliseconds(value: number, min: number, max: number): string {
   return asSeconds >= min && asSeconds <= max ? `${explanation} For seconds, write '${text}s'.` : explanation;
 }
 
-function parseText(option: string, text: string): number | undefined {
-  if (text.length > 100)
-    throw new LockOptionsError(option, 'is not a valid duration: it has more than 100 characters.');
-  if (!UNIT_PATTERN.test(text)) {
-    // '10' could mean 10 ms or 10 s.
-    throw new LockOptionsError(option, `needs a unit, got ${formatValue(text)}. Write '${text}ms' or '${text}s'.`);
-  }
-  return ms(text as ms.StringValue);
+/** Returns `NaN` for an invalid text. A unit is required, because '10' could mean 10 ms or 10 s. */
+function parseText(text: string): number {
+  return UNIT_PATTERN.test(text) ? Number(ms(text as ms.StringValue)) : NaN;
 }
 
 function formatValue(value: unknown): string {

@@ -37,3 +37,29 @@ describe('the hint for a number that was probably meant as seconds', () => {
     expect(() => locker.prepare({ lease })).toThrow(optionsError('lease', `${LEASE_RANGE}, got ${shown}.`));
   });
 });
+
+describe('the error for a string that is not a duration', () => {
+  test.each([
+    ['5s ', `has a space at its end, got "5s ". Write '5s'.`],
+    [' 5 s', `has a space at its start, got " 5 s". Write '5 s'.`],
+    ['5000\r', `has a carriage return at its end, got "5000\\r". Write '5000ms' or '5000s'.`],
+    ['5s\n', `has a line break at its end, got "5s\\n". Write '5s'.`],
+    ['5\u00a0s', `has the invisible character U+00A0, got "5\u00a0s". Write '5 s'.`],
+    ['\u200b5s', `has the invisible character U+200B at its start, got "\u200b5s". Write '5s'.`],
+    ['soon ', `has a space at its end, got "soon ". Write a number and a unit, such as '1.5s'.`],
+    ['', `is empty. Write a number and a unit, such as '1.5s'.`],
+    [' ', `is empty. Write a number and a unit, such as '1.5s'.`],
+    ['1,5', `needs a unit, got "1,5". Write a number without a comma and a unit, such as '1.5s'.`],
+    ['1,5s', `is not a valid duration, got "1,5s". Write a number without a comma and a unit, such as '1.5s'.`],
+    ['-5', `needs a unit, got "-5". Write a number and a unit, such as '1.5s'.`],
+    ['10', `needs a unit, got "10". Write '10ms' or '10s'.`],
+  ])('explains %j', (text, problem) => {
+    expect(() => parseDuration('wait', text)).toThrow(optionsError('wait', `Option \`wait\` ${problem}`));
+  });
+
+  test('suggests only values within the range', () => {
+    const bounds = { min: 150, max: 86_400_000 };
+    expect(() => parseDuration('lease', '10', bounds)).toThrow(`got "10". Write '10s'.`);
+    expect(() => parseDuration('lease', '90000', bounds)).toThrow(`got "90000". Write '90000ms'.`);
+  });
+});
