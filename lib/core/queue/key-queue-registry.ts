@@ -2,6 +2,7 @@ import { LockQuotaError, LockShutdownError } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
 import { DEFAULT_SETTINGS } from '../contract/prepare.js';
 import { createSharedUnsupportedError } from '../contract/usage-errors.js';
+import { warnAboutReservedSuffix } from '../diagnostics/reserved-suffix.js';
 import type { LockerContext } from '../lease/context.js';
 import { YoungMap } from '../util/young-map.js';
 import { ExclusiveKeyQueue } from './exclusive-key-queue.js';
@@ -18,7 +19,10 @@ export class KeyQueueRegistry {
 
   constructor(private readonly context: LockerContext) {}
 
-  getOrCreate(storeKey: string, { mode, permits }: Pick<Settings, 'mode' | 'permits'> = DEFAULT_SETTINGS): KeyQueue {
+  getOrCreate(
+    storeKey: string,
+    { mode, permits, role }: Pick<Settings, 'mode' | 'permits' | 'role'> = DEFAULT_SETTINGS,
+  ): KeyQueue {
     // Keys contain no control characters, so the names cannot collide.
     const name = mode === 'exclusive' ? storeKey : `${storeKey}\n${String(permits)}`;
     let queue = this.#queues.get(name);
@@ -36,6 +40,7 @@ export class KeyQueueRegistry {
       });
       this.#queues.set(name, queue);
       this.context.incidents.onKeyUsed();
+      if (role !== 'cache') warnAboutReservedSuffix(storeKey);
     }
     return queue;
   }

@@ -6,7 +6,7 @@ import type { RefreshRequest } from './refresh.options.js';
 import { parseMetadata, type CacheMetadata, serializeMetadata } from './cache.metadata.js';
 
 /** Appended to a value's cache key to form the key of its metadata. */
-const METADATA_SUFFIX = '#date';
+export const METADATA_SUFFIX = '#date';
 
 /**
  * Extra time to live for the metadata while a load runs, because a load can take longer than the value's own time to

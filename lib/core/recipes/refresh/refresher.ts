@@ -22,8 +22,10 @@ import { LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import { toStoreKey } from '../../contract/key.js';
 import type { InternalLease } from '../../lease/internal-lease.js';
 import type { Settings } from '../../contract/options.js';
+import { quote } from '../../operations/record-text.js';
+import { warnOnce } from '../../util/warn.js';
 import { warnIfClearDeletesLocks } from './cache-clear.check.js';
-import { type CacheAccess, CacheEntry, isUsable } from './cache.entry.js';
+import { type CacheAccess, CacheEntry, isUsable, METADATA_SUFFIX } from './cache.entry.js';
 import { findStores } from './cache.stores.js';
 import { CacheWatchdog } from './cache.watchdog.js';
 import { CacheLoad, type LoadResult } from './cache.load.js';
@@ -87,6 +89,9 @@ export class Refresher {
   async get(cache: RefreshCache, key: string, request: RefreshRequest, work: () => unknown): Promise<unknown> {
     const { settings, signal } = request;
     const lockKey = toStoreKey(settings.namespace, toStoreKey('', key) + LOCK_SUFFIX);
+    const errorContext = { key: lockKey, backend: this.context.backend.name };
+    if (key.endsWith(METADATA_SUFFIX))
+      return await raceWithSignal(() => this.#loadWithoutCache(key, work), signal, errorContext);
     const state = this.#getCacheState(cache);
     const entry = new CacheEntry(this.context, this.locker.id, state, key, request);
     const snapshot = await entry.read();
@@ -118,7 +123,6 @@ export class Refresher {
       if (!running.has(key) && !this.#coolingDown.has(lockKey)) void this.#reload(loadRequest);
       return snapshot.value;
     }
-    const errorContext = { key: lockKey, backend: this.context.backend.name };
     if (isUsable(snapshot)) {
       const result = await raceWithSignal(() => this.#reload(loadRequest), signal, errorContext);
       return (result ?? snapshot).value;
@@ -129,6 +133,16 @@ export class Refresher {
       errorContext,
     );
     return value;
+  }
+
+  /** For a key that would read or overwrite the metadata of another value. */
+  async #loadWithoutCache(key: string, work: () => unknown): Promise<unknown> {
+    warnOnce(
+      'CACHE',
+      `The cache key ${quote(key)} ends with \`${METADATA_SUFFIX}\`, which refresh() reserves for timestamps, so every call loads its value without the cache. Validate the value at the end of the key, or put fixed text after it.`,
+      METADATA_SUFFIX,
+    );
+    return await this.context.client.background.track(Promise.resolve(work()));
   }
 
   #getCacheState(cache: RefreshCache): CacheState {

@@ -1,0 +1,62 @@
+import 'reflect-metadata';
+import { jest } from '@jest/globals';
+import type * as Package from '../../../lib/index.js';
+import { captureWarnings } from '../../support/capture-warnings.js';
+import { FakeCache } from './support/fake-cache.js';
+
+describe('a key that ends with a suffix of this package', () => {
+  const warnings = captureWarnings();
+  const work = (): string => 'ran';
+  const FRESH = { fresh: '1h' } as const;
+  let locker: Package.Locker;
+  let cache: FakeCache;
+
+  beforeEach(async () => {
+    // Each warning is emitted once per process.
+    jest.resetModules();
+    const { Locker, systemClock } = await import('../../../lib/core/index.js');
+    const { memory } = await import('../../../lib/backends/memory/index.js');
+    locker = new Locker(memory());
+    cache = new FakeCache(systemClock);
+  });
+  afterEach(() => locker.close());
+
+  it("is loaded without the cache if it names another value's metadata", async () => {
+    await locker.refresh(cache, 'rates:EUR', FRESH, () => 'EUR');
+    const metadata = await cache.get('rates:EUR#date');
+    for (const value of ['first', 'second'])
+      expect(await locker.refresh(cache, 'rates:EUR#date', { ...FRESH, stale: '1h' }, () => value)).toBe(value);
+    expect(await cache.get('rates:EUR#date')).toBe(metadata);
+    expect(warnings).toEqual([
+      expect.stringMatching(/^NESTJS_LOCKED_CACHE The cache key "rates:EUR#date" ends with `#date`/),
+    ]);
+  });
+
+  it('is still validated, and its caller can still abort, without the cache', async () => {
+    await expect(locker.refresh(cache, '\n#date', FRESH, work)).rejects.toMatchObject({ code: 'LOCK_KEY' });
+    const aborted = locker.refresh(cache, 'a#date', { ...FRESH, signal: AbortSignal.abort() }, work);
+    await expect(aborted).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
+  });
+
+  describe.each(['#claim', '#ticks', '#refresh'])('such as %s', (suffix) => {
+    it.each<[string, (key: string) => Promise<unknown>]>([
+      ['using()', (key) => locker.using(key, work)],
+      ['a call with several keys', (key) => locker.using(['a', key], work)],
+      ['run(), which the decorators call', (key) => locker.run(key, locker.prepare({}), work)],
+      ['acquire()', async (key) => await (await locker.acquire(key)).release()],
+      ['once()', (key) => locker.once(key, work)],
+    ])('causes one warning in %s, and the call continues', async (_, call) => {
+      for (const id of [1, 2]) await call(`order:${id}${suffix}`);
+      expect(warnings).toEqual([
+        expect.stringContaining(`NESTJS_LOCKED_KEY The lock key "order:1${suffix}" ends with \`${suffix}\``),
+      ]);
+    });
+
+    it('causes no warning where it cannot collide', async () => {
+      await locker.using([`a${suffix}:b`, 'a#date'], work);
+      await locker.claim(`b${suffix}`, { owner: 'tab 1', ttl: '1m' });
+      await locker.refresh(cache, `c${suffix}`, FRESH, work);
+      expect([cache.written, warnings]).toEqual([[`c${suffix}`], []]);
+    });
+  });
+});
