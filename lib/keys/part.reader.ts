@@ -1,7 +1,11 @@
 import { LockKeyError, LockUsageError } from '../core/contract/errors.js';
+import { createKeyLengthError, MAX_KEY_BYTES } from '../core/contract/key.js';
 import type { ResolvedPlaceholder } from './argument.resolver.js';
 import { formatBsonId } from './bson-id.js';
 import { INVALID_KEY_CHARACTER } from './part.encoder.js';
+
+/** The smallest number with too many digits for a key. */
+const BIGINT_LIMIT = 10n ** BigInt(MAX_KEY_BYTES);
 
 /**
  * Reads the value of one placeholder from the arguments of a call and returns it as an unescaped string.
@@ -69,7 +73,10 @@ function toKeyPart(value: unknown, { text }: ResolvedPlaceholder, createUsageErr
       ? createUsageError(`${problem} Use a key function to convert it to a string.`)
       : new LockKeyError(`Key part ${text} ${problem}`);
   }
+  // The length is checked first, because converting or escaping a huge value would block the event loop.
+  if (typeof value === 'bigint' && (value >= BIGINT_LIMIT || value <= -BIGINT_LIMIT)) throw createKeyLengthError();
   const part = String(value);
+  if (part.length > MAX_KEY_BYTES) throw createKeyLengthError();
   if (INVALID_KEY_CHARACTER.test(part))
     throw new LockKeyError(`Key part ${text} must not contain a control character or an unpaired surrogate.`);
   return part;

@@ -22,15 +22,17 @@ export function toStoreKey(namespace: string, key: unknown): string {
   if (key === '') throw new LockKeyError('A key must not be empty.');
   const storeKey = namespace === '' ? key : `${namespace}:${key}`;
   // A UTF-16 code unit takes at most three bytes in UTF-8, so most keys need no byte count.
-  if (storeKey.length * 3 > MAX_KEY_BYTES && Buffer.byteLength(storeKey) > MAX_KEY_BYTES) {
-    throw new LockKeyError(`A key must not be longer than ${String(MAX_KEY_BYTES)} bytes, including the namespace.`);
-  }
+  if (storeKey.length * 3 > MAX_KEY_BYTES && Buffer.byteLength(storeKey) > MAX_KEY_BYTES) throw createKeyLengthError();
   if (CONTROL_CHARACTER.test(key))
     throw new LockKeyError('A key must not contain control characters.', { key: JSON.stringify(key) });
   // UTF-8 encodes every lone surrogate as U+FFFD, so two different keys would map to the same lock.
   if (!key.isWellFormed())
     throw new LockKeyError('A key must be well-formed Unicode: it contains half a surrogate pair.');
   return storeKey;
+}
+
+export function createKeyLengthError(): LockKeyError {
+  return new LockKeyError(`A key must not be longer than ${String(MAX_KEY_BYTES)} bytes, including the namespace.`);
 }
 
 /**
