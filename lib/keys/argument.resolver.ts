@@ -2,8 +2,9 @@ import type { LockKeyError } from '../core/contract/errors.js';
 import { getDeclaringClass, isStatic, type DecoratedMethod } from './decorated-method.js';
 import { findMemberParameters } from './class.reader.js';
 import { type Parameter, readParameters } from './parameter.reader.js';
+import { findRenamedParameters, removeSuffix } from './renamed-parameter.js';
 import { tokenize } from './source.tokenizer.js';
-import type { Placeholder } from './template.parser.js';
+import { formatPlaceholder, type Placeholder } from './template.parser.js';
 import { describeUnknownPlaceholder } from './unknown-placeholder.js';
 
 /** A placeholder with the position of the argument that supplies its value. */
@@ -11,11 +12,16 @@ export interface ResolvedPlaceholder extends Placeholder {
   readonly position: number;
   /** True for a rest parameter: the value is the array of all arguments from `position` onwards. */
   readonly rest: boolean;
+  /** Why `position` may be wrong. Completes a sentence that starts with "Key template … of Class.method". */
+  readonly warning?: string | undefined;
 }
 
 const POSITION = /^(?:0|[1-9]\d*)$/;
 
-/** Finds the argument for a placeholder. Tries `@LockKey()` names, then numeric positions, then parameter names. */
+/**
+ * Finds the argument for a placeholder. Tries `@LockKey()` names, then numeric positions, then parameter names, and then
+ * the only parameter that has the name with a bundler's suffix.
+ */
 export function resolveArgument(
   placeholder: Placeholder,
   decorated: DecoratedMethod,
@@ -26,9 +32,10 @@ export function resolveArgument(
   if (lockKeyPosition !== undefined) return { ...placeholder, position: lockKeyPosition, rest: false };
   if (POSITION.test(name)) return { ...placeholder, position: Number(name), rest: false };
   const parameters = getDeclaredParameters(decorated, name);
-  const position = parameters?.findIndex((parameter) => parameter.name === name) ?? -1;
-  const found = parameters?.[position];
-  if (found === undefined) {
+  const renamed = findRenamedParameters(parameters ?? [], name);
+  const exact = parameters?.find((parameter) => parameter.name === name);
+  const found = exact ?? (renamed.length === 1 ? renamed[0] : undefined);
+  if (parameters === undefined || found === undefined) {
     const lockKeyNames = [...decorated.lockKeyPositions.keys()];
     throw createError(
       describeUnknownPlaceholder(placeholder, { parameters, lockKeyNames, mayBeWrapped: mayBeWrapped(decorated) }),
@@ -39,7 +46,15 @@ export function resolveArgument(
       `has ${text}, which is a rest parameter. Select one element, such as <${name}.0>, or use a key function.`,
     );
   }
-  return { ...placeholder, position, rest: found.rest };
+  const position = parameters.indexOf(found);
+  // A bundler can turn (id, id2) into (id2, id22).
+  const rival = exact && removeSuffix(name) !== name ? renamed[0] : undefined;
+  const warning =
+    rival &&
+    `has ${text}, which may lock the wrong argument: a bundler may have renamed \`${name}\` to \`${String(rival.name)}\`, ` +
+      `and given its name to another parameter. Mark the parameter with @LockKey('${name}'), or use its position, ` +
+      `such as ${formatPlaceholder(String(position), path)} or ${formatPlaceholder(String(parameters.indexOf(rival)), path)}.`;
+  return { ...placeholder, position, rest: found.rest, warning };
 }
 
 const BRACES = /\{([^{}]*)\}/g;

@@ -14,7 +14,8 @@ export interface CompiledKey {
   /**
    * Builds the key for one call. The core validates the length and format of the complete key.
    *
-   * @throws LockKeyError if a value is not a non-empty string, finite number, bigint, boolean, ObjectId or UUID
+   * @throws LockKeyError if a value is too long for a key, or is not a non-empty string, finite number, bigint,
+   * boolean, ObjectId or UUID
    * @throws LockUsageError if the invalid value cannot have come from a client, such as a class instance
    */
   resolve(args: readonly unknown[]): string;
@@ -35,12 +36,13 @@ export function compileKey(template: string, decorated: DecoratedMethod): Compil
   if (placeholders.length === 0) assertNoBracedParameters(literals, decorated, createError);
   const encode = createPartEncoder(literals, createError);
   const args = placeholders.map((placeholder) => resolveArgument(placeholder, decorated, createError));
+  const routeWarnings = findRouteStyleParameters(template, args, decorated).map(
+    (name) =>
+      `has :${name}, which is literal text, so calls with different values of \`${name}\` share one lock. Write <${name}> to insert the parameter's value.`,
+  );
   return {
     template,
-    warnings: findRouteStyleParameters(template, args, decorated).map(
-      (name) =>
-        `${subject} has :${name}, which is literal text, so calls with different values of \`${name}\` share one lock. Write <${name}> to insert the parameter's value.`,
-    ),
+    warnings: [...routeWarnings, ...args.flatMap(({ warning }) => warning ?? [])].map((text) => `${subject} ${text}`),
     resolve: (values) =>
       literals.reduce((key, literal, index) => {
         const argument = args[index - 1];

@@ -52,3 +52,7 @@ function parsePlaceholder(content: string, createError: (problem: string) => Loc
     throw createError(`reads \`${forbidden}\` in ${text}, which is not allowed. Use a data property instead.`);
   return { text, name, path };
 }
+
+export function formatPlaceholder(name: string, path: readonly string[]): string {
+  return `<${[name, ...path].join('.')}>`;
+}

@@ -1,6 +1,7 @@
 import { getEditDistance } from '../core/util/edit-distance.js';
 import type { Parameter } from './parameter.reader.js';
-import type { Placeholder } from './template.parser.js';
+import { findRenamedParameters, removeSuffix } from './renamed-parameter.js';
+import { formatPlaceholder, type Placeholder } from './template.parser.js';
 
 interface MethodSignature {
   /** `undefined` if the parameters could not be read from the source code. */
@@ -18,10 +19,14 @@ interface MethodSignature {
 export function describeUnknownPlaceholder(placeholder: Placeholder, signature: MethodSignature): string {
   const { name, path, text } = placeholder;
   const { parameters, lockKeyNames, mayBeWrapped } = signature;
-  const workaround = `Mark the parameter with @LockKey('${name}'), or use its position, such as ${format('0', path)}.`;
+  const workaround = `Mark the parameter with @LockKey('${name}'), or use its position, such as ${formatPlaceholder('0', path)}.`;
   if (parameters === undefined) {
     return `has ${text}, but the parameter names cannot be read from the source code. ${workaround}`;
   }
+
+  const problem = `has ${text}, but ${describeParameters(parameters, lockKeyNames)}.`;
+  const bundlerHint = `A bundler may have renamed the parameter. ${workaround}`;
+  if (findRenamedParameters(parameters, name).length > 1) return `${problem} ${bundlerHint}`;
 
   const hints: string[] = [];
   const isMinified = name.length > 1 && looksMinified(parameters);
@@ -33,14 +38,14 @@ export function describeUnknownPlaceholder(placeholder: Placeholder, signature: 
   if (mayBeWrapped) hints.push(`Another decorator may be hiding the real parameters. ${workaround}`);
   else if (isMinified) hints.push(`The code appears to be minified, which renames parameters. ${workaround}`);
   else if (destructured >= 0) {
-    const example = format(String(destructured), path.length > 0 ? path : [name]);
+    const example = formatPlaceholder(String(destructured), path.length > 0 ? path : [name]);
     hints.push(
       `A destructured parameter has no name. Use its position, such as ${example}, or name it with @LockKey().`,
     );
-  } else if (suggestion === undefined) {
-    hints.push(parameters.length === 0 ? 'Add the parameter, or remove the placeholder.' : 'Use one of these names.');
-  }
-  return `has ${text}, but ${describeParameters(parameters, lockKeyNames)}. ${hints.join(' ')}`;
+  } else if (parameters.length === 0) hints.push('Add the parameter, or remove the placeholder.');
+  else if (suggestion === undefined) hints.push('Use one of these names.', bundlerHint);
+  else if (parameters.some(({ name: other = '' }) => removeSuffix(other) !== other)) hints.push(bundlerHint);
+  return `${problem} ${hints.join(' ')}`;
 }
 
 function describeParameters(parameters: readonly Parameter[], lockKeyNames: readonly string[]): string {
@@ -69,7 +74,7 @@ function suggestPlaceholder(
   if (closest === undefined) return undefined;
   // A rest parameter is only valid with an index.
   const isRest = parameters.some((parameter) => parameter.rest && parameter.name === closest);
-  return format(closest, isRest && !/^\d+$/.test(path[0] ?? '') ? ['0', ...path] : path);
+  return formatPlaceholder(closest, isRest && !/^\d+$/.test(path[0] ?? '') ? ['0', ...path] : path);
 }
 
 /** Two names are similar if they differ by a typo, or if one has all the words of the other (`seatId` and `seat`). */
@@ -89,8 +94,4 @@ function splitWords(name: string): string[] {
     .split(/[_$-]|(?<=\p{Ll})(?=\p{Lu})/u)
     .filter((word) => word !== '')
     .map((word) => word.toLowerCase());
-}
-
-function format(name: string, path: readonly string[]): string {
-  return `<${[name, ...path].join('.')}>`;
 }

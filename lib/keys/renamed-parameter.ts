@@ -1,0 +1,19 @@
+/*
+ * A bundler renames a parameter that shadows any top-level name in the bundle, even if it does not minify. esbuild and
+ * Bun turn `from` into `from2`, and Rollup turns it into `from$1`.
+ */
+
+import type { Parameter } from './parameter.reader.js';
+
+const SUFFIX = /^\$?[1-9]\d*$/;
+const TRAILING_SUFFIX = /(?<=.)\$?[1-9]\d*$/;
+
+/** Returns the parameters that a bundler could have renamed from `name`. */
+export function findRenamedParameters(parameters: readonly Parameter[], name: string): Parameter[] {
+  return parameters.filter((other) => other.name?.startsWith(name) && SUFFIX.test(other.name.slice(name.length)));
+}
+
+/** Returns `name` without an ending that a bundler could have added. */
+export function removeSuffix(name: string): string {
+  return name.replace(TRAILING_SUFFIX, '');
+}
