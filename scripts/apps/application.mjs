@@ -50,6 +50,10 @@ export class Application {
     const change = (text) => text.replace('sqlite:./locks.db', backend);
     this.#copyModule('example', 'seats', change);
     this.#importModule("{ SeatsModule } from './seats/seats.module.js'", 'SeatsModule');
+    if (this.#recipe.bundled) {
+      this.#copyModule('with-bundle', 'transfers');
+      this.#importModule("{ TransfersModule } from './transfers/transfers.module.js'", 'TransfersModule');
+    }
     if (!this.#recipe.typeorm) return;
     this.#copyModule('with-typeorm', 'stock');
     this.#importModule("{ StockModule } from './stock/stock.module.js'", 'StockModule');
@@ -71,6 +75,8 @@ export class Application {
     const external = EXTERNAL_PACKAGES.map((name) => `--external:${name}`);
     const esbuild = ['dist/main.js', '--bundle', '--platform=node', '--outfile=../bundle/main.js', ...external];
     await this.#npm('exec', '--', 'esbuild', ...esbuild);
+    if (!/\btransfer\(from\d+,/.test(readFileSync(join(this.#folder, '../bundle/main.js'), 'utf8')))
+      throw new ScriptError('esbuild did not rename `from`, so the transfer no longer checks a renamed parameter.');
   }
 
   /** Starts the application twice, and calls its locked methods over HTTP. */
@@ -81,6 +87,10 @@ export class Application {
     if (this.#recipe.typeorm) {
       paths.push('/stock/count');
       expected.push('fences: 1');
+    }
+    if (this.#recipe.bundled) {
+      paths.push('/transfers/alice/bob');
+      expected.push('account:alice to account:bob');
     }
     const responses = await fetchResponses(join(this.#folder, main), paths, this.#folder);
     if (String(responses.sort()) !== String(expected))

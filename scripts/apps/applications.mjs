@@ -8,7 +8,8 @@
  * @property {string[]} [packages] additional packages to install
  * @property {boolean} [typeorm] whether to add a database and a method with a fenced transaction
  * @property {boolean} [redis] whether to use the Redis backend instead of SQLite, which README.md uses
- * @property {boolean} [bundled] whether to bundle with esbuild, and run the bundle without `node_modules`
+ * @property {boolean} [bundled] whether to bundle with esbuild into one file, which runs without `node_modules`, and
+ * to add a method with a parameter that esbuild renames
  * @property {boolean} [fromGit] whether this package is installed from its git repository
  */
 
