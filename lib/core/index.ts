@@ -7,6 +7,10 @@
  * @packageDocumentation
  */
 
+import { registerCopy } from './diagnostics/package-copies.js';
+
+registerCopy();
+
 export { isBusy } from './contract/backend.js';
 export type {
   AcquireRequest,

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { runNode } from '../support/processes/run-node.js';
 
 describe('two copies of this package in one process', () => {
@@ -8,6 +9,12 @@ describe('two copies of this package in one process', () => {
     expect({ code, output }).toEqual({ code: 0, output: expect.any(String) });
     lines = output.split('\n');
   }, 120_000);
+
+  it('cause one warning with the paths of both', () => {
+    const warnings = lines.filter((line) => line.includes('[NESTJS_LOCKED_COPIES]'));
+    expect(warnings).toEqual([expect.stringContaining('detached()')]);
+    for (const build of ['dist/lib', 'dist/commonjs']) expect(warnings[0]).toContain(JSON.stringify(resolve(build)));
+  });
 
   it.each([
     ['boot', 'Already imported? Check for another copy of nestjs-locked'],

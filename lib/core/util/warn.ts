@@ -1,5 +1,6 @@
 type Topic =
   | 'CACHE'
+  | 'COPIES'
   | 'FENCING'
   | 'JOB'
   | 'KEY'

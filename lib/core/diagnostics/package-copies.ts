@@ -1,0 +1,28 @@
+import { fileURLToPath } from 'node:url';
+import { quote } from '../operations/record-text.js';
+import { ignoreErrors } from '../util/ignore-errors.js';
+import { warn } from '../util/warn.js';
+
+/** A global list of strings, one for each loaded copy. Other versions read it too, so its form must not change. */
+const COPIES = Symbol.for('nestjs-locked.copies');
+const OWN_FILE = /[\\/]core[\\/]diagnostics[\\/]package-copies\.[jt]s$/;
+
+/** Records that this copy of the package was loaded, and warns if the process already has another one. */
+export function registerCopy(): void {
+  const copies = ((globalThis as { [COPIES]?: string[] })[COPIES] ??= []);
+  // The CommonJS build has a path here. In a bundle, the URL names the bundle, is missing, or cannot be read.
+  const url = ignoreErrors(() => import.meta.url) ?? '';
+  const file = ignoreErrors(() => fileURLToPath(url)) ?? url;
+  const folder = OWN_FILE.test(file) ? quote(file.replace(OWN_FILE, '')) : undefined;
+  // Test runners load the same files again after they have reset their module registry.
+  if (folder !== undefined && copies.includes(folder)) return;
+  copies.push(folder ?? 'one in a bundle');
+  if (copies.length === 1) return;
+  warn(
+    'COPIES',
+    `This process has loaded several copies of nestjs-locked: ${copies.join(' and ')}. This is unsafe, because a copy ` +
+      'cannot see the leases of another one: its detached() does nothing, so the work joins the lock of its caller. ' +
+      'Find the duplicate with `npm ls nestjs-locked` or `pnpm why nestjs-locked`. In a workspace, give all packages ' +
+      'the same versions of nestjs-locked, NestJS and the drivers.',
+  );
+}
