@@ -88,6 +88,11 @@ export function hasMessageHandlers(type: unknown): type is object {
   return names.some((name) => Reflect.hasMetadata(RPC_HANDLER, prototype[name] ?? {}));
 }
 
+/** Whether the method has `@MessagePattern` or `@EventPattern`. */
+export function isRpcHandler(method: object): boolean {
+  return Reflect.hasMetadata(RPC_HANDLER, method);
+}
+
 /** Whether the method has `@EventPattern`. */
 export function isEventHandler(method: object): boolean {
   return Reflect.getMetadata(RPC_HANDLER, method) === EVENT_HANDLER;

@@ -8,6 +8,7 @@ import { getMessageLog } from '../messages/message.log.js';
 import { trackRabbitServer } from '../messages/rabbitmq.js';
 import { trackTcpServer } from '../messages/tcp.js';
 import { ApplicationLocks } from './application-locks.module.js';
+import { checkServerInternals } from './server.check.js';
 
 /** Starts tracking the application's Kafka, RabbitMQ and TCP messages, and finishes its waiting events at shutdown. */
 @Injectable()
@@ -19,6 +20,7 @@ export class ApplicationMessages {
     // NestJS lists its servers from 11.1.4 on, including those that are added later.
     const registry = modules as { getRpcTargetRegistry?(): Observable<unknown> };
     registry.getRpcTargetRegistry?.().subscribe((server) => {
+      if (!checkServerInternals(Object(server) as object)) return;
       trackKafkaServer(Object(server) as object);
       trackRabbitServer(Object(server) as object);
       trackTcpServer(Object(server) as object);

@@ -1,5 +1,6 @@
 import { Injectable, Module, type OnApplicationShutdown, type OnModuleDestroy } from '@nestjs/common';
 import { DiscoveryModule, DiscoveryService, ModulesContainer } from '@nestjs/core';
+import { ApplicationCheck } from './application.check.js';
 import { ApplicationJobs } from './application-jobs.js';
 import { ApplicationLeaders } from './application-leaders.js';
 import { ApplicationLocks, ApplicationLocksModule } from './application-locks.module.js';
@@ -42,6 +43,6 @@ class BackgroundTasksShutdown implements OnModuleDestroy, OnApplicationShutdown 
 /** Runs the leaders, job catch-ups and waiting events. It starts after all other modules and stops before them. */
 @Module({
   imports: [DiscoveryModule, ApplicationLocksModule],
-  providers: [BackgroundTasksShutdown, ApplicationLeaders, ApplicationJobs, ApplicationMessages],
+  providers: [BackgroundTasksShutdown, ApplicationLeaders, ApplicationJobs, ApplicationMessages, ApplicationCheck],
 })
 export class BackgroundTasksModule {}

@@ -6,30 +6,36 @@
 import type { DiscoveryService } from '@nestjs/core';
 import { runAsSeparateCaller } from '../../core/lease/current-lease.js';
 import { discoverInstances } from './instances.js';
+import { warnAboutMissingInternal } from './missing-internal.js';
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 
+const HANDLERS_JOIN_LEASE =
+  "This is unsafe: an event handler can join its publisher's lock, and run at the same time. Set `reentrant: false` on the locks of event handlers.";
+
 /** Call this before `onApplicationBootstrap`, where `@nestjs/event-emitter` adds its listeners. */
 export function separateEventHandlers(discovery: DiscoveryService): void {
-  for (const { instance } of discoverInstances(discovery)) {
+  for (const { instance, isSingleton } of discoverInstances(discovery)) {
     // Only the class is inspected, because some providers are proxies that throw when used outside a request.
     const members = Object(Object.getPrototypeOf(instance)) as object;
     if ('emitAsync' in members && 'prependAny' in members) {
       // The EventEmitter2 of @nestjs/event-emitter.
       wrapMethod(instance, 'emit', callSeparately);
       // All methods that add a listener call `_on`.
-      wrapMethod(instance, '_on', addListener);
-    } else if ('registerSagas' in members && 'subject$' in members) {
+      if (!wrapMethod(instance, '_on', addListener)) warnAboutMissingInternal('EventEmitter2._on', HANDLERS_JOIN_LEASE);
+    } else if ('registerSagas' in members && 'publishAll' in members && isSingleton) {
       // The EventBus of @nestjs/cqrs. Its subject feeds all event handlers and sagas.
-      wrapMethod(Object(Reflect.get(instance, 'subject$')) as object, 'next', callSeparately);
+      const subject = Object(Reflect.get(instance, 'subject$')) as object;
+      if (!wrapMethod(subject, 'next', callSeparately))
+        warnAboutMissingInternal('EventBus.subject$', HANDLERS_JOIN_LEASE);
     }
   }
 }
 
-/** A Proxy keeps the properties of the method, which may be a spy. */
-function wrapMethod(target: object, name: string, apply: typeof callSeparately): void {
+/** A Proxy keeps the properties of the method, which may be a spy. Returns `false` if there is no such method. */
+function wrapMethod(target: object, name: string, apply: typeof callSeparately): boolean {
   const method: unknown = Reflect.get(target, name);
-  if (typeof method === 'function') Reflect.set(target, name, new Proxy(method as AnyFunction, { apply }));
+  return typeof method === 'function' && Reflect.set(target, name, new Proxy(method as AnyFunction, { apply }));
 }
 
 function callSeparately(method: AnyFunction, self: unknown, args: unknown[]): unknown {

@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { Injectable, Logger, Module, type Type } from '@nestjs/common';
+import { Injectable, Logger, Module, Scope, type Type } from '@nestjs/common';
 import { Cron, CronExpression, Interval } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { Locked, LockModule, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
@@ -160,6 +160,34 @@ describe('LockModule in two feature modules', () => {
       await canOverlap(createFeatureModule({ backend: memory() }), createFeatureModule({ backend: memory() })),
     ).toBe(true);
     expect(warnings).toEqual([expect.stringMatching(/each time with its own memory backend/)]);
+  });
+});
+
+describe('a dependency of forRootAsync()', () => {
+  async function bootWithScope(scope: Scope): Promise<void> {
+    @Module({
+      providers: [
+        { provide: 'tenant', scope, useFactory: () => 'eu' },
+        { provide: 'config', inject: ['tenant'], useFactory: (namespace: string) => ({ namespace }) },
+      ],
+      exports: ['config'],
+    })
+    class Config {}
+    const useFactory = (config: { namespace: string }) => ({ backend: memory(), ...config });
+    const imports = [LockModule.forRootAsync({ imports: [Config], inject: ['config'], useFactory })];
+    const app = await Test.createTestingModule({ imports, providers: [Orders] }).compile();
+    await app.init();
+    await app.close();
+  }
+
+  it('causes a warning if it depends on a request-scoped provider', async () => {
+    await bootWithScope(Scope.REQUEST);
+    expect(warnings).toEqual([expect.stringMatching(/^LockModule is request-scoped.* Inject only singletons/)]);
+  });
+
+  it.each([Scope.DEFAULT, Scope.TRANSIENT])('causes no warning in the scope %s', async (scope) => {
+    await bootWithScope(scope);
+    expect(warnings).toEqual([]);
   });
 });
 

@@ -1,0 +1,53 @@
+import { Injectable, Logger, type OnModuleInit } from '@nestjs/common';
+import { DiscoveryService, ModulesContainer } from '@nestjs/core';
+import { isRpcHandler } from '../decorators/handler.kind.js';
+import { getLockedMethods } from '../decorators/lock.metadata.js';
+import { LOCKERS } from '../module/open-lockers.js';
+import { discoverInstances } from './instances.js';
+import { warnAboutMissingInternal } from './missing-internal.js';
+
+/**
+ * Warns at startup about problems of the whole application. It must not depend on the options of LockModule, because
+ * NestJS calls no lifecycle hooks of a provider that has become request-scoped.
+ */
+@Injectable()
+export class ApplicationCheck implements OnModuleInit {
+  constructor(
+    private readonly discovery: DiscoveryService,
+    private readonly modules: ModulesContainer,
+  ) {}
+
+  onModuleInit(): void {
+    if (hasRequestScopedLockers(this.discovery)) {
+      new Logger('nestjs-locked').warn(
+        'LockModule is request-scoped, because forRootAsync() depends on a request-scoped provider. Each request can ' +
+          'open connections that are never closed, and locks are not released at shutdown. With memory(), this is ' +
+          'unsafe: each request has its own locks. Inject only singletons into forRootAsync(), and put a value of ' +
+          'the request, such as a tenant, in the key.',
+      );
+    }
+    if ([...this.modules.values()].some(({ distance }) => typeof distance !== 'number')) {
+      warnAboutMissingInternal(
+        'Module.distance',
+        'Leaders and jobs can start before the modules that they use, and those modules can shut down while a lock is still held.',
+      );
+    }
+    if (!('getRpcTargetRegistry' in this.modules) && hasLockedRpcHandlers(this.discovery)) {
+      warnAboutMissingInternal(
+        'ModulesContainer.getRpcTargetRegistry',
+        'On RabbitMQ, messages are not returned to the broker when their lock is busy. On Kafka, they can be skipped ' +
+          'unless you set `subscribe: { fromBeginning: true }`. For these transports, use NestJS 11.1.4 or newer.',
+      );
+    }
+  }
+}
+
+function hasRequestScopedLockers(discovery: DiscoveryService): boolean {
+  return discovery.getProviders().some((wrapper) => wrapper.token === LOCKERS && !wrapper.isDependencyTreeStatic());
+}
+
+function hasLockedRpcHandlers(discovery: DiscoveryService): boolean {
+  return [...discoverInstances(discovery)].some(({ instance }) =>
+    [...getLockedMethods(Object.getPrototypeOf(instance))].some(({ method }) => isRpcHandler(method)),
+  );
+}

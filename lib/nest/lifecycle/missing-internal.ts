@@ -1,0 +1,13 @@
+import { Logger } from '@nestjs/common';
+
+/**
+ * Reports that a member that is not public API has disappeared. Applications can upgrade NestJS before this package is
+ * tested with the new version.
+ *
+ * @param consequence the guarantee that is lost, and a workaround
+ */
+export function warnAboutMissingInternal(member: string, consequence: string): void {
+  new Logger('nestjs-locked').warn(
+    `nestjs-locked relies on \`${member}\`, which the installed version does not have. ${consequence} Check for an update of nestjs-locked.`,
+  );
+}

@@ -1,0 +1,109 @@
+import { jest } from '@jest/globals';
+import { Controller, Logger, Module, type ModuleMetadata } from '@nestjs/common';
+import { ModulesContainer, NestFactory } from '@nestjs/core';
+import { Module as ModuleRecord } from '@nestjs/core/injector/module.js';
+import { CqrsModule, EventBus } from '@nestjs/cqrs';
+import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
+import { EventPattern, ServerKafka, ServerRMQ, ServerTCP } from '@nestjs/microservices';
+import { Locked, LockModule, memory } from 'nestjs-locked';
+import { boot } from './support.js';
+
+// Each test imitates a future version by taking one member away from the installed packages.
+describe('a missing internal of NestJS', () => {
+  let warnings: string[];
+  const restores: (() => void)[] = [];
+
+  beforeEach(() => {
+    warnings = [];
+    jest.spyOn(Logger.prototype, 'warn').mockImplementation((message: unknown) => void warnings.push(String(message)));
+  });
+  afterEach(() => {
+    jest.restoreAllMocks();
+    for (const restore of restores.splice(0)) restore();
+  });
+
+  function remove(target: object, name: string): void {
+    if (!Object.hasOwn(target, name)) return remove(Object.getPrototypeOf(target) as object, name);
+    const descriptor = Object.getOwnPropertyDescriptor(target, name)!;
+    restores.push(() => Object.defineProperty(target, name, descriptor));
+    Reflect.deleteProperty(target, name);
+  }
+
+  async function start(metadata: ModuleMetadata = {}): Promise<void> {
+    await (await boot(metadata)).close();
+  }
+
+  /** The server is created, but does not connect to a broker. */
+  async function addServer(strategy: ServerKafka | ServerRMQ | ServerTCP): Promise<void> {
+    @Module({ imports: [LockModule.forRoot({ backend: memory() })] })
+    class App {}
+    const app = await NestFactory.create(App, { logger: false });
+    app.connectMicroservice({ strategy });
+    await app.close();
+  }
+
+  @Controller()
+  class Orders {
+    @EventPattern('paid')
+    @Locked('order:<id>')
+    onPaid(id: string): Promise<string> {
+      return Promise.resolve(id);
+    }
+  }
+
+  it('causes no warning with the installed versions', async () => {
+    await start({ imports: [CqrsModule.forRoot(), EventEmitterModule.forRoot()], controllers: [Orders] });
+    for (const server of [new ServerKafka({}), new ServerRMQ({ noAck: false }), new ServerTCP({})])
+      await addServer(server);
+    expect(warnings).toEqual([]);
+  });
+
+  it('causes a warning for the distance of modules', async () => {
+    const prototype: { distance: unknown } = ModuleRecord.prototype;
+    jest.spyOn(prototype, 'distance', 'get').mockReturnValue(undefined);
+    await start();
+    expect(warnings).toEqual([expect.stringMatching(/`Module\.distance`.* shut down/)]);
+  });
+
+  it('causes a warning for the list of servers, if a message handler is locked', async () => {
+    remove(ModulesContainer.prototype, 'getRpcTargetRegistry');
+    await start();
+    expect(warnings).toEqual([]);
+    await start({ controllers: [Orders] });
+    expect(warnings).toEqual([expect.stringMatching(/`ModulesContainer\.getRpcTargetRegistry`.* 11\.1\.4/)]);
+  });
+
+  it('causes a warning for `_on` of EventEmitter2', async () => {
+    remove(EventEmitter2.prototype, '_on');
+    await start({ imports: [EventEmitterModule.forRoot()] });
+    expect(warnings).toEqual([expect.stringMatching(/`EventEmitter2\._on`.* unsafe.* `reentrant: false`/)]);
+  });
+
+  it('causes a warning for the subject of the CQRS EventBus', async () => {
+    remove(EventBus.prototype, 'subject$');
+    await start({ imports: [CqrsModule.forRoot()] });
+    expect(warnings).toEqual([expect.stringMatching(/`EventBus\.subject\$`.* unsafe.* `reentrant: false`/)]);
+  });
+
+  it.each(['groupId', 'brokers', 'client', 'consumer', 'handleMessage'])(
+    'causes a warning for `%s` of a Kafka server that starts at the end',
+    async (member) => {
+      const servers = [{}, { subscribe: { fromBeginning: true } }, { run: { autoCommit: false } }].map(
+        (options) => new ServerKafka(options),
+      );
+      for (const server of servers) if (member in server) remove(server, member);
+      for (const server of servers) await addServer(server);
+      expect(warnings).toEqual([expect.stringMatching(`\`ServerKafka.${member}\`.* fromBeginning`)]);
+    },
+  );
+
+  it.each(['noAck', 'setupChannel', 'handleMessage', 'getHandlerByPattern'])(
+    'causes a warning for `%s` of a RabbitMQ server with manual ack',
+    async (member) => {
+      const servers = [{ noAck: false }, { noAck: true }, {}].map((options) => new ServerRMQ(options));
+      for (const server of servers) while (member in server) remove(server, member);
+      for (const server of servers) await addServer(server);
+      expect(warnings).toEqual([expect.stringMatching(`\`ServerRMQ.${member}\`.* unacked`)]);
+    },
+  );
+});
