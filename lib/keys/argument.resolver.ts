@@ -48,12 +48,12 @@ export function resolveArgument(
   }
   const position = parameters.indexOf(found);
   // A bundler can turn (id, id2) into (id2, id22).
-  const rival = exact && removeSuffix(name) !== name ? renamed[0] : undefined;
+  const conflict = exact && removeSuffix(name) !== name ? renamed[0] : undefined;
   const warning =
-    rival &&
-    `has ${text}, which may lock the wrong argument: a bundler may have renamed \`${name}\` to \`${String(rival.name)}\`, ` +
+    conflict &&
+    `has ${text}, which may lock the wrong argument: a bundler may have renamed \`${name}\` to \`${String(conflict.name)}\`, ` +
       `and given its name to another parameter. Mark the parameter with @LockKey('${name}'), or use its position, ` +
-      `such as ${formatPlaceholder(String(position), path)} or ${formatPlaceholder(String(parameters.indexOf(rival)), path)}.`;
+      `such as ${formatPlaceholder(String(position), path)} or ${formatPlaceholder(String(parameters.indexOf(conflict)), path)}.`;
   return { ...placeholder, position, rest: found.rest, warning };
 }
 

@@ -1,6 +1,6 @@
 /*
- * A bundler renames a parameter that shadows any top-level name in the bundle, even if it does not minify. esbuild and
- * Bun turn `from` into `from2`, and Rollup turns it into `from$1`.
+ * A bundler renames a parameter that shadows any top-level name in the bundle, even if it does not minify. esbuild
+ * turns `from` into `from2`. Other tools use a suffix such as `$1`.
  */
 
 import type { Parameter } from './parameter.reader.js';

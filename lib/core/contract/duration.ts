@@ -67,7 +67,8 @@ function explainMilliseconds(value: number, min: number, max: number): string {
 
 /** Returns `NaN` for an invalid text. A unit is required, because '10' could mean 10 ms or 10 s. */
 function parseText(text: string): number {
-  return UNIT_PATTERN.test(text) ? Number(ms(text as ms.StringValue)) : NaN;
+  const parsed: number | undefined = UNIT_PATTERN.test(text) ? ms(text as ms.StringValue) : undefined;
+  return parsed ?? NaN;
 }
 
 function formatValue(value: unknown): string {

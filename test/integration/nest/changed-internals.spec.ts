@@ -22,8 +22,9 @@ describe('a missing internal of NestJS', () => {
     for (const restore of restores.splice(0)) restore();
   });
 
-  function remove(target: object, name: string): void {
-    if (!Object.hasOwn(target, name)) return remove(Object.getPrototypeOf(target) as object, name);
+  function remove(object: object, name: string): void {
+    let target = object;
+    while (!Object.hasOwn(target, name)) target = Object.getPrototypeOf(target) as object;
     const descriptor = Object.getOwnPropertyDescriptor(target, name)!;
     restores.push(() => Object.defineProperty(target, name, descriptor));
     Reflect.deleteProperty(target, name);

@@ -47,7 +47,6 @@ function countOperations(source: string, order: Order): { operations: number; is
   };
   const { exec } = RegExp.prototype;
   // `test`, `search`, `replace` and `matchAll` all call `exec`.
-  // oxlint-disable-next-line no-extend-native -- restored below
   RegExp.prototype.exec = function (this: RegExp, text: string) {
     const from = this.global ? this.lastIndex : 0;
     const match = exec.call(this, text);
@@ -63,7 +62,6 @@ function countOperations(source: string, order: Order): { operations: number; is
     if (!(error instanceof LockKeyError)) throw error;
     return { operations, isRefused: true };
   } finally {
-    // oxlint-disable-next-line no-extend-native -- the original
     RegExp.prototype.exec = exec;
   }
 }
