@@ -38,6 +38,13 @@ describe('a key that ends with a suffix of this package', () => {
     await expect(aborted).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
   });
 
+  it('causes a warning in once() if it names the record of a claim, which stays', async () => {
+    await locker.claim('doc', { owner: 'tab 1', ttl: '1h' });
+    await expect(locker.once('doc#claim', work)).rejects.toThrow('is invalid');
+    expect(await locker.getClaim('doc')).toMatchObject({ owner: 'tab 1' });
+    expect(warnings).toEqual([expect.stringContaining('"doc#claim" ends with `#claim`')]);
+  });
+
   describe.each(['#claim', '#ticks', '#refresh'])('such as %s', (suffix) => {
     it.each<[string, (key: string) => Promise<unknown>]>([
       ['using()', (key) => locker.using(key, work)],

@@ -1,3 +1,4 @@
+import { warnAboutReservedSuffix } from '../../diagnostics/reserved-suffix.js';
 import type { LockerContext } from '../../lease/context.js';
 import { type JobRecord, parseJobRecord, serializeJobRecord } from './job-record.js';
 
@@ -15,7 +16,10 @@ export class JobRecordRepository {
   constructor(
     private readonly context: LockerContext,
     readonly key: string,
-  ) {}
+  ) {
+    // The record is read before the lock is acquired, and that read fails if it finds a claim.
+    warnAboutReservedSuffix(key);
+  }
 
   async read(): Promise<JobRecordSnapshot> {
     const { text, now } = await this.context.client.readMark(this.key);
