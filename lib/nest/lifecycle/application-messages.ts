@@ -8,6 +8,7 @@ import { trackRabbitServer } from '../messages/rabbitmq.js';
 import { trackTcpServer } from '../messages/tcp.js';
 import { ApplicationLocks } from './application-locks.module.js';
 import { onRpcServer } from './rpc-servers.js';
+import { checkServerInternals } from './server.check.js';
 
 /** Starts tracking the application's Kafka, RabbitMQ and TCP messages, and finishes its waiting events at shutdown. */
 @Injectable()
@@ -17,6 +18,7 @@ export class ApplicationMessages {
     modules: ModulesContainer,
   ) {
     onRpcServer(modules, (server) => {
+      if (!checkServerInternals(server)) return;
       trackKafkaServer(server);
       trackRabbitServer(server);
       trackTcpServer(server);

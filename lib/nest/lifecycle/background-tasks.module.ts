@@ -2,6 +2,7 @@ import { Injectable, Module, type OnApplicationShutdown, type OnModuleDestroy } 
 import { DiscoveryModule, DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { getProbe } from '../../core/locker-probe.js';
 import { withTimeout } from '../../core/util/watchdog.js';
+import { ApplicationCheck } from './application.check.js';
 import { ApplicationJobs } from './application-jobs.js';
 import { ApplicationLeaders } from './application-leaders.js';
 import { ApplicationLocks, ApplicationLocksModule } from './application-locks.module.js';
@@ -51,6 +52,13 @@ class BackgroundTasksShutdown implements OnModuleDestroy, OnApplicationShutdown 
 /** Runs the leaders, job catch-ups and waiting events. It starts after all other modules and stops before them. */
 @Module({
   imports: [DiscoveryModule, ApplicationLocksModule],
-  providers: [BackgroundTasksShutdown, ApplicationLeaders, ApplicationJobs, ApplicationMessages, MicroserviceShutdown],
+  providers: [
+    BackgroundTasksShutdown,
+    ApplicationLeaders,
+    ApplicationJobs,
+    ApplicationMessages,
+    MicroserviceShutdown,
+    ApplicationCheck,
+  ],
 })
 export class BackgroundTasksModule {}
