@@ -78,7 +78,8 @@ async function openRegistered(name, url, poolSize) {
     controls: targets.flatMap((getTarget) =>
       methods.map((method) => (tx) => {
         // After the fenced transaction, MikroORM's `begin()` rightly starts a new one.
-        const startsOwn = method === 'begin' && tx.getTransactionContext?.()?.isCompleted();
+        const startsOwn =
+          method === 'begin' && tx.getTransactionContext && (tx.getTransactionContext()?.isCompleted() ?? true);
         return startsOwn ? undefined : getTarget(tx)[method]?.();
       }),
     ),
