@@ -41,8 +41,12 @@ export class QueryMonitor {
     // On SQLite, TypeORM itself releases the one runner, which has no effect.
     if (fencedOn === undefined || fencedOn === 'sqlite') return;
     const release = runner.release.bind(runner);
-    runner.release = () =>
-      isInCallback(runner) && !runner.isReleased ? Promise.reject(createReleaseError()) : release();
+    runner.release = async () => {
+      // On MySQL, TypeORM would release the connection again, although another call may be using it by now.
+      if (runner.isReleased) return;
+      if (isInCallback(runner)) throw createReleaseError();
+      await release();
+    };
   }
 
   /** Rejects all further queries from the callback, and waits for those that are running. */

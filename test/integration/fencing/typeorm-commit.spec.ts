@@ -53,6 +53,21 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
       expect(await readSold(dataSource, id)).toBe(0);
     });
 
+    it("is not changed by an earlier call's late release() of the same connection", async () => {
+      const earlier = await run(({ queryRunner }) => Promise.resolve(queryRunner!));
+      let intruder: Promise<unknown> | undefined;
+      const failing = run(async (manager) => {
+        await earlier.release();
+        intruder = dataSource.query('COMMIT');
+        // If the pool has handed out the connection again, that COMMIT runs before the second of these queries.
+        await manager.query('SELECT 1').then(() => manager.query('SELECT 2'));
+        throw new Error('declined');
+      });
+      await expect(failing).rejects.toThrow('declined');
+      await intruder;
+      expect(await readSold(dataSource, id)).toBe(1);
+    });
+
     it('leaves no transaction open if a subscriber begins one after the commit', async () => {
       subscribe({ afterTransactionCommit: ({ queryRunner }) => queryRunner.startTransaction() });
       await run(() => Promise.resolve());
