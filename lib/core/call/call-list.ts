@@ -55,7 +55,7 @@ export class CallList {
   #stop(calls: readonly Call[]): void {
     for (const call of calls) call.isStopped = true;
     const leases = calls.flatMap((call) => call.leases);
-    const revokedKeys = new Set(leases.filter(({ isLive }) => isLive).map(({ storeKey }) => storeKey));
+    const revokedKeys = new Set(leases.filter(({ blocksKey }) => blocksKey).map(({ storeKey }) => storeKey));
     for (const queue of this.queues.values()) {
       const error = new LockShutdownError({ key: queue.storeKey, backend: this.context.backend.name });
       queue.rejectWaiters(error, (call) => call.isStopped || revokedKeys.has(queue.storeKey));

@@ -10,6 +10,8 @@ export interface CallerLease {
 
 /** A lease that a call has acquired for itself, instead of joining it. */
 export interface OwnLease extends CallerLease {
+  /** Unlike `isLive`, this stays true while the work under a lease that an operator has revoked is stopping. */
+  readonly blocksKey: boolean;
   revoke(reason: LostReason): void;
 }
 

@@ -11,6 +11,8 @@ export interface LeaseScope extends HeldScope {
   readonly locker: object;
   /** In lock order. Emptied when the scope is dropped. */
   leases: readonly InternalLease[];
+  /** Whether the call has joined all its leases. It stays known when `leases` is emptied. */
+  readonly isReentrant: boolean;
   /** The tick of the enclosing job, in ms since the Unix epoch. */
   readonly tick: number | undefined;
   outer: LeaseScope | undefined;
@@ -30,7 +32,8 @@ export function runWithLeases<T>(
   tick?: number,
 ): T | Promise<Awaited<T>> {
   const current = scopes.getStore();
-  const scope = { locker, leases, tick: tick ?? current?.tick, outer: current && dropFinished(current) };
+  const isReentrant = leases.every((lease) => lease.isReentrant);
+  const scope = { locker, leases, isReentrant, tick: tick ?? current?.tick, outer: current && dropFinished(current) };
   let observed: ObservedCall | undefined;
   for (const lease of leases) observed ??= lease.observedCall;
   return observed ? scopes.run(scope, runObserved<T>, observed, work) : scopes.run(scope, work);

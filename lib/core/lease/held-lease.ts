@@ -80,6 +80,10 @@ export class HeldLease extends BaseLease {
     return this.#monitor.heldUntil;
   }
 
+  get blocksKey(): boolean {
+    return this.#blocksKey;
+  }
+
   get state(): LeaseState {
     if (this.lostReason) return 'lost';
     return this.ended ? 'released' : this.#monitor.currentState;
@@ -217,7 +221,7 @@ export class HeldLease extends BaseLease {
   #stopBlocking(): boolean {
     const blockedKey = this.#blocksKey;
     this.#blocksKey = false;
-    // Until now, `maxHold` has also limited how long a revoked lease blocks the key.
+    // The timer outlives the lease, because `maxHold` also limits how long a revoked lease blocks the key.
     this.#maxHoldTimer?.cancel();
     return blockedKey;
   }

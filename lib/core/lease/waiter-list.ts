@@ -197,7 +197,7 @@ export class WaiterList<Granted> {
    * because the grace period is only for a reply that is in flight.
    */
   rejectOverdue(): void {
-    for (let { head } = this; head && !head.triesOnce && head.deadline < this.context.clock.mono(); { head } = this) {
+    for (let { head } = this; head && this.#isOverdue(head); { head } = this) {
       this.#reject(head, this.createBusyError(head.call, head.since));
       this.onWaiterLeft();
     }
@@ -243,6 +243,12 @@ export class WaiterList<Granted> {
   reportRefusal<E>({ settings, since, trialUntil }: Caller, error: E): E {
     if (trialUntil === undefined) this.context.telemetry.refused(settings.label, error, since);
     return error;
+  }
+
+  /** An event handler is exempt, because at the end of its wait it would join its publisher instead of failing. */
+  #isOverdue({ triesOnce, deadline, call, settings }: Waiter<Granted>): boolean {
+    const mayJoin = settings.reentrant === undefined && call.awaitedLease?.storeKey === this.storeKey;
+    return !triesOnce && !mayJoin && deadline < this.context.clock.mono();
   }
 
   /** Returns the error that prevents a new caller from waiting, if any. */

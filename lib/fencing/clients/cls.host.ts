@@ -95,7 +95,7 @@ function isVisible(tx: object | undefined): boolean {
 /** Whether the current async context has acquired a lock since it last used the transaction. */
 function holdsOwnLock({ leases, users }: Origin): boolean {
   for (let held = getLeaseScope(); held && held !== leases && !users.has(held); held = held.outer)
-    if (held.leases.some(({ isReentrant }) => !isReentrant)) return true;
+    if (!held.isReentrant) return true;
   return false;
 }
 

@@ -1,4 +1,5 @@
 import type { CallOptions } from '../../../lib/core/index.js';
+import { runAsSeparateCaller } from '../../../lib/core/lease/current-lease.js';
 import { delayReply } from './support/faulty-backend.js';
 import { Fixture, gate, NO_LEAKS, watch } from './support/fixture.js';
 
@@ -39,6 +40,21 @@ describe('the grace period after `wait`', () => {
       await clock.advance(1);
       expect(second.error).toMatchObject({ code: 'LOCK_TIMEOUT' });
     });
+  });
+
+  it('admits an event handler, which would otherwise have joined its publisher', async () => {
+    const { locker, clock } = new Fixture();
+    const open = gate();
+    let handler: ReturnType<typeof watch> | undefined;
+    const publisher = locker.using('k', () => {
+      handler = watch(runAsSeparateCaller(() => locker.using('k', { wait: '1s' }, () => 'ran')));
+      return open.opened;
+    });
+    await clock.advance(1_020);
+    open.open();
+    await publisher;
+    await clock.advance(1);
+    expect(handler).toEqual({ state: 'done', value: 'ran' });
   });
 
   it('admits a call whose grant was in flight', async () => {

@@ -21,9 +21,10 @@ describe('the end of a wait while a request has no reply', () => {
   }
 
   describe('on a healthy backend', () => {
-    it.each([20, 80, 120])('is a timeout if a local holder releases %d ms before it', async (earlyMs) => {
+    it.each([1, 20, 40])('is a timeout if a local holder releases %d ms before it', async (earlyMs) => {
       const holder = await fixture.locker.acquire('k');
-      setRoundTrip(100);
+      await fixture.clock.advance(10);
+      fixture.backend.always.acquire = delayReply(100);
       const waiting = start('k', '1s');
       await fixture.clock.advance(1_000 - earlyMs);
       void holder.release();

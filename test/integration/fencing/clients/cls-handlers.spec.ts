@@ -104,6 +104,25 @@ describe.each(listClients('postgres').filter((name) => name.includes('cls')))('a
     });
   });
 
+  it("keeps the publisher's ended transaction from its late task, also after another locked call", async () => {
+    const gate = new Gate();
+    let handling: Promise<unknown> | undefined;
+    let task: Promise<boolean> | undefined;
+    const startTask = (): Promise<void> => {
+      task = gate.pass().then(async () => {
+        await service.lockOnly(() => Promise.resolve());
+        return TransactionHost.getInstance().isTransactionActive();
+      });
+      return Promise.resolve();
+    };
+    await service.fenced(() =>
+      nest(Propagation.Required, () => void (handling = emit(() => service.lockOnly(startTask)))),
+    );
+    await handling;
+    gate.open();
+    expect(await task).toBe(false);
+  });
+
   it('differs from an awaited call on another key, which joins the transaction', async () => {
     const publishing = service.fenced(async () => {
       await service.unfenced(2, () => client.write(2, 0));

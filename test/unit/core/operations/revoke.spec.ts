@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { every, LockBackendError, Locker, LockOptionsError, LockUsageError } from '../../../../lib/core/index.js';
+import { getProbe } from '../../../../lib/core/locker-probe.js';
 import { appliedButFails, delayRequest, fails } from '../support/faulty-backend.js';
 import { watch } from '../support/fixture.js';
 import { SessionBackend } from '../support/session-backend.js';
@@ -24,6 +25,17 @@ describe('revoke()', () => {
     const [target] = (await from.locks.inspect(key)).holders;
     return await fleet.finish(from.locks.revoke(key, { id: target!.id, reason: 'stuck' }));
   }
+
+  test('does not let a later call start beside the revoked work at the end of a drain', async () => {
+    const call = holder.hold('a');
+    await fleet.clock.advance(VISIBLE_MS);
+    await revoke('a');
+    const drained = watch(getProbe(holder.locks).calls.finishRunning(100));
+    const later = watch(holder.locks.using('a', () => 'ran'));
+    await fleet.clock.advance(200);
+    expect([drained.state, call.result.state]).toEqual(['done', 'pending']);
+    expect(later.error).toMatchObject({ code: 'LOCK_SHUTDOWN' });
+  });
 
   test('aborts the signal, and passes the key on as soon as the work has settled', async () => {
     const call = holder.hold('a');
