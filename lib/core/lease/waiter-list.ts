@@ -4,9 +4,8 @@ import type { ClockTimer } from '../util/clock.js';
 import type { LockerContext } from './context.js';
 import {
   type HolderHere,
-  isOutage,
   LockAbortedError,
-  LockBackendError,
+  type LockBackendError,
   LockBusyError,
   LockQuotaError,
   LockShutdownError,
@@ -14,19 +13,13 @@ import {
 } from '../contract/errors.js';
 import { Fifo, type FifoEntry } from '../util/fifo.js';
 import type { Caller, WaitingCall } from './caller.js';
+import { KeyRequests } from './key-requests.js';
 import type { Settings } from '../contract/options.js';
 
 /** How long after a waiter's deadline the reply to its last attempt may still arrive. */
 const GRACE_MS = 50;
 
 const BUSY: Busy = { busy: true };
-
-const unansweredTimeouts = new WeakSet<object>();
-
-/** Whether a call timed out before the backend had replied to it, so that its key may have been free. */
-export function isUnansweredTimeout(error: unknown): boolean {
-  return error instanceof LockTimeoutError && unansweredTimeouts.has(error);
-}
 
 /** One call that is waiting for a key. */
 export class Waiter<Granted> implements WaitingCall, FifoEntry<Waiter<Granted>> {
@@ -76,10 +69,7 @@ export class Waiter<Granted> implements WaitingCall, FifoEntry<Waiter<Granted>> 
  * signal. The list uses one timer for all deadlines, because a timer per waiter would cost more than a local handover.
  */
 export class WaiterList<Granted> {
-  /** When the oldest request without a reply was sent, on the OutageDetector's clock. `Infinity` if there is none. */
-  #unansweredSince = Infinity;
-  /** When the backend last replied, or this process last held the key. */
-  #lastSeenAt = -Infinity;
+  readonly requests: KeyRequests;
   readonly #waiters = new Fifo<Waiter<Granted>>();
   #timer: ClockTimer | undefined;
   #timerAt = Infinity;
@@ -91,7 +81,9 @@ export class WaiterList<Granted> {
     private readonly onWaiterLeft: () => void,
     /** Describes the caller in this process that has held the key since the given time, if there is one. */
     private readonly describeLocalHolder: (since: number) => HolderHere | undefined = () => undefined,
-  ) {}
+  ) {
+    this.requests = new KeyRequests(context, storeKey);
+  }
 
   get head(): Waiter<Granted> | undefined {
     return this.#waiters.head;
@@ -134,44 +126,6 @@ export class WaiterList<Granted> {
     counts.waiting++;
     this.#scheduleTimer(waiter.hardDeadline);
     return waiter;
-  }
-
-  /** Records that a request for the key was sent to the backend. */
-  recordRequest(at: number): void {
-    this.#unansweredSince = Math.min(this.#unansweredSince, this.context.outages.onRequest(at));
-  }
-
-  /** Records that this process has held the key until now, and has sent its release. */
-  recordRelease(at: number): void {
-    this.#lastSeenAt = at;
-    this.recordRequest(at);
-  }
-
-  /** Records that the backend has replied or has queued the request. */
-  recordReply(at: number): void {
-    this.context.outages.onReply(this.storeKey, this.#unansweredSince, at);
-    this.#unansweredSince = Infinity;
-    this.#lastSeenAt = at;
-  }
-
-  /**
-   * Forgets a request that began at `triedAt`, if its error only says that it never got a connection of this process.
-   *
-   * @returns whether it did. The request must then be sent again
-   */
-  forgetIfOnlyQueued(error: unknown, triedAt: number): boolean {
-    // A caller with `wait: 0` needs an answer, and the key is not known to be busy.
-    if (this.#unansweredSince === Infinity || this.head?.triesOnce) return false;
-    const now = this.context.clock.mono();
-    if (!this.context.outages.wasOnlyQueued(error, this.#unansweredSince, now - triedAt, now)) return false;
-    this.#unansweredSince = Infinity;
-    return true;
-  }
-
-  recordFailure(error: unknown): void {
-    const { outages, clock } = this.context;
-    if (isOutage(error)) outages.onFailure(this.storeKey, error, clock.mono());
-    else this.recordReply(clock.mono());
   }
 
   /** Removes and returns the first waiter. The code that calls this method must settle the waiter's promise. */
@@ -300,24 +254,12 @@ export class WaiterList<Granted> {
     for (const waiter of [...this.#waiters]) {
       if (waiter.hardDeadline > now) this.#scheduleTimer(waiter.hardDeadline);
       else {
-        this.#reject(waiter, this.#explainExpiry(waiter, now));
+        const createTimeout = (): Error => this.createBusyError(waiter.call, waiter.since);
+        this.#reject(waiter, this.requests.explainExpiry(waiter.since, now, createTimeout));
         hasRejected = true;
       }
     }
     if (hasRejected) this.onWaiterLeft();
-  }
-
-  #explainExpiry({ call, since }: Waiter<Granted>, now: number): Error {
-    if (this.#unansweredSince === Infinity) return this.createBusyError(call, since);
-    const wasSeenHeld = this.#lastSeenAt >= since;
-    const outage = this.context.outages.findOutage(this.storeKey, this.#unansweredSince, wasSeenHeld, now);
-    if (!outage) {
-      const timeout = this.createBusyError(call, since);
-      if (!wasSeenHeld) unansweredTimeouts.add(timeout);
-      return timeout;
-    }
-    const message = 'The lock backend did not respond before the `wait` timeout. Check that the backend is reachable.';
-    return new LockBackendError(message, { ...this.#errorContext(outage.cause), outcome: 'unknown' });
   }
 
   #createQuotaError(subject: string, limit: number): LockQuotaError {

@@ -45,7 +45,7 @@ interface Attempt extends ClockReading {
  * - Busy: waiters past their deadline are rejected. The next attempt follows a wake-up notification or the polling
  *   interval.
  * - Error: transient errors are retried for `operationTimeout`. After that, or after any other error, the loop
- *   fails.
+ *   fails. A request that only waited for a connection of this process is repeated for as long as callers wait.
  *
  * Invariants:
  * - The loop waits for one request at a time.
@@ -82,7 +82,7 @@ export class AcquireLoop<Granted> {
 
   /** Called when a blocking backend has queued the request. The backend then sends nothing more until the grant. */
   onQueued(): void {
-    this.waiters.recordReply(this.context.clock.mono());
+    this.waiters.requests.recordReply(this.context.clock.mono());
     // The backend works again. If this request fails too, the field is set again, so the loop still abandons it.
     this.#failingSince = undefined;
     this.listener.onBusy();
@@ -90,7 +90,7 @@ export class AcquireLoop<Granted> {
 
   /** Called when the backend replies, but other requests get in the way. The key need not be busy. */
   onContended(): void {
-    this.waiters.recordReply(this.context.clock.mono());
+    this.waiters.requests.recordReply(this.context.clock.mono());
   }
 
   /**
@@ -113,7 +113,7 @@ export class AcquireLoop<Granted> {
       return;
     }
     const { clock, client } = this.context;
-    this.waiters.recordRequest(now);
+    this.waiters.requests.recordRequest(now);
     const attempt: Attempt = { mono: now, wall: clock.wall(), settings: head.settings, wasLate };
     client.acquire((this.#request = this.#createRequest(head)), {
       resolve: (reply) => {
@@ -134,7 +134,7 @@ export class AcquireLoop<Granted> {
   #handleReply(reply: Hold | Busy, attempt: Attempt): HoldMonitor | undefined {
     const now = this.context.clock.mono();
     if (isBusy(reply)) {
-      this.waiters.recordReply(now);
+      this.waiters.requests.recordReply(now);
       this.#failingSince = undefined;
       this.#scheduleRetry(reply, attempt.mono);
     } else if (isProvisional(reply, attempt.settings.leaseMs)) {
@@ -163,7 +163,7 @@ export class AcquireLoop<Granted> {
   #accept(grant: ConfirmedGrant, attempt: Attempt, now: number): HoldMonitor | undefined {
     const { clock, client } = this.context;
     const { hold, deadline } = grant;
-    this.waiters.recordReply(now);
+    this.waiters.requests.recordReply(now);
     if (hasHalfLeft(deadline, getHoldLengthMs(hold, attempt.settings.leaseMs), now) && !hold.isLost) {
       return new HoldMonitor(grant, this.storeKey, attempt.settings, attempt, now, client, clock);
     }
@@ -197,12 +197,13 @@ export class AcquireLoop<Granted> {
   /** Retries after a transient error within the retry period. Otherwise fails the loop. */
   #handleError(error: unknown, triedAt: number): void {
     const { client, clock, waitStrategy } = this.context;
-    if (this.waiters.forgetIfOnlyQueued(error, triedAt)) {
+    // A caller with `wait: 0` needs an answer, and the key is not known to be busy.
+    if (!this.waiters.head?.triesOnce && this.waiters.requests.forgetIfOnlyQueued(error, triedAt)) {
       this.#failingSince = clock.mono();
       this.attempt(this.#failingSince);
       return;
     }
-    this.waiters.recordFailure(error);
+    this.waiters.requests.recordFailure(error);
     this.#failingSince ??= waitStrategy.failingSince(triedAt, clock.mono());
     const mayRetry = error instanceof LockBackendError && error.transient;
     if (mayRetry && clock.mono() - this.#failingSince < client.timeoutMs) this.#scheduleRetry(error, triedAt);

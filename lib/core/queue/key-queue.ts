@@ -149,7 +149,7 @@ export abstract class KeyQueue implements AcquireLoopListener {
     const { hold, usedTokens: used } = monitor;
     const now = clock.mono();
     const keepUntil = now + keepMs;
-    this.waiters.recordRelease(now);
+    this.waiters.requests.recordRelease(now);
     lease?.call.startWork();
     if (keepMs <= 0 && monitor.settings.mode === 'exclusive') this.#queuedOwner ??= this.#createNextOwner();
     const request = { used, keepMs, again: this.#queuedOwner };
@@ -158,14 +158,14 @@ export abstract class KeyQueue implements AcquireLoopListener {
         resolve: (wasHeld) => {
           // Only the release has revealed this loss, so it has not been logged yet.
           if (!wasHeld && lease && !lease.lostReason) this.context.incidents.onLost(lease, 'taken');
-          this.waiters.recordReply(clock.mono());
+          this.waiters.requests.recordReply(clock.mono());
           this.#onReleaseSettled(lease);
           resolve(wasHeld ? { released: true } : { released: false, reason: 'taken' });
         },
         reject: (error) => {
           const createRetryRequest = (): ReleaseRequest => ({ used, keepMs: Math.max(0, keepUntil - clock.mono()) });
           this.reportFailure(client.retryRelease(this.storeKey, hold, createRetryRequest, monitor.mayBeHeldUntil));
-          this.waiters.recordFailure(error);
+          this.waiters.requests.recordFailure(error);
           this.#onReleaseSettled(lease);
           reject(error);
         },

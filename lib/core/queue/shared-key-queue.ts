@@ -123,7 +123,7 @@ export class SharedKeyQueue extends KeyQueue {
     this.#isCheckingAdmission = true;
     const { clock, client } = this.context;
     const sentAt = clock.mono();
-    this.waiters.recordRequest(sentAt);
+    this.waiters.requests.recordRequest(sentAt);
     const endCheck = (admits: boolean): void => {
       this.#isCheckingAdmission = false;
       if (admits) hold.confirmAdmission(sentAt);
@@ -133,11 +133,11 @@ export class SharedKeyQueue extends KeyQueue {
     // If the check fails, close the hold. The acquire loop then reports any persistent backend error to the waiters.
     client.admitsReaders(this.storeKey, monitor.hold).then(
       (admits) => {
-        this.waiters.recordReply(clock.mono());
+        this.waiters.requests.recordReply(clock.mono());
         endCheck(admits);
       },
       (error: unknown) => {
-        this.waiters.recordFailure(error);
+        this.waiters.requests.recordFailure(error);
         endCheck(false);
       },
     );

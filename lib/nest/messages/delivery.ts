@@ -14,7 +14,7 @@ import { getFallback, handleRefusal } from '../../core/call/call-outcome.js';
 import { LockAbortedError } from '../../core/contract/errors.js';
 import type { Settings } from '../../core/contract/options.js';
 import { lockChannels } from '../../core/diagnostics/channel.js';
-import { isUnansweredTimeout } from '../../core/lease/waiter-list.js';
+import { isUnansweredTimeout } from '../../core/lease/key-requests.js';
 import { getProbe } from '../../core/locker-probe.js';
 import { isEventHandler } from '../decorators/handler.kind.js';
 import { getLockerOptions } from '../module/locker.registry.js';
