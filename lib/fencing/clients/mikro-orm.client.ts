@@ -16,8 +16,6 @@ interface Context {
 type Manager = Methods<'getTransactionContext', Context | undefined> &
   Methods<'begin' | 'getConnection' | 'fork' | 'getEventManager', object>;
 
-const MANUAL_METHODS = new Set<unknown>(['begin', 'commit', 'rollback']);
-
 /** Connects fenced transactions to the `EntityManager` of MikroORM. Each starts with an empty identity map. */
 export function mikroOrmTransactions<Client extends WithMethods<'transactional'>>(
   em: Client,
@@ -71,15 +69,18 @@ const watchMikroOrm: Watch = async (tx, monitor) => {
 function refuseManualControl(em: Manager, root: Context, monitor: StatementMonitor): object {
   const [begin, getConnection, fork] = [em.begin.bind(em), em.getConnection.bind(em), em.fork.bind(em)];
   const refuse = () => Promise.reject(monitor.refuse());
-  // A fork without a transaction may begin and end a savepoint by hand.
+  // A fork without a transaction may begin and end a savepoint manually.
   let hasBegun = false;
   em.begin = (...args) => {
     hasBegun ||= em.getTransactionContext() === undefined;
     return begin(...args);
   };
+  // Once the transaction has ended, `begin()` may start a new one. The other two would let later writes commit unfenced.
+  const isRefused = (name: unknown): boolean =>
+    name === 'begin' ? isInMikroOrmTransaction(em) : name === 'commit' || name === 'rollback';
   em.getConnection = (...args) =>
-    !hasBegun && getRoot(em) === root && isInMikroOrmTransaction(em)
-      ? createView(getConnection(...args), (name) => (MANUAL_METHODS.has(name) ? refuse : undefined))
+    !hasBegun && getRoot(em) === root
+      ? createView(getConnection(...args), (name) => (isRefused(name) ? refuse : undefined))
       : getConnection(...args);
   em.fork = (...args) => refuseManualControl(fork(...args) as Manager, root, monitor);
   return em;

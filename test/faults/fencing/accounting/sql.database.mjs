@@ -78,8 +78,7 @@ async function openRegistered(name, url, poolSize) {
     controls: targets.flatMap((getTarget) =>
       methods.map((method) => (tx) => {
         // After the fenced transaction, MikroORM's `begin()` rightly starts a new one.
-        const startsOwn =
-          method === 'begin' && tx.getTransactionContext && (tx.getTransactionContext()?.isCompleted() ?? true);
+        const startsOwn = method === 'begin' && tx.getTransactionContext?.()?.isCompleted();
         return startsOwn ? undefined : getTarget(tx)[method]?.();
       }),
     ),
