@@ -149,7 +149,7 @@ describe('an application on Redis', () => {
     try {
       proxy.refuse();
       proxy.cut();
-      await expect(app.get(LockService).using('a', () => 1)).rejects.toThrow('backend');
+      await expect(app.get(LockService).using('a', () => 1)).rejects.toMatchObject({ code: 'LOCK_BACKEND' });
       await pollUntil('both exporters report the outage', async () => {
         const scrapes = await Promise.all(exporters.map((exporter) => exporter.scrape()));
         for (const scrape of scrapes) expect(scrape.values('refused_total', { code: 'LOCK_BACKEND' })).toEqual([1]);

@@ -4,6 +4,8 @@ import { PollSchedule } from './poll-schedule.js';
 
 /** Long enough for the attempt that lies between two parts of a wait. */
 const KEEP_MS = 10_000;
+/** A shorter wait has hardly slowed down. Its schedule is not stored, so that short waits leave nothing behind. */
+const MIN_WAIT_MS = 1_000;
 
 /**
  * Carries a waiter's schedule from one part of its wait to the next. Core interrupts a wait several times per lease to
@@ -22,7 +24,10 @@ export class PollSchedules {
     const id = `${String(since)} ${key}`;
     const schedule = this.#interrupted.take(id) ?? new PollSchedule(since);
     // The next part can begin before this one has finished its last poll.
-    const keep = (): void => this.#interrupted.set(id, schedule, systemClock.mono() + KEEP_MS);
+    const keep = (): void => {
+      const now = systemClock.mono();
+      if (now - since >= MIN_WAIT_MS) this.#interrupted.set(id, schedule, now + KEEP_MS);
+    };
     signal.addEventListener('abort', keep);
     try {
       await wait(schedule);
