@@ -75,7 +75,14 @@ export {
   StaleTokenError,
 } from './contract/errors.js';
 export { MAX_KEY_BYTES } from './contract/key.js';
-export type { Claim, ClaimOptions, ClaimResult } from './recipes/claims/claim.js';
+export type {
+  Claim,
+  ClaimOptions,
+  ClaimResult,
+  ConditionalClaimOptions,
+  ConditionalClaimResult,
+  ReleaseClaimOptions,
+} from './recipes/claims/claim.js';
 export type { LeaderWork } from './recipes/leader-election.js';
 export type { MarkStore, ReadMark } from './contract/marks.js';
 export type { Lease, LeaseState, ReleaseResult } from './lease/lease.js';

@@ -45,7 +45,14 @@ import type {
 import { Operations } from './operations/operations.js';
 import { parseKey, parseListOptions, parsePrefix, parseRevocation } from './operations/operations.options.js';
 import { KeyQueueRegistry } from './queue/key-queue-registry.js';
-import type { Claim, ClaimOptions, ClaimResult } from './recipes/claims/claim.js';
+import type {
+  Claim,
+  ClaimOptions,
+  ClaimResult,
+  ConditionalClaimOptions,
+  ConditionalClaimResult,
+  ReleaseClaimOptions,
+} from './recipes/claims/claim.js';
 import { Claims } from './recipes/claims/claims.js';
 import type { LeaderWork } from './recipes/leader-election.js';
 import type { Job } from './recipes/once/job.js';
@@ -128,7 +135,7 @@ export class Locker {
     this.#refresher = new Refresher(this.#context, this, (key, settings) =>
       this.#acquirer.joinOrEnqueue(key, settings, true),
     );
-    this.#claims = new Claims(client, this.#defaults);
+    this.#claims = new Claims(client, clock, this.#defaults);
     setProbe(this, { context: this.#context, queues: this.#queues, recipes: this.#recipes });
   }
 
@@ -273,26 +280,31 @@ export class Locker {
 
   /**
    * Takes a claim: a lock that belongs to a named owner, and that any process can read, renew or release. If the owner
-   * already has the claim, the call renews it. It never waits, and nothing renews a claim automatically.
+   * already has the claim, the call renews it. It never waits, and nothing renews a claim automatically. For a
+   * heartbeat, pass `ifToken`, so that the call cannot take a claim that has ended.
    *
    * A claim does not exclude `using()`, `acquire()` or `@Locked` on the same key.
    *
    * @returns the claim, or else its current owner. Even `force` is refused if another owner gets the claim during the call
    * @throws LockBackendError if the backend fails or does not respond. The claim may have been taken
-   * @throws LockKeyError if the key or the owner is invalid
+   * @throws LockKeyError if the key, the owner or `ifToken` is invalid
    * @throws LockOptionsError if another option is invalid, or the backend does not support marks, such as a Redis quorum
    */
-  claim(key: string, options: ClaimOptions): Promise<ClaimResult> {
+  claim(key: string, options: ConditionalClaimOptions): Promise<ConditionalClaimResult>;
+  claim(key: string, options: ClaimOptions): Promise<ClaimResult>;
+  claim(key: string, options: ClaimOptions): Promise<ConditionalClaimResult> {
     return this.#claims.claim(key, options);
   }
 
   /**
-   * Ends the claim on `key` if it belongs to `owner`. Throws the same errors as {@link claim}.
+   * Ends the claim on `key` if it belongs to `owner`, and has the token `ifToken` if that is given. Throws the same errors
+   * as {@link claim}.
    *
-   * @returns `false` if the owner did not have the claim, for example because it had expired or was already released
+   * @returns `false` if the owner did not have the claim, for example because it had expired or was already released.
+   * Concurrent calls can both return `true`
    */
-  releaseClaim(key: string, owner: string, scope: KeyScope = {}): Promise<boolean> {
-    return this.#claims.release(key, owner, scope);
+  releaseClaim(key: string, owner: string, options: ReleaseClaimOptions = {}): Promise<boolean> {
+    return this.#claims.release(key, owner, options);
   }
 
   /** Returns the current claim on `key`, or `undefined` if there is none. Throws the same errors as {@link claim}. */
@@ -514,7 +526,7 @@ export class Locker {
 
   async #close(drainMs: number): Promise<void> {
     this.stepDown();
-    await this.#queues.drain(drainMs);
+    await Promise.all([this.#queues.drain(drainMs), this.#claims.drain(drainMs)]);
     this.#operations.close();
     this.#context.telemetry.close();
     await this.#context.client.close();

@@ -6,6 +6,8 @@ import type { SuiteRunner } from '../../lib/testing/conformance/describe-lock-ba
  * full run.
  */
 const ROUNDS = {
+  /** Heartbeats of a claim that race its release. */
+  claimHeartbeats: [10, 200],
   /** Holders that are killed, per backend. */
   killedHolders: [3, 100],
   /** Leadership terms. Must be a multiple of 4. */

@@ -1,29 +1,17 @@
 import { randomUUID } from 'node:crypto';
-import { type LockBackend, LockBackendError, Locker, type MarkStore } from '../../../lib/core/index.js';
+import { type LockBackend, LockBackendError, Locker } from '../../../lib/core/index.js';
 import type { Claim } from '../../../lib/core/recipes/claims/claim.js';
 import { EDGE_CASE_KEYS } from '../../../lib/testing/conformance/edge-case-keys.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { describeHeartbeatRaces } from './heartbeat-races.js';
+import { interceptMarks } from './intercept-marks.js';
 
 allowWarnings(/^NESTJS_LOCKED_KEY .* a value is probably missing/);
 
 const ttl = '10m';
 
 type Replace = (apply: () => Promise<boolean>) => Promise<boolean>;
-
-/** Returns the backend with an imitated fault: `intercept` decides what happens to each write of a mark. */
-function interceptWrites(backend: LockBackend, intercept: Replace): LockBackend {
-  const marks: MarkStore = {
-    read: (key) => backend.marks!.read(key),
-    replace: (...change) => intercept(() => backend.marks!.replace(...change)),
-  };
-  return new Proxy(backend, {
-    get(target, name) {
-      const value: unknown = name === 'marks' ? marks : Reflect.get(target, name);
-      return typeof value === 'function' ? (value.bind(target) as unknown) : value;
-    },
-  });
-}
 
 /** The rules for claims. `open` returns a new client of one backend. */
 export function describeClaimRules(open: () => Promise<LockBackend>): void {
@@ -34,11 +22,14 @@ export function describeClaimRules(open: () => Promise<LockBackend>): void {
   let nextWrite: Replace | undefined;
 
   beforeAll(async () => {
-    const faulty = interceptWrites(await open(), (apply) => {
-      const fault = nextWrite;
-      nextWrite = undefined;
-      return fault ? fault(apply) : apply();
-    });
+    const faulty = interceptMarks(await open(), (marks) => ({
+      replace(...change) {
+        const fault = nextWrite;
+        nextWrite = undefined;
+        const apply = () => marks.replace(...change);
+        return fault ? fault(apply) : apply();
+      },
+    }));
     [first, second] = [new Locker(faulty, { heartbeat: false }), new Locker(await open())];
   }, 120_000);
   afterAll(() => Promise.all([first.close(), second.close()]));
@@ -114,6 +105,46 @@ export function describeClaimRules(open: () => Promise<LockBackend>): void {
     for (const item of expected) expect(await second.releaseClaim(item.key, item.owner)).toBe(true);
   });
 
+  describe('with `ifToken`', () => {
+    it('renews and releases the claim with that token, as a bigint or a string', async () => {
+      const { token } = await take(first, 'ann');
+      for (const ifToken of [token, String(token)]) {
+        const result = await second.claim(key, { owner: 'ann', ttl: '1h', ifToken });
+        expect(result).toEqual({ claimed: true, claim: { ...(await first.getClaim(key)), token } });
+      }
+      expect(await second.releaseClaim(key, 'ann', { ifToken: String(token) })).toBe(true);
+    });
+
+    it('changes nothing if the token or the owner differs', async () => {
+      const claim = await take(first, 'ann');
+      const refusal = { claimed: false, owner: 'ann', expiresAt: claim.expiresAt };
+      for (const [owner, ifToken, force] of [
+        ['ann', claim.token - 1n, false],
+        ['ann', claim.token + 1n, true],
+        ['bob', claim.token, false],
+        ['bob', claim.token - 1n, true],
+      ] as const) {
+        expect(await second.claim(key, { owner, ttl: '1h', ifToken, force })).toEqual(refusal);
+        expect(await second.releaseClaim(key, owner, { ifToken })).toBe(false);
+      }
+      expect(await first.getClaim(key)).toEqual(claim);
+    });
+
+    it('takes over the claim that the caller has seen with `force`, but never a free one', async () => {
+      const seen = await take(first, 'ann');
+      const result = await second.claim(key, { owner: 'bob', ttl, force: true, ifToken: seen.token });
+      const claim = (await first.getClaim(key))!;
+      expect([result, claim.owner, claim.token > seen.token]).toEqual([{ claimed: true, claim }, 'bob', true]);
+      await second.releaseClaim(key, 'bob');
+      const late = await first.claim(key, { owner: 'ann', ttl, force: true, ifToken: claim.token });
+      expect([late, await first.getClaim(key)]).toEqual([{ claimed: false }, undefined]);
+    });
+  });
+
+  describe('a heartbeat', () => {
+    describeHeartbeatRaces(open);
+  });
+
   describe('with imitated faults', () => {
     /** Applies the next write, runs `meanwhile`, and sends the write again, as a backend does after a lost reply. */
     function repeatNextWrite(meanwhile?: () => Promise<unknown>): void {
@@ -165,6 +196,40 @@ export function describeClaimRules(open: () => Promise<LockBackend>): void {
       const result = await first.claim(key, { owner: 'max', ttl, force: true });
       expect(result).toMatchObject({ claimed: false, owner });
       expect(await second.getClaim(key)).toEqual(later);
+    });
+
+    it('recognises its own takeover with `ifToken` after the new owner has renewed it', async () => {
+      const { token } = await take(second, 'ann');
+      repeatNextWrite(() => take(second, 'bob'));
+      const result = await first.claim(key, { owner: 'bob', ttl, force: true, ifToken: token });
+      expect(result).toEqual({ claimed: true, claim: await second.getClaim(key) });
+    });
+
+    it("does not renew the owner's next claim when it retries with `ifToken`", async () => {
+      const { token } = await take(second, 'ann');
+      let next: Claim | undefined;
+      repeatNextWrite(() => second.releaseClaim(key, 'ann').then(async () => (next = await take(second, 'ann'))));
+      expect(await first.claim(key, { owner: 'ann', ttl: '1h', ifToken: token })).toMatchObject({ claimed: false });
+      expect(await second.getClaim(key)).toEqual(next);
+    });
+
+    it('gets its own `ttl` if a shorter renewal overtakes it', async () => {
+      const { expiresAt } = await take(second, 'ann');
+      nextWrite = (apply) => take(second, 'ann').then(apply);
+      const renewed = await take(first, 'ann', { ttl: '1h' });
+      expect(renewed.expiresAt.getTime() - expiresAt.getTime()).toBeGreaterThan(49 * 60_000);
+      expect(await second.getClaim(key)).toEqual(renewed);
+    });
+
+    it('reports success to both of two concurrent releases if a new claim follows, as the guide says', async () => {
+      await take(second, 'ann');
+      nextWrite = async (apply) => {
+        expect(await second.releaseClaim(key, 'ann')).toBe(true);
+        await take(second, 'bob');
+        return await apply();
+      };
+      expect(await first.releaseClaim(key, 'ann')).toBe(true);
+      expect(await second.getClaim(key)).toMatchObject({ owner: 'bob' });
     });
 
     it('still takes over if the owner renews during the call', async () => {

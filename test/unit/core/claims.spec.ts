@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { Locker } from '../../../lib/core/index.js';
@@ -68,7 +69,26 @@ describe('a claim', () => {
     const claim = await take('doc', locks);
     expect(await locks.claim('doc', { ...ANN, owner: 'bob' })).toMatchObject({ claimed: false, owner: 'ann' });
     expect([await locks.getClaim('doc'), ...(await locks.getClaims(['doc']))]).toEqual([claim, claim]);
-    expect(await locks.releaseClaim('doc', 'ann')).toBe(true);
+    expect(await locks.claim('doc', { ...ANN, ifToken: claim.token + 1n })).toMatchObject({ claimed: false });
+    expect(await locks.releaseClaim('doc', 'ann', { ifToken: claim.token })).toBe(true);
+  });
+
+  it('is not renewed with `ifToken` after it has expired', async () => {
+    const { token } = await take();
+    clock.block(60_000);
+    expect(await locker.claim('doc', { ...ANN, ifToken: token })).toEqual({ claimed: false });
+    expect(await locker.claim('never claimed', { ...ANN, ifToken: 0n })).toEqual({ claimed: false });
+    expect(await locker.getClaim('doc')).toBeUndefined();
+  });
+
+  it('has an owner in the type of a refusal, unless the call has `ifToken`', async () => {
+    await take();
+    const plain = await locker.claim('doc', { ...ANN, owner: 'bob' });
+    const conditional = await locker.claim('doc', { ...ANN, ifToken: '1' });
+    // @ts-expect-error -- the key may be free
+    const owners: string[] = [plain.claimed ? '' : plain.owner, conditional.claimed ? '' : conditional.owner];
+    const owner: string = plain.claimed ? '' : plain.owner;
+    expect([owner, ...owners]).toEqual(['ann', 'ann', 'ann']);
   });
 
   it('is read together with up to 15 others', async () => {
@@ -123,6 +143,40 @@ describe('errors', () => {
     await expect(locker.claim('doc', { ...ANN, ...options } as never)).rejects.toThrow(message);
   });
 
+  it.each([undefined, null, 7, '', ' 7', '-7', '0x7', '7\n', ['7'], -7n, '9'.repeat(41)])(
+    'rejects the `ifToken` %p',
+    async (ifToken) => {
+      const claim = await take();
+      const error = { code: 'LOCK_KEY', status: 400, message: expect.stringMatching(/^`ifToken` must/) };
+      const condition = { ifToken: ifToken as never };
+      await expect(locker.claim('doc', { ...ANN, ttl: '1h', ...condition })).rejects.toMatchObject(error);
+      await expect(locker.releaseClaim('doc', 'ann', condition)).rejects.toMatchObject(error);
+      expect(await locker.getClaim('doc')).toEqual(claim);
+    },
+  );
+
+  it('rejects a token in place of the options of a release', async () => {
+    const { token } = await take();
+    await expect(locker.releaseClaim('doc', 'ann', token as never)).rejects.toThrow(/must be an object/);
+    await expect(locker.releaseClaim('doc', 'ann', { token } as never)).rejects.toThrow(/Valid options: ifToken/);
+  });
+
+  it('fails all waiting calls after two timeouts if the backend hangs, and recovers', async () => {
+    const hang = () => new Promise<never>(() => undefined);
+    const spies = [jest.spyOn(backend.marks, 'read'), jest.spyOn(backend, 'inspect')];
+    for (const spy of spies) spy.mockImplementation(hang as never);
+    const keys = Array.from({ length: 500 }, (_, i) => `doc:${i}`);
+    const codes: unknown[] = [];
+    for (const call of keys.flatMap((key) => [locker.claim(key, ANN), locker.getClaims([key])]))
+      call.catch((error: { code: string }) => codes.push(error.code));
+    await clock.advance(4_000);
+    expect(codes).toEqual(Array(1_000).fill('LOCK_BACKEND'));
+    for (const spy of spies) spy.mockRestore();
+    await clock.advance(2_000);
+    expect(await locker.getClaims(['doc'])).toEqual([undefined]);
+    await take();
+  });
+
   it('rejects invalid keys', async () => {
     await expect(locker.claim('', ANN)).rejects.toMatchObject({ code: 'LOCK_KEY' });
     await expect(locker.getClaims(['doc', 7 as never])).rejects.toMatchObject({ code: 'LOCK_KEY' });
@@ -148,6 +202,33 @@ describe('errors', () => {
     await expect(locker.claim('doc', ANN)).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' });
     locker = new Locker(backend, { namespace: 'shop', clock });
     expect(await locker.getClaim('doc')).toEqual(claim);
+  });
+});
+
+describe('close()', () => {
+  it('waits for a release that is running, and for those that its caller starts next', async () => {
+    const keys = ['a', 'b', 'c'];
+    for (const key of keys) await take(key);
+    const closed = locker;
+    const releaseAll = async () => {
+      for (const key of keys) await closed.releaseClaim(key, 'ann');
+    };
+    const read = backend.marks.read.bind(backend.marks);
+    jest.spyOn(backend.marks, 'read').mockImplementation((key) => setImmediate().then(() => read(key)));
+    await Promise.all([releaseAll(), closed.close()]);
+    locker = new Locker(backend, { namespace: 'shop', clock });
+    expect(await locker.getClaims(keys)).toEqual([undefined, undefined, undefined]);
+  });
+
+  it('waits for a release no longer than `drain`', async () => {
+    await take();
+    const reply = await backend.marks.read('shop:doc#claim');
+    let respond!: () => void;
+    jest.spyOn(backend.marks, 'read').mockReturnValue(new Promise((resolve) => (respond = () => resolve(reply))));
+    const release = locker.releaseClaim('doc', 'ann');
+    await Promise.all([locker.close({ drain: 500 }), clock.advance(500)]);
+    respond();
+    await expect(release).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' });
   });
 });
 

@@ -1,6 +1,7 @@
 import type { ReadMark } from '../../../core/contract/marks.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { isReservedKey } from '../../../core/operations/record-keys.js';
+import { isClaimKey } from '../../../core/recipes/claims/claim.record.js';
 import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import { describeMissingTable } from '../../../sql-common/missing-table.js';
 import type { Priority } from '../pool/connection-scheduler.js';
@@ -101,7 +102,7 @@ export class MarkTable {
   }
 }
 
-/** Heartbeats and listings must not delay renewals and releases, so they queue with the acquire attempts. */
+/** Heartbeats, listings and claims must not delay the renewals and releases of leases, so they queue with the acquire attempts. */
 function getPriority(key: string): Priority {
-  return isReservedKey(key) ? 'acquirer' : 'holder';
+  return isReservedKey(key) || isClaimKey(key) ? 'acquirer' : 'holder';
 }

@@ -1,4 +1,4 @@
-/* Maps the keys and owners of claims to their stored form. docs/internals/storage-formats.md specifies the record. */
+/* Maps the keys, owners and tokens of claims to their stored form, which docs/internals/storage-formats.md specifies. */
 
 import { LockKeyError } from '../../contract/errors.js';
 import { MAX_KEY_BYTES } from '../../contract/key.js';
@@ -28,6 +28,18 @@ export function encodeOwner(owner: unknown): string {
   if (/[\p{Cc}\p{Cs}]/u.test(owner))
     throw new LockKeyError('The owner of a claim must not contain control characters or half a surrogate pair.');
   return Buffer.from(owner).toString('base64url');
+}
+
+/** @throws LockKeyError, which becomes HTTP 400, because a token usually comes from a request */
+export function parseIfToken(options: object): bigint | undefined {
+  if (!('ifToken' in options)) return undefined;
+  const { ifToken } = options;
+  // A number may have been rounded, and `undefined` would silently drop the condition.
+  if ((typeof ifToken === 'bigint' || typeof ifToken === 'string') && /^\d{1,40}$/.test(String(ifToken)))
+    return BigInt(ifToken);
+  throw new LockKeyError(
+    '`ifToken` must be the token of a claim, as a bigint or a decimal string. For a call without a condition, omit the option.',
+  );
 }
 
 export function toClaim(key: string, storeKey: string, backend: string, grant: Grant): Claim {

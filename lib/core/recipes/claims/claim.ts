@@ -14,7 +14,25 @@ export interface ClaimOptions extends KeyScope {
   readonly force?: boolean | undefined;
 }
 
-/** A claim at the time that it was read or written. Pass it to `guard()` or `fencedUpdate()` as a fencing token. */
+/** Options of a `claim()` call that applies only to a claim that the caller has seen, such as a heartbeat. */
+export interface ConditionalClaimOptions extends ClaimOptions {
+  /**
+   * The token that the current claim must have, as a bigint or a decimal string. Its owner must match too, unless `force`
+   * is set. Otherwise the call changes nothing, even if the key is free. `undefined` is refused.
+   */
+  readonly ifToken: bigint | string;
+}
+
+/** Options of `releaseClaim()`. */
+export interface ReleaseClaimOptions extends KeyScope {
+  /** Ends the claim only if it has this token, as a bigint or a decimal string. An explicit `undefined` is refused. */
+  readonly ifToken?: bigint | string;
+}
+
+/**
+ * A claim at the time that it was read or written. Pass it to `fencedTransaction()`, `fencedUpdate()` or `guard()` in
+ * place of a lease.
+ */
 export interface Claim {
   /** The key as the caller passed it. */
   readonly key: string;
@@ -47,4 +65,16 @@ export type ClaimResult =
       readonly owner: string;
       /** When that owner's claim ends unless it is renewed, by the backend's clock. */
       readonly expiresAt: Date;
+    };
+
+/** The result of `claim()` with `ifToken`. A refusal can also name the caller's own owner, whose claim has another token. */
+export type ConditionalClaimResult =
+  | ClaimResult
+  | {
+      /** The key has no claim. */
+      readonly claimed: false;
+      /** Absent, because the key is free. */
+      readonly owner?: undefined;
+      /** Absent, because the key is free. */
+      readonly expiresAt?: undefined;
     };

@@ -55,12 +55,18 @@ export class GrantStore {
    * Reads the mark and writes what `decide` returns, until a write succeeds. A write that is reported as failed may have
    * been applied and then overwritten, so `decide` can see the consequences of its own earlier decision.
    *
+   * @param decide also receives how often the mark was seen to change since the first attempt
    * @returns `undefined` if all attempts fail
    */
-  async update<T>(markKey: string, decide: (snapshot: GrantSnapshot) => Decision<T>): Promise<T | undefined> {
+  async update<T>(
+    markKey: string,
+    decide: (snapshot: GrantSnapshot, changeCount: number) => Decision<T>,
+  ): Promise<T | undefined> {
+    const seenTexts = new Set<string | undefined>();
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       const { text, now } = await this.marks.read(markKey);
-      const { result, write } = decide(parseSnapshot(markKey, text, now));
+      seenTexts.add(text);
+      const { result, write } = decide(parseSnapshot(markKey, text, now), seenTexts.size - 1);
       if (!write) return result;
       const keepMs = Math.ceil(Math.max(0, write.endsAt - now)) + RETENTION_MS;
       if (await this.marks.replace(markKey, text, formatGrant(write), keepMs)) return result;
@@ -68,14 +74,15 @@ export class GrantStore {
     return undefined;
   }
 
-  /** @returns whether the owner held the key, or `undefined` if all attempts fail */
-  release(markKey: string, owner: string): Promise<boolean | undefined> {
+  /** @returns whether the owner held the key (with `ifToken`, if given), or `undefined` if all attempts fail */
+  release(markKey: string, owner: string, ifToken?: bigint): Promise<boolean | undefined> {
     let own: Grant | undefined;
     return this.update(markKey, ({ active, lastToken, now }) => {
       // The write may have been applied and then overwritten by the next holder, possibly with the same owner, before
       // its result arrived. A newer grant must stay. If it began before this one would have expired, this one was ended.
       if (own && lastToken > own.token) return { result: now < own.endsAt };
       if (active?.owner !== owner) return { result: false };
+      if (ifToken !== undefined && BigInt(active.token) !== ifToken) return { result: false };
       own = active;
       return { result: true, write: { ...active, endsAt: 0 } };
     });

@@ -1,4 +1,4 @@
-import type { BackendClient } from '../../backend/backend-client.js';
+import type { StoredHold } from '../../contract/backend.js';
 import { quote } from '../../operations/record-text.js';
 import { warn } from '../../util/warn.js';
 
@@ -12,7 +12,7 @@ export class KeyOverlapCheck {
   readonly #claimKeys = new Set<string>();
   #hasWarned = false;
 
-  constructor(private readonly client: BackendClient) {}
+  constructor(private readonly inspect: (fullKey: string) => Promise<readonly StoredHold[]>) {}
 
   rememberClaimKey(fullKey: string): void {
     const keys = this.#claimKeys;
@@ -29,7 +29,7 @@ export class KeyOverlapCheck {
 
   /** Looks for a lease in any process. Never rejects: the claim's own requests report a backend that fails. */
   async checkBackend(fullKey: string): Promise<void> {
-    const holds = await this.client.inspect(fullKey).catch(() => []);
+    const holds = await this.inspect(fullKey).catch(() => []);
     if (holds.length > 0) this.#warn(fullKey);
   }
 
