@@ -2,16 +2,13 @@ import { LockUsageError } from '../../core/contract/errors.js';
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
+import type { Claim } from '../../core/recipes/claims/claim.js';
+import { toTransactionLease } from '../to-transaction-lease.js';
 import { encloses } from '../transaction-scopes.js';
 import { clientScopes } from './current-transaction.js';
 import { runOnMongoose } from './mongoose.client.js';
 import { runFenced } from './sql.fencing.js';
-import {
-  type AnyTransactionClient,
-  type FencedTransactionOptions,
-  hasMethods,
-  isTransactionClient,
-} from './transaction-client.js';
+import { type AnyTransactionClient, type FencedTransactionOptions, isTransactionClient } from './transaction-client.js';
 
 type Work<Tx, T> = (tx: Tx) => Promise<T>;
 
@@ -19,6 +16,9 @@ type Work<Tx, T> = (tx: Tx) => Promise<T>;
  * The programmatic form of `transaction: true`. Runs the fencing check and `work` in one transaction, checks the lease,
  * and commits. A check that conflicts with another transaction is retried while the lease is held. An SQL server rolls
  * the transaction back if it stays idle for longer than the lease length.
+ *
+ * With a claim in place of the lease, the lease length is 10 s, and an expired claim still commits until a newer owner
+ * has raised the fence.
  *
  * @param client The result of a function such as `prismaTransactions()`.
  * @returns the result of `work`, after COMMIT
@@ -32,24 +32,27 @@ type Work<Tx, T> = (tx: Tx) => Promise<T>;
  */
 export function fencedTransaction<Tx, T>(
   client: AnyTransactionClient<Tx>,
-  lease: Lease | LeaseSet,
+  lease: Lease | LeaseSet | Claim,
   work: Work<Tx, T>,
 ): Promise<T>;
 export function fencedTransaction<Tx, T>(
   client: AnyTransactionClient<Tx>,
-  lease: Lease | LeaseSet,
+  lease: Lease | LeaseSet | Claim,
   options: FencedTransactionOptions,
   work: Work<Tx, T>,
 ): Promise<T>;
 export async function fencedTransaction<Tx, T>(
   client: AnyTransactionClient<Tx>,
-  lease: Lease | LeaseSet,
+  held: Lease | LeaseSet | Claim,
   ...rest: readonly [Work<Tx, T>] | readonly [FencedTransactionOptions, Work<Tx, T>]
 ): Promise<T> {
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
   assertKnownOptions(options, ['table', 'tick']);
-  if (!isTransactionClient(client) || !hasMethods(lease, 'assertHeld'))
-    throw new LockUsageError('fencedTransaction() needs a client, such as prismaTransactions(prisma), and a lease.');
+  if (!isTransactionClient(client))
+    throw new LockUsageError(
+      'fencedTransaction() needs a client, such as prismaTransactions(prisma), as its first argument.',
+    );
+  const lease = toTransactionLease(held);
   lease.assertHeld();
   const isNested = clientScopes.listOpen().some((scope) => scope.client === client.client && encloses(scope, lease));
   // The client may still report a fenced transaction that has ended, or that belongs to another caller.

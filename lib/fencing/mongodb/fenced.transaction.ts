@@ -1,11 +1,13 @@
 import type { ClientSession, Db, TransactionOptions } from 'mongodb';
-import { isLockError, LockBackendError, LockUsageError } from '../../core/contract/errors.js';
+import { isLockError, LockBackendError } from '../../core/contract/errors.js';
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
+import type { Claim } from '../../core/recipes/claims/claim.js';
 import { exponentialDelay, jittered, sleep } from '../../core/util/retry.js';
 import type { FencingToken } from '../fencing-token.js';
 import { toFencingTokens } from '../to-fencing-tokens.js';
+import { toTransactionLease } from '../to-transaction-lease.js';
 import { getTimeoutMs } from '../transaction-leases.js';
 import { createAbortCheck } from './aborted-transaction.js';
 import { getDb, isMongooseConnection, type MongodbDatabase, type MongooseConnection } from './database.js';
@@ -37,6 +39,9 @@ type Work<T> = (session: ClientSession) => Promise<T>;
  * Do not call this function from `work`. An inner call on the same key is refused. On another key, it warns with
  * `NESTJS_LOCKED_FENCING`, because the inner transaction commits even if the outer one rolls back.
  *
+ * With a claim in place of the lease, the lease length is 10 s, and an expired claim still commits until a newer owner
+ * has raised the fence.
+ *
  * @param database The database of the fence collection: `client.db()` or a Mongoose connection.
  * @returns the result of `work`, after a majority of the members has acknowledged the commit, or after `work` has called
  * `session.abortTransaction()`
@@ -50,24 +55,23 @@ type Work<T> = (session: ClientSession) => Promise<T>;
  */
 export function fencedTransaction<Database extends MongodbDatabase | MongooseConnection, T>(
   database: Database,
-  lease: Lease | LeaseSet,
+  lease: Lease | LeaseSet | Claim,
   work: (session: SessionOf<Database>) => Promise<T>,
 ): Promise<T>;
 export function fencedTransaction<Database extends MongodbDatabase | MongooseConnection, T>(
   database: Database,
-  lease: Lease | LeaseSet,
+  lease: Lease | LeaseSet | Claim,
   options: FenceCheckOptions,
   work: (session: SessionOf<Database>) => Promise<T>,
 ): Promise<T>;
 export async function fencedTransaction<T>(
   database: MongodbDatabase | MongooseConnection,
-  lease: Lease | LeaseSet,
+  held: Lease | LeaseSet | Claim,
   ...rest: readonly [Work<T>] | readonly [FenceCheckOptions, Work<T>]
 ): Promise<T> {
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
   assertKnownOptions(options, ['collection', 'tick']);
-  if (typeof (Object(lease) as Partial<Lease>).assertHeld !== 'function')
-    throw new LockUsageError('fencedTransaction() needs a lease or a lease set. For a parsed token, use guard().');
+  const lease = toTransactionLease(held);
   const fences = toFencingTokens(lease, options.tick);
   const db = await getDb(database);
   const collection = getFenceCollection(db, options);

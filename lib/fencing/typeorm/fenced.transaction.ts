@@ -2,8 +2,10 @@ import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
+import type { Claim } from '../../core/recipes/claims/claim.js';
 import { unwrapDriverError } from '../../sql-common/diagnosis.js';
 import { toFenceError } from '../fence.diagnosis.js';
+import { toTransactionLease } from '../to-transaction-lease.js';
 import { isClosedConnection, toLostError } from '../transaction.errors.js';
 import { getErrorContext, hasTimeLeft } from '../transaction-leases.js';
 import { assertNoOpenTransaction, runInTransactionScope } from './current-transaction.js';
@@ -33,6 +35,9 @@ type Work<T> = (manager: EntityManager) => Promise<T>;
  * On SQLite, transactions run one at a time on a dedicated connection. Use {@link plainTransaction} for the
  * application's other transactions.
  *
+ * With a claim in place of the lease, the lease length is 10 s, and an expired claim still commits until a newer owner
+ * has raised the fence.
+ *
  * @returns the result of `work`, after COMMIT
  * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Nothing is written.
  * @throws LockLostError if the lease is lost before the transaction begins or before COMMIT
@@ -43,20 +48,25 @@ type Work<T> = (manager: EntityManager) => Promise<T>;
  * PostgreSQL rolled the transaction back because it was idle for too long
  * @throws any other error from `work`, its statements or COMMIT, unchanged
  */
-export function fencedTransaction<T>(dataSource: DataSource, lease: Lease | LeaseSet, work: Work<T>): Promise<T>;
 export function fencedTransaction<T>(
   dataSource: DataSource,
-  lease: Lease | LeaseSet,
+  lease: Lease | LeaseSet | Claim,
+  work: Work<T>,
+): Promise<T>;
+export function fencedTransaction<T>(
+  dataSource: DataSource,
+  lease: Lease | LeaseSet | Claim,
   options: FencedTransactionOptions,
   work: Work<T>,
 ): Promise<T>;
 export async function fencedTransaction<T>(
   given: DataSource,
-  lease: Lease | LeaseSet,
+  held: Lease | LeaseSet | Claim,
   ...rest: readonly [Work<T>] | readonly [FencedTransactionOptions, Work<T>]
 ): Promise<T> {
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
   assertKnownOptions(options, ['isolation', 'table', 'tick', 'mysqlIdleTimeout']);
+  const lease = toTransactionLease(held);
   lease.assertHeld();
   assertNoOpenTransaction(given, lease);
   const dataSource = unwrapDataSource(given);

@@ -38,6 +38,18 @@ describe('fencing in a MongoDB transaction', () => {
   }
 
   describe('fencedTransaction with the driver', () => {
+    it('commits under a claim until a newer owner has raised the fence', async () => {
+      const locker = fixture.createLocker();
+      const take = async (owner: string) => {
+        await locker.claim('sku:lamp', { owner, ttl: '1m', force: true });
+        return (await locker.getClaim('sku:lamp'))!;
+      };
+      const [former, newer] = [await take('ann'), await take('bob')];
+      for (const claim of [former, newer]) await fencedTransaction(fixture.db, claim, sell);
+      await expect(fencedTransaction(fixture.db, former, sell)).rejects.toThrow(StaleTokenError);
+      expect(await fixture.remaining()).toBe(8);
+    });
+
     it('commits for the same and newer tokens, and rejects a stale token before its work runs', async () => {
       const { stale, newer } = await fixture.twoHolders();
       for (const lease of [stale, stale, newer])
