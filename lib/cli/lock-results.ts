@@ -1,10 +1,26 @@
 /* Interprets the results of `list()` and `inspect()` for the commands that share them. */
 
+import { isLockError } from '../core/contract/errors.js';
 import type { Locker } from '../core/locker.js';
-import type { Gap, LockList } from '../core/operations/lock-info.js';
+import type { Gap, LockInspection, LockList } from '../core/operations/lock-info.js';
 import { quote } from '../core/operations/record-text.js';
+import type { Claim } from '../core/recipes/claims/claim.js';
 import { EXIT } from './exit-codes.js';
 import type { Output } from './output/output.js';
+
+/** Adds the claim on the same key. A claim that cannot be read becomes a gap, so that the lock is still shown. */
+export async function addClaim(
+  locker: Locker,
+  lock: LockInspection,
+): Promise<LockInspection & { claim: Claim | undefined }> {
+  try {
+    return { ...lock, claim: await locker.getClaim(lock.key, { namespace: null }) };
+  } catch (error) {
+    if (!isLockError(error)) throw error;
+    const gap = { code: 'unverified', message: `The claim could not be read. ${error.message}` } as const;
+    return { ...lock, claim: undefined, gaps: [...lock.gaps, gap] };
+  }
+}
 
 /** Returns the gap that shows that the backend failed. The result then proves nothing about any key. */
 export function findBackendGap(gaps: readonly Gap[]): Gap | undefined {

@@ -1,12 +1,8 @@
-import { isLockError } from '../../core/contract/errors.js';
-import type { Locker } from '../../core/locker.js';
-import type { LockInspection } from '../../core/operations/lock-info.js';
-import type { Claim } from '../../core/recipes/claims/claim.js';
 import { JSON_FLAG } from '../arguments.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
-import { getResultExitCode, warnAboutOtherNamespaces } from '../lock-results.js';
-import { printChains, printClaim, printGaps, printLockDetails } from '../output/lock-views.js';
+import { addClaim, getResultExitCode, warnAboutOtherNamespaces } from '../lock-results.js';
+import { printChains, printGaps, printLockDetails } from '../output/lock-views.js';
 import { styled } from '../output/output.js';
 import { Target } from '../target.js';
 
@@ -24,14 +20,13 @@ export const inspect: Command = {
     const key = args.getKey();
     const target = new Target(args);
     return target.withLocker('inspect', async (locker) => {
-      const lock = await inspectWithClaim(locker, key);
+      const lock = await addClaim(locker, await locker.inspect(key));
       if (args.isSet('json')) {
         stdout.json(lock);
       } else {
         stdout.line(styled('dim', `Lock in ${target.describe()}`));
         stdout.line();
         printLockDetails(stdout, lock);
-        if (lock.claim) printClaim(stdout, lock.claim);
         printChains(stdout, lock.chains);
         printGaps(stdout, lock.gaps);
       }
@@ -40,15 +35,3 @@ export const inspect: Command = {
     });
   },
 };
-
-/** A claim that cannot be read becomes a gap, so that the lock is still shown. */
-async function inspectWithClaim(locker: Locker, key: string): Promise<LockInspection & { claim: Claim | undefined }> {
-  const lock = await locker.inspect(key);
-  try {
-    return { ...lock, claim: await locker.getClaim(key) };
-  } catch (error) {
-    if (!isLockError(error)) throw error;
-    const gap = { code: 'unverified', message: `The claim could not be read. ${error.message}` } as const;
-    return { ...lock, claim: undefined, gaps: [...lock.gaps, gap] };
-  }
-}

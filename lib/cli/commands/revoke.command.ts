@@ -5,10 +5,18 @@ import { JSON_FLAG } from '../arguments.js';
 import type { Command } from '../command.js';
 import { CliError } from '../errors.js';
 import { EXIT } from '../exit-codes.js';
-import { findBackendGap, warnAboutOtherNamespaces } from '../lock-results.js';
-import { describeGap, describeState, printChains, printGaps, printLockDetails } from '../output/lock-views.js';
+import { addClaim, findBackendGap, warnAboutOtherNamespaces } from '../lock-results.js';
+import {
+  describeGap,
+  describeProcess,
+  describeState,
+  printChains,
+  printGaps,
+  printLockDetails,
+} from '../output/lock-views.js';
 import { styled } from '../output/output.js';
 import { confirmRevocation } from '../revoke/confirm-revocation.js';
+import { revokeClaim } from '../revoke/revoke-claim.js';
 import { parseRevokeRequest, selectHolder } from '../revoke/revoke-request.js';
 import { waitUntilEnded } from '../revoke/wait-until-ended.js';
 import { Target } from '../target.js';
@@ -17,22 +25,28 @@ type Result = Omit<RevokeResult, 'outcome'> & { readonly outcome: RevokeResult['
 
 export const revoke: Command = {
   operands: '<key>',
-  summary: 'End the lease of one holder safely',
+  summary: 'End the lease of one holder safely, or end a claim',
   description: [
     "Shows the lease, asks for confirmation, and then ends it. The holder's signal aborts, and the key passes on when the holder's work has settled or its lease has run out. Two leases are never valid together.",
     'Only the grant that was shown is revoked, even if the key has a new holder by the time that you answer. Revoking cannot stop code that ignores its signal.',
+    'With --claim, it shows and ends the claim on the key instead. The owner is not notified.',
   ],
   flags: {
-    token: { value: '<token>', help: 'Revoke only the holder with this fencing token' },
+    claim: { help: 'End the claim on the key, not a lease' },
+    token: { value: '<token>', help: 'Revoke only the holder or claim with this fencing token' },
     id: { value: '<id>', help: 'Revoke only the holder with this ID, from `inspect`' },
     reason: { value: '<text>', help: "The reason for the holder's log. Default: your user and host name" },
     yes: { short: 'y', help: 'Do not ask. Required without a terminal' },
     wait: { value: '<duration>', help: 'Wait up to this long until the grant no longer blocks the key' },
     ...JSON_FLAG,
   },
-  examples: ['account:a --namespace shop', 'shop:account:a --token 42 --reason "Stuck import" --yes --wait 30s'],
+  examples: [
+    'account:a --namespace shop',
+    'shop:account:a --token 42 --reason "Stuck import" --yes --wait 30s',
+    'shop:document:7 --claim',
+  ],
   exitCodes: {
-    [EXIT.ok]: 'The lease was revoked, or the command was stored for a holder that does not respond',
+    [EXIT.ok]: 'The lease or claim was revoked, or the command was stored for a holder that does not respond',
     [EXIT.problem]: 'Nothing was revoked',
     [EXIT.usage]: 'The arguments are invalid, or there is no terminal and no --yes',
     [EXIT.busy]: 'The grant still blocks the key after --wait',
@@ -45,9 +59,16 @@ export const revoke: Command = {
     const target = new Target(args);
     const output = args.isSet('json') ? stderr : stdout;
     return target.withLocker('inspect', async (locker) => {
-      const lock = await locker.inspect(key);
-      const gap = findBackendGap(lock.gaps);
-      if (gap) throw new CliError(`${quote(lock.key)} was not revoked. ${describeGap(gap)}`, EXIT.unavailable);
+      if (args.isSet('claim')) {
+        output.line(styled('dim', `Claim in ${target.describe()}`));
+        const result = await revokeClaim(locker, target.getFullKey(key), request.token, args.isSet('yes'), output);
+        if (args.isSet('json')) stdout.json(result);
+        return result.outcome === 'revoked' ? EXIT.ok : EXIT.problem;
+      }
+      const inspection = await locker.inspect(key);
+      const gap = findBackendGap(inspection.gaps);
+      if (gap) throw new CliError(`${quote(inspection.key)} was not revoked. ${describeGap(gap)}`, EXIT.unavailable);
+      const lock = await addClaim(locker, inspection);
       output.line(styled('dim', `Lock in ${target.describe()}`));
       output.line();
       printLockDetails(output, lock);
@@ -59,12 +80,15 @@ export const revoke: Command = {
       const holder = selectHolder(lock, request);
       let result: Result = { key: lock.key, outcome: getOutcomeWithoutHolder(lock), holder, freeInMs: undefined };
       if (holder) {
-        const isConfirmed = args.isSet('yes') || (await confirmRevocation(lock.key, holder));
+        const question = `Revoke the lease of ${describeProcess(holder)}, on ${quote(lock.key)}?`;
+        const isConfirmed = args.isSet('yes') || (await confirmRevocation(question, `--id ${holder.id}`));
         result = isConfirmed
           ? await locker.revoke(key, { id: holder.id, reason: request.reason })
           : { ...result, outcome: 'declined' };
       }
       output.paragraph(describeResult(result));
+      if (lock.claim)
+        output.paragraph(`The claim of ${quote(lock.claim.owner)} remains. To end it, add --claim.`, 'yellow');
 
       const isRevoked = result.outcome === 'revoked' || result.outcome === 'requested';
       const otherKeys = result.holder?.otherKeys?.map(quote).join(', ');
@@ -74,10 +98,11 @@ export const revoke: Command = {
       if (isRevoked && holder && waitMs !== undefined) {
         const latest = await waitUntilEnded(locker, key, holder, waitMs);
         hasEnded = latest !== undefined;
-        if (latest) output.paragraph(`The grant has ended. ${describeNewState(latest)}`, 'green');
+        if (latest)
+          output.paragraph(`The grant has ended. ${describeNewState(await addClaim(locker, latest))}`, 'green');
         else stderr.error(`The grant still blocks ${quote(lock.key)} after ${formatDuration(waitMs)}.`);
       }
-      if (args.isSet('json')) stdout.json({ ...result, hasEnded });
+      if (args.isSet('json')) stdout.json({ ...result, hasEnded, claim: lock.claim });
       if (hasEnded === false) return EXIT.busy;
       return isRevoked ? EXIT.ok : EXIT.problem;
     });

@@ -7,6 +7,8 @@ import type { Claim } from '../../core/recipes/claims/claim.js';
 import { type Output, styled, type Text } from './output.js';
 import { printFields, printTable } from './table.js';
 
+type LockAndClaim = LockInfo & { readonly claim?: Claim | undefined };
+
 const UNKNOWN_HOLDER_EXPLANATION =
   'No heartbeat names the holder. The lock is less than 2 s old, is kept by `minHold`, or belongs to a process that sends no heartbeats, such as an older release.';
 
@@ -22,7 +24,8 @@ export function formatKey(key: string): string {
   return /[\s"\\\p{C}]/u.test(key) ? quote(key) : key;
 }
 
-export function describeState({ key, state }: LockInfo): string {
+export function describeState({ key, state, claim }: LockAndClaim): string {
+  if (claim && state === 'free') return `${quote(key)} is claimed. No lease holds it.`;
   return `${quote(key)} is ${STATES[state]}.`;
 }
 
@@ -46,7 +49,7 @@ export function printLockTable(output: Output, locks: readonly LockInfo[]): void
   printTable(output, ['Key', 'Holder', 'Instance', 'Host', 'PID', 'Mode', 'Held', 'Waiting', 'Notes'], rows);
 }
 
-export function printLockDetails(output: Output, lock: LockInfo): void {
+export function printLockDetails(output: Output, lock: LockAndClaim): void {
   const { holders, unknownHolders, expiresInMs, waiters } = lock;
   const expiry = expiresInMs === undefined ? '' : ` It expires in ${formatDuration(expiresInMs)} unless it is renewed.`;
   output.line(styled('bold', describeState(lock)), expiry);
@@ -55,6 +58,7 @@ export function printLockDetails(output: Output, lock: LockInfo): void {
     output.heading(`Unknown holders: ${unknownHolders}`);
     output.paragraph(UNKNOWN_HOLDER_EXPLANATION);
   }
+  if (lock.claim) printClaim(output, lock.claim);
   if (waiters.length === 0) return;
   output.line();
   printTable(output, ['Waiter', 'Instance', 'Host', 'PID', 'Mode', 'Calls', 'Longest wait'], waiters.map(toWaiterRow));

@@ -1,21 +1,21 @@
 import { createInterface } from 'node:readline';
 import { isatty } from 'node:tty';
-import type { HolderInfo } from '../../core/operations/lock-info.js';
-import { escapeInvisible, quote } from '../../core/operations/record-text.js';
+import { escapeInvisible } from '../../core/operations/record-text.js';
 import { CliError } from '../errors.js';
-import { describeProcess } from '../output/lock-views.js';
 
 /**
- * Asks the operator on the terminal. The question names the holder again, because stdout may be redirected.
+ * Asks the operator on the terminal.
  *
+ * @param question names the holder again, because stdout may be redirected
+ * @param selector the option with which a script selects the same grant
  * @throws CliError if there is no terminal
  */
-export async function confirmRevocation(key: string, holder: HolderInfo): Promise<boolean> {
+export async function confirmRevocation(question: string, selector: string): Promise<boolean> {
   if (!isatty(0) || !isatty(2))
     throw new CliError(
-      `Nothing was revoked, because there is no terminal to ask for confirmation. To revoke this grant, add --id ${holder.id} --yes.`,
+      `Nothing was revoked, because there is no terminal to ask for confirmation. To revoke this grant, add ${selector} --yes.`,
     );
-  process.stderr.write(escapeInvisible(`Revoke the lease of ${describeProcess(holder)}, on ${quote(key)}? [y/N] `));
+  process.stderr.write(escapeInvisible(`${question} [y/N] `));
   const lines = createInterface({ input: process.stdin, terminal: false });
   try {
     for await (const answer of lines) return /^y(es)?$/i.test(answer.trim());

@@ -14,6 +14,8 @@ export interface RevokeRequest {
 /** @throws CliError if a flag is invalid */
 export function parseRevokeRequest(args: Arguments): RevokeRequest {
   const [token, id, reason = getDefaultReason()] = ['token', 'id', 'reason'].map((name) => args.getText(name));
+  const leaseFlag = ['id', 'reason', 'wait'].find((name) => args.getText(name) !== undefined);
+  if (args.isSet('claim') && leaseFlag) throw new CliError(`--${leaseFlag} does not apply to a claim. Remove it.`);
   if (token !== undefined && id !== undefined) throw new CliError('Pass either --token or --id, not both.');
   if (token !== undefined && !/^\d+$/.test(token))
     throw new CliError('--token must consist of decimal digits. Copy it from `inspect`.');
