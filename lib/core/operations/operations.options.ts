@@ -48,14 +48,17 @@ export function parseRevocation(key: string, options: RevokeOptions, defaults: S
     throw new LockOptionsError('token', 'must be a bigint, or a string of decimal digits.');
   if (id !== undefined && (typeof id !== 'string' || !/^[\da-f]{8}-\d{1,16}$/.test(id)))
     throw new LockOptionsError('id', 'must be the `id` of a holder, from list() or inspect().');
-  if (typeof reason !== 'string' || reason.trim() === '' || reason.length > MAX_REASON_LENGTH)
-    throw new LockOptionsError('reason', `must be a text of 1 to ${String(MAX_REASON_LENGTH)} characters.`);
   return {
     key: parseKey(key, scope, defaults),
     token: token === undefined ? token : String(BigInt(token)),
     id,
-    reason,
+    reason: parseReason(reason),
   };
+}
+
+export function parseReason(reason: unknown): string {
+  if (typeof reason === 'string' && reason.trim() !== '' && reason.length <= MAX_REASON_LENGTH) return reason;
+  throw new LockOptionsError('reason', `must be a text of 1 to ${String(MAX_REASON_LENGTH)} characters.`);
 }
 
 function getNamespace({ namespace }: KeyScope, defaults: Settings): string {

@@ -1,10 +1,21 @@
 import { ForbiddenException } from '@nestjs/common';
 import { isLockError } from '../../core/contract/errors.js';
+import { toStoreKey } from '../../core/contract/key.js';
 import type { Locker } from '../../core/locker.js';
 import type { BlockingChain, Gap, HolderInfo, KeyScope, RevokeResult } from '../../core/operations/lock-info.js';
+import { parseReason } from '../../core/operations/operations.options.js';
+import { parseIfToken, toClaim, toClaimKey } from '../../core/recipes/claims/claim.record.js';
+import { GrantStore } from '../../core/recipes/claims/grant-store.js';
 import { systemClock } from '../../core/util/clock.js';
+import { ignoreErrors } from '../../core/util/ignore-errors.js';
 import { getLockerOptions } from '../module/locker.registry.js';
-import type { BackendState, RevokeRequest, VisibleChain } from './dashboard.messages.js';
+import type {
+  BackendState,
+  RevokeClaimRequest,
+  RevokeRequest,
+  VisibleChain,
+  VisibleClaim,
+} from './dashboard.messages.js';
 import type { ParsedSettings } from './dashboard.options.js';
 
 /** How long a finished reading is reused. Heartbeats do not change more often than this. */
@@ -37,14 +48,40 @@ export class BackendView {
   }
 
   async revoke({ key, id, reason }: RevokeRequest): Promise<RevokeResult> {
-    if (!this.#isVisible(key))
-      throw new ForbiddenException(`This dashboard can only revoke keys that start with '${this.#prefix}'.`);
+    this.#assertRevocable(key);
     try {
       return await this.locker.revoke(key.slice(this.#prefix.length), { ...this.#scope, id, reason });
     } finally {
       // The page refreshes next, and must see the effect.
       this.#reading = undefined;
     }
+  }
+
+  /** Returns the claim on exactly this key, which may lack the dashboard's namespace. If that is ambiguous, returns both. */
+  async findClaims(text: string): Promise<VisibleClaim[]> {
+    const keys = [...new Set([text, this.#prefix + text])].filter((key) => this.#isVisible(key) && isValidKey(key));
+    return (await Promise.all(keys.map((key) => this.#readClaim(key)))).filter((claim) => claim !== undefined);
+  }
+
+  /** @returns the owner of the claim that was ended, or `undefined` if the key has no claim with this token */
+  async revokeClaim({ key, claimToken, reason }: RevokeClaimRequest): Promise<string | undefined> {
+    this.#assertRevocable(key);
+    parseReason(reason);
+    const condition = { namespace: null, ifToken: claimToken };
+    parseIfToken(condition);
+    const claim = await this.#readClaim(toStoreKey('', key));
+    return claim && (await this.locker.releaseClaim(key, claim.owner, condition)) ? claim.owner : undefined;
+  }
+
+  /** Avoids `getClaim()`, after which the Locker would warn if the application locks the key that a user searched for. */
+  async #readClaim(key: string): Promise<VisibleClaim | undefined> {
+    const { marks, backend } = this.locker;
+    if (!marks) return undefined;
+    const claimKey = toClaimKey(key);
+    const { active, now } = await new GrantStore(marks).read(claimKey);
+    if (!active) return undefined;
+    const { owner, token, expiresAt } = toClaim(key, claimKey, backend.name, active);
+    return { key, owner, token: String(token), expiresAt, expiresInMs: active.endsAt - now };
   }
 
   async #readBackend(): Promise<BackendState> {
@@ -76,6 +113,11 @@ export class BackendView {
     return key.startsWith(this.#prefix);
   }
 
+  #assertRevocable(key: string): void {
+    if (!this.#isVisible(key))
+      throw new ForbiddenException(`This dashboard can only revoke keys that start with '${this.#prefix}'.`);
+  }
+
   /** A chain can lead into another namespace. Those links stay, so that the chain keeps its shape. */
   #redactChain({ links, isCycle }: BlockingChain): VisibleChain {
     return {
@@ -99,4 +141,9 @@ export class BackendView {
     const message = `There are more keys than the dashboard's \`limit\` of ${this.settings.limit}. The figures and the filter cover only the listed keys.`;
     return { ...gap, message };
   }
+}
+
+/** A search can be any text. */
+function isValidKey(key: string): boolean {
+  return ignoreErrors(() => toStoreKey('', key)) !== undefined;
 }

@@ -79,6 +79,14 @@ export function createDashboardController(route: LockDashboardRoute): Type {
       });
     }
 
+    @Get('api/claims')
+    async findClaims(@Req() { headers }: HttpRequest, @Res() response: unknown): Promise<void> {
+      await this.sendJson(response, () => {
+        assertSameOrigin(headers);
+        return this.dashboard.findClaims(new URLSearchParams(String(headers['x-search'] ?? '')));
+      });
+    }
+
     @Post('api/revoke')
     async revoke(@Req() { headers, body }: HttpRequest, @Res() response: unknown): Promise<void> {
       await this.sendJson(response, () => {

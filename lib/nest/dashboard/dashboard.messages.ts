@@ -38,7 +38,27 @@ export interface DashboardState extends BackendState {
   readonly allowRevoke: boolean;
 }
 
-/** The body of `POST api/revoke`. */
+export interface VisibleClaim {
+  /** The full key. */
+  readonly key: string;
+  readonly owner: string;
+  readonly token: string;
+  readonly expiresAt: Date;
+  /** By the backend's clock. */
+  readonly expiresInMs: number;
+}
+
+/** The response of `GET api/claims`. The header `X-Search` has the query, because servers log URLs. */
+export interface ClaimsResponse {
+  readonly claims: readonly VisibleClaim[];
+}
+
+/** The body of `POST api/revoke` for a claim. */
+export interface RevokeClaimRequest extends Omit<RevokeRequest, 'id'> {
+  readonly claimToken: string;
+}
+
+/** The body of `POST api/revoke` for a lease. */
 export interface RevokeRequest {
   readonly backend: string;
   /** The full key. */

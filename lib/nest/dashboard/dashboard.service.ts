@@ -7,7 +7,13 @@ import { DEFAULT_BACKEND } from '../module/default-backend.js';
 import type { Lockers } from '../module/lock.service.js';
 import { LOCKERS } from '../module/open-lockers.js';
 import { BackendView } from './backend.view.js';
-import type { DashboardState, RevokeRequest, RevokeResponse } from './dashboard.messages.js';
+import type {
+  ClaimsResponse,
+  DashboardState,
+  RevokeClaimRequest,
+  RevokeRequest,
+  RevokeResponse,
+} from './dashboard.messages.js';
 import type { ParsedSettings } from './dashboard.options.js';
 
 /** Answers the requests of the page. It has no `#private` fields, because tracing packages wrap providers in a Proxy. */
@@ -29,23 +35,35 @@ export class DashboardService implements OnModuleInit {
     return { ...state, backend, backends: [...this.views.keys()], allowRevoke: this.settings.allowRevoke };
   }
 
+  async findClaims(query: URLSearchParams): Promise<ClaimsResponse> {
+    return { claims: await this.getView(query.get('backend') ?? DEFAULT_BACKEND).findClaims(query.get('key') ?? '') };
+  }
+
   async revoke(body: unknown): Promise<RevokeResponse> {
     if (!this.settings.allowRevoke)
       throw new ForbiddenException('This dashboard is read-only. Set `allowRevoke` to enable revoking.');
     if (!isRevokeRequest(body)) {
       throw new BadRequestException(
-        'The body must be JSON with the texts `backend`, `key`, `id` and `reason`. Check that the application parses JSON bodies on this route.',
+        'The body must be JSON with the texts `backend`, `key`, `reason`, and `id` or `claimToken`. Check that the application parses JSON bodies on this route.',
       );
     }
-    const { backend, key, id, reason } = body;
-    try {
-      const { outcome, freeInMs } = await this.getView(backend).revoke(body);
+    const view = this.getView(body.backend);
+    const log = (subject: string, outcome: string): void =>
       this.logger.warn(
-        `A dashboard user asked to revoke the grant ${id} of the lock ${quote(key)} in the backend ${quote(backend)}, with the reason ${quote(reason)}. Outcome: ${outcome}.`,
+        `A dashboard user asked to revoke ${subject} ${quote(body.key)} in the backend ${quote(body.backend)}, with the reason ${quote(body.reason)}. Outcome: ${outcome}.`,
       );
+    try {
+      if ('claimToken' in body) {
+        const owner = await view.revokeClaim(body);
+        const outcome = owner === undefined ? 'notHeld' : 'revoked';
+        log(`the claim ${body.claimToken}${owner === undefined ? '' : ` of ${quote(owner)}`} on`, outcome);
+        return { outcome, freeInMs: undefined };
+      }
+      const { outcome, freeInMs } = await view.revoke(body);
+      log(`the grant ${body.id} of the lock`, outcome);
       return { outcome, freeInMs };
     } catch (error) {
-      // The invalid key, ID or reason came from the request.
+      // The invalid key, ID, token or reason came from the request.
       if (error instanceof LockOptionsError || error instanceof LockKeyError)
         throw new BadRequestException(error.message, { cause: error });
       throw error;
@@ -71,6 +89,8 @@ export class DashboardService implements OnModuleInit {
   }
 }
 
-function isRevokeRequest(body: unknown): body is RevokeRequest {
-  return isObject(body) && ['backend', 'key', 'id', 'reason'].every((name) => typeof body[name] === 'string');
+function isRevokeRequest(body: unknown): body is RevokeRequest | RevokeClaimRequest {
+  if (!isObject(body)) return false;
+  const names = ['backend', 'key', 'reason', 'claimToken' in body ? 'claimToken' : 'id'];
+  return names.every((name) => typeof body[name] === 'string');
 }

@@ -11,7 +11,12 @@ export function* findRouteProblems(route: LockDashboardRoute, config: Applicatio
       ({ requestMethod, pathRegex }) =>
         [method, RequestMethod.ALL].includes(requestMethod) && pathRegex.test(`/${path}${suffix}`),
     );
-  const excluded = new Set([isExcluded(''), isExcluded('/api/state'), isExcluded('/api/revoke', RequestMethod.POST)]);
+  const excluded = new Set([
+    isExcluded(''),
+    isExcluded('/api/state'),
+    isExcluded('/api/claims'),
+    isExcluded('/api/revoke', RequestMethod.POST),
+  ]);
   if (config.getGlobalPrefix() && excluded.size > 1)
     yield `The dashboard's page cannot reach its data, because setGlobalPrefix() excludes only some of its routes. Exclude all of them: ['${path}', '${path}/{*path}'].`;
   const type = config.getVersioning()?.type;

@@ -1,4 +1,12 @@
-import type { DashboardState, ErrorResponse, Json, RevokeRequest, RevokeResponse } from '../dashboard.messages.js';
+import type {
+  ClaimsResponse,
+  DashboardState,
+  ErrorResponse,
+  Json,
+  RevokeClaimRequest,
+  RevokeRequest,
+  RevokeResponse,
+} from '../dashboard.messages.js';
 
 export type State = Json<DashboardState>;
 export type Lock = State['locks'][number];
@@ -6,6 +14,7 @@ export type Holder = Lock['holders'][number];
 export type Waiter = Lock['waiters'][number];
 export type Chain = State['chains'][number];
 export type Job = State['jobs'][number];
+export type Claim = Json<ClaimsResponse>['claims'][number];
 
 const TIMEOUT_MS = 15_000;
 const SIGN_IN = 'Reload the page to sign in again.';
@@ -14,7 +23,12 @@ export function fetchState(backend: string): Promise<State> {
   return request(`state?${new URLSearchParams({ backend }).toString()}`, {});
 }
 
-export function sendRevoke(body: RevokeRequest): Promise<RevokeResponse> {
+export async function fetchClaims(backend: string, key: string): Promise<readonly Claim[]> {
+  const headers = { 'X-Search': new URLSearchParams({ backend, key }).toString() };
+  return (await request<Json<ClaimsResponse>>('claims', { headers })).claims;
+}
+
+export function sendRevoke(body: RevokeRequest | RevokeClaimRequest): Promise<RevokeResponse> {
   const headers = { 'Content-Type': 'application/json' };
   return request('revoke', { method: 'POST', headers, body: JSON.stringify(body) });
 }

@@ -1,5 +1,6 @@
 /* The entry point of the page. The backend and the filter are in the URL's fragment, which no server logs. */
 
+import { ClaimSearch } from './claim.search.js';
 import { getElement } from './dom.js';
 import { Poller } from './poller.js';
 import { RevokeDialog } from './revoke.dialog.js';
@@ -8,7 +9,8 @@ import { renderStatus } from './status.view.js';
 import { setUpTheme } from './theme.js';
 
 const filter = getElement('filter', HTMLInputElement);
-const poller = new Poller(renderPage);
+const claimSearch = new ClaimSearch(renderPage);
+const poller = new Poller(renderPage, () => void claimSearch.refresh());
 const dialog = new RevokeDialog(() => void poller.refresh());
 /** Kept while another backend is loading or failing, so that the user can switch back. */
 let backends: readonly string[] = ['default'];
@@ -18,13 +20,18 @@ function renderPage(): void {
   backends = state?.backends ?? backends;
   renderBackends([...new Set([...backends, poller.backend])], poller.backend);
   renderStatus(poller);
-  renderState(state, filter.value);
+  renderState(state, filter.value, claimSearch.result);
+}
+
+function selectBackend(backend: string): void {
+  claimSearch.select(backend, filter.value);
+  poller.select(backend);
 }
 
 function readFragment(): void {
   const parameters = new URLSearchParams(location.hash.slice(1));
   filter.value = parameters.get('filter') ?? '';
-  poller.select(parameters.get('backend') ?? 'default');
+  selectBackend(parameters.get('backend') ?? 'default');
 }
 
 function writeFragment(): void {
@@ -42,16 +49,20 @@ function onButtonClick(containerId: string, handle: (data: DOMStringMap) => void
 }
 
 onButtonClick('backends', ({ id = 'default' }) => {
-  poller.select(id);
+  selectBackend(id);
   writeFragment();
 });
-onButtonClick('sections', ({ id, revoke: key }) => {
+onButtonClick('sections', ({ id, revoke: key, claim: claimKey }) => {
+  const claims = typeof claimSearch.result === 'string' ? [] : claimSearch.result;
+  const claim = claims.find((candidate) => candidate.key === claimKey);
+  if (claim) dialog.openClaim(poller.backend, claim);
   const lock = poller.reading?.state.locks.find((candidate) => candidate.key === key);
   const holder = lock?.holders.find((candidate) => candidate.id === id);
   if (lock && holder) dialog.open(poller.backend, lock.key, holder);
 });
 onButtonClick('pause', () => poller.togglePause());
 filter.addEventListener('input', () => {
+  claimSearch.select(poller.backend, filter.value);
   renderPage();
   writeFragment();
 });

@@ -17,7 +17,11 @@ export class Poller {
   /** Identifies the latest request. The responses to earlier ones are ignored. */
   #requestNumber = 0;
 
-  constructor(private readonly onChange: () => void) {
+  /** @param onRefresh called with each request */
+  constructor(
+    private readonly onChange: () => void,
+    private readonly onRefresh: () => void,
+  ) {
     document.addEventListener('visibilitychange', () => this.#poll());
   }
 
@@ -43,6 +47,7 @@ export class Poller {
       this.isSlow = true;
       this.onChange();
     }, SLOW_AFTER_MS);
+    this.onRefresh();
     const result = await fetchState(this.backend).catch(getMessage);
     if (requestNumber !== this.#requestNumber) return;
     this.#cancel();

@@ -1,8 +1,25 @@
-import type { RevokeRequest, RevokeResponse } from '../dashboard.messages.js';
-import { getMessage, type Holder, sendRevoke } from './api.js';
+import type { RevokeClaimRequest, RevokeRequest, RevokeResponse } from '../dashboard.messages.js';
+import { type Claim, getMessage, type Holder, sendRevoke } from './api.js';
+import { ownerText } from './claims.view.js';
 import { type Child, getElement, h, render } from './dom.js';
 import { formatCount, formatDuration } from './format.js';
 import { caller, keyText, note, notice } from './parts.js';
+
+type Grant = Omit<RevokeRequest, 'reason'> | Omit<RevokeClaimRequest, 'reason'>;
+
+const WORDING = {
+  lease: {
+    title: 'Revoke this grant',
+    explanation:
+      "The holder's signal aborts, and the key passes on when its work has stopped or its lease has run out. Code that ignores the signal keeps running.",
+    placeholder: 'The holder writes this to its log',
+  },
+  claim: {
+    title: 'Revoke this claim',
+    explanation: 'Anyone can then claim the key. The owner is not notified, and may lose unsaved work.',
+    placeholder: 'The application writes this to its log',
+  },
+};
 
 /** Confirms and sends a revocation. It names the grant that the user saw, even if the key has passed on since. */
 export class RevokeDialog {
@@ -11,7 +28,7 @@ export class RevokeDialog {
   readonly #reason = getElement('revoke-reason', HTMLInputElement);
   readonly #submit = getElement('revoke-submit', HTMLButtonElement);
   readonly #close = getElement('revoke-close', HTMLButtonElement);
-  #grant: Omit<RevokeRequest, 'reason'> | undefined;
+  #grant: Grant | undefined;
 
   constructor(private readonly onSent: () => void) {
     this.#close.addEventListener('click', () => this.#dialog.close());
@@ -28,7 +45,6 @@ export class RevokeDialog {
   }
 
   open(backend: string, key: string, holder: Holder): void {
-    this.#grant = { backend, key, id: holder.id };
     const otherKeys = (holder.otherKeys ?? []).map((other) => h('div', {}, keyText(other)));
     const advice = note('The call keeps these keys until it ends. If it hangs, revoke each key.');
     render(
@@ -39,7 +55,27 @@ export class RevokeDialog {
       ...entry('Token', h('code', {}, holder.token)),
       ...(otherKeys.length > 0 ? entry('Also holds', h('div', {}, ...otherKeys, advice)) : []),
     );
-    render('revoke-effect', describeSpecialEffect(holder));
+    this.#show({ backend, key, id: holder.id }, describeSpecialEffect(holder));
+  }
+
+  openClaim(backend: string, { key, owner, token, expiresInMs }: Claim): void {
+    render(
+      'revoke-grant',
+      ...entry('Key', keyText(key)),
+      ...entry('Owner', ownerText(owner)),
+      ...entry('Expires in', formatDuration(expiresInMs)),
+      ...entry('Token', h('code', {}, token)),
+    );
+    this.#show({ backend, key, claimToken: token });
+  }
+
+  #show(grant: Grant, specialEffect?: string): void {
+    this.#grant = grant;
+    const { title, explanation, placeholder } = WORDING['id' in grant ? 'lease' : 'claim'];
+    render('revoke-title', title);
+    render('revoke-explanation', explanation);
+    render('revoke-effect', specialEffect);
+    this.#reason.placeholder = placeholder;
     render('revoke-result');
     this.#reason.value = '';
     this.#showStep('confirm');
@@ -50,9 +86,10 @@ export class RevokeDialog {
     const grant = this.#grant;
     if (!grant) return;
     this.#showStep('sending');
-    render('revoke-result', notice('neutral', 'Waiting for the holder to confirm…'));
+    const isLease = 'id' in grant;
+    render('revoke-result', notice('neutral', isLease ? 'Waiting for the holder to confirm…' : 'Revoking…'));
     const [step, result] = await sendRevoke({ ...grant, reason: this.#reason.value }).then(
-      (response) => ['done', describeOutcome(response)] as const,
+      (response) => ['done', isLease ? describeOutcome(response) : describeClaimOutcome(response)] as const,
       (error: unknown) => ['confirm', notice('danger', 'The request failed', getMessage(error))] as const,
     );
     this.onSent();
@@ -83,6 +120,12 @@ function describeSpecialEffect({ role, mode, callers }: Holder): string | undefi
   if (role === 'once') return 'If the work throws an error, the next caller runs it again.';
   if (mode !== 'shared') return undefined;
   return `This grant is used by ${formatCount(callers, 'call')}. The other holders of the key keep their grants.`;
+}
+
+function describeClaimOutcome({ outcome }: RevokeResponse): HTMLElement {
+  return outcome === 'revoked'
+    ? notice('good', 'Revoked', 'The claim has ended.')
+    : notice('neutral', 'Already ended', 'The key no longer has this claim. Nothing was changed.');
 }
 
 function describeOutcome({ outcome, freeInMs = 0 }: RevokeResponse): HTMLElement {

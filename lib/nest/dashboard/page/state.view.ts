@@ -1,5 +1,7 @@
 import type { State } from './api.js';
 import { chainDiagram } from './chains.view.js';
+import type { ClaimSearch } from './claim.search.js';
+import { claimTable } from './claims.view.js';
 import { type Child, h, render } from './dom.js';
 import { applyFilter } from './filter.js';
 import { jobTable } from './jobs.view.js';
@@ -9,11 +11,11 @@ import { badge, emptyState, notice } from './parts.js';
 import { isLeader, summaryTiles } from './summary.view.js';
 
 /** Shows one reading of a backend, or nothing while the first reading is pending. */
-export function renderState(state: State | undefined, filter: string): void {
+export function renderState(state: State | undefined, filter: string, claims: ClaimSearch['result']): void {
   render('scope', ...(state ? scopeBadges(state) : []));
   render('gaps', state && gapNotice(state));
   render('summary', ...(state ? summaryTiles(state) : []));
-  render('sections', ...(state ? sections(sortState(state), filter) : []));
+  render('sections', ...(state ? [claimSection(claims, state), ...sections(sortState(state), filter)] : []));
 }
 
 export function renderBackends(backends: readonly string[], current: string): void {
@@ -34,6 +36,14 @@ function scopeBadges({ kind, namespace, allowRevoke }: State): Child[] {
 function gapNotice({ gaps }: State): Child {
   const items = gaps.map(({ message }) => h('li', {}, message));
   return gaps.length > 0 && notice('warning', 'This view is incomplete', h('ul', {}, ...items));
+}
+
+/** Appears only if the filter is the key of a claim, or the search has failed. */
+function claimSection(claims: ClaimSearch['result'], { allowRevoke }: State): Child {
+  if (typeof claims === 'string')
+    return section('claims', 'Claims', [0, 0], () => [emptyState('The search for a claim failed', claims)]);
+  const { length } = claims;
+  return length > 0 && section('claims', 'Claims', [length, length], () => [claimTable(claims, allowRevoke)]);
 }
 
 function sections(state: State, filter: string): Child[] {

@@ -114,6 +114,51 @@ describe('with a real backend, the page', () => {
     await other.close();
   });
 
+  it.each([1280, 360])('finds a claim by its key, shows its owner as text, and revokes it, at %i px', async (width) => {
+    const { url, locks } = await startDashboard({ dashboard: { allowRevoke: true } });
+    await locks.claim('document:7', { owner: '["ann@example.com","<img src=x> \u202Etab-5f0c2a"]', ttl: '30d' });
+    const page = await newPage({ viewport: { width, height: 800 } });
+    const urls: string[] = [];
+    page.on('request', (request) => urls.push(request.url()));
+    await page.goto(`${url}/locks`);
+
+    await page.getByRole('searchbox').fill('document:7');
+    await getSection(page, 'Claims')
+      .getByText(String.raw`<img src=x> \u202etab-5f0c2a`)
+      .waitFor();
+    expect(await getKeys(page, 'Claims')).toEqual(['shop:document:7']);
+    await saveScreenshot(page, `claims-${width}`);
+    await expectNoOverflow(page);
+    await page.getByRole('button', { name: 'Revoke the claim on shop:document:7' }).click();
+    await page.getByRole('dialog', { name: 'Revoke this claim' }).getByText('<img src=x>').waitFor();
+    await saveScreenshot(page, `revoke-claim-${width}`, false);
+    expect(await page.locator('img').count()).toBe(0);
+    await page.getByLabel('Reason').fill('Ann has left');
+    await page.keyboard.press('Enter');
+
+    await page.getByRole('status').getByText('The claim has ended.').waitFor();
+    await getSection(page, 'Claims').waitFor({ state: 'detached' });
+    expect(await locks.getClaim('document:7')).toBeUndefined();
+    expect(urls.filter((requested) => requested.includes('document'))).toEqual([]);
+  });
+
+  it('follows the claim of the key in the URL, has no button if it is read-only, and says if it cannot read it', async () => {
+    const backend = memory();
+    const { url, locks } = await startDashboard({ locks: { backend } });
+    await locks.claim('a', { owner: 'ann', ttl: '10m' });
+    await backend.marks!.replace('b#claim', undefined, 'invalid');
+    const page = await newPage();
+
+    await page.goto(`${url}/locks#filter=a`);
+    await getSection(page, 'Claims').getByText('ann').waitFor();
+    await locks.claim('a', { owner: 'bob', ttl: '10m', force: true });
+    await getSection(page, 'Claims').getByText('bob').waitFor();
+    expect(await page.getByRole('button', { name: /Revoke/ }).count()).toBe(0);
+
+    await page.getByRole('searchbox').fill('b');
+    await getSection(page, 'Claims').getByText('The stored record of this key is invalid').waitFor();
+  });
+
   it('shows a deadlock and a leader, and switches to another backend', async () => {
     const { url, locks } = await startDashboard({ locks: { backends: { default: memory(), ledger: memory() } } });
     const start = (work: () => Promise<unknown>): void => void detached(work).catch(() => 'ended by the shutdown');
@@ -356,6 +401,17 @@ describe('the layout', () => {
   ] as const)('of the view "%s" fits the width of the screen', async (name, state, options) => {
     const { page } = await openWithState(state, options);
     await saveScreenshot(page, name);
+    await expectNoOverflow(page);
+  });
+
+  it.each([360, 320])('keeps the figures of the summary on one line at %i px', async (width) => {
+    const { page } = await openWithState(INCIDENT_STATE, { viewport: { width, height: 740 } });
+    // A wide font, which is the default on many Linux systems.
+    await page.evaluate(`document.body.style.fontFamily = 'DejaVu Sans'`);
+    const figures = await page.locator('#summary strong').all();
+    const tops = await Promise.all(figures.map(async (figure) => (await figure.boundingBox())?.y));
+    expect(tops).toEqual(Array(4).fill(tops[0]));
+    if (width === 360) expect((await page.getByText('Job problems').boundingBox())?.height).toBeLessThan(24);
     await expectNoOverflow(page);
   });
 

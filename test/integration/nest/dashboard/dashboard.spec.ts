@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
+import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { jest } from '@jest/globals';
 import {
@@ -20,7 +21,12 @@ import { map } from 'rxjs';
 import request from 'supertest';
 import { detached, LockBackendError, Locker, LockModule, type LockService, memory } from 'nestjs-locked';
 import { LockDashboardModule, type LockDashboardOptions } from 'nestjs-locked/dashboard';
-import type { DashboardState, RevokeRequest } from '../../../../lib/nest/dashboard/dashboard.messages.js';
+import type {
+  ClaimsResponse,
+  DashboardState,
+  RevokeRequest,
+} from '../../../../lib/nest/dashboard/dashboard.messages.js';
+import { captureWarnings } from '../../../support/capture-warnings.js';
 import { loadFastify } from '../../../support/jest/load-fastify.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { tracing } from '../tracing.js';
@@ -47,6 +53,9 @@ async function hold(locks: LockService, key: string, namespace = 'shop') {
 }
 
 const postRevoke = (url: string, body: object) => request(url).post('/locks/api/revoke').send(body);
+
+const searchClaims = (url: string, key: string) =>
+  request(url).get('/locks/api/claims').set('X-Search', new URLSearchParams({ key }).toString());
 
 const hasPassword = (context: ExecutionContext): boolean =>
   context.switchToHttp().getRequest<IncomingMessage>().headers.authorization === 'secret';
@@ -92,7 +101,8 @@ describe.each(PLATFORMS)('the dashboard on %s', (platform) => {
     });
     const { lease, body } = await hold(locks, 'a');
 
-    for (const path of ['/locks', '/locks/', '/locks/api/state']) await request(url).get(path).expect(403);
+    for (const path of ['/locks', '/locks/', '/locks/api/state', '/locks/api/claims'])
+      await request(url).get(path).expect(403);
     await postRevoke(url, body).expect(403);
 
     expect(lease.signal.aborted).toBe(false);
@@ -203,6 +213,9 @@ describe.each(PLATFORMS)('the dashboard on %s', (platform) => {
         .expect(403, /other sites/);
       await request(url)
         .get('/locks/api/state')
+        .set(headers)
+        .expect(403, /other sites/);
+      await searchClaims(url, 'a')
         .set(headers)
         .expect(403, /other sites/);
     }
@@ -441,6 +454,82 @@ describe('revoking through the dashboard', () => {
     await postRevoke(url, { ...body, ...change }).expect(status, message);
 
     expect(lease.signal.aborted).toBe(false);
+  });
+});
+
+describe('a claim in the dashboard', () => {
+  const warnings = captureWarnings();
+
+  /** Takes a claim, and returns it and the body of the request that revokes it. */
+  async function take(locks: LockService, key: string, namespace = 'shop') {
+    await locks.claim(key, { owner: 'ann "\u202E', ttl: '365d', namespace });
+    const claim = (await locks.getClaim(key, { namespace }))!;
+    const body = { backend: 'default', key: `${namespace}:${key}`, claimToken: String(claim.token), reason: 'left' };
+    return { claim, body };
+  }
+
+  const findKeys = async (url: string, text: string): Promise<string[]> =>
+    ((await searchClaims(url, text).expect(200)).body as ClaimsResponse).claims.map(({ key }) => key);
+
+  it.each(PLATFORMS)('is found on %s by its exact key, with or without the namespace', async (platform) => {
+    const { url, locks } = await startDashboard({ platform });
+    const key = 'doc: é&+%💩';
+    const { claim } = await take(locks, key);
+
+    const { body } = await searchClaims(url, key).expect(200);
+
+    const { owner, token, expiresAt } = claim.toJSON();
+    const expiry = { expiresAt: expiresAt.toISOString(), expiresInMs: expect.any(Number) };
+    expect(body).toEqual({ claims: [{ key: `shop:${key}`, owner, token, ...expiry }] });
+    expect(await findKeys(url, `shop:${key}`)).toEqual([`shop:${key}`]);
+    for (const text of ['doc', '', 'shop:', 'a\nb', 'k'.repeat(600)]) expect(await findKeys(url, text)).toEqual([]);
+  });
+
+  it('can be searched for without a warning when the application locks that key', async () => {
+    const { url, locks } = await startDashboard();
+    await findKeys(url, 'a');
+    await locks.using('a', () => setImmediate());
+    expect(warnings).toEqual([]);
+  });
+
+  it.each([false, true])('in another namespace is found and revoked if allNamespaces is %s', async (allNamespaces) => {
+    const { url, locks } = await startDashboard({ dashboard: { allowRevoke: true, allNamespaces } });
+    const { claim, body } = await take(locks, 'a', 'shopping');
+
+    expect(await findKeys(url, 'shopping:a')).toEqual(allNamespaces ? ['shopping:a'] : []);
+    await postRevoke(url, body).expect(allNamespaces ? 200 : 403);
+
+    expect(await locks.getClaim('a', { namespace: 'shopping' })).toEqual(allNamespaces ? undefined : claim);
+  });
+
+  it('is revoked only if it has the token that the user saw, and the log names its owner', async () => {
+    const warn = jest.spyOn(Logger.prototype, 'warn');
+    const { url, locks } = await startDashboard({ dashboard: { allowRevoke: true } });
+    const former = await take(locks, 'a');
+    await locks.releaseClaim('a', former.claim.owner);
+    const { claim, body } = await take(locks, 'a');
+
+    await postRevoke(url, former.body).expect(200, { outcome: 'notHeld' });
+    expect(await locks.getClaim('a')).toEqual(claim);
+    await postRevoke(url, body).expect(200, { outcome: 'revoked' });
+
+    expect(await locks.getClaim('a')).toBeUndefined();
+    expect(warn).toHaveBeenLastCalledWith(expect.stringMatching(/of "ann \\"\\u202e" on "shop:a".*"left".*revoked/));
+  });
+
+  it.each([
+    [false, {}, 403],
+    [true, { claimToken: '1\nforged' }, 400],
+    [true, { claimToken: null }, 400],
+    [true, { key: 'shop:\n' }, 400],
+    [true, { reason: ' ' }, 400],
+  ])('is not revoked with allowRevoke %s and %j', async (allowRevoke, change, status) => {
+    const { url, locks } = await startDashboard({ dashboard: { allowRevoke } });
+    const { claim, body } = await take(locks, 'a');
+
+    await postRevoke(url, { ...body, ...change }).expect(status);
+
+    expect(await locks.getClaim('a')).toEqual(claim);
   });
 });
 
