@@ -20,15 +20,15 @@ app.use((request, _response, next) => {
   next();
 });
 
-// Imitates a pause: a save of the document with ID 2 stops after it has read the claim, until the spec sends a message.
+// Imitates a pause: a save of the document with ID 2 stops after it has renewed the claim, until the spec sends a message.
 const locks = app.get(LockService);
-const { getClaim } = locks;
-locks.getClaim = async (key) => {
-  const claim = await getClaim(key);
-  if (key !== 'document:2') return claim;
+const { claim } = locks;
+locks.claim = async (key, options) => {
+  const result = await claim(key, options);
+  if (key !== 'document:2' || !options.ifToken) return result;
   process.send('paused');
   await once(process, 'message');
-  return claim;
+  return result;
 };
 
 await app.listen(0, '127.0.0.1');

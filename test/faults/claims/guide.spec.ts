@@ -59,13 +59,14 @@ describe('the edit lock of the guide, on two instances', () => {
     }
     database = new pg.Client(postgres.url);
     await database.connect();
+    await database.query(fenceTableDdl('postgres'));
     await database.query('TRUNCATE document');
-    await database.query("INSERT INTO document (id, text) SELECT generate_series(1, 4), 'draft'");
+    await database.query("INSERT INTO document (id, text) SELECT generate_series(1, 5), 'draft'");
   }, 180_000);
 
   afterAll(async () => {
     children.killAll();
-    await database.query('DROP TABLE document');
+    await database.query('DROP TABLE document, nestjs_locked_fences');
     await Promise.all([database.end(), lockers.stop(), rm(folder, { recursive: true })]);
     await postgres.stop();
   });
@@ -73,46 +74,55 @@ describe('the edit lock of the guide, on two instances', () => {
   /** A browser tab whose requests alternate between the instances, starting with the first. */
   function createTab(user: string, id: number, tab: string = randomUUID()) {
     let requestCount = 0;
-    const send = async (method: string, body: object, path = ''): Promise<Record<string, unknown>> => {
-      const response = await fetch(`${instances[requestCount++ % 2]!.url}/documents/${id}/tabs/${tab}${path}`, {
+    const send = async (method: string, body?: object): Promise<Record<string, unknown>> => {
+      const response = await fetch(`${instances[requestCount++ % 2]!.url}/documents/${id}/editor`, {
         method,
-        headers: { 'content-type': 'application/json', 'x-user': user },
-        body: JSON.stringify(body),
+        headers: { 'content-type': 'application/json', 'x-user': user, 'x-tab': tab },
+        body: body ? JSON.stringify(body) : null,
       });
       return { status: response.status, ...(JSON.parse((await response.text()) || '{}') as object) };
     };
     return {
-      open: (force?: boolean) => send('POST', { force }),
-      renew: (token: unknown) => send('POST', { token }, '/renewal'),
+      show: () => send('GET'),
+      open: (force?: unknown) => send('POST', { force }),
+      renew: (token: unknown) => send('PUT', { token }),
       save: (token: unknown, text: string) => send('PUT', { token, text }),
-      close: () => send('DELETE', {}),
+      close: (token: unknown) => send('DELETE', { token }),
     };
   }
 
   it('names the editor, allows a takeover, and rejects the former owner', async () => {
     const [ann, bob] = [createTab('ann', 1), createTab('bob', 1)];
     const { token } = await ann.open();
-    expect([await ann.renew(token), await ann.save(token, 'by ann')]).toEqual([{ status: 201 }, { status: 200 }]);
-    expect(await bob.open()).toEqual({ status: 409, editor: 'ann', expiresAt: expect.any(String) });
+    expect([await ann.renew(token), await ann.save(token, 'by ann')]).toEqual([{ status: 200 }, { status: 200 }]);
+    expect(await bob.show()).toEqual({ status: 200, editor: 'ann' });
+    expect(await bob.open()).toEqual({ status: 409, editor: 'ann' });
     expect(await createTab('ann', 1).open()).toMatchObject({ status: 409, editor: 'ann' });
 
     const takeover = await bob.open(true);
     expect(takeover).toMatchObject({ status: 201, text: 'by ann' });
     expect(await ann.renew(token)).toMatchObject({ status: 409, editor: 'bob' });
     for (const sent of [token, takeover['token']]) expect(await ann.save(sent, 'late')).toMatchObject({ status: 409 });
-    await ann.close();
+    await ann.close(token);
     expect(await bob.save(takeover['token'], 'by bob')).toEqual({ status: 200 });
 
-    // The late renewal takes a new claim, which must not make the tab's outdated text valid again.
-    await bob.close();
+    await bob.close(takeover['token']);
     expect([await ann.renew(token), await ann.save(token, 'late')]).toMatchObject([{ status: 409 }, { status: 409 }]);
-    // Nor may that claim keep others out.
-    expect(await bob.open()).toMatchObject({ status: 201 });
-    await bob.close();
+    expect(await bob.show()).toEqual({ status: 200, editor: null });
     expect(await ann.open()).toMatchObject({ status: 201, text: 'by bob' });
   });
 
-  it('lets the database reject a save that passed the comparison before the takeover', async () => {
+  it('ignores the late requests of a tab that has closed and opened again', async () => {
+    const ann = createTab('ann', 5);
+    const former = await ann.open();
+    await ann.close(former['token']);
+    const { token } = await ann.open();
+    expect(await ann.renew(former['token'])).toMatchObject({ status: 409 });
+    await ann.close(former['token']);
+    expect(await ann.save(token, 'by ann')).toEqual({ status: 200 });
+  });
+
+  it('lets the database reject a save that renewed its claim before the takeover', async () => {
     const [ann, bob] = [createTab('ann', 2), createTab('bob', 2)];
     const { token } = await ann.open();
     const { child } = instances[1]!;
@@ -124,11 +134,14 @@ describe('the edit lock of the guide, on two instances', () => {
     expect(await bob.open()).toMatchObject({ text: 'draft' });
   });
 
-  it('keeps a huge token out of the fence, and answers an overlong owner with 400', async () => {
+  it('keeps a huge token out of the fence, and answers invalid input with 400', async () => {
     const ann = createTab('ann', 3);
     const { token } = await ann.open();
     expect(await ann.save(String(2n ** 62n), 'forged')).toMatchObject({ status: 409 });
     expect(await ann.save(token, 'by ann')).toEqual({ status: 200 });
+    const bob = createTab('bob', 3);
+    const responses = [await bob.open(null), await bob.open('yes'), await ann.renew(undefined), await ann.close(null)];
+    expect(responses.map(({ status }) => status)).toEqual([409, 400, 400, 400]);
     expect(await createTab('bob', 4, 't'.repeat(300)).open()).toMatchObject({ status: 400 });
   });
 

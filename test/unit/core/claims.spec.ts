@@ -164,11 +164,11 @@ describe('errors', () => {
   it('fails all waiting calls after two timeouts if the backend hangs, and recovers', async () => {
     const hang = () => new Promise<never>(() => undefined);
     const spies = [jest.spyOn(backend.marks, 'read'), jest.spyOn(backend, 'inspect')];
-    for (const spy of spies) spy.mockImplementation(hang as never);
+    for (const spy of spies) spy.mockImplementation(hang);
     const keys = Array.from({ length: 500 }, (_, i) => `doc:${i}`);
     const codes: unknown[] = [];
     for (const call of keys.flatMap((key) => [locker.claim(key, ANN), locker.getClaims([key])]))
-      call.catch((error: { code: string }) => codes.push(error.code));
+      call.catch((error: unknown) => codes.push((error as { code: string }).code));
     await clock.advance(4_000);
     expect(codes).toEqual(Array(1_000).fill('LOCK_BACKEND'));
     for (const spy of spies) spy.mockRestore();

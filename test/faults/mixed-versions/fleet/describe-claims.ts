@@ -66,6 +66,22 @@ export function describeClaims(fleet: Fleet): void {
     });
   });
 
+  it('applies `ifToken` to the claims of a released process, and leaves one that it has ended', async () => {
+    const [released, present] = [fleet.of('released')[0], fleet.of('present')[0]];
+    const key = 'conditional';
+    const { token: ifToken } = expectGranted(await released.call('claim', key, ANN));
+    const renewed = expectGranted(await present.call('claim', key, { ...ANN, ttl: '1h', ifToken }));
+    expect([renewed.token, await released.call('getClaim', key)]).toEqual([ifToken, renewed]);
+    expect(await released.call('claim', key, BOB)).toMatchObject({ claimed: false, owner: ANN.owner });
+
+    await released.call('releaseClaim', key, ANN.owner);
+    expect(await present.call('claim', key, { ...ANN, ifToken })).toEqual({ claimed: false });
+    const next = expectGranted(await released.call('claim', key, ANN));
+    expect(await present.call('releaseClaim', key, ANN.owner, { ifToken })).toBe(false);
+    expect(await present.call('releaseClaim', key, ANN.owner, { ifToken: next.token })).toBe(true);
+    expect(await released.call('getClaim', key)).toBeUndefined();
+  });
+
   it(
     'grants each claim to one owner when all processes request it concurrently',
     async () => {

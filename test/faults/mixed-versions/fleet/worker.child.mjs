@@ -113,7 +113,7 @@ const commands = {
   // The commands below need release 2228004 or later.
   claim: (key, options) => locks.claim(key, options),
   getClaim: (key) => locks.getClaim(key),
-  releaseClaim: (key, owner) => locks.releaseClaim(key, owner),
+  releaseClaim: (key, owner, options) => locks.releaseClaim(key, owner, options),
 
   async acquireAll(keys) {
     leases.set(keys[0], await locks.acquire(keys));

@@ -71,9 +71,9 @@ interface Commands {
     method: 'guard' | 'fencedUpdate',
     token: { storeKey: string; backend: string; token: string },
   ): undefined;
-  claim(key: string, options: ClaimOptions): SerializedClaimResult;
+  claim(key: string, options: ClaimOptions & { readonly ifToken?: string }): SerializedClaimResult;
   getClaim(key: string): SerializedClaim | undefined;
-  releaseClaim(key: string, owner: string): boolean;
+  releaseClaim(key: string, owner: string, options?: { readonly ifToken: string }): boolean;
   /** Acquires the keys in one call. The worker holds them until `release` with the first key. */
   acquireAll(keys: readonly string[]): undefined;
 }
