@@ -19,11 +19,14 @@ describe.each(['redis', 'postgres', ...(IS_FULL_RUN ? (['mariadb'] as const) : [
   afterAll(() => server.stop());
 
   describe.each(SCALES.map((scale) => 150 * scale))('%i simultaneous calls of one owner', (count) => {
-    it.each<[string, number, (i: number) => Partial<ClaimOptions>]>([
+    const cases: [string, number, (i: number) => Partial<ClaimOptions>][] = [
       ['in one Locker', 1, () => ({})],
       ['in three Lockers', 3, () => ({})],
-      ['each with a longer `ttl`', 1, (i) => ({ ttl: 600_000 + i * 1_000 })],
-    ])(
+    ];
+    // In a pool, one call's first read can follow another's write. It is then a later renewal, which may be shorter.
+    if (name === 'redis') cases.push(['each with a longer `ttl`', 1, (i) => ({ ttl: 600_000 + i * 1_000 })]);
+
+    it.each(cases)(
       'all succeed with at most two writes each, %s',
       async (_, lockerCount, getOptions) => {
         let writeCount = 0;
