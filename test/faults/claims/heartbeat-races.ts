@@ -30,10 +30,10 @@ export function describeHeartbeatRaces(open: () => Promise<LockBackend>): void {
   beforeAll(async () => {
     const delayed = interceptMarks(await open(), (marks) => ({
       async read(key) {
-        const meanwhile = afterNextRead;
+        const delay = afterNextRead;
         afterNextRead = undefined;
         const mark = await marks.read(key);
-        await meanwhile?.();
+        await delay?.();
         return mark;
       },
     }));

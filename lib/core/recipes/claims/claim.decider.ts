@@ -8,7 +8,7 @@ export interface ClaimRequest {
   readonly ifToken: bigint | undefined;
 }
 
-/** The caller's grant, or else the one that stands in its way, if any. */
+/** The caller's grant, or else the current one, if any. */
 export type ClaimOutcome =
   | { readonly claimed: true; readonly grant: Grant }
   | { readonly claimed: false; readonly grant: Grant | undefined };

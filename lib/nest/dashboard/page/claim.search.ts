@@ -2,7 +2,7 @@ import { type Claim, fetchClaims, getMessage } from './api.js';
 
 /** Waits for a pause in typing. */
 const DELAY_MS = 250;
-/** A longer text cannot be a key, and may not fit in a header. */
+/** A longer text cannot be a key, and may exceed the limit of a header. */
 const MAX_KEY_LENGTH = 512;
 
 /** Looks up the filter as the key of a claim. Claims cannot be listed, so they are not part of the state. */
