@@ -27,6 +27,7 @@ export const ONLY_IN_ALL = [
   'old-drivers.spec.ts', // Installs old versions of all drivers.
   'mysql-8.spec.ts', // Installs MySQL, which Debian does not package.
   '[^/]+[.]mongodb.spec.ts', // Installs MongoDB, which Debian does not package.
+  '[^/]+[.]tools.spec.ts', // Installs the database clients in tools/.
   'kafka.spec.ts', // Downloads Kafka with Maven.
   'frozen-process.spec.ts', // Freezes a real process for seconds. A unit test covers it with a fake clock.
   'dashboard-page.spec.ts', // Installs Chromium.

@@ -1,5 +1,6 @@
 import { jest } from '@jest/globals';
 import { fenceTableDdl } from '../../../../lib/fencing/index.js';
+import { installNode } from '../../../../scripts/support/other-node.mjs';
 import { type Query, withSql } from '../../../support/clients/with-sql.js';
 import { runNode } from '../../../support/processes/run-node.js';
 import { IS_FULL_RUN } from '../../../support/rounds.js';
@@ -18,9 +19,17 @@ export function listClients(engine: Engine): string[] {
   );
 }
 
-async function installPrisma(): Promise<void> {
-  const { code, output } = await runNode(['scripts/install-prisma.mjs'], { env: { ...process.env, NODE_OPTIONS: '' } });
+/** Installs a folder of `tools/`. */
+export async function installClient(folder: string): Promise<void> {
+  const env = { ...process.env, NODE_OPTIONS: '' };
+  const { code, output } = await runNode(['scripts/install-client.mjs', folder], { env });
   if (code !== 0) throw new Error(output);
+}
+
+/** Installs the folder, and returns the executable of a Node version that all of its packages support. */
+export async function installForChild(folder: string): Promise<string> {
+  await installClient(folder);
+  return Number.parseInt(process.versions.node) >= 24 ? process.execPath : await installNode(24);
 }
 
 /** nestjs-cls calls `require()` on the ES modules of NestJS, which Jest supports only from Node 24.9. */
@@ -54,7 +63,7 @@ export function useBank(engine: Engine, otherTables: Readonly<Record<string, str
 
   beforeAll(async () => {
     await allowRequireOfNest();
-    if (IS_FULL_RUN) await installPrisma();
+    if (IS_FULL_RUN) await installClient('prisma');
     if (engine === 'mysql') {
       const server = await startMysql();
       stop = () => server.stop();

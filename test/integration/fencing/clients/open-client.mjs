@@ -2,7 +2,14 @@
 import * as fencing from 'nestjs-locked/fencing';
 
 const { currentTransaction } = fencing;
-const PRISMA = new URL('../../../../tools/prisma/open-prisma.mjs', import.meta.url).href;
+
+/** Imports a file of `tools/`, whose packages are installed only for the full run. */
+export const importTool = (path) => import(new URL(`../../../../tools/${path}`, import.meta.url).href);
+
+/** Imports a package from a folder of `tools/`, or from the root folder. */
+export async function importFrom(folder, name) {
+  return folder ? (await importTool(`${folder}/import.mjs`)).importPackage(name) : import(name);
+}
 
 /**
  * @typedef {object} OpenClient
@@ -45,11 +52,15 @@ async function openKnex(url, max) {
   };
 }
 
-async function openKysely(url, size) {
+/** @param postgres The export of the package `postgres`, to use it as the driver. */
+async function openKysely(url, size, postgres) {
   const { Kysely, MysqlDialect, PostgresDialect } = await import('kysely');
-  const created = await createPool(url, size);
+  const created = postgres ? postgres(url, { max: size }) : await createPool(url, size);
   const pool = isPostgres(url) ? created : created.pool;
-  const db = new Kysely({ dialect: new (isPostgres(url) ? PostgresDialect : MysqlDialect)({ pool }) });
+  const dialect = postgres
+    ? new (await importFrom('clients', 'kysely-postgres-js')).PostgresJSDialect({ postgres: pool })
+    : new (isPostgres(url) ? PostgresDialect : MysqlDialect)({ pool });
+  const db = new Kysely({ dialect });
   const tx = () => currentTransaction(db);
   return {
     transactions: fencing.kyselyTransactions(db, pool),
@@ -72,8 +83,8 @@ async function openSequelize(url, max) {
   };
 }
 
-async function openMikroOrm(url, max) {
-  const { EntitySchema, MikroORM } = await import(isPostgres(url) ? '@mikro-orm/postgresql' : '@mikro-orm/mysql');
+async function openMikroOrm(url, max, folder) {
+  const { EntitySchema, MikroORM } = await importFrom(folder, `@mikro-orm/${isPostgres(url) ? 'postgresql' : 'mysql'}`);
   const properties = { id: { type: 'integer', primary: true }, balance: { type: 'integer' } };
   const Account = new EntitySchema({ name: 'Account', tableName: 'accounts', properties });
   const orm = await MikroORM.init({ clientUrl: url, entities: [Account], pool: { min: 0, max } });
@@ -117,9 +128,9 @@ async function openDrizzle(url, size, { usesCls = false, usesPostgresJs = false 
   };
 }
 
-async function openPrisma(url, size, { usesCls = false } = {}) {
-  const tools = await import(PRISMA);
-  const prisma = await tools.openPrisma(url, size);
+async function openPrisma(url, size, { usesCls = false, folder = 'prisma', open = 'openPrisma' } = {}) {
+  const tools = await importTool(`${folder}/open-prisma.mjs`);
+  const prisma = await tools[open](url, size);
   const host =
     usesCls && (await createHost(prisma, new tools.TransactionalAdapterPrisma({ prismaInjectionToken: 'db' })));
   const account = () => (host ? host.tx : currentTransaction(prisma)).account;
@@ -144,6 +155,18 @@ const CLIENTS = {
   'Prisma and nestjs-cls': (url, size) => openPrisma(url, size, { usesCls: true }),
 };
 
+/** Other versions and drivers, which only some specs use. Each needs a folder of `tools/`. */
+const VARIANTS = {
+  'MikroORM 7': (url, size) => openMikroOrm(url, size, 'clients'),
+  'MikroORM 7.1': (url, size) => openMikroOrm(url, size, 'mikro-orm-7.1'),
+  'Kysely and postgres.js': async (url, size) => openKysely(url, size, (await import('postgres')).default),
+  'Kysely and postgres.js 3': async (url, size) =>
+    openKysely(url, size, (await importFrom('clients', 'postgres')).default),
+  'Prisma 6': (url, size) => openPrisma(url, size, { folder: 'prisma-6' }),
+  'Prisma 6 without its engine': (url, size) =>
+    openPrisma(url, size, { folder: 'prisma-6', open: 'openPrismaWithoutEngine' }),
+};
+
 export const CLIENT_NAMES = Object.keys(CLIENTS);
 
 /**
@@ -153,5 +176,5 @@ export const CLIENT_NAMES = Object.keys(CLIENTS);
  * @returns {Promise<OpenClient>}
  */
 export function openClient(name, url, poolSize) {
-  return CLIENTS[name](url, poolSize);
+  return (CLIENTS[name] ?? VARIANTS[name])(url, poolSize);
 }

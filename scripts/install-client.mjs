@@ -1,0 +1,37 @@
+// Installs a folder of database clients in tools/, and generates a Prisma client for each schema in it. Run by the specs
+// that use the folder, possibly by several at once.
+import { execFileSync } from 'node:child_process';
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import lockfile from 'proper-lockfile';
+import { install } from './support/install.mjs';
+import { main, ROOT } from './support/script.mjs';
+
+await main(async () => {
+  const [name] = process.argv.slice(2);
+  const cwd = join(ROOT, 'tools', name);
+  // The steps below block the event loop, so the lock is not renewed while they run.
+  const release = await lockfile.lock(cwd, {
+    lockfilePath: join(ROOT, `node_modules/.${name}.lock`),
+    stale: 600_000,
+    retries: { retries: 600, factor: 1 },
+  });
+  try {
+    install(`tools/${name}`);
+    // Prisma's native engines are not needed. Setting their paths stops Prisma from downloading them.
+    const engines = {
+      PRISMA_SCHEMA_ENGINE_BINARY: process.execPath,
+      PRISMA_QUERY_ENGINE_LIBRARY: join(cwd, '.npmrc'),
+    };
+    const env = { ...process.env, CHECKPOINT_DISABLE: '1', ...engines };
+    for (const schema of readdirSync(cwd).filter((file) => file.endsWith('.prisma'))) {
+      if (existsSync(join(cwd, 'node_modules/.generated', basename(schema, '.prisma'), 'index.js'))) continue;
+      execFileSync(process.execPath, ['node_modules/prisma/build/index.js', 'generate', `--schema=${schema}`], {
+        cwd,
+        env,
+      });
+    }
+  } finally {
+    await release();
+  }
+});

@@ -1,0 +1,21 @@
+// Opens Prisma 6 on PostgreSQL for the specs, which cannot resolve the packages of this folder themselves.
+import { readFile } from 'node:fs/promises';
+import { PrismaPg } from '@prisma/adapter-pg';
+
+const WASM = new URL('node_modules/.generated/library/query_engine_bg.wasm', import.meta.url);
+
+/** The default engine, in its WebAssembly build. The native build is not in the npm registry. */
+export async function openPrisma(url, poolSize) {
+  const { default: generated } = await import('./node_modules/.generated/library/wasm.js');
+  // The generated loader needs a bundler.
+  const getQueryEngineWasmModule = async () => new WebAssembly.Module(await readFile(WASM));
+  const configOverride = (config) => ({ ...config, engineWasm: { ...config.engineWasm, getQueryEngineWasmModule } });
+  const adapter = new PrismaPg({ connectionString: url, max: poolSize });
+  return new generated.PrismaClient({ adapter, __internal: { configOverride } });
+}
+
+/** `engineType = "client"`. */
+export async function openPrismaWithoutEngine(url, poolSize) {
+  const { default: generated } = await import('./node_modules/.generated/client/index.js');
+  return new generated.PrismaClient({ adapter: new PrismaPg({ connectionString: url, max: poolSize }) });
+}
