@@ -1,5 +1,13 @@
-import { ENGINES, listClients, useBank } from '../../../integration/fencing/clients/bank.fixture.js';
+import { IS_FULL_RUN } from '../../../support/rounds.js';
+import { ENGINES, installForChild, listClients, useBank } from '../../../integration/fencing/clients/bank.fixture.js';
 import { expectRulesToHold, SEEDS, TIMEOUT_MS } from './run-accounting.js';
+
+/** Other versions and drivers, and their folders in `tools/`. */
+const VARIANTS = [
+  ['MikroORM 7', 'clients'],
+  ['Kysely and postgres.js', 'clients'],
+  ['Prisma 6', 'prisma-6'],
+] as const;
 
 describe.each(ENGINES)('fenced transactions on %s', (engine) => {
   const bank = useBank(engine, { entries: 'CREATE TABLE entries (entry varchar(20) PRIMARY KEY)' });
@@ -16,4 +24,19 @@ describe.each(ENGINES)('fenced transactions on %s', (engine) => {
       TIMEOUT_MS,
     );
   });
+
+  if (IS_FULL_RUN) {
+    describe.each(engine === 'postgres' ? VARIANTS : VARIANTS.slice(0, 1))('with %s', (client, folder) => {
+      let node: string;
+      beforeAll(async () => {
+        node = await installForChild(folder);
+      }, 600_000);
+
+      it.each(SEEDS)(
+        'account for every call of seed %i',
+        (seed) => expectRulesToHold({ client, url: bank.url, adminUrl: bank.adminUrl, seed }, node),
+        TIMEOUT_MS,
+      );
+    });
+  }
 });

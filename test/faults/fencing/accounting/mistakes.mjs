@@ -39,7 +39,7 @@ function leaveChain(call, lastStep) {
   else events.emit('event', start);
 }
 
-async function endByHand(call, tx) {
+async function endManually(call, tx) {
   const { controls } = call.ledger.db;
   await attempt(call, () => call.pick(controls)(tx, call));
   await attempt(call, () => call.write(tx));
@@ -72,8 +72,8 @@ const MISTAKES = {
       await entered.promise;
     },
   },
-  'late transaction control': { make: (call) => leaveChain(call, (tx) => endByHand(call, tx)) },
-  'transaction control': { weight: 12, make: (call, db) => endByHand(call, db.current()) },
+  'late transaction control': { make: (call) => leaveChain(call, (tx) => endManually(call, tx)) },
+  'transaction control': { weight: 12, make: (call, db) => endManually(call, db.current()) },
   'a savepoint': {
     needs: 'savepoint',
     async make(call, db) {

@@ -27,10 +27,14 @@ interface Report {
   readonly failed: number;
 }
 
-export async function expectRulesToHold(run: { client: string; url: string; adminUrl?: string; seed: number }) {
+/** @param execPath The Node executable. */
+export async function expectRulesToHold(
+  run: { client: string; url: string; adminUrl?: string; seed: number },
+  execPath = process.execPath,
+) {
   const script = 'test/faults/fencing/accounting/accounting.child.mjs';
   const args = [JSON.stringify({ ...run, count: CALLS })];
-  const child = fork(script, args, { execArgv: ['--no-warnings'], stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
+  const child = fork(script, args, { execPath, execArgv: ['--no-warnings'], stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
   let report: Report | undefined;
   child.once('message', (message) => (report = message as Report));
   const [errors] = await Promise.all([text(child.stderr!), once(child, 'close')]);

@@ -56,7 +56,7 @@ async function openRegistered(name, url, poolSize) {
   const transactions = isCustom ? { client, transaction, query } : opened.transactions;
   const { txHost } = transactions;
   // Each method is called on the transaction, or on the injected EntityManager of MikroORM.
-  const targets = name === 'MikroORM' ? [(tx) => tx, () => client] : [(tx) => tx];
+  const targets = name.startsWith('MikroORM') ? [(tx) => tx, () => client] : [(tx) => tx];
   const methods = ['begin', 'beginTransaction', 'commit', 'rollback', 'release'];
   return {
     transactions,
@@ -67,7 +67,7 @@ async function openRegistered(name, url, poolSize) {
     transaction,
     async savepoint(tx, work) {
       if (name === 'Sequelize') return await client.transaction({ transaction: tx }, work);
-      const nest = tx.transactional ?? tx.$transaction ?? (name === 'Kysely' ? undefined : tx.transaction);
+      const nest = tx.transactional ?? tx.$transaction ?? (name.startsWith('Kysely') ? undefined : tx.transaction);
       if (nest) return await nest.call(tx, work);
       await query(tx, 'SAVEPOINT own');
       await work(tx).catch(() => query(tx, 'ROLLBACK TO SAVEPOINT own'));
@@ -75,7 +75,9 @@ async function openRegistered(name, url, poolSize) {
     controls: targets.flatMap((getTarget) =>
       methods.map((method) => (tx) => {
         // After the fenced transaction, MikroORM's `begin()` rightly starts a new one.
-        const startsOwn = method === 'begin' && tx.getTransactionContext?.()?.isCompleted();
+        const context = tx.getTransactionContext?.();
+        const startsOwn =
+          method === 'begin' && (context?.isCompleted?.() || context?.isCommitted || context?.isRolledBack);
         return startsOwn ? undefined : getTarget(tx)[method]?.();
       }),
     ),
