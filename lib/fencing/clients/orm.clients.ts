@@ -4,7 +4,8 @@ import { markCallUntraceable } from '../../core/diagnostics/unawaited-join.js';
 import { warnAfterCommit } from '../transaction.errors.js';
 import { watchDrizzle, watchKnex, watchKysely, watchPrisma, watchSequelize } from './orm.watchers.js';
 import { ignoreConnectionErrors } from './pool.clients.js';
-import { WATCH } from './statement.monitor.js';
+import { watchExtensions } from './prisma.extensions.js';
+import { WATCH, type Watch } from './statement.monitor.js';
 import { asClient, directlyQueried, hasMethods, type Methods } from './transaction-client.js';
 import type { TransactionClient, TransactionOf, WithMethods } from './transaction-client.js';
 
@@ -27,9 +28,14 @@ export function prismaTransactions<Client extends WithMethods<'$transaction' | '
     client,
     transaction,
     query: queryPrisma,
-    ...{ [WATCH]: watchPrisma },
+    ...{ [WATCH]: watchPrismaAndExtensions },
   };
 }
+
+const watchPrismaAndExtensions: Watch = (tx, monitor) => {
+  watchExtensions(tx);
+  return watchPrisma(tx, monitor);
+};
 
 /**
  * Prisma sends the queries of one tick as a batch. An invalid query fails the whole batch, and one that the server rejects
