@@ -1,5 +1,6 @@
 import { warn } from '../../core/util/warn.js';
 import { findDriverError, getFirstRow } from './client.results.js';
+import { warnAboutVersion } from './client.versions.js';
 import { createMysqlDialect, createPostgresDialect, createUnsupportedError, type Dialect } from './sql.dialects.js';
 import { runInTransaction, type TransactionClient } from './transaction-client.js';
 
@@ -32,6 +33,7 @@ async function queryDialect<Tx>(client: TransactionClient<Tx>): Promise<Dialect>
       const version = String(getFirstRow(await client.query(tx, 'SELECT version() AS version'))['version']);
       if (/^\d/.test(version)) return createMysqlDialect(version);
       if (!version.startsWith('PostgreSQL')) throw createUnsupportedError();
+      warnAboutVersion(client.client);
       // Fails outside a transaction.
       await client.query(tx, 'SAVEPOINT nestjs_locked');
       progress.isAskingForIds = true;

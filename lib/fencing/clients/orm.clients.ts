@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
 import { markCallUntraceable } from '../../core/diagnostics/unawaited-join.js';
 import { warnAfterCommit } from '../transaction.errors.js';
+import { isPostgresJs3, warnAboutVersion } from './client.versions.js';
 import { watchDrizzle, watchKnex, watchKysely, watchPrisma, watchSequelize } from './orm.watchers.js';
 import { ignoreConnectionErrors } from './pool.clients.js';
 import { watchExtensions } from './prisma.extensions.js';
@@ -63,8 +64,7 @@ export function drizzleTransactions<Client extends WithMethods<'transaction' | '
   // Of pg's and mysql2's objects, only a single connection has these methods.
   if (hasMethods($client, 'escapeLiteral') || hasMethods($client, 'beginTransaction'))
     throw new LockOptionsError('transactions', 'needs a pool. On a single connection, transactions would mix.');
-  // Version 3 of `postgres`, which has no `stats`, sends the rest of a closed transaction on a new connection, unfenced.
-  if (hasMethods($client, 'unsafe') && !('stats' in ($client as object)))
+  if (isPostgresJs3($client))
     throw new LockOptionsError('transactions', 'needs version 4 of the package `postgres`. Upgrade it, or use `pg`.');
   ignoreConnectionErrors($client);
   return {
@@ -78,7 +78,8 @@ export function drizzleTransactions<Client extends WithMethods<'transaction' | '
 /**
  * Connects fenced transactions to Kysely.
  *
- * @param pool The pool of its dialect. A `pg` pool gets a listener, without which a server timeout ends the process.
+ * @param pool The pool of its dialect, or the `sql` of `postgres`. A `pg` pool gets a listener, without which a server
+ * timeout ends the process.
  */
 export function kyselyTransactions<Client extends WithMethods<'transaction' | 'executeQuery'>>(
   db: Client,
@@ -86,6 +87,7 @@ export function kyselyTransactions<Client extends WithMethods<'transaction' | 'e
 ): TransactionClient<TransactionOf<Client>> {
   const client = asClient<'transaction' | 'executeQuery', Methods<'execute'>>(db, 'a Kysely instance', 'executeQuery');
   if (Object(pool) !== pool) throw new LockOptionsError('transactions', "needs Kysely's pool as the second argument.");
+  warnAboutVersion(pool);
   ignoreConnectionErrors(pool);
   return {
     client,
