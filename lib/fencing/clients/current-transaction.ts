@@ -4,6 +4,9 @@ import { isTransactionClient, type TransactionOf } from './transaction-client.js
 
 export const clientScopes = new TransactionScopes<object, unknown>();
 
+/** Maps a request's own instance of a client to the registered one. */
+export const clientAliases = new WeakMap<object, object>();
+
 /**
  * Returns the fenced transaction that is open on `client` in the current async context. Only its queries are fenced.
  *
@@ -11,7 +14,8 @@ export const clientScopes = new TransactionScopes<object, unknown>();
  * @throws LockUsageError if no fenced transaction is open on that client
  */
 export function currentTransaction<Client extends object>(client: Client): TransactionOf<Client> {
-  const scope = clientScopes.findOpen((candidate) => candidate.client === unwrap(client));
+  const [own, registered] = [unwrap(client), clientAliases.get(client)];
+  const scope = clientScopes.findOpen((candidate) => candidate.client === own || candidate.client === registered);
   if (scope) return scope.tx as TransactionOf<Client>;
   const advice = adviseOnMissingTransaction(
     'Call it from a method with `transaction: true`, in the same async context, and pass the client that is registered in the ' +

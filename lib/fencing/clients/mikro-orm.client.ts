@@ -1,8 +1,9 @@
 import { warnAfterCommit } from '../transaction.errors.js';
-import { createView } from '../intercept.js';
+import { createView, intercept } from '../intercept.js';
+import { connectToRequest, getInjectedManager, type RequestManager } from './mikro-orm.request.js';
 import { watchKnex, watchKysely } from './orm.watchers.js';
 import { type StatementMonitor, WATCH, type Watch } from './statement.monitor.js';
-import { asClient, hasMethods, type Methods } from './transaction-client.js';
+import { asClient, FINISH, type Finish, hasMethods, type Methods } from './transaction-client.js';
 import type { TransactionClient, TransactionOf, WithMethods } from './transaction-client.js';
 
 /** A transaction or savepoint. It comes from Knex in MikroORM 6, and from Kysely in 7. */
@@ -13,27 +14,49 @@ interface Context {
   readonly parentTransaction?: Context;
 }
 
-type Manager = Methods<'getTransactionContext', Context | undefined> &
-  Methods<'begin' | 'getConnection' | 'fork' | 'getEventManager', object>;
+type Manager = Methods<'getTransactionContext', Context | undefined> & Methods<'getEventManager', object>;
 
 const MANUAL_METHODS = new Set<unknown>(['begin', 'commit', 'rollback']);
 
-/** Connects fenced transactions to the `EntityManager` of MikroORM. Each starts with an empty identity map. */
+type Cleanup = (hasCommitted: boolean) => void;
+
+/** For the manager of each transaction: how to connect it to its request, and what to do when it has ended. */
+const connectors = new WeakMap<object, () => Cleanup>();
+const cleanups = new WeakMap<object, Cleanup[]>();
+
+/**
+ * Connects fenced transactions to the `EntityManager` of MikroORM. Each starts with the filters of the request's manager
+ * and an empty identity map. After COMMIT, its entities are merged into the request's manager.
+ */
 export function mikroOrmTransactions<Client extends WithMethods<'transactional'>>(
   em: Client,
 ): TransactionClient<TransactionOf<Client>> {
   const expected = 'the EntityManager of an SQL driver of MikroORM';
-  const client = asClient<'fork' | 'execute', Methods<'transactional'>>(em, expected, 'fork', 'execute');
+  const client = asClient(em, expected, 'fork', 'execute');
   return {
     client,
-    // Without the fork, an entity that was loaded before the lock would be returned with its old values.
-    transaction: (work) => client.fork().transactional(work),
+    transaction: (work) => runTransaction(em as object as RequestManager, work as (tx: object) => Promise<unknown>),
     query: (tx, sql) => (tx as Methods<'execute'>).execute(sql),
     flush: (tx) => (tx as Methods<'flush'>).flush(),
     isInTransaction: (except) => isInMikroOrmTransaction(em) && getRoot(em) !== getRoot(except),
-    ...{ [WATCH]: watchMikroOrm },
+    ...{ [WATCH]: watchMikroOrm, [FINISH]: finish },
   };
 }
+
+async function runTransaction(em: RequestManager, work: (tx: object) => Promise<unknown>): Promise<unknown> {
+  const injected = getInjectedManager(em);
+  const request = injected.getContext(false);
+  // Without the fork, an entity that was loaded before the lock would be returned with its old values.
+  return await injected.fork().transactional((tx: RequestManager) => {
+    connectors.set(tx, () => connectToRequest(tx, injected, request));
+    return work(tx);
+  });
+}
+
+const finish: Finish = (tx, hasCommitted) => {
+  for (const cleanUp of cleanups.get(tx)?.splice(0) ?? []) cleanUp(hasCommitted);
+  connectors.delete(tx);
+};
 
 export function isInMikroOrmTransaction(em: unknown): boolean {
   const context = (em as Manager).getTransactionContext();
@@ -53,14 +76,19 @@ const watchMikroOrm: Watch = async (tx, monitor) => {
   if (!root) return tx;
   monitor.refuseManualEnd(root);
   await (hasMethods(root, 'getExecutor') ? watchKysely : watchKnex)(root, monitor);
-  refuseManualControl(tx as Manager, root, monitor);
+  const undos: Cleanup[] = [];
+  cleanups.set(tx, undos);
+  refuseManualControl(tx as Manager, root, monitor, undos);
   // A hook that throws would fail a call that has committed. The transaction has its own copy of the event manager.
-  const events = (tx as Manager).getEventManager() as Methods<'dispatchEvent', unknown>;
-  const dispatch = events.dispatchEvent.bind(events);
-  events.dispatchEvent = (event, ...args) =>
-    event === 'afterTransactionCommit'
-      ? (async () => await dispatch(event, ...args))().catch(warnAfterCommit)
-      : dispatch(event, ...args);
+  const undo = intercept((tx as Manager).getEventManager(), 'dispatchEvent', (args, dispatch) =>
+    args[0] === 'afterTransactionCommit'
+      ? (async () => await dispatch(...args))().catch(warnAfterCommit)
+      : dispatch(...args),
+  );
+  undos.push(undo);
+  // An application that has replaced the client's `transaction` method has no connector.
+  const connect = connectors.get(tx);
+  if (connect) undos.push(connect());
   return tx;
 };
 
@@ -68,19 +96,21 @@ const watchMikroOrm: Watch = async (tx, monitor) => {
  * `begin()` would move the manager to a second transaction, and `commit()` and `rollback()` would leave it without one.
  * The injected manager runs them on the connection object of the current one, which is `em` or a fork for a savepoint.
  */
-function refuseManualControl(em: Manager, root: Context, monitor: StatementMonitor): object {
-  const [begin, getConnection, fork] = [em.begin.bind(em), em.getConnection.bind(em), em.fork.bind(em)];
+function refuseManualControl(em: Manager, root: Context, monitor: StatementMonitor, undos: Cleanup[]): object {
   const refuse = () => Promise.reject(monitor.refuse());
-  // A fork without a transaction may begin and end a savepoint by hand.
+  // A fork without a transaction may begin and end a savepoint manually.
   let hasBegun = false;
-  em.begin = (...args) => {
-    hasBegun ||= em.getTransactionContext() === undefined;
-    return begin(...args);
-  };
-  em.getConnection = (...args) =>
-    !hasBegun && getRoot(em) === root && isInMikroOrmTransaction(em)
-      ? createView(getConnection(...args), (name) => (MANUAL_METHODS.has(name) ? refuse : undefined))
-      : getConnection(...args);
-  em.fork = (...args) => refuseManualControl(fork(...args) as Manager, root, monitor);
+  undos.push(
+    intercept(em, 'begin', (args, begin) => {
+      hasBegun ||= em.getTransactionContext() === undefined;
+      return begin(...args);
+    }),
+    intercept(em, 'getConnection', (args, getConnection) =>
+      !hasBegun && getRoot(em) === root && isInMikroOrmTransaction(em)
+        ? createView(getConnection(...args) as object, (name) => (MANUAL_METHODS.has(name) ? refuse : undefined))
+        : getConnection(...args),
+    ),
+    intercept(em, 'fork', (args, fork) => refuseManualControl(fork(...args) as Manager, root, monitor, undos)),
+  );
   return em;
 }

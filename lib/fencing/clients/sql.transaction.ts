@@ -20,7 +20,7 @@ import { getErrorContext, getTimeoutMs } from '../transaction-leases.js';
 import { findDriverError } from './client.results.js';
 import type { Query, RaisedFences, Statements } from './sql.dialects.js';
 import { StatementMonitor } from './statement.monitor.js';
-import { queryOutside, runInTransaction, type TransactionClient } from './transaction-client.js';
+import { FINISH, type Finish, queryOutside, runInTransaction, type TransactionClient } from './transaction-client.js';
 
 /** The errors of the open check: the transaction is aborted, or there is none. */
 const ENDED_CODES = new Set<unknown>(['25P02', '25P01', 'ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION']);
@@ -35,6 +35,7 @@ export class SqlTransaction<Tx, T> {
   hasPassedCheck = false;
   /** One for each call of the client's callback. An application's own `transaction` method may retry it. */
   #monitor: StatementMonitor | undefined;
+  #tx: Tx | undefined;
   /** Set on MySQL and MariaDB once the library's own COMMIT has succeeded. */
   #ownCommit: Outcome<T> | undefined;
 
@@ -61,8 +62,14 @@ export class SqlTransaction<Tx, T> {
       if (!monitor.hasCommitted) throw createEndedError();
       return result;
     } finally {
-      this.#monitor?.finish();
+      this.#finish();
     }
+  }
+
+  #finish(): void {
+    if (!this.#monitor) return;
+    this.#monitor.finish();
+    (this.client as { [FINISH]?: Finish })[FINISH]?.(this.#tx as object, this.#monitor.hasCommitted === true);
   }
 
   /**
@@ -70,7 +77,8 @@ export class SqlTransaction<Tx, T> {
    * or ROLLBACK, too early to restore the session, and the timeouts must stay in force until the transaction has ended.
    */
   async #runInside(tx: Tx): Promise<Outcome<T>> {
-    this.#monitor?.finish();
+    this.#finish();
+    this.#tx = tx;
     const monitor = (this.#monitor = new StatementMonitor(this.client, this.engine));
     const query: Query = (sql) => this.client.query(tx, sql);
     const { session } = this.statements;

@@ -96,6 +96,11 @@ export async function runInTransaction<Tx, T>(client: TransactionClient<Tx>, wor
  */
 export const directlyQueried = new WeakSet<object>();
 
+/** The member of a built-in client that is called once the outcome of a fenced transaction is known. */
+export const FINISH = Symbol('finish');
+
+export type Finish = (tx: object, hasCommitted: boolean) => void;
+
 /** Runs one statement outside the caller's transaction. */
 export async function queryOutside<Tx>(client: TransactionClient<Tx>, sql: string): Promise<unknown> {
   if (directlyQueried.has(Reflect.get(client, 'transaction'))) return await client.query(client.client as Tx, sql);

@@ -4,20 +4,27 @@ import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { parseBoolean } from '../../core/contract/option-checks.js';
 import { getTick } from '../../core/recipes/once/current-tick.js';
+import { ignoreErrors } from '../../core/util/ignore-errors.js';
 import { withTimeout } from '../../core/util/watchdog.js';
 import { clientScopes } from '../../fencing/clients/current-transaction.js';
 import { fencedTransaction } from '../../fencing/clients/fenced.transaction.js';
+import { isMikroOrmManager, type RequestManager, runWithManager } from '../../fencing/clients/mikro-orm.request.js';
 import { findFenceTableProblem } from '../../fencing/clients/sql.fencing.js';
 import { type AnyTransactionClient, isTransactionClient } from '../../fencing/clients/transaction-client.js';
 import type { LeaseOrSet } from '../invocation/lock.rule.js';
 import type { LockModuleOptions } from './lock.options.js';
 import { OpenTransactionDetector } from './open-transaction.detector.js';
+import { ScopedManagerFinder } from './scoped-manager.finder.js';
 import { findTypeOrmDataSource, type TransactionSource } from './typeorm.transactions.js';
 
 /** Provides the transactions for `@Locked` methods that use the `transaction` option. */
 export interface TransactionRunner {
-  /** Runs `callback` in a fenced transaction on the named data source. */
-  run(dataSource: string, held: LeaseOrSet, callback: () => unknown): Promise<unknown>;
+  /**
+   * Runs `callback` in a fenced transaction on the named data source.
+   *
+   * @param instance The object whose method is called.
+   */
+  run(dataSource: string, held: LeaseOrSet, callback: () => unknown, instance?: unknown): Promise<unknown>;
   /** @throws LockOptionsError if the application has no such data source. The message names the method `usedBy`. */
   checkDataSource(dataSource: string, usedBy: string): Promise<void>;
   /**
@@ -31,6 +38,8 @@ export interface TransactionRunner {
 export class ApplicationTransactionRunner implements TransactionRunner, OnApplicationBootstrap {
   readonly detector = new OpenTransactionDetector();
   readonly #sources = new Map<string, TransactionSource>();
+  readonly #mikroOrmManagers = new Map<string, RequestManager>();
+  readonly #managerFinder: ScopedManagerFinder;
   /** The names of the methods that use each data source. */
   readonly #methods = new Map<string, Set<string>>();
 
@@ -40,9 +49,13 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     private readonly options: LockModuleOptions,
   ) {
     parseBoolean('mysqlIdleTimeout', options.mysqlIdleTimeout ?? false);
+    this.#managerFinder = new ScopedManagerFinder(moduleRef);
     this.detector.addProbe(() => clientScopes.findOpen() !== undefined);
     for (const [name, client] of parseClients(options.transactions)) {
       this.detector.addProbe(() => client.isInTransaction?.() === true);
+      // Some clients, such as the proxies of nestjs-cls, throw when they are probed outside a request.
+      const em = ignoreErrors(() => isMikroOrmManager(client.client) && client.client);
+      if (em) this.#mikroOrmManagers.set(name, em);
       this.#sources.set(name, {
         run: (held, tick, callback) => fencedTransaction(client, held, { tick }, callback),
         findProblem: async () => ('query' in client ? await findFenceTableProblem(client) : undefined),
@@ -50,10 +63,13 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     }
   }
 
-  async run(dataSource: string, held: LeaseOrSet, callback: () => unknown): Promise<unknown> {
+  async run(dataSource: string, held: LeaseOrSet, callback: () => unknown, instance?: unknown): Promise<unknown> {
     const source = await this.#getSource(dataSource, '@Locked');
     const tick = getTick(held);
-    return await source.run(held, tick === undefined ? undefined : new Date(tick), async () => await callback());
+    const run = () => source.run(held, tick === undefined ? undefined : new Date(tick), async () => await callback());
+    const em = this.#mikroOrmManagers.get(dataSource);
+    const injected = em && this.#managerFinder.find(instance, em);
+    return await (injected ? runWithManager(em, injected, run) : run());
   }
 
   async checkDataSource(dataSource: string, usedBy: string): Promise<void> {

@@ -1,0 +1,127 @@
+/*
+ * Gives the entities of a committed transaction to the request's EntityManager, as `em.transactional()` does.
+ *
+ * The transaction has started with an empty identity map, so the request may have its own object for the same row. That
+ * object stays in the identity map and gets the new values. The transaction's object, which the method may have
+ * returned, becomes an alias of it, so that a change to either one is flushed once.
+ */
+
+import { isDeepStrictEqual } from 'node:util';
+import { hasMethods, type Methods } from './transaction-client.js';
+
+type Values = Record<string, unknown>;
+
+interface Property {
+  readonly name: string;
+  readonly kind: string;
+  readonly primary?: boolean;
+  readonly getter?: boolean;
+  readonly persist?: boolean;
+  /** Set on a property of an embeddable. */
+  readonly embedded?: unknown;
+  readonly embeddedProps?: Readonly<Record<string, Property>>;
+}
+
+/** MikroORM's state of an entity. */
+interface State {
+  readonly __meta: { readonly root: { readonly className: string }; readonly props: readonly Property[] };
+  readonly __schema?: string;
+  /** The values behind the entity's accessors. */
+  readonly __data: Values;
+  readonly __loadedProperties: Set<string>;
+  /** The values in the database. A flush writes what differs from them. */
+  __originalEntityData?: Values;
+  __initialized: boolean;
+  __em: unknown;
+  getSerializedPrimaryKey(): string;
+}
+
+export type Entity = Values & { readonly __helper: State };
+
+export interface EntityOwner {
+  getUnitOfWork(useContext: false): {
+    getIdentityMap(): Iterable<Entity> & { store(entity: Entity): void };
+    unsetIdentity(entity: Entity): void;
+  };
+  getComparator(): { prepareEntity(entity: Entity): Values };
+}
+
+const getState = ({ __helper: state }: Entity): State => state;
+
+/** Identifies the entity's row. */
+export function getIdentity(entity: Entity): string {
+  const state = getState(entity);
+  return JSON.stringify([state.__meta.root.className, state.__schema, state.getSerializedPrimaryKey()]);
+}
+
+/** @param deleted The identities of the entities that the transaction has deleted. */
+export function mergeEntities(tx: EntityOwner, request: EntityOwner, deleted: ReadonlySet<string>): void {
+  const unitOfWork = request.getUnitOfWork(false);
+  const known = new Map([...unitOfWork.getIdentityMap()].map((entity) => [getIdentity(entity), entity]));
+  for (const identity of deleted) {
+    const entity = known.get(identity);
+    if (entity) unitOfWork.unsetIdentity(entity);
+    known.delete(identity);
+  }
+  for (const entity of tx.getUnitOfWork(false).getIdentityMap()) {
+    const own = known.get(getIdentity(entity));
+    getState(entity).__em = request;
+    if (!own) unitOfWork.getIdentityMap().store(entity);
+    if (!own || own === entity) continue;
+    if (getState(entity).__initialized) refresh(own, entity);
+    makeAlias(entity, own, request);
+  }
+}
+
+function listProperties(entity: Entity): Property[] {
+  const isComputed = ({ getter, persist }: Property): boolean => getter === true && persist === false;
+  return getState(entity).__meta.props.filter((prop) => !prop.primary && !prop.embedded && !isComputed(prop));
+}
+
+/** An embeddable may have an entry in the snapshot for each of its properties. */
+function listSnapshotKeys({ name, embeddedProps = {} }: Property): string[] {
+  return [name, ...Object.values(embeddedProps).flatMap(listSnapshotKeys)];
+}
+
+/** Copies what the transaction has loaded. An unflushed change stays, unless the database has a new value for it. */
+function refresh(own: Entity, fresh: Entity): void {
+  const [state, { __originalEntityData: after = {}, __loadedProperties: loaded }] = [getState(own), getState(fresh)];
+  const before = (state.__originalEntityData ??= {});
+  for (const property of listProperties(fresh)) {
+    const { name, kind } = property;
+    const keys = listSnapshotKeys(property).filter((key) => key in after || key in before);
+    const isUnchanged = keys.length > 0 && keys.every((key) => isDeepStrictEqual(before[key], after[key]));
+    if ((fresh[name] === undefined && !loaded.has(name)) || isUnchanged || keepsCollection(own[name], fresh[name]))
+      continue;
+    // The setter of a relation would also change the other side, and could remove the old value as an orphan.
+    if (kind !== 'scalar' && name in state.__data) state.__data[name] = fresh[name];
+    else own[name] = fresh[name];
+    for (const key of keys) before[key] = after[key];
+    if (loaded.has(name)) state.__loadedProperties.add(name);
+  }
+  for (const { name, primary } of state.__meta.props) if (primary && name in after) before[name] ??= after[name];
+  state.__initialized = true;
+}
+
+function keepsCollection(own: unknown, fresh: unknown): boolean {
+  if (!hasMethods(own, 'isDirty', 'getItems')) return false;
+  type Collection = Methods<'isDirty' | 'isInitialized', boolean>;
+  return (own as Collection).isDirty() || !(fresh as Collection).isInitialized();
+}
+
+function makeAlias(alias: Entity, own: Entity, request: EntityOwner): void {
+  for (const { name } of listProperties(alias)) {
+    Object.defineProperty(alias, name, {
+      get: () => own[name],
+      set: (value: unknown) => (own[name] = value),
+      enumerable: Object.hasOwn(alias, name),
+      configurable: true,
+    });
+  }
+  // A flush can reach the alias through a relation or `persist()`. It must find no change there.
+  Object.defineProperty(getState(alias), '__originalEntityData', {
+    get: () => request.getComparator().prepareEntity(alias),
+    set: () => undefined,
+    configurable: true,
+  });
+}

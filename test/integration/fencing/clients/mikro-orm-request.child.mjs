@@ -1,0 +1,205 @@
+// Runs requests with MikroORM 6 or 7 in a NestJS application, and prints what each scenario has observed.
+import { Inject, Injectable, Scope } from '@nestjs/common';
+import { ContextIdFactory, NestFactory } from '@nestjs/core';
+import { Locked, LockModule, memory } from 'nestjs-locked';
+import { currentTransaction, mikroOrmTransactions } from 'nestjs-locked/fencing';
+import { importFrom } from './open-client.mjs';
+
+const [clientUrl, folder, setup, ...names] = process.argv.slice(2);
+const { EntitySchema, PostgreSqlDriver, RequestContext } = await importFrom(folder, '@mikro-orm/postgresql');
+const { EntityManager, MikroORM } = await importFrom(folder, '@mikro-orm/core');
+
+const id = { type: 'integer', primary: true, autoincrement: false };
+const Wallet = new EntitySchema({
+  name: 'Wallet',
+  tableName: 'wallets',
+  properties: {
+    id,
+    balance: { type: 'integer' },
+    note: { type: 'string', nullable: true },
+    version: { type: 'integer', version: true },
+    payments: { kind: '1:m', entity: () => Payment, mappedBy: 'wallet' },
+  },
+});
+const Payment = new EntitySchema({
+  name: 'Payment',
+  tableName: 'payments',
+  properties: { id, wallet: { kind: 'm:1', entity: () => Wallet, inversedBy: 'payments' } },
+});
+const warnings = [];
+process.emitWarning = (message) => warnings.push(message);
+
+/** Defines a provider that has one dependency, and a locked method that calls its argument. */
+function defineService(token, keep) {
+  class Service {
+    constructor(dependency) {
+      Object.assign(this, keep(dependency));
+    }
+  }
+  const method = { value: async (work) => await work(), configurable: true, writable: true };
+  const locked = Reflect.decorate([Locked('key', { transaction: true })], Service.prototype, 'run', method);
+  Object.defineProperty(Service.prototype, 'run', locked);
+  Inject(token)(Service, undefined, 0);
+  Injectable()(Service);
+  return Service;
+}
+
+const Direct = defineService(EntityManager, (manager) => ({ manager }));
+const Indirect = defineService(Direct, (direct) => ({ direct }));
+const WithRepository = defineService(EntityManager, (manager) => ({ wallets: manager.getRepository(Wallet) }));
+const Hidden = defineService(EntityManager, () => ({}));
+
+async function createOrmModule() {
+  const options = { clientUrl, entities: [Wallet, Payment], driver: PostgreSqlDriver };
+  const scope = setup === 'RequestContext' ? Scope.DEFAULT : Scope.REQUEST;
+  const forkOptions = { useContext: setup !== 'useContext: false' };
+  if (folder) {
+    const { MikroOrmModule } = await importFrom(folder, '@mikro-orm/nestjs');
+    return await MikroOrmModule.forRoot({ ...options, scope, forkOptions, registerRequestContext: false });
+  }
+  // An imitation, because the NestJS module of MikroORM 6 does not support NestJS 12.
+  const created = await MikroORM.init(options);
+  const useFactory = () => (scope === Scope.DEFAULT ? created.em : created.em.fork(forkOptions));
+  const providers = [
+    { provide: MikroORM, useValue: created },
+    { provide: EntityManager, scope, useFactory },
+  ];
+  return { module: class Orm {}, global: true, providers, exports: providers };
+}
+
+const locks = LockModule.forRootAsync({
+  inject: [MikroORM],
+  useFactory: (orm) => ({ backend: memory(), transactions: mikroOrmTransactions(orm.em) }),
+});
+const providers = [Direct, Indirect, WithRepository, Hidden];
+const root = { module: class App {}, imports: [await createOrmModule(), locks], providers };
+const app = await NestFactory.createApplicationContext(root, { logger: ['error'] });
+const orm = app.get(MikroORM);
+const sql = (text) => orm.em.fork().execute(text);
+const readWallets = async () => (await sql('SELECT balance FROM wallets ORDER BY id')).map(({ balance }) => balance);
+
+/** The injected manager and service of the current request, and the function that resolves its other providers. */
+let em, service, resolve;
+
+async function withdraw() {
+  const wallet = await em.findOneOrFail(Wallet, 1);
+  wallet.balance -= 30;
+  return wallet;
+}
+
+const SCENARIOS = {
+  async fresh() {
+    const loaded = await em.findOneOrFail(Wallet, 1);
+    await service.run(withdraw);
+    const found = await em.findOneOrFail(Wallet, 1);
+    await sql('UPDATE wallets SET balance = 5 WHERE id = 1');
+    await em.flush();
+    return { loaded: loaded.balance, isSame: found === loaded, stored: await readWallets() };
+  },
+
+  async changed() {
+    const stored = [];
+    const change = async (wallet, balance, flush = () => em.flush()) => {
+      wallet.balance = balance;
+      await flush();
+      stored.push((await readWallets())[0]);
+    };
+    const first = await service.run(withdraw);
+    await change(first, 1);
+    // The request has the entity now, so the next transaction returns a second object for it.
+    const second = await service.run(withdraw);
+    await change(second, 2);
+    await change(second, 3, () => em.persist(second).flush());
+    await change(first, 4);
+    return { stored, second: second.balance };
+  },
+
+  async pending() {
+    Object.assign(await em.findOneOrFail(Wallet, 1), { note: 'seen', balance: 500 });
+    await service.run(withdraw);
+    await em.flush();
+    return await sql('SELECT balance, note FROM wallets WHERE id = 1');
+  },
+
+  async relations() {
+    const loaded = await em.findOneOrFail(Wallet, 1, { populate: ['payments'] });
+    const reference = em.getReference(Wallet, 2);
+    const added = await service.run(async () => {
+      const wallet = await em.findOneOrFail(Wallet, 1, { populate: ['payments'] });
+      await em.remove(wallet.payments[0]).flush();
+      await em.findOneOrFail(Wallet, 2);
+      return em.create(Payment, { id: 2, wallet });
+    });
+    const seen = { payments: loaded.payments.getIdentifiers(), reference: reference.balance };
+    added.wallet.balance = 1;
+    await em.flush();
+    const isDeleted = (await em.findOne(Payment, 1)) === null;
+    return { ...seen, isDeleted, rows: await sql('SELECT id FROM payments'), stored: await readWallets() };
+  },
+
+  async rolledBack() {
+    const loaded = await em.findOneOrFail(Wallet, 1);
+    const abort = () => Promise.reject(new Error('declined'));
+    const failing = service.run(async () => {
+      currentTransaction(em).getEventManager().registerSubscriber({ beforeTransactionCommit: abort });
+      await withdraw();
+      await em.findOneOrFail(Wallet, 2).then((other) => (other.balance = 0));
+    });
+    const error = await failing.catch(({ message }) => message);
+    const other = await em.findOneOrFail(Wallet, 2);
+    await em.flush();
+    return { error, seen: [loaded.balance, other.balance], stored: await readWallets() };
+  },
+
+  async filtered() {
+    em.addFilter(...(folder ? [{ name: 'tenant', cond: { id: 1 } }] : ['tenant', { id: 1 }]));
+    const stored = [];
+    for (const [balance, token] of [Direct, Indirect, WithRepository].entries()) {
+      await (await resolve(token)).run(() => currentTransaction(orm.em).nativeUpdate(Wallet, {}, { balance }));
+      stored.push(await readWallets());
+    }
+    return { stored, warnings };
+  },
+
+  async hidden() {
+    await (await resolve(Hidden)).run(() => undefined);
+    return warnings;
+  },
+
+  async outside() {
+    await service.run(() => currentTransaction(em).nativeUpdate(Wallet, 1, { balance: 1 }));
+    await em.count(Wallet);
+    const before = [...warnings];
+    await service.run(() => em.nativeUpdate(Wallet, 2, { balance: 2 }));
+    return { before, after: warnings, stored: await readWallets() };
+  },
+
+  async restored() {
+    const objects = await service.run(() => {
+      const tx = currentTransaction(em);
+      return [tx, tx.fork(), tx.getEventManager()];
+    });
+    const names = ['begin', 'fork', 'getConnection', 'dispatchEvent'];
+    return objects.flatMap((object) => names.filter((name) => Object.hasOwn(object, name)));
+  },
+};
+
+async function serve(scenario) {
+  const contextId = ContextIdFactory.create();
+  resolve = (token) => app.resolve(token, contextId);
+  service = await resolve(Direct);
+  em = service.manager;
+  return structuredClone(await scenario());
+}
+
+const results = {};
+for (const name of names) {
+  await sql("DELETE FROM payments; DELETE FROM wallets; INSERT INTO wallets VALUES (1, 100, '', 1), (2, 100, '', 1)");
+  await sql('INSERT INTO payments VALUES (1, 1)');
+  warnings.length = 0;
+  const request = () => serve(SCENARIOS[name]);
+  results[name] = await (setup === 'RequestContext' ? RequestContext.create(orm.em, request) : request()).catch(String);
+}
+console.log(JSON.stringify(results));
+await orm.close();
+await app.close();

@@ -1,0 +1,69 @@
+import { runNode } from '../../../support/processes/run-node.js';
+import { IS_FULL_RUN } from '../../../support/rounds.js';
+import { installForChild, useBank } from './bank.fixture.js';
+
+/** The name of a scenario in the child script, the test's title, and the expected observations. */
+type Case = readonly [name: string, title: string, expected: unknown];
+
+const COMMON: readonly Case[] = [
+  ['fresh', 'refreshes an entity that the request has loaded', { loaded: 70, isSame: true, stored: [5, 100] }],
+  ['changed', 'flushes later changes to a returned entity', { stored: [1, 2, 3, 4], second: 4 }],
+  ['pending', 'keeps an unflushed change, unless the method has overwritten it', [{ balance: 70, note: 'seen' }]],
+  [
+    'relations',
+    'merges collections, references, and new and deleted entities',
+    { payments: [2], reference: 100, isDeleted: true, rows: [{ id: 2 }], stored: [1, 100] },
+  ],
+  [
+    'rolledBack',
+    'merges nothing if COMMIT is not reached',
+    { error: 'declined', seen: [100, 100], stored: [100, 100] },
+  ],
+  ['restored', 'leaves no wrapper on the objects of the transaction', []],
+];
+const FILTERED: Case = [
+  'filtered',
+  "applies the request's filters",
+  { stored: [0, 1, 2].map((balance) => [balance, 100]), warnings: [] },
+];
+const HIDDEN: Case = [
+  'hidden',
+  "warns if it cannot find the request's manager",
+  [expect.stringMatching(/^Service .*unsafe.*filters/)],
+];
+const OUTSIDE: Case = [
+  'outside',
+  'warns about a query on the injected manager',
+  { before: [], after: [expect.stringMatching(/useContext: false.*unsafe/)], stored: [1, 2] },
+];
+
+const SETUPS: readonly (readonly [string, readonly Case[]])[] = [
+  ['RequestContext', [...COMMON, FILTERED]],
+  ['Scope.REQUEST', [...COMMON, FILTERED, HIDDEN]],
+  ['useContext: false', [FILTERED, OUTSIDE]],
+];
+
+const bank = useBank('postgres', {
+  wallets: 'CREATE TABLE wallets (id int PRIMARY KEY, balance int NOT NULL, note text, version int NOT NULL)',
+  payments: 'CREATE TABLE payments (id int PRIMARY KEY, wallet_id int NOT NULL)',
+});
+
+describe.each(IS_FULL_RUN ? [6, 7] : [6])('a fenced transaction of MikroORM %i', (version) => {
+  describe.each(SETUPS)('with %s', (setup, cases) => {
+    let results: Record<string, unknown>;
+
+    beforeAll(async () => {
+      const folder = version === 7 ? 'clients' : '';
+      const program = folder ? await installForChild(folder) : process.execPath;
+      const script = 'test/integration/fencing/clients/mikro-orm-request.child.mjs';
+      const names = cases.map(([name]) => name);
+      const { code, output } = await runNode([script, bank.url, folder, setup, ...names], { program });
+      if (code !== 0) throw new Error(output);
+      results = JSON.parse(output) as typeof results;
+    }, 600_000);
+
+    it.each(cases.map(([name, title, expected]) => [title, name, expected]))('%s', (_, name, expected) => {
+      expect(results[name]).toEqual(expected);
+    });
+  });
+});
