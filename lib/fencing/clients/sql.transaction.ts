@@ -18,6 +18,7 @@ import type { SqlEngine } from '../../sql-common/engine.js';
 import { createEndedError, isClosedConnection, toLostError, warnAfterCommit } from '../transaction.errors.js';
 import { getErrorContext, getTimeoutMs } from '../transaction-leases.js';
 import { findDriverError } from './client.results.js';
+import { isPrismaTransaction, releaseWhenClosed } from './prisma.watchdog.js';
 import type { Query, RaisedFences, Statements } from './sql.dialects.js';
 import { StatementMonitor } from './statement.monitor.js';
 import { FINISH, type Finish, queryOutside, runInTransaction, type TransactionClient } from './transaction-client.js';
@@ -111,8 +112,9 @@ export class SqlTransaction<Tx, T> {
   }
 
   async #workAndCheck(tx: Tx, query: Query, fences: RaisedFences, monitor: StatementMonitor): Promise<T> {
+    const startedAt = performance.now();
     try {
-      const result = await this.work(await monitor.watch(tx));
+      const result = await this.#runWork(tx, query, monitor);
       await monitor.nested.stop();
       await this.client.flush?.(tx);
       monitor.expectCheck(fences.openCheck);
@@ -126,7 +128,19 @@ export class SqlTransaction<Tx, T> {
       // Some clients wrap the error of a refused statement in their own.
       if (monitor.refusal && findDriverError(error, { trustsCause: false }) instanceof LockUsageError)
         throw monitor.refusal;
-      throw (await this.#explainClosedConnection(error, query)) ?? error;
+      const mayHaveStalled = isPrismaTransaction(tx) && performance.now() - startedAt >= getTimeoutMs(this.lease);
+      throw (await this.#explainClosedConnection(error, query, mayHaveStalled)) ?? error;
+    }
+  }
+
+  async #runWork(tx: Tx, query: Query, monitor: StatementMonitor): Promise<T> {
+    const stop = isPrismaTransaction(tx)
+      ? releaseWhenClosed(tx, getTimeoutMs(this.lease), () => isClosed(query))
+      : undefined;
+    try {
+      return await this.work(await monitor.watch(tx));
+    } finally {
+      stop?.();
     }
   }
 
@@ -146,17 +160,22 @@ export class SqlTransaction<Tx, T> {
     this.lease.assertHeld();
     const message =
       'The fenced transaction failed before COMMIT. The server rolls it back if it is idle for longer than the lease length. ' +
-      'Move slow work, such as HTTP calls, out of the transaction, or see `cause` for another reason.';
+      "A query on the application's client instead of currentTransaction() can wait that long for a connection or a row. " +
+      'Also move slow work, such as HTTP calls, out of the transaction, or see `cause` for another reason.';
     return new LockBackendError(message, { ...getErrorContext(this.lease), outcome: 'not-applied', cause });
   }
 
-  /** Returns a `LockLostError` if the lease is lost, and `error` says that this transaction's connection is closed. */
-  async #explainClosedConnection(error: unknown, query: Query): Promise<unknown> {
-    const lost = isClosedConnection(findDriverError(error, { trustsCause: false })) && toLostError(this.lease, error);
-    if (!lost) return undefined;
+  /**
+   * Returns a lock error if `error` says that this transaction's connection is closed, and the reason is known.
+   *
+   * @param mayHaveStalled Whether to blame the idle timeout if the lease is still held.
+   */
+  async #explainClosedConnection(error: unknown, query: Query, mayHaveStalled: boolean): Promise<unknown> {
+    if (!isClosedConnection(findDriverError(error, { trustsCause: false }))) return undefined;
+    const lost = toLostError(this.lease, error);
     // The error may come from another socket, such as that of an HTTP call.
-    const [probe] = await Promise.allSettled([(async () => await query('SELECT 1'))()]);
-    return probe.status === 'rejected' && isClosedConnection(findDriverError(probe.reason)) ? lost : undefined;
+    if ((!lost && !mayHaveStalled) || !(await isClosed(query))) return undefined;
+    return lost ?? this.#toIdleError(error);
   }
 
   /**
@@ -182,4 +201,9 @@ export class SqlTransaction<Tx, T> {
       'The fenced transaction has probably committed, but the database could not confirm that. Read the data again before you retry.';
     return new LockBackendError(message, { ...getErrorContext(this.lease), outcome: 'unknown', cause });
   }
+}
+
+async function isClosed(query: Query): Promise<boolean> {
+  const [probe] = await Promise.allSettled([(async () => await query('SELECT 1'))()]);
+  return probe.status === 'rejected' && isClosedConnection(findDriverError(probe.reason));
 }
