@@ -1,5 +1,6 @@
 import { warnAfterCommit } from '../transaction.errors.js';
 import { createView, intercept } from '../intercept.js';
+import { releaseAfterFailedRollback } from './kysely.release.js';
 import { connectToRequest, getInjectedManager, type RequestManager } from './mikro-orm.request.js';
 import { watchKnex, watchKysely } from './orm.watchers.js';
 import { type StatementMonitor, WATCH, type Watch } from './statement.monitor.js';
@@ -46,11 +47,19 @@ export function mikroOrmTransactions<Client extends WithMethods<'transactional'>
 async function runTransaction(em: RequestManager, work: (tx: object) => Promise<unknown>): Promise<unknown> {
   const injected = getInjectedManager(em);
   const request = injected.getContext(false);
-  // Without the fork, an entity that was loaded before the lock would be returned with its old values.
-  return await injected.fork().transactional((tx: RequestManager) => {
-    connectors.set(tx, () => connectToRequest(tx, injected, request));
-    return work(tx);
-  });
+  let context: unknown;
+  try {
+    // Without the fork, an entity that was loaded before the lock would be returned with its old values.
+    return await injected.fork().transactional((tx: RequestManager) => {
+      context = tx.getTransactionContext();
+      connectors.set(tx, () => connectToRequest(tx, injected, request));
+      return work(tx);
+    });
+  } catch (error) {
+    // The caller needs the error that has caused the rollback.
+    await Promise.allSettled([releaseAfterFailedRollback(context)]);
+    throw error;
+  }
 }
 
 const finish: Finish = (tx, hasCommitted) => {
