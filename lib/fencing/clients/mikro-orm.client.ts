@@ -1,7 +1,7 @@
 import { warnAfterCommit } from '../transaction.errors.js';
 import { createView, intercept } from '../intercept.js';
 import { releaseAfterFailedRollback } from './kysely.release.js';
-import { connectToRequest, getInjectedManager, type RequestManager } from './mikro-orm.request.js';
+import { type Cleanup, findRequest, type RequestManager } from './mikro-orm.request.js';
 import { watchKnex, watchKysely } from './orm.watchers.js';
 import { type StatementMonitor, WATCH, type Watch } from './statement.monitor.js';
 import { asClient, FINISH, type Finish, hasMethods, type Methods } from './transaction-client.js';
@@ -19,10 +19,8 @@ type Manager = Methods<'getTransactionContext', Context | undefined> & Methods<'
 
 const MANUAL_METHODS = new Set<unknown>(['begin', 'commit', 'rollback']);
 
-type Cleanup = (hasCommitted: boolean) => void;
-
 /** For the manager of each transaction: how to connect it to its request, and what to do when it has ended. */
-const connectors = new WeakMap<object, () => Cleanup>();
+const connectors = new WeakMap<object, (tx: RequestManager) => Cleanup[]>();
 const cleanups = new WeakMap<object, Cleanup[]>();
 
 /**
@@ -45,14 +43,13 @@ export function mikroOrmTransactions<Client extends WithMethods<'transactional'>
 }
 
 async function runTransaction(em: RequestManager, work: (tx: object) => Promise<unknown>): Promise<unknown> {
-  const injected = getInjectedManager(em);
-  const request = injected.getContext(false);
+  const [request, connect] = findRequest(em);
   let context: unknown;
   try {
     // Without the fork, an entity that was loaded before the lock would be returned with its old values.
-    return await injected.fork().transactional((tx: RequestManager) => {
+    return await request.fork().transactional((tx: RequestManager) => {
       context = tx.getTransactionContext();
-      connectors.set(tx, () => connectToRequest(tx, injected, request));
+      connectors.set(tx, connect);
       return work(tx);
     });
   } catch (error) {
@@ -94,10 +91,8 @@ const watchMikroOrm: Watch = async (tx, monitor) => {
       ? (async () => await dispatch(...args))().catch(warnAfterCommit)
       : dispatch(...args),
   );
-  undos.push(undo);
   // An application that has replaced the client's `transaction` method has no connector.
-  const connect = connectors.get(tx);
-  if (connect) undos.push(connect());
+  undos.push(undo, ...(connectors.get(tx)?.(tx as RequestManager) ?? []));
   return tx;
 };
 

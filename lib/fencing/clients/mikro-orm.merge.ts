@@ -54,23 +54,28 @@ export function getIdentity(entity: Entity): string {
   return JSON.stringify([state.__meta.root.className, state.__schema, state.getSerializedPrimaryKey()]);
 }
 
-/** @param deleted The identities of the entities that the transaction has deleted. */
-export function mergeEntities(tx: EntityOwner, request: EntityOwner, deleted: ReadonlySet<string>): void {
+interface MergeOptions {
+  /** The identities of the entities that the transaction has deleted. */
+  readonly deleted: ReadonlySet<string>;
+  /** `false` to refresh only the entities that the request already has. */
+  readonly addsEntities: boolean;
+}
+
+export function mergeEntities(tx: EntityOwner, request: EntityOwner, { deleted, addsEntities }: MergeOptions): void {
   const unitOfWork = request.getUnitOfWork(false);
   const known = new Map([...unitOfWork.getIdentityMap()].map((entity) => [getIdentity(entity), entity]));
-  for (const identity of deleted) {
-    const entity = known.get(identity);
-    if (entity) unitOfWork.unsetIdentity(entity);
-    known.delete(identity);
-  }
   for (const entity of tx.getUnitOfWork(false).getIdentityMap()) {
     const own = known.get(getIdentity(entity));
+    known.delete(getIdentity(entity));
+    if (!own && !addsEntities) continue;
     getState(entity).__em = request;
     if (!own) unitOfWork.getIdentityMap().store(entity);
     if (!own || own === entity) continue;
     if (getState(entity).__initialized) refresh(own, entity);
     makeAlias(entity, own, request);
   }
+  // This comes last, because it changes collections, which would then look like unflushed changes.
+  for (const [identity, entity] of known) if (deleted.has(identity)) unitOfWork.unsetIdentity(entity);
 }
 
 function listProperties(entity: Entity): Property[] {

@@ -1,10 +1,10 @@
 // Connects a fenced transaction to the EntityManager of its request, which has the filters and the request's entities.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { warnOnce } from '../../core/util/warn.js';
 import { intercept } from '../intercept.js';
 import { isInherited } from '../transaction-scopes.js';
 import { warnAfterCommit } from '../transaction.errors.js';
-import { warnAtCallSite } from '../warn-at-call-site.js';
 import { clientAliases, clientScopes } from './current-transaction.js';
 import { type Entity, type EntityOwner, getIdentity, mergeEntities } from './mikro-orm.merge.js';
 import { hasMethods, type Methods } from './transaction-client.js';
@@ -36,26 +36,32 @@ export function runWithManager<T>(em: object, injected: RequestManager, work: ()
   return injectedManager.run(injected, work);
 }
 
-/** Returns the manager that the caller uses in place of the registered one, or that one itself. */
-export function getInjectedManager(em: RequestManager): RequestManager {
-  const injected = injectedManager.getStore();
-  return injected && clientAliases.get(injected) === em ? injected : em;
-}
+/** Called with the outcome of a transaction. */
+export type Cleanup = (hasCommitted: boolean) => void;
 
 /**
- * Must be called in the transaction.
+ * Must be called before the transaction.
  *
- * @param request What `injected` has resolved to before the transaction.
- * @returns a function to call once the transaction has ended
+ * @param em The registered manager.
+ * @returns the manager to fork, and a function that connects the transaction's manager to the request
  */
-export function connectToRequest(
-  tx: RequestManager,
-  injected: RequestManager,
-  request: RequestManager,
-): (hasCommitted: boolean) => void {
+export function findRequest(em: RequestManager): [RequestManager, connect: (tx: RequestManager) => Cleanup[]] {
+  const stored = injectedManager.getStore();
+  const injected = stored && clientAliases.get(stored) === em ? stored : em;
+  const request = injected.getContext(false);
   // An event handler can inherit the manager of its publisher's transaction.
-  if (request.global === true || request.getTransactionContext()) return () => undefined;
-  const stopWarning = injected.getContext(false) === tx ? undefined : warnOnUse(injected, tx);
+  if (request.getTransactionContext()) return [request, () => []];
+  return [
+    request,
+    (tx) => [
+      ...(injected === em || injected.getContext(false) === tx ? [] : [warnOnUse(injected, tx)]),
+      // The registered manager may live as long as the process, so it must not collect entities.
+      mergeAfterCommit(tx, request, request !== em),
+    ],
+  ];
+}
+
+function mergeAfterCommit(tx: RequestManager, request: RequestManager, addsEntities: boolean): Cleanup {
   const deleted = new Set<string>();
   const afterFlush = ({ uow }: FlushEvent): void => {
     for (const { type, entity } of uow.getChangeSets()) if (type.startsWith('delete')) deleted.add(getIdentity(entity));
@@ -63,9 +69,8 @@ export function connectToRequest(
   // The transaction has its own copy of the event manager.
   tx.getEventManager().registerSubscriber({ afterFlush });
   return (hasCommitted) => {
-    stopWarning?.();
     try {
-      if (hasCommitted) mergeEntities(tx, request, deleted);
+      if (hasCommitted) mergeEntities(tx, request, { deleted, addsEntities });
     } catch (error) {
       warnAfterCommit(error);
     }
@@ -74,9 +79,9 @@ export function connectToRequest(
 
 function warnOnUse(injected: RequestManager, tx: object): () => void {
   return intercept(injected, 'getContext', (args, getContext) => {
-    // MikroORM passes `false` if it only forks the manager or reads a setting.
-    if (args[0] !== false && clientScopes.findOpen((scope) => scope.tx === tx && !isInherited(scope))) {
-      warnAtCallSite(
+    if (clientScopes.findOpen((scope) => scope.tx === tx && !isInherited(scope))) {
+      warnOnce(
+        'FENCING',
         'An EntityManager with `useContext: false` was used in a fenced transaction. This is unsafe: its writes are neither ' +
           'fenced nor rolled back. Run the queries on currentTransaction(em), or set `useContext: true`.',
       );

@@ -1,8 +1,8 @@
 // Runs requests with MikroORM 6 or 7 in a NestJS application, and prints what each scenario has observed.
 import { Inject, Injectable, Scope } from '@nestjs/common';
 import { ContextIdFactory, NestFactory } from '@nestjs/core';
-import { Locked, LockModule, memory } from 'nestjs-locked';
-import { currentTransaction, mikroOrmTransactions } from 'nestjs-locked/fencing';
+import { Locked, LockModule, LockService, memory } from 'nestjs-locked';
+import { currentTransaction, fencedTransaction, mikroOrmTransactions } from 'nestjs-locked/fencing';
 import { importFrom } from './open-client.mjs';
 
 const [clientUrl, folder, setup, ...names] = process.argv.slice(2);
@@ -172,6 +172,14 @@ const SCENARIOS = {
     const before = [...warnings];
     await service.run(() => em.nativeUpdate(Wallet, 2, { balance: 2 }));
     return { before, after: warnings, stored: await readWallets() };
+  },
+
+  async longLived() {
+    const shared = orm.em.fork();
+    const loaded = await shared.findOneOrFail(Wallet, 1);
+    const empty = async (tx) => (await tx.findAll(Wallet)).map((wallet) => (wallet.balance = 0));
+    await app.get(LockService).using('key', (lease) => fencedTransaction(mikroOrmTransactions(shared), lease, empty));
+    return { loaded: loaded.balance, size: shared.getUnitOfWork().getIdentityMap().keys().length };
   },
 
   async restored() {

@@ -19,6 +19,7 @@ const COMMON: readonly Case[] = [
     'merges nothing if COMMIT is not reached',
     { error: 'declined', seen: [100, 100], stored: [100, 100] },
   ],
+  ['longLived', 'refreshes the registered manager, but adds no entities to it', { loaded: 0, size: 1 }],
   ['restored', 'leaves no wrapper on the objects of the transaction', []],
 ];
 const FILTERED: Case = [
