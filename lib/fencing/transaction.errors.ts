@@ -11,7 +11,7 @@ const CLOSED_CODES = new Set([
   ...['ECONNRESET', 'EPIPE'],
   ...['25P03', '57P01', '08003', '08006'],
   ...['1927', '4031', 'ER_CLIENT_INTERACTION_TIMEOUT'],
-  ...['PROTOCOL_CONNECTION_LOST', 'CONNECTION_CLOSED', 'P1017', 'P2028', '45009', '45013'],
+  ...['PROTOCOL_CONNECTION_LOST', 'CONNECTION_CLOSED', 'P2028', '45009', '45013'],
 ]);
 /** The errors of pg and mysql2 that have no code. */
 const CLOSED_MESSAGE = /Connection terminated|is not queryable|connection is in closed state/i;

@@ -13,6 +13,17 @@ const MYSQL_CODES: Fields = {
   1792: 'ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION',
 };
 
+/** Prisma's own codes for a failed connection, as those of a socket. */
+const PRISMA_CODES: Fields = {
+  P1001: 'ECONNREFUSED',
+  P1002: 'ETIMEDOUT',
+  P1008: 'ETIMEDOUT',
+  P1017: 'ECONNRESET',
+  DatabaseNotReachable: 'ECONNREFUSED',
+  SocketTimeout: 'ETIMEDOUT',
+  ConnectionClosed: 'ECONNRESET',
+};
+
 const getFields = (value: unknown): Fields => Object(value) as Fields;
 
 /** Returns the rows of a result that has the form `rows`, `{ rows }` or `[rows, fields]`. */
@@ -32,8 +43,20 @@ export function getFirstRow(result: unknown): Fields {
  * @param trustsCause `false` for an error that the application may have wrapped. Only Drizzle's `cause` then counts.
  */
 export function findDriverError(error: unknown, { trustsCause = true } = {}): DriverError {
-  const { meta, original, cause, query } = getFields(error);
-  const { originalCode: code, originalMessage } = getFields(getFields(getFields(meta)['driverAdapterError'])['cause']);
-  if (typeof code === 'string') return { code: MYSQL_CODES[code] ?? code, message: originalMessage };
-  return getFields(original ?? (trustsCause || query !== undefined ? cause : undefined) ?? error);
+  const { original, cause, query } = getFields(error);
+  return (
+    findPrismaError(getFields(error)) ??
+    getFields(original ?? (trustsCause || query !== undefined ? cause : undefined) ?? error)
+  );
+}
+
+/** Prisma 7 attaches the error of its adapter. The engine of Prisma 5 and 6 reports only a code and a message. */
+function findPrismaError({ code, errorCode, meta, message }: Fields): DriverError | undefined {
+  const { originalCode, originalMessage, kind } = getFields(getFields(getFields(meta)['driverAdapterError'])['cause']);
+  const engine = code === 'P2010' ? getFields(meta) : {};
+  const serverCode = originalCode ?? engine['code'];
+  if (typeof serverCode === 'string')
+    return { code: MYSQL_CODES[serverCode] ?? serverCode, message: originalMessage ?? engine['message'] };
+  const socketCode = PRISMA_CODES[String(kind)] ?? PRISMA_CODES[String(code ?? errorCode)];
+  return socketCode === undefined ? undefined : { code: socketCode, message };
 }

@@ -125,14 +125,22 @@ export function sequelizeTransactions<Client extends WithMethods<'transaction' |
   return {
     client,
     transaction: (work) =>
-      client.transaction((tx: { afterCommit(hook: (tx: unknown) => unknown): void }) => {
-        // A hook that throws would fail a call that has committed.
-        const add = tx.afterCommit.bind(tx);
-        tx.afterCommit = (hook) => add(() => Promise.resolve(tx).then(hook.bind(tx)).catch(warnAfterCommit));
-        return work(tx as TransactionOf<Client>);
-      }),
+      hasMethods(sequelize, 'startUnmanagedTransaction')
+        ? refuseSequelize7()
+        : client.transaction((tx: { afterCommit(hook: (tx: unknown) => unknown): void }) => {
+            // A hook that throws would fail a call that has committed.
+            const add = tx.afterCommit.bind(tx);
+            tx.afterCommit = (hook) => add(() => Promise.resolve(tx).then(hook.bind(tx)).catch(warnAfterCommit));
+            return work(tx as TransactionOf<Client>);
+          }),
     // After a deadlock, Sequelize marks the transaction as finished, and would neither query nor release its connection.
     query: (tx, sql) => client.query(sql, { transaction: Object.assign(tx as object, { finished: undefined }) }),
     ...{ [WATCH]: watchSequelize },
   };
+}
+
+/** This does not fail the registration, because an application may start without using the client. */
+function refuseSequelize7(): Promise<never> {
+  const message = 'Sequelize 7 is not supported. Use Sequelize 6, or call guard() in your own transaction.';
+  return Promise.reject(new LockUsageError(message));
 }

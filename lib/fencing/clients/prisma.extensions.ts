@@ -1,13 +1,12 @@
 /*
  * A query extension can move a query of an interactive transaction to another transaction, as Prisma's example for
  * row-level security does. Only running the extension shows that, so the client is changed to notice a `$transaction()`
- * that starts while it handles a fenced query.
+ * that starts while it handles a query of an interactive transaction.
  */
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { warn } from '../../core/util/warn.js';
 import { intercept } from '../intercept.js';
-import { clientScopes } from './current-transaction.js';
 
 interface PrismaInternals {
   /** The object from which all extended clients and their transactions inherit. */
@@ -15,7 +14,7 @@ interface PrismaInternals {
   readonly _extensions?: { isEmpty?(): boolean };
 }
 
-const isHandlingFencedQuery = new AsyncLocalStorage<true>();
+const isHandlingQuery = new AsyncLocalStorage<true>();
 const watchedClients = new WeakSet<object>();
 
 export function watchExtensions({ _originalClient: root, _extensions: extensions }: PrismaInternals): void {
@@ -23,16 +22,15 @@ export function watchExtensions({ _originalClient: root, _extensions: extensions
   watchedClients.add(root);
   const restoreRequest = intercept(root, '_request', (args, request) => {
     const { transaction } = Object(args[0]) as { transaction?: { kind?: unknown } };
-    const isFenced = transaction?.kind === 'itx' && clientScopes.findOpen() !== undefined;
-    return isFenced ? isHandlingFencedQuery.run(true, request, ...args) : request(...args);
+    return transaction?.kind === 'itx' ? isHandlingQuery.run(true, request, ...args) : request(...args);
   });
   const restoreTransaction = intercept(root, '$transaction', (args, begin) => {
-    if (isHandlingFencedQuery.getStore()) {
+    if (isHandlingQuery.getStore()) {
       restoreRequest();
       restoreTransaction();
       warn(
         'FENCING',
-        'A Prisma extension has started its own transaction for a query of a fenced transaction. This is unsafe: its writes are ' +
+        'A Prisma extension has started its own transaction for a query of another one. This is unsafe: such writes are ' +
           'neither fenced nor rolled back. For row-level security, register the client without that extension, and call ' +
           'set_config() on currentTransaction() at the start of the method.',
       );
