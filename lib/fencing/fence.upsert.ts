@@ -59,15 +59,17 @@ function toBatches(fences: readonly FencingToken[]): FencingToken[][] {
 /**
  * Also sets the timeouts of the transaction. The lock timeout already applies to this statement.
  *
+ * @param timeoutMs `undefined` turns them off.
  * @param columns Further expressions to return.
  */
 export function buildPostgresUpsert(
   table: string,
   fences: readonly FencingToken[],
-  timeoutMs: number,
+  timeoutMs: number | undefined,
   ...columns: string[]
 ): string {
-  const set = (name: string): string => `set_config('${name}', '${Math.max(1, Math.floor(timeoutMs))}', true)`;
+  const timeout = timeoutMs === undefined ? 0 : Math.max(1, Math.floor(timeoutMs));
+  const set = (name: string): string => `set_config('${name}', '${timeout}', true)`;
   const values = fences.map((fence, i) => `(${i}, '${toHex(fence)}', '${fence.backend}', ${fence.token})`);
   const returned = ["encode(convert_to(resource, 'UTF8'), 'hex') AS id", 'backend', 'CAST(token AS text) AS token'];
   return (

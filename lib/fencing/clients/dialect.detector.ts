@@ -38,7 +38,8 @@ async function queryDialect<Tx>(client: TransactionClient<Tx>): Promise<Dialect>
       await client.query(tx, 'SAVEPOINT nestjs_locked');
       progress.isAskingForIds = true;
       await client.query(tx, 'SELECT txid_status(txid_current()) AS status');
-      return createPostgresDialect(true);
+      // PGlite runs inside this process, so it needs no timeouts, and it freezes if one expires.
+      return createPostgresDialect(true, !/emscripten|wasm/.test(version));
     });
   } catch (error) {
     if (!progress.isAskingForIds || !UNAVAILABLE_CODES.has(findDriverError(error).code)) throw error;

@@ -29,7 +29,7 @@ export interface Dialect {
 }
 
 /** @param hasTransactionIds Whether the server has `txid_current()` and `txid_status()`, and the role may call them. */
-export function createPostgresDialect(hasTransactionIds: boolean): Dialect {
+export function createPostgresDialect(hasTransactionIds: boolean, usesTimeouts = true): Dialect {
   const columns = hasTransactionIds ? ['CAST(txid_current() AS text) AS txid'] : [];
   const describe = ({ txid }: Row): RaisedFences => ({
     // Fails outside a transaction and in an aborted one. It names no table, because the role or search path may have changed.
@@ -45,7 +45,7 @@ export function createPostgresDialect(hasTransactionIds: boolean): Dialect {
     createStatements: (table, fences, timeoutMs) => ({
       async raise(query) {
         const upsert = async (batch: readonly FencingToken[]) =>
-          getRows(await query(buildPostgresUpsert(table, batch, timeoutMs, ...columns)));
+          getRows(await query(buildPostgresUpsert(table, batch, usesTimeouts ? timeoutMs : undefined, ...columns)));
         return describe(await checkFences(fences, upsert));
       },
     }),

@@ -1,0 +1,84 @@
+import type Postgres from 'postgres';
+import * as fencing from '../../../../lib/fencing/index.js';
+import { captureWarnings } from '../../../support/capture-warnings.js';
+import { runNode } from '../../../support/processes/run-node.js';
+import { createLocker } from '../fencing.fixture.js';
+import { installForChild, useBank } from './bank.fixture.js';
+import { importFrom, openClient } from './open-client.mjs';
+
+const bank = useBank('postgres');
+const warnings = captureWarnings();
+const nodes = new Map<string, string>();
+
+async function runChild(folder: string, script: string, ...args: string[]) {
+  const path = `test/integration/fencing/clients/${script}.child.mjs`;
+  return await runNode([path, ...args], { program: nodes.get(folder)! });
+}
+
+beforeAll(async () => {
+  for (const folder of ['clients', 'mikro-orm-7.1']) nodes.set(folder, await installForChild(folder));
+}, 600_000);
+
+describe('the driver `postgres`', () => {
+  const UNSAFE = expect.stringMatching(/^NESTJS_LOCKED_SQL Version 3 of the package `postgres` is unsafe.*version 4/);
+
+  it.each([
+    ['Kysely and postgres.js 3', [UNSAFE]],
+    ['Kysely and postgres.js', []],
+  ])('%s commits, and warns only about version 3', async (name, expected) => {
+    const client = await openClient(name, bank.url, 1);
+    const lease = await createLocker().acquire('key');
+    await fencing.fencedTransaction(client.transactions, lease, () => client.write(1, 0)).finally(client.close);
+    expect(await bank.balances()).toEqual([0, 100, 100]);
+    expect(warnings).toEqual(expected);
+  });
+
+  it("warns once about version 3 in the guide's custom client", async () => {
+    const { default: postgres } = (await importFrom('clients', 'postgres')) as { default: typeof Postgres };
+    const sql = postgres(bank.url);
+    const client: fencing.TransactionClient<Postgres.TransactionSql> = {
+      client: sql,
+      transaction: (work) => sql.begin(work),
+      query: (tx, text) => tx.unsafe(text),
+    };
+    const lease = await createLocker().acquire('key');
+    for (let i = 0; i < 2; i++) await fencing.fencedTransaction(client, lease, (tx) => tx.unsafe('SELECT 1'));
+    await sql.end();
+    expect(warnings).toEqual([UNSAFE]);
+  });
+});
+
+describe('MikroORM 7 on PostgreSQL', () => {
+  it.each(['in the method', 'in the fencing check'])('frees a connection that the server closes %s', async (where) => {
+    const result = await runChild('clients', 'closed-connection', 'MikroORM 7', where, bank.url, bank.adminUrl);
+    expect(result).toEqual({ code: 0, output: expect.stringMatching(/failed\n(.*\n)*committed\n$/) });
+    expect(result.output).not.toContain('LockWarning');
+    expect(await bank.balances()).toEqual([100, 0, 100]);
+  });
+
+  it('warns if the version ends the process when the server closes a connection', async () => {
+    const args = ['MikroORM 7.1', 'in the method', bank.url, bank.adminUrl];
+    const { code, output } = await runChild('mikro-orm-7.1', 'closed-connection', ...args);
+    expect(output).toMatch(/NESTJS_LOCKED_SQL.*ends the process.*Upgrade to MikroORM 7\.2\.5/);
+    expect(code).toBe(1);
+  });
+});
+
+it('says that Sequelize 7 is not supported', async () => {
+  const { Sequelize } = (await importFrom('clients', '@sequelize/core')) as {
+    Sequelize: new (options: object) => Record<'transaction' | 'query' | 'close', () => Promise<unknown>>;
+  };
+  const { PostgresDialect } = (await importFrom('clients', '@sequelize/postgres')) as { PostgresDialect: unknown };
+  const sequelize = new Sequelize({ dialect: PostgresDialect, url: bank.url });
+  const lease = await createLocker().acquire('key');
+  const calling = fencing.fencedTransaction(fencing.sequelizeTransactions(sequelize), lease, () => Promise.resolve());
+  await expect(calling.finally(() => sequelize.close())).rejects.toMatchObject({
+    code: 'LOCK_USAGE',
+    message: expect.stringMatching(/Sequelize 7 is not supported/),
+  });
+});
+
+it('runs fenced transactions on PGlite, also after an idle one', async () => {
+  const output = 'LOCK_LOST 100\ncommitted 90\ndeclined 90\nLOCK_STALE_TOKEN 90\n';
+  expect(await runChild('clients', 'pglite')).toEqual({ code: 0, output });
+}, 90_000);
