@@ -1,6 +1,6 @@
 import { warnAfterCommit } from '../transaction.errors.js';
 import { createView, intercept } from '../intercept.js';
-import { releaseAfterFailedRollback } from './kysely.release.js';
+import { refuseLateQueries, releaseAfterFailedRollback } from './kysely.transaction.js';
 import { type Cleanup, findRequest, type RequestManager } from './mikro-orm.request.js';
 import { watchKnex, watchKysely } from './orm.watchers.js';
 import { type StatementMonitor, WATCH, type Watch } from './statement.monitor.js';
@@ -67,7 +67,8 @@ const finish: Finish = (tx, hasCommitted) => {
 export function isInMikroOrmTransaction(em: unknown): boolean {
   const context = (em as Manager).getTransactionContext();
   // Tasks that a transaction did not await keep its context.
-  return context ? ![context.isCompleted?.(), context.isCommitted, context.isRolledBack].includes(true) : false;
+  const root = getRoot(em);
+  return context ? ![context.isCompleted?.(), root?.isCommitted, root?.isRolledBack].includes(true) : false;
 }
 
 /** Returns the manager's transaction, also if the manager is in a savepoint. */
@@ -80,8 +81,10 @@ function getRoot(em: unknown): Context | undefined {
 const watchMikroOrm: Watch = async (tx, monitor) => {
   const root = getRoot(tx);
   if (!root) return tx;
+  const isKysely = hasMethods(root, 'getExecutor');
+  if (isKysely) refuseLateQueries(root);
   monitor.refuseManualEnd(root);
-  await (hasMethods(root, 'getExecutor') ? watchKysely : watchKnex)(root, monitor);
+  await (isKysely ? watchKysely : watchKnex)(root, monitor);
   const undos: Cleanup[] = [];
   cleanups.set(tx, undos);
   refuseManualControl(tx as Manager, root, monitor, undos);

@@ -83,8 +83,9 @@ function listProperties(entity: Entity): Property[] {
   return getState(entity).__meta.props.filter((prop) => !prop.primary && !prop.embedded && !isComputed(prop));
 }
 
-/** An embeddable may have an entry in the snapshot for each of its properties. */
-function listSnapshotKeys({ name, embeddedProps = {} }: Property): string[] {
+/** A collection tracks its own changes. An embeddable may have an entry for each of its properties. */
+function listSnapshotKeys({ name, kind, embeddedProps = {} }: Property): string[] {
+  if (kind === '1:m' || kind === 'm:n') return [];
   return [name, ...Object.values(embeddedProps).flatMap(listSnapshotKeys)];
 }
 
@@ -94,7 +95,7 @@ function refresh(own: Entity, fresh: Entity): void {
   const before = (state.__originalEntityData ??= {});
   for (const property of listProperties(fresh)) {
     const { name, kind } = property;
-    const keys = listSnapshotKeys(property).filter((key) => key in after || key in before);
+    const keys = listSnapshotKeys(property).filter((key) => after[key] !== undefined || before[key] !== undefined);
     const isUnchanged = keys.length > 0 && keys.every((key) => isDeepStrictEqual(before[key], after[key]));
     if ((fresh[name] === undefined && !loaded.has(name)) || isUnchanged || keepsCollection(own[name], fresh[name]))
       continue;
