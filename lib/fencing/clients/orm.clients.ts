@@ -5,8 +5,8 @@ import { warnAfterCommit } from '../transaction.errors.js';
 import { isPostgresJs3, warnAboutVersion } from './client.versions.js';
 import { watchDrizzle, watchKnex, watchKysely, watchPrisma, watchSequelize } from './orm.watchers.js';
 import { ignoreConnectionErrors } from './pool.clients.js';
-import { watchExtensions } from './prisma.extensions.js';
-import { WATCH, type Watch } from './statement.monitor.js';
+import { sendUntilRun } from './prisma.batches.js';
+import { WATCH } from './statement.monitor.js';
 import { asClient, directlyQueried, hasMethods, type Methods } from './transaction-client.js';
 import type { TransactionClient, TransactionOf, WithMethods } from './transaction-client.js';
 
@@ -15,8 +15,6 @@ import type { TransactionClient, TransactionOf, WithMethods } from './transactio
  * limit a fenced transaction instead. A larger `timeout` would overflow Prisma's timer and expire immediately.
  */
 export const PRISMA_OPTIONS = { timeout: 2 ** 31 - 1, maxWait: 30_000 };
-
-const MAX_SKIPPED_STATEMENTS = 1_000;
 
 /** Connects fenced transactions to a `PrismaClient`. They ignore its `timeout` and `maxWait` options. */
 export function prismaTransactions<Client extends WithMethods<'$transaction' | '$queryRawUnsafe'>>(
@@ -29,30 +27,16 @@ export function prismaTransactions<Client extends WithMethods<'$transaction' | '
     client,
     transaction,
     query: queryPrisma,
-    ...{ [WATCH]: watchPrismaAndExtensions },
+    ...{ [WATCH]: watchPrisma },
   };
 }
 
-const watchPrismaAndExtensions: Watch = (tx, monitor) => {
-  watchExtensions(tx);
-  return watchPrisma(tx, monitor);
-};
-
-/**
- * Prisma sends the queries of one tick as a batch. An invalid query fails the whole batch, and one that the server rejects
- * makes Prisma skip the rest and resolve them to `undefined`. A query that the callback has left running could so suppress
- * a COMMIT or ROLLBACK. Each statement therefore gets a tick of its own, and is sent again if it is still skipped, which an
- * asynchronous client extension can cause.
- */
-async function queryPrisma(tx: unknown, sql: string): Promise<unknown> {
-  for (let attempt = 0; attempt < MAX_SKIPPED_STATEMENTS; attempt++) {
+/** Each statement gets a tick of its own, because an invalid query that was not awaited would fail their whole batch. */
+function queryPrisma(tx: unknown, sql: string): Promise<unknown> {
+  return sendUntilRun(async () => {
     await setImmediate();
-    const rows = await (tx as Methods<'$queryRawUnsafe'>).$queryRawUnsafe(sql);
-    if (rows !== undefined) return rows;
-  }
-  throw new LockUsageError(
-    'Prisma keeps skipping a statement, because queries that were not awaited keep failing. Await every query.',
-  );
+    return await (tx as Methods<'$queryRawUnsafe'>).$queryRawUnsafe(sql);
+  });
 }
 
 /** Connects fenced transactions to a Drizzle database that uses a pool. */
